@@ -34,6 +34,9 @@ install(FILES ${PROJECT_BINARY_DIR}/troupe.pc DESTINATION ${CMAKE_INSTALL_LIBDIR
 
 install(DIRECTORY runtime/include/troupe DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT development)
 install(FILES messages/discovery.proto messages/serving.proto DESTINATION ${CMAKE_INSTALL_DATADIR}/troupe COMPONENT development)
+# The first imports the second by this path.
+install(FILES messages/traffic.proto messages/discovery.proto DESTINATION ${CMAKE_INSTALL_DATADIR}/troupe/messages
+  COMPONENT development)
 install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT development)
 install(FILES README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md DESTINATION ${CMAKE_INSTALL_DOCDIR}
   COMPONENT development)

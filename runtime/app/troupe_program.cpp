@@ -5,6 +5,7 @@
 #include <troupe/assessment.hpp>
 #include <troupe/detection.hpp>
 #include <troupe/discovery.hpp>
+#include <troupe/grpc_services.hpp>
 #include <troupe/jobs.hpp>
 #include <troupe/kafka.hpp>
 #include <troupe/learning.hpp>
@@ -12,9 +13,10 @@
 #include <troupe/privacy.hpp>
 #include <troupe/retraining.hpp>
 #include <troupe/serving.hpp>
-#include <troupe/tracing.hpp>
+#include <troupe/tracing_grpc.hpp>
 
 #include "runtime/app/demo_command.hpp"
+#include "runtime/app/traffic_methods.hpp"
 
 namespace troupe::app {
 
@@ -32,9 +34,12 @@ program troupe_program() {
                       {learning_module(), learning_commands},
                       retraining_module(),
                       {serving_module(), serving_commands},
+                      inference_module(),
+                      traffic_methods_module(),
+                      grpc_module(),
                       {models_module(), models_commands},
                       {rollouts_module(), rollouts_commands},
-                      {tracing_module(), tracing_commands},
+                      {tracing_module_with_grpc(), tracing_commands},
                       {anomalies_module(), anomalies_commands},
                       {alerts_module(), alerts_commands},
                       {jobs_module(), jobs_commands},

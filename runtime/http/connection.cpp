@@ -29,6 +29,17 @@ bool try_append(std::string& bytes, const std::string& more) try {
   return false;
 }
 
+// The clients of a route with the schema TextError expect {"error": "text"}, also in the server's own rejections.
+std::optional<std::string> text_error_for(const http_route* route, const http_response& response) {
+  constexpr std::string_view member = R"(,"what":)";
+  const std::string_view body = response.body;
+  if (response.status < 400 || route == nullptr || !route->schemas.contains("TextError") ||
+      !body.starts_with(R"({"error":{)") || body.find(member) == std::string_view::npos)
+    return std::nullopt;
+  const std::string_view text = body.substr(body.find(member) + member.size());
+  return concat({R"({"error":)", text.substr(0, text.rfind('"') + 1), "}"});
+}
+
 // The path of the route stands for that of the request, which may have ids in it.
 tracing::operation operation_of(const http_route& route, const std::string& name) {
   return {.name = name,
@@ -241,9 +252,13 @@ void connection::respond(const http_response& response, time_point now) {
                                 .trace_state = request_->trace_state,
                                 .shared_origin = request_->access.shared_origin});
   };
-  auto bytes = head_of(response);
+  std::optional<http_response> reworded;
+  if (auto body = text_error_for(request_->route.get(), response))
+    reworded.emplace(response).body = *std::move(body);
+  const http_response& chosen = reworded ? *reworded : response;
+  auto bytes = head_of(chosen);
   int status = response.status;
-  if (summary().method != "HEAD" && !try_append(bytes, response.body)) {
+  if (summary().method != "HEAD" && !try_append(bytes, chosen.body)) {
     const http_response substitute = error_response(out_of_memory());
     bytes = head_of(substitute) + substitute.body;
     status = substitute.status;

@@ -1,0 +1,124 @@
+#include "runtime/modules/inference/model_front.hpp"
+
+#include <troupe/grpc_services.hpp>
+#include <troupe/support/text.hpp>
+#include <troupe/version.hpp>
+
+#include <algorithm>
+
+namespace troupe::inference {
+namespace {
+
+// The versions of a remote model are not known here.
+bool has_version(const served_model_status& status, std::string_view version) {
+  return version.empty() || status.versions.empty() ||
+         std::ranges::count(status.versions, version) > 0;
+}
+
+template <class List>
+void describe_tensors(const std::vector<tensor_description>& tensors, List& out) {
+  for (const auto& [name, datatype, shape] : tensors) {
+    auto& added = *out.Add();
+    added.set_name(name);
+    added.set_datatype(datatype);
+    added.mutable_shape()->Add(shape.begin(), shape.end());
+  }
+}
+
+class inference_server final : public node_module {
+ public:
+  explicit inference_server(const module_context& node) : front_(node) {}
+
+  std::vector<http_route> routes() override {
+    if (front_.served().models().empty()) return {};
+    std::vector<http_route> all = rest_routes(front_);
+    std::ranges::move(grpc_routes(front_), std::back_inserter(all));
+    return all;
+  }
+  void prepare_stop(time_point /*until*/) override { front_.stop(); }
+
+ private:
+  model_front front_;
+};
+
+}  // namespace
+
+http_access model_front::shared_access() const {
+  const auto [lowest, highest] =
+      std::ranges::minmax_element(served_.models(), {}, &served_model::access);
+  return highest->access == http_access::anybody ? http_access::anybody
+                                                 : std::max(lowest->access, http_access::local);
+}
+
+bool model_front::is_ready() {
+  if (is_stopping_) return false;
+  if (node_.now() >= next_check_.load()) {
+    was_ready_ = std::ranges::all_of(
+        served_.models(), [this](const served_model& model) { return is_ready(model.name, {}); });
+    next_check_ = node_.now() + std::chrono::seconds(1);
+  }
+  return was_ready_;
+}
+
+bool model_front::is_ready(std::string_view name, std::string_view version) const {
+  const served_model* model = served_.find(name);
+  if (model == nullptr || is_stopping_) return false;
+  const served_model_status status = served_.status(*model);
+  return status.problem.empty() && has_version(status, version);
+}
+
+std::optional<proto::ModelMetadataResponse> model_front::describe(std::string_view name,
+                                                                  std::string_view version) const {
+  const served_model* model = served_.find(name);
+  if (model == nullptr) return std::nullopt;
+  const served_model_status status = served_.status(*model);
+  if (!has_version(status, version)) return std::nullopt;
+  proto::ModelMetadataResponse out;
+  out.set_name(model->name);
+  out.set_platform(model->platform);
+  for (const std::string& each : status.versions) out.add_versions(each);
+  describe_tensors(model->inputs, *out.mutable_inputs());
+  describe_tensors(model->outputs, *out.mutable_outputs());
+  return out;
+}
+
+proto::ServerMetadataResponse model_front::describe_server() {
+  proto::ServerMetadataResponse out;
+  out.set_name("troupe");
+  out.set_version(
+      concat({std::to_string(TROUPE_VERSION_MAJOR), ".", std::to_string(TROUPE_VERSION_MINOR), ".",
+              std::to_string(TROUPE_VERSION_PATCH)}));
+  out.add_extensions("binary_tensor_data");
+  return out;
+}
+
+void model_front::infer(const served_model& model, std::string_view version,
+                        inference_request content, const http_request& request, time_point deadline,
+                        completion done) {
+  const auto attributes = std::make_shared<call_attributes>(request.attributes);
+  attributes->receipt = std::make_shared<call_receipt>();
+  if (!version.empty()) attributes->version = version;
+  const auto complete = [name = model.name, receipt = attributes->receipt,
+                         unnamed = model.outputs.size() == 1 ? model.outputs[0].name : "output",
+                         form = std::move(content.form)](
+                            const detail::any_result& outcome) -> result<inference_response> {
+    if (!outcome) return outcome.error();
+    auto outputs = outputs_of(*static_cast<const payload*>(outcome->get()), form, unnamed);
+    if (!outputs) return outputs.error();
+    return inference_response{name, receipt->version, *std::move(outputs)};
+  };
+  model.calls.client()->send({.content = detail::to_any(std::move(content.inputs)),
+                              .deadline = deadline,
+                              .id = request.id,
+                              .trace = request.trace,
+                              .attributes = attributes},
+                             [complete, done = std::move(done)](const detail::any_result& outcome) {
+                               done(std::bind_front(complete, outcome));
+                             });
+}
+
+}  // namespace troupe::inference
+
+troupe::module_definition troupe::inference_module() {
+  return define_module<inference::inference_server>("inference").needs("serving");
+}

@@ -1,0 +1,219 @@
+#include <troupe/grpc_services.hpp>
+#include <troupe/module.hpp>
+#include <troupe/support/blocking_grpc.hpp>
+
+#include <google/protobuf/descriptor.pb.h>
+#include <gtest/gtest.h>
+
+#include "messages/grpc/reflection.pb.h"
+#include "runtime/grpc_services/call_table.hpp"
+#include "runtime/grpc_services/reflection.hpp"
+#include "tests/runtime/grpc_services/testing.pb.h"
+
+namespace troupe::test {
+namespace {
+
+using grpc::testing::Number;
+
+/// A call whose client is the test.
+struct played_call final : grpc_call {
+  [[nodiscard]] const http_request& request() const override { return head; }
+  [[nodiscard]] time_point deadline() const override { return time_point::max(); }
+  [[nodiscard]] std::vector<std::string> methods() const override { return {"a.B/C", "a.B/D"}; }
+  void read(std::function<void(std::optional<std::string>)> next) override {
+    reader = std::move(next);
+  }
+  void send_metadata(const http_fields& /*metadata*/) override {}
+  void write(std::string_view message, std::function<void()> sent) override {
+    written.emplace_back(message);
+    unsent.push_back(std::move(sent));
+  }
+  void finish(grpc_status status, const http_fields& /*trailers*/) override { end = status.code; }
+  void reply(std::string_view message) override {
+    written.emplace_back(message);
+    end = grpc_code::ok;
+  }
+  void fail(const error& reason) override { end = grpc_code_of(reason.code); }
+  void resume(std::function<void()> work) override { work(); }
+
+  void send(std::optional<std::string> message) { std::exchange(reader, {})(std::move(message)); }
+  void take_responses() {
+    for (const auto& sent : std::exchange(unsent, {})) sent();
+  }
+
+  std::stop_source cancel;
+  http_request head{.stop = cancel.get_token()};
+  std::function<void(std::optional<std::string>)> reader;
+  std::vector<std::string> written;
+  std::vector<std::function<void()>> unsent;
+  std::optional<grpc_code> end;
+};
+
+class with_played_calls : public testing::Test {
+ protected:
+  ~with_played_calls() override {
+    for (const auto& call : calls_) {
+      call->reader = {};
+      call->unsent.clear();
+    }
+  }
+  std::shared_ptr<played_call> new_call() {
+    return calls_.emplace_back(std::make_shared<played_call>());
+  }
+
+ private:
+  std::vector<std::shared_ptr<played_call>> calls_;
+};
+
+class a_streaming_method : public with_played_calls {
+ protected:
+  a_streaming_method() {
+    table_->open([] {});
+  }
+
+  static Number number() {  // of two bytes
+    Number out;
+    out.set_value(1);
+    return out;
+  }
+  std::shared_ptr<played_call> call_with(int requests) {
+    auto call = new_call();
+    table_->accept(call);
+    for (; requests > 0; --requests) call->send(number().SerializeAsString());
+    return call;
+  }
+  std::vector<item_origin> take(std::size_t credit) {
+    detail::read_buffer buffer{.credit = credit};
+    table_->read(buffer);
+    std::vector<item_origin> out;
+    for (const auto& item : buffer.items) out.push_back(item.info.origin);
+    return out;
+  }
+  void respond(item_origin item) {
+    table_->write(item, number());
+    table_->acknowledge({&item, 1});
+  }
+
+  std::shared_ptr<grpc_services::call_table> table_ = std::make_shared<grpc_services::call_table>(
+      detail::grpc_types_of<Number>(Number::descriptor()),
+      grpc_stream_options{.max_items_of_call = 3, .max_bytes = 8});
+};
+
+TEST_F(a_streaming_method, reads_no_more_of_a_client_that_does_not_take_its_responses) {
+  const auto call = call_with(3);
+  EXPECT_FALSE(call->reader);
+  for (const item_origin item : take(10)) respond(item);
+  EXPECT_EQ(call->written.size(), 3U);
+  EXPECT_FALSE(call->reader);
+  call->take_responses();
+  call->send(std::nullopt);
+  EXPECT_EQ(call->end, grpc_code::ok);
+}
+
+TEST_F(a_streaming_method, reads_only_idle_calls_above_its_limit_of_bytes) {
+  call_with(3);
+  const auto second = call_with(1);
+  ASSERT_TRUE(second->reader);
+  second->send(number().SerializeAsString());
+  EXPECT_FALSE(second->reader);
+  EXPECT_TRUE(call_with(0)->reader);
+  EXPECT_EQ(take(4).size(), 4U);
+}
+
+TEST_F(a_streaming_method, responds_to_the_requests_before_a_dead_letter_and_to_none_after_it) {
+  const auto call = call_with(3);
+  const std::vector<item_origin> items = take(3);
+  table_->reject(items[1], {errc::bad_input, "no"});
+  table_->acknowledge({&items[1], 1});
+  respond(items[2]);
+  EXPECT_FALSE(call->end);
+  respond(items[0]);
+  EXPECT_EQ(call->written.size(), 1U);
+  EXPECT_EQ(call->end, grpc_code::invalid_argument);
+}
+
+TEST_F(a_streaming_method, ends_a_call_at_a_broken_message_and_skips_the_items_of_a_cancelled_one) {
+  const auto broken = call_with(0);
+  broken->send("\xff");
+  EXPECT_EQ(broken->end, grpc_code::invalid_argument);
+  call_with(2)->cancel.request_stop();
+  EXPECT_TRUE(take(10).empty());
+}
+
+TEST_F(a_streaming_method, fails_the_calls_whose_items_a_crash_of_the_pipeline_has_lost) {
+  const auto busy = call_with(2);
+  const auto idle = call_with(0);
+  take(1);
+  table_->close(1, {errc::unavailable, "crashed"});
+  EXPECT_EQ(busy->end, grpc_code::unavailable);
+  EXPECT_EQ(call_with(1)->end, grpc_code::unavailable);
+  table_->open([] {});
+  table_->close(1, {errc::unavailable, "late"});
+  idle->send(number().SerializeAsString());
+  EXPECT_EQ(take(10).size(), 1U);
+}
+
+TEST_F(a_streaming_method, must_match_its_proto) {
+  const auto bind = [](const char* name) {
+    return detail::bind_grpc_streams(name, detail::grpc_types_of<Number>(Number::descriptor()), {});
+  };
+  EXPECT_EQ(bind("grpc.testing.Numbers/Double").pipeline_name, "grpc_testing_Numbers_Double");
+  EXPECT_THROW(bind("grpc.testing.Numbers/Add"), std::invalid_argument);
+  EXPECT_THROW(bind("grpc.testing.Numbers/Triple"), std::invalid_argument);
+}
+
+using reflection = with_played_calls;
+
+TEST_F(reflection, lists_each_service_once_and_describes_the_standard_ones_by_their_public_names) {
+  namespace v1 = mirror::grpc::reflection::v1;
+  const auto call = new_call();
+  grpc_services::reflect(call);
+  v1::ServerReflectionRequest request;
+  const auto ask = [&] {
+    call->send(request.SerializeAsString());
+    call->take_responses();
+    v1::ServerReflectionResponse response;
+    EXPECT_TRUE(response.ParseFromString(call->written.back()));
+    return response;
+  };
+  request.set_list_services("");
+  EXPECT_EQ(ask().list_services_response().service_size(), 1);
+  request.set_file_containing_symbol("no.Such");
+  EXPECT_EQ(ask().error_response().error_code(), 5);
+  request.set_file_containing_symbol("grpc.reflection.v1alpha.ServerReflection");
+  const auto files = ask().file_descriptor_response().file_descriptor_proto();
+  ASSERT_EQ(files.size(), 2);
+  google::protobuf::DescriptorPool pool;
+  for (const int index : {1, 0}) {
+    google::protobuf::FileDescriptorProto file;
+    ASSERT_TRUE(file.ParseFromString(files[index]) && pool.BuildFile(file) != nullptr);
+  }
+  EXPECT_NE(pool.FindServiceByName("grpc.reflection.v1alpha.ServerReflection"), nullptr);
+}
+
+struct switched_readiness final : node_module {
+  explicit switched_readiness(const module_context& /*node*/) {}
+  [[nodiscard]] error check_readiness() const override {
+    return is_ready ? error{} : error{errc::unavailable, "switched off"};
+  }
+  std::atomic<bool> is_ready = true;
+};
+
+TEST(a_health_check, follows_the_readiness_of_the_node_and_knows_its_services) {
+  options settings;
+  settings.http.enabled = true;
+  settings.http.port = 0;
+  const node server(settings, {grpc_module(), module_of<switched_readiness>()});
+  const blocking_grpc_client client({"http://127.0.0.1:" + std::to_string(server.http_port())});
+  const auto check = [&](std::string_view request) {
+    return client.call("grpc.health.v1.Health/Check", request, std::chrono::minutes(1));
+  };
+  EXPECT_EQ(check("").message, "\x08\x01");
+  EXPECT_EQ(check("\n\x15grpc.health.v1.Health").message, "\x08\x01");
+  EXPECT_EQ(check("\n\x01x").status.code, grpc_code::not_found);
+  server.find_module<switched_readiness>().is_ready = false;
+  EXPECT_EQ(check("").message, "\x08\x02");
+}
+
+}  // namespace
+}  // namespace troupe::test
