@@ -118,12 +118,13 @@ void channel::take_arrivals(time_point now) {
 
 // While the server does not read, requests stay here, where they expire without a trace.
 void channel::admit(connection& newest, time_point now) {
-  while (!waiting_.empty() && newest.output.empty() && newest.session.has_room()) {
+  while (newest.output.empty() && newest.session.has_room()) {
+    newest.was_usable = true;  // also if its calls have expired meanwhile
+    failures_ = 0;
+    if (waiting_.empty()) return;
     set_timeout(waiting_.front().headers, waiting_.front().deadline - now);
     newest.session.start(std::move(waiting_.front()));
     waiting_.pop_front();
-    newest.was_used = true;
-    failures_ = 0;
   }
 }
 
@@ -143,7 +144,7 @@ bool channel::collect(connection& open, time_point now) {
     waiting_.push_front(std::move(ended));
   }
   if (!open.failure && !(open.session.is_draining() && open.session.is_idle())) return false;
-  if (!open.was_used) {
+  if (!open.was_usable) {
     last_failure_ = open.failure ? open.failure.text : "the server takes no calls, or lacks HTTP/2";
     next_connection_ =
         now + resilience::exponential_backoff(min_connect_pause, max_connect_pause, ++failures_);

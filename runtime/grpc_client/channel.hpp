@@ -34,7 +34,7 @@ class channel {
     std::string output;
     time_point started;
     bool is_open = false;
-    bool was_used = false;
+    bool was_usable = false;
     error failure;
   };
   struct wake_signal {

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <new>
 
 namespace troupe::grpc_client {
 namespace {
@@ -12,6 +13,8 @@ constexpr std::int32_t window_bytes = 4 << 20;
 constexpr std::size_t output_bytes = 32U << 10U;
 
 error protocol_failure(ssize_t code) {
+  if (code == NGHTTP2_ERR_NOMEM || code == NGHTTP2_ERR_CALLBACK_FAILURE)
+    return {errc::unavailable, "the node has no memory left for the response"};
   return {errc::unavailable, concat({"the server breaks the rules of HTTP/2: ",
                                      nghttp2_strerror(static_cast<int>(code))})};
 }
@@ -27,6 +30,16 @@ bool exchange::expire(time_point now) {
 // NOLINTBEGIN(cppcoreguidelines-pro-type-union-access): the frames of nghttp2 are unions
 struct client_session::callbacks {
   static client_session& of(void* self) { return *static_cast<client_session*>(self); }
+
+  // No exception may pass through the frames of C. This ends the connection, which frees its responses.
+  template <auto Callback, class... Arguments>
+  static int guarded(Arguments... arguments) {
+    try {
+      return Callback(arguments...);
+    } catch (const std::bad_alloc&) {
+      return NGHTTP2_ERR_CALLBACK_FAILURE;
+    }
+  }
 
   static int on_header(nghttp2_session*, const nghttp2_frame* frame, const std::uint8_t* name,
                        std::size_t name_size, const std::uint8_t* value, std::size_t value_size,
@@ -103,10 +116,14 @@ struct client_session::callbacks {
 client_session::client_session(std::uint64_t max_body_bytes) : max_body_bytes_(max_body_bytes) {
   nghttp2_session_callbacks* table = nullptr;
   if (nghttp2_session_callbacks_new(&table) != 0) throw std::bad_alloc();
-  nghttp2_session_callbacks_set_on_header_callback(table, &callbacks::on_header);
-  nghttp2_session_callbacks_set_on_data_chunk_recv_callback(table, &callbacks::on_data);
-  nghttp2_session_callbacks_set_on_frame_recv_callback(table, &callbacks::on_frame);
-  nghttp2_session_callbacks_set_on_stream_close_callback(table, &callbacks::on_close);
+  nghttp2_session_callbacks_set_on_header_callback(table,
+                                                   &callbacks::guarded<callbacks::on_header>);
+  nghttp2_session_callbacks_set_on_data_chunk_recv_callback(
+      table, &callbacks::guarded<callbacks::on_data>);
+  nghttp2_session_callbacks_set_on_frame_recv_callback(table,
+                                                       &callbacks::guarded<callbacks::on_frame>);
+  nghttp2_session_callbacks_set_on_stream_close_callback(table,
+                                                         &callbacks::guarded<callbacks::on_close>);
   const int code = nghttp2_session_client_new(&session_, table, this);
   nghttp2_session_callbacks_del(table);
   if (code != 0) throw std::bad_alloc();
@@ -187,7 +204,8 @@ exchange* client_session::find(std::int32_t stream) {
 }
 
 void client_session::finish(std::int32_t stream) {
-  ended_.push_back(std::move(open_.extract(stream).mapped()));
+  ended_.push_back(std::move(open_.at(stream)));  // If this throws, `close` still finds it.
+  open_.erase(stream);
 }
 
 void client_session::abort(std::int32_t stream, exchange_end end, std::string reason) {

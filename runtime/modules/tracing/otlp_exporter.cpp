@@ -106,10 +106,10 @@ export_response export_response_of(const grpc_outcome& outcome) {
 }
 
 otlp_exporter::outcome otlp_exporter::send_by_grpc(const std::string& message) {
-  if (!grpc_connection_) grpc_connection_.emplace(target_of(setup_));
+  if (!grpc_connection_) grpc_connection_ = setup_.connect_by_grpc(target_of(setup_));
   const grpc_outcome sent =
-      grpc_connection_->call("opentelemetry.proto.collector.trace.v1.TraceService/Export", message,
-                             setup_.timeout, should_stop_);
+      grpc_connection_("opentelemetry.proto.collector.trace.v1.TraceService/Export", message,
+                       setup_.timeout, should_stop_);
   outcome out{export_response_of(sent), {}};
   if (sent.failure == errc::bad_input) {
     out.problem = "the headers of the export are no valid metadata of gRPC";
@@ -127,7 +127,7 @@ otlp_exporter::outcome otlp_exporter::send_by_grpc(const std::string& message) {
 otlp_exporter::outcome otlp_exporter::send(std::span<const span> batch) {
   const otlp::Traces traces = to_otlp(batch);
   std::string body = setup_.is_json ? to_json(traces) : traces.SerializeAsString();
-  if (setup_.is_grpc) return send_by_grpc(body);
+  if (setup_.connect_by_grpc != nullptr) return send_by_grpc(body);
   if (setup_.is_gzip) body = http::gzip(std::move(body));
   const result<http_response> sent =
       connection_.send({.url = setup_.url,

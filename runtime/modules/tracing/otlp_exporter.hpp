@@ -33,7 +33,7 @@ class otlp_exporter {
   const exporter_setup setup_;
   const std::function<bool()> should_stop_;
   http::blocking_client connection_;
-  std::optional<blocking_grpc_client> grpc_connection_;  // from the first batch on
+  detail::grpc_sender grpc_connection_;  // from the first batch on
 };
 
 /// Says with a status of HTTP whether OTLP/gRPC wants the batch to be sent again.

@@ -2,7 +2,7 @@
 #include <troupe/personal_data.hpp>
 #include <troupe/support/awaited_value.hpp>
 #include <troupe/support/text.hpp>
-#include <troupe/tracing.hpp>
+#include <troupe/tracing_grpc.hpp>
 
 #include <cstdlib>
 
@@ -60,9 +60,10 @@ class tracing_module final : public node_module,
                              public tracing_handle,
                              public personal_data_holder {
  public:
-  explicit tracing_module(const module_context& node)
+  tracing_module(const module_context& node, detail::grpc_connector connect)
       : node_(node),
         parts_(node.parts),
+        connect_by_grpc_(connect),
         setup_(setup_of(node.settings<tracing_settings>())),
         collector_(
             make_collector(node, setup_.exporter, node.settings<tracing_settings>().memory_bytes)) {
@@ -167,10 +168,11 @@ class tracing_module final : public node_module,
  private:
   [[nodiscard]] tracing_setup setup_of(tracing_settings settings) const {
     if (parts_.is_simulated) settings.endpoint.clear();
-    return make_setup(settings, [this](const std::string& name) -> std::string {
+    const auto variable = [this](const std::string& name) -> std::string {
       const char* const value = parts_.is_simulated ? nullptr : secure_getenv(name.c_str());
       return value != nullptr ? value : "";
-    });
+    };
+    return make_setup(settings, variable, connect_by_grpc_);
   }
 
   [[nodiscard]] span_set search(const trace_query& query) {
@@ -251,6 +253,7 @@ class tracing_module final : public node_module,
 
   const module_context node_;
   const module_parts& parts_;
+  const detail::grpc_connector connect_by_grpc_;
   const time_point started_ = node_.now();
   const tracing_setup setup_;
   const std::shared_ptr<trace_collector> collector_;
@@ -298,8 +301,10 @@ std::vector<config_key> tracing_keys() {
 }  // namespace
 }  // namespace troupe::tracing
 
-troupe::module_definition troupe::tracing_module() {
-  auto module = define_module<tracing::tracing_module>("tracing")
+troupe::module_definition troupe::tracing_module() { return detail::tracing_module_with(nullptr); }
+
+troupe::module_definition troupe::detail::tracing_module_with(grpc_connector connect) {
+  auto module = define_module<troupe::tracing::tracing_module>("tracing", connect)
                     .settings(tracing::tracing_keys())
                     .uses("cluster")
                     .keeps({{.name = "traces",

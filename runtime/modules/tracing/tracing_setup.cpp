@@ -65,7 +65,7 @@ class setup_reader {
     }
   }
 
-  void read_exporter(const tracing_settings& settings) {
+  void read_exporter(const tracing_settings& settings, detail::grpc_connector connect) {
     exporter_setup& exporter = out.exporter;
     const std::string protocol =
         settings.protocol == "auto" ? word(exporter_name("PROTOCOL")) : settings.protocol;
@@ -77,6 +77,9 @@ class setup_reader {
     if (!std::set<std::string>{"", "http/protobuf", "http/json", "grpc"}.contains(protocol))
       return report(exporter_name("PROTOCOL"),
                     "must be http/protobuf, http/json or grpc; nothing is exported");
+    if (protocol == "grpc" && connect == nullptr)
+      return report("the protocol grpc",
+                    "needs a program that lists tracing_module_with_grpc(); nothing is exported");
     if (!headers) return;
     const std::string compression = word(exporter_name("COMPRESSION"));
     if (!compression.empty() && compression != "gzip" && compression != "none")
@@ -87,7 +90,7 @@ class setup_reader {
     };
     exporter = {.url = url,
                 .is_json = protocol == "http/json",
-                .is_grpc = protocol == "grpc",
+                .connect_by_grpc = protocol == "grpc" ? connect : nullptr,
                 .is_gzip = compression == "gzip",
                 .headers = *headers,
                 .timeout = time(exporter_name("TIMEOUT"), 10'000),
@@ -230,11 +233,12 @@ class setup_reader {
 
 }  // namespace
 
-tracing_setup make_setup(const tracing_settings& settings, const environment_reader& variable) {
+tracing_setup make_setup(const tracing_settings& settings, const environment_reader& variable,
+                         detail::grpc_connector connect) {
   setup_reader reader(variable);
   reader.read_sampler(settings);
   reader.read_process(settings);
-  reader.read_exporter(settings);
+  reader.read_exporter(settings, connect);
   reader.name_what_is_ignored();
   return std::move(reader.out);
 }

@@ -1,7 +1,7 @@
 #pragma once
 
 #include <troupe/http.hpp>
-#include <troupe/tracing.hpp>
+#include <troupe/tracing_grpc.hpp>
 
 #include <functional>
 #include <string>
@@ -15,7 +15,7 @@ namespace troupe::tracing {
 struct exporter_setup {
   std::string url = {};  // empty: nothing is exported
   bool is_json = false;
-  bool is_grpc = false;
+  detail::grpc_connector connect_by_grpc = nullptr;  // null: by HTTP
   bool is_gzip = false;
   http_fields headers = {};                     // They are secrets.
   duration timeout = std::chrono::seconds(10);  // 0: none
@@ -37,8 +37,9 @@ struct tracing_setup {
 /// Returns an empty text for a variable that is not set.
 using environment_reader = std::function<std::string(const std::string& name)>;
 
-/// Joins the keys `tracing.*` and the variables `OTEL_*`. The keys win.
+/// Joins the keys `tracing.*` and the variables `OTEL_*`. The keys win. Without `connect`, the protocol `grpc` is a problem.
 [[nodiscard]] tracing_setup make_setup(const tracing_settings& settings,
-                                       const environment_reader& variable);
+                                       const environment_reader& variable,
+                                       detail::grpc_connector connect = nullptr);
 
 }  // namespace troupe::tracing

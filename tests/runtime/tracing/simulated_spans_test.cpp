@@ -197,10 +197,23 @@ TEST(otel_variables, that_are_ignored_are_named_and_are_a_problem_if_nothing_els
   EXPECT_TRUE(setup_from({{"TRACES_EXPORTER", "none"}}).problems.empty());
 }
 
-TEST(an_export_by_grpc, has_no_path_and_repeats_resource_exhausted_only_with_a_time_to_wait) {
-  EXPECT_EQ(
-      setup_from({{"EXPORTER_OTLP_PROTOCOL", "grpc"}, {"TRACES_EXPORTER", "otlp"}}).exporter.url,
-      "http://localhost:4317");
+TEST(an_export_by_grpc, has_no_path_and_is_a_problem_in_a_program_without_the_client) {
+  const auto variable = [](const std::string& name) {
+    return name == "OTEL_TRACES_EXPORTER" ? "otlp" : "";
+  };
+  const tracing_setup lacking = make_setup({.protocol = "grpc"}, variable);
+  EXPECT_EQ(lacking.exporter.url, "");
+  EXPECT_TRUE(contains(lacking.problems.at(0), "tracing_module_with_grpc()"));
+  const auto connect = [](const grpc_target& server) -> detail::grpc_sender {
+    return [url = server.url](auto&&...) {
+      return grpc_outcome{.status = {grpc_code::unavailable, url}, .failure = errc::unavailable};
+    };
+  };
+  otlp_exporter exporter(make_setup({.protocol = "grpc"}, variable, connect).exporter, {});
+  EXPECT_EQ(exporter.send({}).problem, "the collector is not reached: http://localhost:4317");
+}
+
+TEST(an_export_by_grpc, repeats_resource_exhausted_only_with_a_time_to_wait) {
   EXPECT_EQ(export_response_of({.status = {grpc_code::unavailable}}).status, 503);
   EXPECT_EQ(export_response_of({.status = {grpc_code::internal}}).status, 400);
   grpc_outcome full{.status = {grpc_code::resource_exhausted}};
