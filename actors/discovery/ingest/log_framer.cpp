@@ -67,6 +67,10 @@ std::size_t count_text_lines(std::string_view bytes) {
   return lines;
 }
 
+std::uint64_t dropped_by(const std::optional<logs::echo_filter>& filter) {
+  return filter ? filter->dropped() : 0;
+}
+
 }  // namespace
 
 void log_framer::process(logs::record_queue& records, bool is_last) {
@@ -156,8 +160,7 @@ framing log_framer::frames() const {
 
 void log_framer::describe(ingest_report& report) const {
   std::vector<std::string>& notes = report.notes;
-  const std::uint64_t echoes =
-      (line_echoes_ ? line_echoes_->dropped() : 0) + (frame_echoes_ ? frame_echoes_->dropped() : 0);
+  const std::uint64_t echoes = dropped_by(line_echoes_) + dropped_by(frame_echoes_);
   if (echoes > 0) notes.push_back(logs::repeats_note(echoes));
   framing rule;
   std::string warning = settle(rule);

@@ -157,8 +157,8 @@ void set_defaults(declaration& entry, const options& settings) {
   for (const service_setting& setting : settings.services) {
     if (setting.service != entry.model.name) continue;
     const std::optional<duration> time = parse_duration(setting.value);
-    if (time && setting.key == "deadline") own.deadline = *time;
-    if (time && setting.key == "start_time") own.start_time = *time;
+    if (setting.key == "deadline") own.deadline = time.value_or(own.deadline);
+    if (setting.key == "start_time") own.start_time = time.value_or(own.start_time);
     if (setting.key == "fallback.service" && !setting.value.empty())
       own.fallback.service = setting.value;
   }

@@ -144,7 +144,7 @@ tree_scorer model_workers::read_trees(const std::string& name, std::string_view 
 }
 
 detail::service_definition model_workers::define_trees(const tree_scorer& scorer) const {
-  const tree_worker worker{std::make_shared<const tree_scorer>(scorer)};
+  tree_worker worker{std::make_shared<const tree_scorer>(scorer)};
   return detail::define_service(
       declared_.model.name, [worker](worker_context&) { return worker; }, declared_.options);
 }
@@ -168,7 +168,7 @@ process_command model_workers::command_of(const declaration& version) const {
 detail::service_definition model_workers::define_python(
     const process_command& command, const std::shared_ptr<const private_folder>& data) const {
   const std::string& name = declared_.model.name;
-  const python_stand_in worker{{package_, data}};
+  python_stand_in worker{{package_, data}};
   detail::service_definition simulated = detail::define_service(
       name, [worker](worker_context&) { return worker; }, declared_.options);
   if (!package_) return simulated;

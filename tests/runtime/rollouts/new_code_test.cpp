@@ -1,3 +1,4 @@
+#include <troupe/module.hpp>
 #include <troupe/node.hpp>
 #include <troupe/process.hpp>
 

@@ -30,11 +30,15 @@ std::string default_name_of(const std::string& target, bool is_code) {
   return name;
 }
 
+bool names_code(const std::string& target) {
+  std::error_code unknown;
+  return target.ends_with(".py") ||
+         (target.find(':') != std::string::npos && !std::filesystem::exists(target, unknown));
+}
+
 served_arguments served_arguments_of(const invocation& call) {
   const std::string target = call.value("target");
-  std::error_code unknown;
-  const bool is_code = target.ends_with(".py") || (target.find(':') != std::string::npos &&
-                                                   !std::filesystem::exists(target, unknown));
+  const bool is_code = names_code(target);
   if (!is_code && call.has("--model")) call.reject("--model is for code, such as model.py:Scorer");
   const std::string name = call.value("--name", default_name_of(target, is_code));
   if (name.find('.') != std::string::npos) call.reject("--name has letters, digits, - and _");

@@ -70,7 +70,7 @@ std::string signals_section(const traffic_group& group, const signals::stated_si
               {signal_range_text(group, layout, source)}});
   const std::string remark = concat({known.name, known.name.empty() ? "" : ", ",
                                      "in the messages of ", counted(layout.size_bytes, "byte")});
-  const std::string text = heading("Signals", remark, style) + rows.text(style, 2);
+  std::string text = heading("Signals", remark, style) + rows.text(style, 2);
   if (shown == layout.signals.size()) return text;
   return concat({text, "  and ", std::to_string(layout.signals.size() - shown),
                  " more; --full shows them\n"});
