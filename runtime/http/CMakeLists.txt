@@ -4,14 +4,15 @@ troupe_library(troupe_grpc_wire SOURCES grpc_wire.cpp LIBRARIES troupe_telemetry
 troupe_library(troupe_http_rules
   SOURCES http_api.cpp http_rules.cpp tokens.cpp access_policy.cpp request_reader.cpp responses.cpp route_table.cpp
           path_pattern.cpp openapi.cpp connection.cpp connection_table.cpp server_state.cpp
-          http2_session.cpp http2_connection.cpp grpc_stream.cpp grpc_channel.cpp
-  LIBRARIES troupe_grpc_wire troupe_nghttp2 troupe_telemetry OpenSSL::Crypto ZLIB::ZLIB nlohmann_json::nlohmann_json
+          http2_connection.cpp grpc_stream.cpp grpc_channel.cpp
+  LIBRARIES troupe_grpc_wire troupe_telemetry OpenSSL::Crypto ZLIB::ZLIB nlohmann_json::nlohmann_json
             $<BUILD_INTERFACE:Boost::headers>)
 troupe_library(troupe_http
   SOURCES client_socket.cpp handler_runner.cpp http_server.cpp server_config.cpp
   LIBRARIES troupe_http_rules OpenSSL::SSL)
 # Routes whose bodies are Protobuf messages. Programs without such routes do not link Protobuf.
 troupe_library(troupe_protobuf SOURCES protobuf_api.cpp LIBRARIES troupe_http_rules protobuf::libprotobuf troupe_protobuf_limits)
-troupe_library(troupe_grpc SOURCES grpc_api.cpp LIBRARIES troupe_protobuf)
+# Programs without methods of gRPC do not link nghttp2.
+troupe_library(troupe_grpc SOURCES grpc_api.cpp nghttp2_server.cpp LIBRARIES troupe_protobuf troupe_nghttp2)
 # Requests that block.
 troupe_library(troupe_http_get SOURCES http_get.cpp transfer.cpp mail.cpp LIBRARIES troupe_http_rules CURL::libcurl)

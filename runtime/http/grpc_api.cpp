@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "runtime/http/grpc_channel.hpp"
+#include "runtime/http/nghttp2_server.hpp"
 
 namespace troupe {
 namespace {
@@ -68,6 +69,14 @@ class channel_call final : public grpc_call, public std::enable_shared_from_this
       if (std::exchange(has_headers_, true))
         throw std::logic_error("metadata is sent once, and before the first message");
       orders.headers = std::move(headers);
+    });
+  }
+
+  /// Like `send_metadata`, but it leaves with the response, which must follow.
+  void label_response(const std::string& version) {
+    if (version.empty() || !std::ranges::all_of(version, is_printable)) return;
+    channel_->order([&](grpc_orders& orders) {
+      orders.headers.emplace().emplace_back("troupe-version", trimmed(version));
     });
   }
 
@@ -166,9 +175,7 @@ void call_service_by_grpc(const detail::protobuf_service& target, const grpc_cal
                        .attributes = detail::merged(target.attributes, attributes)},
                       [call, receipt = attributes->receipt,
                        view = target.view_response](const detail::any_result& response) {
-                        const std::string& version = receipt->version;
-                        if (!version.empty() && std::ranges::all_of(version, is_printable))
-                          call->send_metadata({{"troupe-version", version}});
+                        dynamic_cast<channel_call&>(*call).label_response(receipt->version);
                         if (!response) return call->fail(response.error());
                         reply_with(call, *response, view(*response));
                       });
@@ -208,6 +215,7 @@ http_route grpc_route(grpc_method method) {
     throw std::invalid_argument(concat(
         {"gRPC method '", name, "': it needs a handler and a name like package.Service/Method"}));
   }
+  http::http2_factory = &http::make_nghttp2_server;
   const std::string type(method.streams_requests ? http::grpc_streamed_requests
                                                  : http::grpc_single_request);
   return {.method = "POST",

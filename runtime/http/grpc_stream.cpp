@@ -18,15 +18,6 @@ time_point saturated_sum(time_point start, duration time) {
   return start + std::min(time, time_point::max() - start);
 }
 
-route_ptr find_method(const std::string& path, grpc_directory& directory,
-                      const route_table& routes) {
-  const auto known = directory.methods.find(path);
-  if (known != directory.methods.end()) return known->second;
-  for (const route_ptr& route : routes.all())
-    if (route->path == path && is_grpc_route(*route)) return directory.methods[path] = route;
-  return nullptr;
-}
-
 // For responses that the server or a wrapper of the handler has made.
 grpc_status grpc_status_of(const http_response& response) {
   constexpr std::array codes{grpc_code::invalid_argument,   grpc_code::unauthenticated,
@@ -51,13 +42,15 @@ tracing::operation grpc_operation_of(const http_route& route) {
 }  // namespace
 
 grpc_stream::~grpc_stream() {
-  if (channel_) channel_->close();
   if (!ended_) stop_.request_stop();
+  if (channel_) channel_->close();
 }
 
 void grpc_stream::header_received(std::string_view name, std::string_view value) {
   if (bad_header_) return;
-  const std::size_t size = name.size() + value.size() + 32;  // RFC 9113, section 6.5.2
+  // RFC 9113, section 6.5.2. Each value of a binary header is kept with a copy of the name.
+  const auto copies = name.ends_with("-bin") ? 1 + std::ranges::count(value, ',') : 1;
+  const std::size_t size = static_cast<std::size_t>(copies) * (name.size() + 32) + value.size();
   if (head_bytes_ + size > request_reader::max_head_bytes ||
       request_.headers.size() >= request_reader::max_headers) {
     bad_header_ = {grpc_code::resource_exhausted, "a call may have 100 headers with 16384 bytes"};
@@ -67,7 +60,7 @@ void grpc_stream::header_received(std::string_view name, std::string_view value)
   if (name == ":method") {
     request_.method = value;
   } else if (name == ":path") {
-    request_.path = value;
+    request_.path = value.substr(0, value.find('?'));  // The log gets no query.
   } else if (name == ":authority") {
     request_.headers.emplace_back("host", value);
   } else if (!name.starts_with(':') && !add_grpc_metadata(request_.headers, name, value)) {
@@ -102,7 +95,7 @@ void grpc_stream::headers_ended() {
 // This comes before any message is kept, so that a stranger cannot make the node buffer one.
 std::optional<grpc_status> grpc_stream::check_access() {
   const server_context& server = around_.server;
-  route_ = find_method(request_.path, around_.directory, server.routes);
+  route_ = around_.directory.find_method(request_.path, server.routes);
   auto access = server.access.check(request_, route_.get());
   summary_->user = access.user;
   if (access.rejection) return grpc_status_of(*access.rejection);
@@ -288,10 +281,12 @@ void grpc_stream::responded(const http_response& response) {
 }
 
 void grpc_stream::send_headers(http_fields more, bool has_body) {
-  http_fields headers{{":status", "200"},
-                      {"content-type", "application/grpc"},
-                      {"grpc-accept-encoding", "gzip"},
-                      {"x-request-id", std::to_string(summary_->ids.request.value)}};
+  http_fields headers;
+  headers.reserve(5 + more.size());
+  headers.emplace_back(":status", "200");
+  headers.emplace_back("content-type", "application/grpc");
+  headers.emplace_back("grpc-accept-encoding", "gzip");
+  headers.emplace_back("x-request-id", std::to_string(summary_->ids.request.value));
   if (terms_.uses_gzip) headers.emplace_back("grpc-encoding", "gzip");
   std::ranges::move(more, std::back_inserter(headers));
   has_sent_headers_ = true;
@@ -329,8 +324,8 @@ void grpc_stream::end(const grpc_status& status, http_fields trailers) {
 // The server ends the call in place of its handler.
 void grpc_stream::abort(const grpc_status& status) {
   if (ended_) return;
+  stop_.request_stop();  // first, or a call that only its callbacks own would count as dropped
   end(status);
-  stop_.request_stop();
 }
 
 void grpc_stream::closed() {

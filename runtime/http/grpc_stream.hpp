@@ -6,29 +6,14 @@
 #include <optional>
 #include <stop_token>
 #include <string>
-#include <unordered_map>
 
 #include "messages/span.hpp"
 #include "runtime/http/grpc_channel.hpp"
+#include "runtime/http/grpc_directory.hpp"
 #include "runtime/http/http2_session.hpp"
 #include "runtime/http/server_context.hpp"
 
 namespace troupe::http {
-
-/// What the gRPC calls of a server share.
-struct grpc_directory {
-  struct address {
-    connection_id connection = 0;
-    stream_id stream = 0;
-  };
-
-  /// A `server_io` knows a call at its handler by a number above those of connections.
-  static constexpr connection_id first_call = 1ULL << 63U;
-
-  std::unordered_map<std::string, route_ptr> methods = {};  // that were found so far, by path
-  std::unordered_map<connection_id, address> calls = {};    // that hold a slot
-  connection_id next_call = first_call;
-};
 
 /// The decisions about one gRPC call. It has no socket and no clock. Three things end independently:
 ///
@@ -51,7 +36,9 @@ class grpc_stream {
   };
 
   grpc_stream(stream_id id, surroundings& around)
-      : id_(id), around_(around), began_(around.now), progress_(around.now) {}
+      : id_(id), around_(around), began_(around.now), progress_(around.now) {
+    request_.headers.reserve(8);
+  }
   ~grpc_stream();
   grpc_stream(const grpc_stream&) = delete;
   grpc_stream& operator=(const grpc_stream&) = delete;

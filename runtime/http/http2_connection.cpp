@@ -19,14 +19,19 @@ constexpr std::uint64_t stream_bytes = 2U << 10U;
 
 http2_connection::http2_connection(connection_id id, std::string address, server_context& server,
                                    grpc_directory& directory, time_point now)
-    : around_{.server = server,
+    : session_(http2_factory.load()(*this)),
+      around_{.server = server,
               .directory = directory,
-              .session = session_,
+              .session = *session_,
               .connection = id,
               .address = std::move(address),
               .now = now},
       quiet_since_(now),
-      resets_since_(now) {}
+      counting_since_(now) {
+  if (!directory.has_flooded(around_.address, now)) return;
+  server.metrics.evictions.Increment();
+  session_->end_for_load();
+}
 
 grpc_stream* http2_connection::find(stream_id stream) {
   const auto found = calls_.find(stream);
@@ -59,7 +64,19 @@ void http2_connection::request_ended(stream_id stream) {
 http2_session::listener::produced http2_connection::produce(stream_id stream,
                                                             std::span<char> buffer) {
   auto* call = find(stream);
-  return call == nullptr ? produced{} : call->produce(buffer);
+  const produced body = call == nullptr ? produced{} : call->produce(buffer);
+  if (body.bytes > 0) control_frames_ = 0;
+  return body;
+}
+
+void http2_connection::begin_next_second() {
+  if (around_.now < counting_since_ + std::chrono::seconds(1)) return;
+  counting_since_ = around_.now;
+  resets_ = control_frames_ = 0;
+}
+
+void http2_connection::control_frame_received() {
+  if (++control_frames_ > max_control_frames_per_second) session_->end_for_load();
 }
 
 // Resets of the server count too, because a client can provoke them.
@@ -67,14 +84,8 @@ void http2_connection::stream_closed(stream_id stream, bool has_error) {
   auto* call = find(stream);
   if (call == nullptr) return;
   if (head_began_ && head_began_->first == stream) head_began_.reset();
-  if (around_.now >= resets_since_ + std::chrono::seconds(1)) {
-    resets_since_ = around_.now;
-    resets_ = 0;
-  }
-  if ((has_error || !call->has_status()) && ++resets_ == max_resets_per_second + 1) {
-    around_.server.metrics.evictions.Increment();
-    session_.end_for_load();
-  }
+  if ((has_error || !call->has_status()) && ++resets_ > max_resets_per_second)
+    session_->end_for_load();
   call->closed();
   forget_if_over(stream);
 }
@@ -99,28 +110,34 @@ void http2_connection::received(std::string_view bytes, time_point now) {
   is_receiving_ = false;
   if (phase_ == phase::lingering) return around_.server.io.receive(around_.connection);
   if (phase_ != phase::open) return;
-  session_.receive(bytes);
+  begin_next_second();
+  const bool was_flooded = session_->is_flooded();
+  session_->receive(bytes);
   flush();
+  if (was_flooded || !session_->is_flooded()) return;
+  around_.server.metrics.evictions.Increment();
+  around_.directory.count_flood(around_.address, now);
 }
 
 void http2_connection::flush() {
   if (phase_ != phase::open) return;
   server_io& io = around_.server.io;
-  if (is_leaving_ && !std::exchange(has_sent_goaway_, true)) session_.go_away();
-  if (std::string output = sending_since_ ? "" : session_.take_output(output_piece_bytes);
+  if (is_leaving_ && !std::exchange(has_sent_goaway_, true)) session_->go_away();
+  if (std::string output = sending_since_ ? "" : session_->take_output(output_piece_bytes);
       !output.empty()) {
     sending_since_ = around_.now;
     sending_bytes_ = output.size();
     io.send(around_.connection, std::move(output));
   }
-  if (!sending_since_ && session_.has_ended()) {
+  if (!sending_since_ && session_->has_ended()) {
     phase_ = phase::lingering;
     quiet_since_ = around_.now;
     for_each_call([](grpc_stream& call) { call.closed(); });
     io.end_output(around_.connection);
-  } else if (session_.queued_frames() > max_queued_frames) {
+  } else if (session_->queued_frames() > max_queued_frames) {
     return;
   }
+  if (session_->is_flooded()) return;
   if (!std::exchange(is_receiving_, true)) io.receive(around_.connection);
 }
 

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -20,7 +21,10 @@ namespace troupe::http {
 class http2_connection final : private http2_session::listener {
  public:
   static constexpr std::uint32_t max_resets_per_second = 1000;
+  /// Clients send pings and window updates for the data that they get, so data starts this count anew.
+  static constexpr std::uint32_t max_control_frames_per_second = 1000;
 
+  /// `http2_factory` must be set.
   http2_connection(connection_id id, std::string address, server_context& server,
                    grpc_directory& directory, time_point now);
 
@@ -54,10 +58,12 @@ class http2_connection final : private http2_session::listener {
   void headers_ended(stream_id stream) override;
   void data_received(stream_id stream, std::string_view bytes) override;
   void request_ended(stream_id stream) override;
+  void control_frame_received() override;
   void stream_closed(stream_id stream, bool has_error) override;
   produced produce(stream_id stream, std::span<char> buffer) override;
 
   [[nodiscard]] grpc_stream* find(stream_id stream);
+  void begin_next_second();
   void flush();
   void forget_if_over(stream_id stream);
   template <class Event>
@@ -65,7 +71,7 @@ class http2_connection final : private http2_session::listener {
   [[nodiscard]] time_point goaway_deadline() const;
   [[nodiscard]] time_point socket_deadline() const;
 
-  http2_session session_{*this};
+  std::unique_ptr<http2_session> session_;
   grpc_stream::surroundings around_;
   std::map<stream_id, grpc_stream> calls_;
   phase phase_ = phase::open;
@@ -74,8 +80,9 @@ class http2_connection final : private http2_session::listener {
   std::optional<std::pair<stream_id, time_point>> head_began_;
   std::optional<time_point> sending_since_;  // of the piece at the socket
   std::uint64_t sending_bytes_ = 0;
-  time_point resets_since_;
+  time_point counting_since_;
   std::uint32_t resets_ = 0;
+  std::uint32_t control_frames_ = 0;
   bool is_receiving_ = false;
   bool is_leaving_ = false;
   bool has_sent_goaway_ = false;

@@ -3,22 +3,20 @@
 #include <troupe/http.hpp>
 #include <troupe/interface.hpp>
 
+#include <atomic>
 #include <cstdint>
-#include <exception>
 #include <memory>
 #include <span>
 #include <string>
 #include <string_view>
 
-struct nghttp2_session;
-
 namespace troupe::http {
 
 using stream_id = std::int32_t;
 
-/// The server's side of HTTP/2 (RFC 9113) as bytes in and bytes out. It wraps nghttp2, which checks frames,
-/// headers and windows. It has no socket and no clock.
-class http2_session {
+/// The server's side of HTTP/2 (RFC 9113) as bytes in and bytes out. It checks frames, headers and
+/// windows. It has no socket and no clock.
+class http2_session : public interface {
  public:
   static constexpr std::uint32_t max_streams = 128;
   static constexpr std::uint32_t stream_window_bytes = 256U << 10U;
@@ -33,6 +31,8 @@ class http2_session {
     /// The stream's window stays smaller by these bytes until they are `consume`d.
     virtual void data_received(stream_id stream, std::string_view bytes) = 0;
     virtual void request_ended(stream_id stream) = 0;
+    /// A frame has begun that neither opens a stream nor has data, such as a ping.
+    virtual void control_frame_received() = 0;
     virtual void stream_closed(stream_id stream, bool has_error) = 0;
 
     struct produced {
@@ -43,38 +43,30 @@ class http2_session {
     virtual produced produce(stream_id stream, std::span<char> buffer) = 0;
   };
 
-  explicit http2_session(listener& events);
-  http2_session(const http2_session&) = delete;
-  http2_session& operator=(const http2_session&) = delete;
-  ~http2_session() = default;
-
   /// Bytes that break the protocol end the session.
-  void receive(std::string_view bytes);
+  virtual void receive(std::string_view bytes) = 0;
   /// Returns what is to be sent, up to one frame more than `max_bytes`.
-  [[nodiscard]] std::string take_output(std::size_t max_bytes);
+  [[nodiscard]] virtual std::string take_output(std::size_t max_bytes) = 0;
 
-  void respond(stream_id stream, const http_fields& headers, bool has_body);
-  void resume(stream_id stream);
-  void consume(stream_id stream, std::size_t bytes);
-  void cancel(stream_id stream);
+  virtual void respond(stream_id stream, const http_fields& headers, bool has_body) = 0;
+  virtual void resume(stream_id stream) = 0;
+  virtual void consume(stream_id stream, std::size_t bytes) = 0;
+  virtual void cancel(stream_id stream) = 0;
   /// Accepts no further stream, and ends after the open ones.
-  void go_away();
+  virtual void go_away() = 0;
   /// Ends at once, and tells the client that it has caused too much load.
-  void end_for_load();
+  virtual void end_for_load() = 0;
 
-  [[nodiscard]] bool has_ended() const;
+  /// Whether the client has sent too many frames, or `end_for_load` was called. Nothing is received then.
+  [[nodiscard]] virtual bool is_flooded() const noexcept = 0;
+  [[nodiscard]] virtual bool has_ended() const = 0;
   /// The frames that wait for `take_output`.
-  [[nodiscard]] std::size_t queued_frames() const;
-
- private:
-  struct callbacks;
-
-  void check(long outcome);
-
-  listener& events_;
-  std::unique_ptr<nghttp2_session, void (*)(nghttp2_session*)> session_;
-  std::exception_ptr thrown_;  // by the listener; it must not pass through C
-  bool has_failed_ = false;    // nghttp2 must not be used any more
+  [[nodiscard]] virtual std::size_t queued_frames() const = 0;
 };
+
+/// Null until the program makes the route of a gRPC method. So only such programs link nghttp2.
+// NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): it says what the program has linked
+inline std::atomic<std::unique_ptr<http2_session> (*)(http2_session::listener&)> http2_factory =
+    nullptr;
 
 }  // namespace troupe::http

@@ -8,6 +8,7 @@
 #include <algorithm>
 
 #include "runtime/http/access_policy.hpp"
+#include "runtime/http/http2_session.hpp"
 #include "runtime/http/http_rules.hpp"
 
 namespace troupe::http {
@@ -23,7 +24,7 @@ int choose_protocol(SSL* /*connection*/, const unsigned char** chosen, unsigned 
     if (name == "http/1.1") return SSL_TLSEXT_ERR_NOACK;
     if (name == "h2") http2 = offered + offset + 1;
   }
-  if (http2 == nullptr) return SSL_TLSEXT_ERR_NOACK;
+  if (http2 == nullptr || http2_factory.load() == nullptr) return SSL_TLSEXT_ERR_NOACK;
   *chosen = http2;
   *size = 2;
   return SSL_TLSEXT_ERR_OK;

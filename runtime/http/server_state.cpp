@@ -1,10 +1,20 @@
 #include "runtime/http/server_state.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "runtime/http/http2_connection.hpp"
 
 namespace troupe::http {
+namespace {
+
+// Without any, the server speaks no HTTP/2.
+bool has_grpc_methods(const route_table& routes) {
+  const auto is_method = [](const route_ptr& route) { return is_grpc_route(*route); };
+  return http2_factory.load() != nullptr && std::ranges::any_of(routes.all(), is_method);
+}
+
+}  // namespace
 
 struct server_state::http2_part {
   grpc_directory directory;
@@ -88,7 +98,7 @@ void server_state::limit_bytes(std::optional<connection_id> spared, time_point n
 void server_state::received(connection_id id, std::string_view bytes, time_point now) {
   const auto plain = connections_.find(id);
   const auto start = plain == connections_.end() ? std::nullopt : plain->second.start_of_http2(bytes);
-  if (start) {
+  if (start && has_grpc_methods(context_.routes)) {
     http2_->connections.try_emplace(id, id, plain->second.address(), context_, http2_->directory, now);
     connections_.erase(plain);
     bytes = *start;

@@ -59,6 +59,11 @@ TEST(grpc_wire, a_status_message_keeps_every_byte_and_is_cut_between_characters)
   EXPECT_EQ(parse_grpc_code("17"), grpc_code::unknown);
 }
 
+TEST(a_server_without_grpc_methods, speaks_no_http_2) {
+  const simulated_grpc in_the_same_process;
+  EXPECT_EQ(simulated_server().call(frames::start()).status, 400);
+}
+
 TEST_F(grpc_serving, a_call_works_byte_by_byte_beside_http_1) {
   const auto id = connect();
   for (const char byte : frames::start() + frames::unary(1, "t/Echo", "tea")) write(id, {&byte, 1});
@@ -129,6 +134,15 @@ TEST_F(grpc_serving, a_defect_of_a_handler_is_logged_and_not_revealed) {
   EXPECT_NE(log_text().find("secret2"), std::string::npos);
 }
 
+TEST_F(grpc_serving, a_call_that_is_cancelled_while_it_reads_is_no_defect) {
+  const auto id = begin(frames::open(1, "t/Chat"));
+  settle();
+  write(id, frames::reset(1));
+  settle();
+  EXPECT_EQ(state.open_work(), 0U);
+  EXPECT_EQ(log_text().find("http_handler_failed"), std::string::npos);
+}
+
 TEST_F(grpc_serving, a_deadline_ends_the_call_and_stops_its_handler) {
   const auto id = begin(frames::unary(1, "t/Hold", "", {{"grpc-timeout", "50m"}}));
   EXPECT_EQ(held.at(0)->deadline(), now + 50ms);
@@ -174,6 +188,28 @@ TEST_F(grpc_serving, the_reset_after_a_thousand_in_a_second_ends_the_connection)
   EXPECT_TRUE(is_live());
 }
 
+TEST_F(grpc_serving, pings_are_limited_unless_data_flows_and_ten_floods_pause_their_address) {
+  const std::string ping = frames::frame(NGHTTP2_PING, 0, 0, "12345678");
+  const auto flood = [&](connection_id id, int count) {
+    while (count-- > 0) write(id, ping);
+    return client(id).goaway;
+  };
+  const auto id = begin("");  // Its start has two such frames.
+  EXPECT_EQ(flood(id, 998), std::nullopt);
+  write(id, frames::unary(1, "t/Echo", ""));
+  EXPECT_EQ(flood(id, 1000), std::nullopt);
+  EXPECT_EQ(flood(id, 1), NGHTTP2_ENHANCE_YOUR_CALM);
+  for (int count = 1; count < 10; ++count) {
+    EXPECT_EQ(echo_status(grpc_pack("")), "OK");
+    flood(begin(""), 999);
+  }
+  advance(1s - 1ns);
+  EXPECT_EQ(client(begin("")).goaway, NGHTTP2_ENHANCE_YOUR_CALM);
+  EXPECT_TRUE(is_live());
+  advance(1ns);
+  EXPECT_EQ(echo_status(grpc_pack("")), "OK");
+}
+
 TEST_F(grpc_serving, a_message_may_reach_the_limit_packed_or_not) {
   settings.body_limit_bytes = 5000;
   configure();
@@ -214,6 +250,8 @@ TEST_F(grpc_serving, broken_framing_and_headers_end_only_their_call) {
 TEST_F(grpc_serving, headers_are_limited_in_number_size_and_time) {
   EXPECT_EQ(echo_status(grpc_pack(""), http_fields(98, {"a", "b"})), "OK");
   EXPECT_EQ(echo_status(grpc_pack(""), http_fields(99, {"a", "b"})), "RESOURCE_EXHAUSTED");
+  EXPECT_EQ(echo_status(grpc_pack(""), {{std::string(600, 'a') + "-bin", std::string(31, ',')}}),
+            "RESOURCE_EXHAUSTED");
   // The other five take 241 bytes, and each counts 32 more than its text.
   EXPECT_EQ(echo_status(grpc_pack(""), {{"a", std::string(16384 - 241 - 33, 'b')}}), "OK");
   EXPECT_EQ(echo_status(grpc_pack(""), {{"a", std::string(16384 - 241 - 32, 'b')}}),

@@ -1,8 +1,9 @@
-#include "runtime/http/http2_session.hpp"
+#include "runtime/http/nghttp2_server.hpp"
 
 #include <nghttp2/nghttp2.h>
 
 #include <array>
+#include <exception>
 #include <new>
 #include <utility>
 #include <vector>
@@ -39,12 +40,38 @@ bool ends_stream(const nghttp2_frame& frame) {
          (frame.hd.flags & NGHTTP2_FLAG_END_STREAM) != 0;
 }
 
-}  // namespace
+class nghttp2_server final : public http2_session {
+ public:
+  explicit nghttp2_server(listener& events);
 
-struct http2_session::callbacks {
+  void receive(std::string_view bytes) override;
+  [[nodiscard]] std::string take_output(std::size_t max_bytes) override;
+  void respond(stream_id stream, const http_fields& headers, bool has_body) override;
+  void resume(stream_id stream) override;
+  void consume(stream_id stream, std::size_t bytes) override;
+  void cancel(stream_id stream) override;
+  void go_away() override;
+  void end_for_load() override;
+  [[nodiscard]] bool is_flooded() const noexcept override { return is_flooded_; }
+  [[nodiscard]] bool has_ended() const override;
+  [[nodiscard]] std::size_t queued_frames() const override;
+
+ private:
+  struct callbacks;
+
+  void check(long outcome);
+
+  listener& events_;
+  std::unique_ptr<nghttp2_session, void (*)(nghttp2_session*)> session_;
+  std::exception_ptr thrown_;  // by the listener; it must not pass through C
+  bool is_flooded_ = false;
+  bool has_failed_ = false;  // nghttp2 neither receives nor sends any more
+};
+
+struct nghttp2_server::callbacks {
   template <class Work>
   static int guard(void* data, const Work& work) noexcept {
-    auto& self = *static_cast<http2_session*>(data);
+    auto& self = *static_cast<nghttp2_server*>(data);
     try {
       work(self);
       return 0;
@@ -54,24 +81,31 @@ struct http2_session::callbacks {
     }
   }
 
+  static int begin_frame(nghttp2_session* /*session*/, const nghttp2_frame_hd* head, void* data) {
+    const bool has_data = head->type == NGHTTP2_DATA && head->length > 0;
+    if (has_data || head->type == NGHTTP2_HEADERS || head->type == NGHTTP2_RST_STREAM) return 0;
+    if (head->type == NGHTTP2_DATA && (head->flags & NGHTTP2_FLAG_END_STREAM) != 0) return 0;
+    return guard(data, [](nghttp2_server& self) { self.events_.control_frame_received(); });
+  }
+
   static int begin_headers(nghttp2_session* /*session*/, const nghttp2_frame* frame, void* data) {
     if (!is_request_head(*frame)) return 0;
     return guard(data,
-                 [&](http2_session& self) { self.events_.stream_opened(frame->hd.stream_id); });
+                 [&](nghttp2_server& self) { self.events_.stream_opened(frame->hd.stream_id); });
   }
 
   static int header(nghttp2_session* /*session*/, const nghttp2_frame* frame,
                     const std::uint8_t* name, std::size_t name_size, const std::uint8_t* value,
                     std::size_t value_size, std::uint8_t /*flags*/, void* data) {
     if (!is_request_head(*frame)) return 0;
-    return guard(data, [&](http2_session& self) {
+    return guard(data, [&](nghttp2_server& self) {
       self.events_.header_received(frame->hd.stream_id, view_of(name, name_size),
                                    view_of(value, value_size));
     });
   }
 
   static int frame_received(nghttp2_session* /*session*/, const nghttp2_frame* frame, void* data) {
-    return guard(data, [&](http2_session& self) {
+    return guard(data, [&](nghttp2_server& self) {
       if (is_request_head(*frame)) self.events_.headers_ended(frame->hd.stream_id);
       if (ends_stream(*frame)) self.events_.request_ended(frame->hd.stream_id);
     });
@@ -80,7 +114,7 @@ struct http2_session::callbacks {
   // The window of the connection opens at once, so that a slow stream does not hold up the others.
   static int chunk(nghttp2_session* session, std::uint8_t /*flags*/, stream_id stream,
                    const std::uint8_t* bytes, std::size_t size, void* data) {
-    return guard(data, [&](http2_session& self) {
+    return guard(data, [&](nghttp2_server& self) {
       self.check(nghttp2_session_consume_connection(session, size));
       self.events_.data_received(stream, view_of(bytes, size));
     });
@@ -91,14 +125,14 @@ struct http2_session::callbacks {
     const stream_id stream = frame->hd.stream_id;
     if (!ends_stream(*frame) || nghttp2_session_get_stream_remote_close(session, stream) != 0)
       return 0;
-    return guard(data, [&](http2_session& self) {
+    return guard(data, [&](nghttp2_server& self) {
       self.check(nghttp2_submit_rst_stream(session, 0, stream, NGHTTP2_NO_ERROR));
     });
   }
 
   static int closed(nghttp2_session* /*session*/, stream_id stream, std::uint32_t code,
                     void* data) {
-    return guard(data, [&](http2_session& self) {
+    return guard(data, [&](nghttp2_server& self) {
       self.events_.stream_closed(stream, code != NGHTTP2_NO_ERROR);
     });
   }
@@ -107,7 +141,7 @@ struct http2_session::callbacks {
                            std::size_t size, std::uint32_t* flags, nghttp2_data_source* /*source*/,
                            void* data) {
     listener::produced body;
-    const int failure = guard(data, [&](http2_session& self) {
+    const int failure = guard(data, [&](nghttp2_server& self) {
       body = self.events_.produce(stream, {reinterpret_cast<char*>(buffer), size});
       if (body.trailers == nullptr) return;
       *flags |= NGHTTP2_DATA_FLAG_EOF | NGHTTP2_DATA_FLAG_NO_END_STREAM;
@@ -120,12 +154,13 @@ struct http2_session::callbacks {
   }
 };
 
-http2_session::http2_session(listener& events)
+nghttp2_server::nghttp2_server(listener& events)
     : events_(events), session_(nullptr, &nghttp2_session_del) {
   nghttp2_session_callbacks* table = nullptr;
   check(nghttp2_session_callbacks_new(&table));
   const std::unique_ptr<nghttp2_session_callbacks, decltype(&nghttp2_session_callbacks_del)>
       table_owner(table, &nghttp2_session_callbacks_del);
+  nghttp2_session_callbacks_set_on_begin_frame_callback(table, &callbacks::begin_frame);
   nghttp2_session_callbacks_set_on_begin_headers_callback(table, &callbacks::begin_headers);
   nghttp2_session_callbacks_set_on_header_callback(table, &callbacks::header);
   nghttp2_session_callbacks_set_on_frame_recv_callback(table, &callbacks::frame_received);
@@ -155,21 +190,23 @@ http2_session::http2_session(listener& events)
 }
 
 // Other errors than the fatal ones say that a stream is closed already, which the listener learns too.
-void http2_session::check(long outcome) {
+void nghttp2_server::check(long outcome) {
   if (outcome < NGHTTP2_ERR_FATAL) has_failed_ = true;
   if (thrown_) std::rethrow_exception(std::exchange(thrown_, nullptr));
   if (outcome == NGHTTP2_ERR_NOMEM) throw std::bad_alloc();
 }
 
-void http2_session::receive(std::string_view bytes) {
-  if (has_failed_) return;
+void nghttp2_server::receive(std::string_view bytes) {
+  if (has_failed_ || is_flooded_) return;
   const auto* data = reinterpret_cast<const std::uint8_t*>(bytes.data());
   const ssize_t outcome = nghttp2_session_mem_recv(session_.get(), data, bytes.size());
   has_failed_ = has_failed_ || outcome < 0;
+  is_flooded_ = is_flooded_ || outcome == NGHTTP2_ERR_FLOODED ||
+                outcome == NGHTTP2_ERR_TOO_MANY_CONTINUATIONS;
   check(outcome);
 }
 
-std::string http2_session::take_output(std::size_t max_bytes) {
+std::string nghttp2_server::take_output(std::size_t max_bytes) {
   std::string output;
   while (!has_failed_ && output.size() < max_bytes) {
     const std::uint8_t* bytes = nullptr;
@@ -181,41 +218,48 @@ std::string http2_session::take_output(std::size_t max_bytes) {
   return output;
 }
 
-void http2_session::respond(stream_id stream, const http_fields& headers, bool has_body) {
+void nghttp2_server::respond(stream_id stream, const http_fields& headers, bool has_body) {
   const auto pairs = pairs_of(headers);
   const nghttp2_data_provider body{{}, &callbacks::read_body};
   check(nghttp2_submit_response(session_.get(), stream, pairs.data(), pairs.size(),
                                 has_body ? &body : nullptr));
 }
 
-void http2_session::resume(stream_id stream) {
+void nghttp2_server::resume(stream_id stream) {
   check(nghttp2_session_resume_data(session_.get(), stream));
 }
 
-void http2_session::consume(stream_id stream, std::size_t bytes) {
+void nghttp2_server::consume(stream_id stream, std::size_t bytes) {
   if (bytes > 0) check(nghttp2_session_consume_stream(session_.get(), stream, bytes));
 }
 
-void http2_session::cancel(stream_id stream) {
+void nghttp2_server::cancel(stream_id stream) {
   check(nghttp2_submit_rst_stream(session_.get(), 0, stream, NGHTTP2_CANCEL));
 }
 
-void http2_session::go_away() {
+void nghttp2_server::go_away() {
   const stream_id last = nghttp2_session_get_last_proc_stream_id(session_.get());
   check(nghttp2_submit_goaway(session_.get(), 0, last, NGHTTP2_NO_ERROR, nullptr, 0));
 }
 
-void http2_session::end_for_load() {
+void nghttp2_server::end_for_load() {
+  is_flooded_ = true;
   check(nghttp2_session_terminate_session(session_.get(), NGHTTP2_ENHANCE_YOUR_CALM));
 }
 
-bool http2_session::has_ended() const {
+bool nghttp2_server::has_ended() const {
   return has_failed_ || (nghttp2_session_want_read(session_.get()) == 0 &&
                          nghttp2_session_want_write(session_.get()) == 0);
 }
 
-std::size_t http2_session::queued_frames() const {
+std::size_t nghttp2_server::queued_frames() const {
   return nghttp2_session_get_outbound_queue_size(session_.get());
+}
+
+}  // namespace
+
+std::unique_ptr<http2_session> make_nghttp2_server(http2_session::listener& events) {
+  return std::make_unique<nghttp2_server>(events);
 }
 
 }  // namespace troupe::http

@@ -1,0 +1,3 @@
+# Only `./dev bench grpc` and `./dev check grpc_faults` build it.
+troupe_program(troupe-grpc-echo SOURCES echo_node.cpp LIBRARIES troupe_runtime troupe_grpc)
+set_target_properties(troupe-grpc-echo PROPERTIES EXCLUDE_FROM_ALL TRUE)
