@@ -6,7 +6,7 @@ set(troupe_O3 "actors/trees/" "actors/detection/(records/|models/)?troupe" "benc
 # The runtime gets -O1, except for what a call, a request or a packet passes. With -O0 the linker could pick the slow
 # copy of a template for all callers.
 set(troupe_O2
-  "runtime/(supervision|routing|interceptors|service|node|telemetry|http|bridge)/troupe"
+  "runtime/(supervision|routing|interceptors|service|pipeline|node|telemetry|http|bridge)/troupe"
   "runtime/(drivers/(redis|cluster)|modules/discovery(/wire)?)/troupe"
   "runtime/.*/troupe_(traffic_split|detection_input|tracing_files)$" "chaos/(engine|cluster)/")
 set(troupe_O1 "runtime/" "chaos/" "bench/load/" "actors/(alerts|assessment|jobs|models|detection/(baseline|rules))/"

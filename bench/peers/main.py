@@ -60,12 +60,12 @@ def prepare_erlang() -> Contestant:
 def prepare_pekko() -> list[Contestant]:
     programs = install("openjdk", JDK_VERSION)
     jars = BUILD / f"pekko-{PEKKO_VERSION}"
-    if not jars.is_dir():
+    if not any(jars.glob("pekko-stream*")):
         print(f"peers: installing Pekko {PEKKO_VERSION}", file=sys.stderr)
         output_of("mvn", "-q", "-B", "-f", shutil.copy(SOURCES / "pom.xml", BUILD), f"-Dmaven.repo.local={BUILD}/maven",
                   f"-Dpekko.version={PEKKO_VERSION}", f"-DoutputDirectory={jars}",
                   "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies")
-    output_of(programs / "javac", "-cp", jars / "*", "-d", BUILD / "classes", SOURCES / "Pekko.java")
+    output_of(programs / "javac", "-cp", jars / "*", "-d", BUILD / "classes", *SOURCES.glob("*.java"))
     java = [str(programs / "java"), "-XX:+UseParallelGC", "-Xms1g", "-Xmx1g", "-cp", f"{BUILD}/classes:{jars}/*"]
     return [Contestant("Pekko", [*java, "Pekko"], warm_up_seconds=7),
             Contestant("Pekko, no timeout", [*java, "-Dtell=true", "Pekko"], workloads=("request",), warm_up_seconds=7)]

@@ -9,5 +9,10 @@
       <artifactId>pekko-actor-typed_2.13</artifactId>
       <version>${pekko.version}</version> <!-- main.py sets it -->
     </dependency>
+    <dependency>
+      <groupId>org.apache.pekko</groupId>
+      <artifactId>pekko-stream_2.13</artifactId>
+      <version>${pekko.version}</version>
+    </dependency>
   </dependencies>
 </project>

@@ -3,7 +3,7 @@
 cmake_minimum_required(VERSION 3.22)
 project(troupe_examples LANGUAGES CXX)
 
-find_package(troupe REQUIRED COMPONENTS alerts cluster discovery jobs program protobuf rollouts simulation tracing)
+find_package(troupe REQUIRED COMPONENTS alerts cluster discovery jobs kafka pipelines program protobuf rollouts simulation tracing)
 find_package(GTest REQUIRED)
 
 foreach(example first_service nested_calls caf_actors module)
@@ -31,6 +31,9 @@ foreach(example cluster orders orders_test)
   target_link_libraries(${example} PRIVATE shop_messages)
 endforeach()
 target_link_libraries(orders_test PRIVATE troupe::simulation GTest::gtest_main)
+
+add_executable(scoring scoring.cpp)
+target_link_libraries(scoring PRIVATE troupe::pipelines troupe::kafka troupe::cluster troupe::rollouts)
 
 add_executable(teashop teashop/main.cpp)
 target_link_libraries(teashop PRIVATE shop_messages troupe::protobuf

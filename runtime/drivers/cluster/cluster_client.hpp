@@ -1,12 +1,13 @@
 #pragma once
 
 #include "runtime/drivers/cluster/cluster_hub.hpp"
+#include "runtime/service/draining_client.hpp"
 
 namespace troupe::cluster {
 
 /// The client behind a `cluster_service`. A call that a free worker of this node can take is neither
 /// encoded nor seen by the cluster's actor.
-class cluster_client final : public detail::hosted_client {
+class cluster_client final : public detail::hosted_client, public detail::draining_client {
  public:
   struct target {
     std::shared_ptr<const cluster_hub> hub;
@@ -22,6 +23,9 @@ class cluster_client final : public detail::hosted_client {
 
   [[nodiscard]] std::shared_ptr<cluster_client> for_key(std::string key) const {
     return std::make_shared<cluster_client>(target_, std::move(key));
+  }
+  [[nodiscard]] std::shared_ptr<detail::open_request_count> awaited_calls() const override {
+    return target_->hub->open_calls;
   }
   void count_rejection() override;
   [[nodiscard]] error invalidate(const detail::any_value& request) override;

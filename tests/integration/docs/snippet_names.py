@@ -52,6 +52,7 @@ OF_PAGE = {
         struct counting : std::suspend_always { int await_resume(); };
         struct counter { counting count(std::string); } database;
         extern std::map<int, int> known; void on_price(troupe::result<double>);""",
+    "detection_node": "extern troupe::module_context node; extern troupe::source_of<troupe::traffic_piece> source;",
     "explanations": """
         extern troupe::discovery_node node; extern troupe::discovery_request request;
         std::string describe_as_json(const auto&, const auto&) { return {}; }""",
@@ -65,7 +66,7 @@ OF_PAGE = {
         struct pdf_reader { std::string operator()(const std::string&); }; extern std::string upload;
         using Features = shop::Order; using Score = shop::Price;""",
     "jobs": "void send_report();",
-    "kafka": "order parse_order(std::string_view);",
+    "kafka": "order parse_order(std::string_view); extern troupe::service<shop::Order, shop::Price> quotes;",
     "migrating-from-caf": """
         struct session_table {}; struct booking { int number; }; struct balance {};
         template <class Inspector> auto inspect(Inspector& inspector, booking& value) { return inspector(value.number); }
@@ -79,6 +80,7 @@ OF_PAGE = {
         extern decltype(troupe::command::run) sell_command; counts read_counts(troupe::durable_store);
         extern troupe::module_context node_; extern troupe::durable_store store_;
         extern std::shared_ptr<troupe::service_version> acme_, first_;""",
+    "pipelines": "struct invoice {}; extern troupe::service<double, invoice> taxes; void print(const invoice&);",
     "privacy": "using shop = any_module; extern std::vector<troupe::migration> steps;",
     "retraining": """
         struct sale { std::string id; } order; std::string encode(sale);

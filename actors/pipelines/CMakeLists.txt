@@ -1,0 +1,1 @@
+troupe_core_library(pipelines SOURCES flow.cpp)

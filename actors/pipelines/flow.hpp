@@ -1,0 +1,167 @@
+#pragma once
+
+#include <troupe/error.hpp>
+#include <troupe/ids.hpp>
+
+#include <cstdint>
+#include <limits>
+#include <memory>
+#include <optional>
+#include <queue>
+#include <span>
+#include <string>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+namespace troupe::pipelines {
+
+using flow_value = std::shared_ptr<const void>;
+
+struct stage_rules {
+  std::uint32_t concurrent = std::numeric_limits<std::uint32_t>::max();
+  bool is_ordered = false;
+  std::uint32_t attempts = 0;  // 0: no limit
+  bool counts_rejections = false;
+  duration pause = std::chrono::milliseconds(10);
+  duration max_pause = std::chrono::seconds(2);
+};
+
+/// Why a piece is a dead letter.
+struct piece_failure {
+  std::size_t stage = 0;
+  error reason;
+  std::uint32_t attempts = 0;
+};
+
+/// The order to call a stage, or to write to a sink.
+struct flow_call {
+  std::uint64_t ticket = 0;
+  std::size_t stage = 0;
+  std::uint32_t item = 0;
+  flow_value value = {};
+  std::shared_ptr<const piece_failure> failure = {};  // for the dead letters
+};
+
+struct stage_counts {
+  std::uint64_t waiting = 0;
+  std::uint64_t open = 0;
+  // The rest counts from the last report.
+  std::uint64_t completed = 0;
+  std::uint64_t retries = 0;
+  std::uint64_t failed = 0;
+  double held_seconds = 0;
+};
+
+struct flow_report {
+  std::vector<stage_counts> stages = {};
+  // The stage that has held the most, if the source had no credit for more than half of the time.
+  std::optional<std::size_t> bottleneck = {};
+};
+
+/// Decides what happens to the items of one pipeline: credit, the order of each key, further attempts, dead letters
+/// and acknowledgement. It calls nobody and knows no types.
+///
+/// An item of the source enters the first stage as one piece. A call turns a piece into any number of pieces of the
+/// next stage, and the item is finished when it has no piece left. The last stage is the sink, and the dead letters
+/// come after it.
+///
+///   behind its key --> ready --> open --> pieces of the next stage
+///                        ^        |   \-> a piece of the dead letters
+///                        +- pause +
+///
+/// A stage begins no call while the next one, or the dead letters, hold `max_items` pieces. So stages that multiply
+/// pieces cannot fill the memory.
+class flow {
+ public:
+  /// `stages` ends with the sink.
+  flow(std::uint32_t max_items, const std::vector<stage_rules>& stages);
+
+  [[nodiscard]] std::uint32_t under_way() const noexcept { return under_way_; }
+  [[nodiscard]] std::uint32_t credit() const noexcept { return max_items_ - under_way_; }
+
+  /// Returns the number of the item, which is below `max_items` and is used again after `take_finished`. Throws
+  /// std::logic_error without credit.
+  [[nodiscard]] std::uint32_t admit(flow_value value, const std::string& key);
+
+  /// Lets time pass, which ends pauses.
+  void advance(time_point now);
+  /// When the next pause ends, or `time_point::max()`.
+  [[nodiscard]] time_point next_due() const;
+  /// Later stages come first.
+  [[nodiscard]] std::optional<flow_call> next_call();
+
+  /// `nullopt` if the ticket is not that of an open call. The next two need one that is.
+  [[nodiscard]] std::optional<std::size_t> stage_of(std::uint64_t ticket) const;
+  /// Moves from the outputs.
+  void complete(std::uint64_t ticket, std::span<flow_value> outputs);
+  void fail(std::uint64_t ticket, const error& reason);
+
+  /// The items to acknowledge. Their credit comes back with this call.
+  [[nodiscard]] std::vector<std::uint32_t> take_finished();
+  [[nodiscard]] flow_report take_report();
+
+ private:
+  static constexpr std::uint32_t none = std::numeric_limits<std::uint32_t>::max();
+
+  /// Pieces in the order of their arrival, linked by `piece::next`.
+  struct piece_queue {
+    std::uint32_t first = none;
+    std::uint32_t last = none;
+  };
+  /// The pieces of one key in one stage.
+  struct lane {
+    bool is_busy = false;
+    piece_queue behind = {};
+  };
+  struct key_state {
+    std::uint32_t items = 0;
+    std::vector<lane> lanes = {};
+  };
+  struct item_state {
+    std::uint64_t pieces = 0;
+    std::pair<const std::string, key_state>* key = nullptr;
+  };
+  struct piece {
+    flow_value value = {};
+    std::shared_ptr<const piece_failure> failure = {};
+    std::uint64_t ticket = 0;  // 0 unless it is open
+    std::size_t stage = 0;
+    std::uint32_t item = 0;
+    std::uint32_t next = none;
+    std::uint32_t failures = 0;
+    duration pause{0};
+  };
+  struct stage_state {
+    stage_rules rules;
+    piece_queue ready = {};
+    stage_counts counts = {};
+  };
+  using pause_end = std::pair<time_point, std::uint32_t>;
+
+  void enter(piece added);
+  void leave(std::uint32_t index);
+  void push(piece_queue& queue, std::uint32_t index);
+  [[nodiscard]] std::uint32_t pop(piece_queue& queue);
+  [[nodiscard]] lane* lane_of(const piece& member);
+  /// The stage whose pieces keep this one from beginning calls.
+  [[nodiscard]] std::optional<std::size_t> blocker_of(std::size_t stage) const;
+
+  std::uint32_t max_items_;
+  std::uint32_t under_way_ = 0;
+  bool has_order_ = false;
+  std::vector<stage_state> stages_;
+  std::vector<item_state> items_;
+  std::vector<std::uint32_t> free_items_;
+  std::vector<std::uint32_t> finished_;
+  std::vector<piece> pieces_;
+  piece_queue free_pieces_;
+  std::unordered_map<std::string, key_state> keys_;
+  std::priority_queue<pause_end, std::vector<pause_end>, std::greater<>> pauses_;
+  std::uint32_t calls_ = 0;
+  std::optional<time_point> now_;
+  duration stall_balance_{
+      0};  // the time without credit less the time with it, since the last report
+};
+
+}  // namespace troupe::pipelines

@@ -1,0 +1,116 @@
+// The functions behind <troupe/pipeline_inlet.hpp>.
+
+#include <troupe/pipeline_inlet.hpp>
+
+#include <deque>
+#include <map>
+#include <mutex>
+#include <stdexcept>
+
+namespace troupe::detail {
+
+class inlet_queue {
+ public:
+  inlet_queue(std::size_t capacity, overflow_rule rule) : capacity_(capacity), rule_(rule) {
+    if (capacity == 0) throw std::invalid_argument("the capacity of an inlet is at least 1");
+  }
+
+  error offer(source_item item) {
+    std::unique_lock hold(lock_);
+    if (is_closed_) return {errc::stopping, "the pipeline takes no more items"};
+    if (waiting_.size() >= capacity_) {
+      if (rule_ == overflow_rule::reject)
+        return {errc::overloaded, "the inlet of the pipeline is full; offer the item again later"};
+      ++dropped_;
+      if (rule_ == overflow_rule::drop_newest) return wake(std::move(hold), dropped_ == 1);
+      waiting_.pop_front();
+    }
+    item.info.origin = {.offset = next_offset_++};
+    waiting_.push_back(std::move(item));
+    return wake(std::move(hold), waiting_.size() == 1 || dropped_ == 1);
+  }
+
+  void close() {
+    std::unique_lock hold(lock_);
+    is_closed_ = true;
+    static_cast<void>(wake(std::move(hold), true));
+  }
+
+  /// A new reader gets again what the last one has not acknowledged.
+  void attach(std::function<void()> wake_reader) {
+    const std::lock_guard hold(lock_);
+    wake_ = std::move(wake_reader);
+    for (auto item = taken_.rbegin(); item != taken_.rend(); ++item)
+      waiting_.push_front(std::move(item->second));
+    taken_.clear();
+  }
+
+  void read(read_buffer& buffer) {
+    const std::lock_guard hold(lock_);
+    for (; !waiting_.empty() && buffer.items.size() < buffer.credit; waiting_.pop_front()) {
+      taken_.emplace_hint(taken_.end(), waiting_.front().info.origin.offset, waiting_.front());
+      buffer.items.push_back(std::move(waiting_.front()));
+    }
+    buffer.dropped = std::exchange(dropped_, 0);
+    buffer.has_ended = is_closed_ && waiting_.empty();
+  }
+
+  void acknowledge(std::span<const item_origin> items) {
+    const std::lock_guard hold(lock_);
+    for (const item_origin& origin : items) taken_.erase(origin.offset);
+  }
+
+ private:
+  error wake(std::unique_lock<std::mutex> hold, bool is_news) const {
+    const std::function<void()> wake_reader = is_news ? wake_ : nullptr;
+    hold.unlock();
+    if (wake_reader) wake_reader();
+    return {};
+  }
+
+  const std::size_t capacity_;
+  const overflow_rule rule_;
+  std::mutex lock_;  // of all that follows, because any thread may offer items
+  std::deque<source_item> waiting_;
+  std::map<std::uint64_t, source_item> taken_;  // by their offsets
+  std::uint64_t next_offset_ = 0;
+  std::uint64_t dropped_ = 0;
+  bool is_closed_ = false;
+  std::function<void()> wake_;
+};
+
+namespace {
+
+class inlet_reader final : public any_source {
+ public:
+  explicit inlet_reader(std::shared_ptr<inlet_queue> queue) : queue_(std::move(queue)) {}
+
+  void read_any(read_buffer& buffer) override { queue_->read(buffer); }
+  void acknowledge(std::span<const item_origin> items) override { queue_->acknowledge(items); }
+  bool begin_drain() override {
+    queue_->close();
+    return true;
+  }
+  void close() override { queue_->close(); }
+
+ private:
+  std::shared_ptr<inlet_queue> queue_;
+};
+
+}  // namespace
+
+std::shared_ptr<inlet_queue> make_inlet_queue(std::size_t capacity, overflow_rule rule) {
+  return std::make_shared<inlet_queue>(capacity, rule);
+}
+
+error offer_to(inlet_queue& queue, source_item item) { return queue.offer(std::move(item)); }
+
+void close_inlet(inlet_queue& queue) { queue.close(); }
+
+std::unique_ptr<any_source> read_inlet(std::shared_ptr<inlet_queue> queue,
+                                       pipeline_context& context) {
+  queue->attach(context.wake);
+  return std::make_unique<inlet_reader>(std::move(queue));
+}
+
+}  // namespace troupe::detail

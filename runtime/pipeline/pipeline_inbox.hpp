@@ -1,0 +1,107 @@
+#pragma once
+
+#include <troupe/pipeline_ends.hpp>
+
+#include <mutex>
+#include <optional>
+
+#include "runtime/service/open_request_count.hpp"
+
+namespace troupe::pipelines {
+
+using request_counts = std::vector<std::shared_ptr<detail::open_request_count>>;
+
+/// Makes the stop of the node wait, as an open request does.
+class stop_delay {
+ public:
+  explicit stop_delay(const request_counts& counts) : counts_(counts) {
+    for (const auto& count : counts_) count->add();
+  }
+  stop_delay(const stop_delay&) = delete;
+  stop_delay& operator=(const stop_delay&) = delete;
+  ~stop_delay() {
+    for (const auto& count : counts_) count->remove();
+  }
+
+ private:
+  const request_counts& counts_;
+};
+
+/// Collects responses, receipts and wake-ups for one incarnation of a pipeline's worker, which gets one message for
+/// all that arrive before its next turn. Thread-safe.
+class pipeline_inbox final : public detail::write_listener {
+ public:
+  struct outcome {
+    std::uint64_t ticket = 0;
+    detail::any_result response;
+  };
+
+  explicit pipeline_inbox(request_counts open_requests) : open_requests_(std::move(open_requests)) {
+    delay_.emplace(open_requests_);
+  }
+
+  void on_written(std::uint64_t ticket, error reason) override {
+    add(ticket, reason ? detail::any_result(std::move(reason)) : detail::any_value());
+  }
+  void add(std::uint64_t ticket, detail::any_result response) {
+    std::unique_lock hold(lock_);
+    if (is_closed_) return;
+    outcomes_.push_back({ticket, std::move(response)});
+    schedule(std::move(hold));
+  }
+  void wake() {
+    std::unique_lock hold(lock_);
+    is_woken_ = true;
+    schedule(std::move(hold));
+  }
+
+  // The rest is for the worker.
+
+  /// `turn` is called on the worker. It calls `take` and `end_turn`.
+  void open(std::shared_ptr<detail::worker_scope> scope, std::function<void()> turn) {
+    const std::lock_guard hold(lock_);
+    scope_ = std::move(scope);
+    turn_ = std::move(turn);
+  }
+  /// Exchanges the outcomes for the memory of an empty vector. Returns whether `wake` was called.
+  [[nodiscard]] bool take(std::vector<outcome>& outcomes) {
+    const std::lock_guard hold(lock_);
+    outcomes_.swap(outcomes);
+    return std::exchange(is_woken_, false);
+  }
+  /// The stop of the node waits while a turn is due or items are under way.
+  void end_turn(bool needs_another, bool has_items) {
+    std::unique_lock hold(lock_);
+    is_scheduled_ = false;
+    if (needs_another || is_woken_ || !outcomes_.empty()) return schedule(std::move(hold));
+    if (!has_items) delay_.reset();
+  }
+  void request_turn() { schedule(std::unique_lock(lock_)); }
+  void close() {
+    const std::lock_guard hold(lock_);
+    is_closed_ = true;
+    scope_ = nullptr;
+    delay_.reset();
+  }
+
+ private:
+  void schedule(std::unique_lock<std::mutex> hold) {
+    if (is_closed_ || std::exchange(is_scheduled_, true)) return;
+    if (!delay_) delay_.emplace(open_requests_);
+    const std::shared_ptr<detail::worker_scope> scope = scope_;
+    hold.unlock();
+    scope->post(0, turn_);
+  }
+
+  const request_counts open_requests_;
+  std::function<void()> turn_;
+  std::mutex lock_;  // of all that follows
+  std::shared_ptr<detail::worker_scope> scope_;
+  std::vector<outcome> outcomes_;
+  std::optional<stop_delay> delay_;
+  bool is_scheduled_ = true;  // The worker takes its first turn by itself.
+  bool is_woken_ = true;
+  bool is_closed_ = false;
+};
+
+}  // namespace troupe::pipelines

@@ -1,0 +1,80 @@
+#pragma once
+
+#include <troupe/keeper.hpp>
+#include <troupe/module/alarm.hpp>
+
+#include "actors/pipelines/flow.hpp"
+#include "runtime/pipeline/pipeline_inbox.hpp"
+#include "runtime/pipeline/pipeline_state.hpp"
+#include "runtime/service/service_host.hpp"
+
+namespace troupe::pipelines {
+
+/// The supervised worker of a pipeline. It owns the source and the sinks, and executes the orders of a `flow`. It
+/// works in turns: take the responses, acknowledge, read, call. It has a thread of its own if the source or a sink blocks.
+class pipeline_worker {
+ public:
+  struct dependencies {
+    std::shared_ptr<pipeline_state> state;
+    std::shared_ptr<detail::service_host> host;
+    request_counts open_requests;  // for which the stop of the node waits
+  };
+
+  pipeline_worker(dependencies deps, worker_context& context);
+  pipeline_worker(const pipeline_worker&) = delete;  // Its timers refer to it.
+  pipeline_worker& operator=(const pipeline_worker&) = delete;
+  ~pipeline_worker();
+
+  /// Nobody calls it. With this request, no cluster offers it and no key of `services` changes it.
+  void operator()(const detail::keeper_request& /*request*/) const {}
+
+ private:
+  enum class phase : std::uint8_t { running, emptying_source, draining, closed };
+
+  struct open_item {
+    detail::source_item read = {};
+    request_id id = {};
+    detail::shared_attributes attributes = {};  // with the routing key
+    trace_span span = {};
+  };
+
+  void take_turn();
+  void apply(pipeline_inbox::outcome& outcome);
+  void acknowledge();
+  void follow_drain(bool is_woken);
+  void read(time_point now, bool is_woken);
+  void admit(detail::source_item item);
+  void execute(flow_call call, time_point now);
+  void call_stage(flow_call call, time_point now);
+  void write_dead_letter(const flow_call& call);
+  void publish(time_point now);
+  void set_timer(time_point now);
+  [[nodiscard]] bool is_node_stopping() const;
+
+  const dependencies deps_;
+  const detail::pipeline_definition& definition_;
+  const std::shared_ptr<metric_registry> metrics_;
+  const std::shared_ptr<detail::tracer> traces_;
+  const logger log_;
+  const worker_timers timers_;
+  const bool may_wait_;
+  const std::shared_ptr<pipeline_inbox> inbox_;
+  flow flow_;
+  pipeline_status status_;
+  std::vector<open_item> items_;  // by their numbers in `flow_`
+  std::unique_ptr<detail::any_source> source_;
+  std::unique_ptr<detail::any_sink> sink_;
+  std::unique_ptr<detail::any_sink> dead_letters_;  // may be null
+  phase phase_ = phase::running;
+  bool source_has_more_ = false;
+  time_point next_poll_ = {};
+  time_point next_report_ = {};
+  bool has_news_ = true;  // that are not published
+  alarm alarm_;
+  // These only keep their memory between turns.
+  std::vector<pipeline_inbox::outcome> outcomes_;
+  std::vector<detail::any_value> outputs_;
+  std::vector<detail::source_item> read_items_;
+};
+
+}  // namespace troupe::pipelines

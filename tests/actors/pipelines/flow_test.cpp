@@ -1,0 +1,89 @@
+#include "actors/pipelines/flow.hpp"
+
+#include <gtest/gtest.h>
+
+namespace troupe::pipelines {
+namespace {
+
+using namespace std::chrono_literals;
+using item_numbers = std::vector<std::uint32_t>;
+
+void pass(flow& items, const flow_call& call, std::size_t outputs = 1) {
+  std::vector<flow_value> values(outputs, call.value);
+  items.complete(call.ticket, values);
+}
+
+TEST(flow, gives_credit_back_when_the_sink_has_all_pieces_of_an_item) {
+  flow items(1, {{}, {}});
+  const std::uint32_t item = items.admit(nullptr, "");
+  EXPECT_THROW(static_cast<void>(items.admit(nullptr, "")), std::logic_error);
+  pass(items, items.next_call().value(), 2);
+  const flow_call first = items.next_call().value();
+  pass(items, first, 0);
+  EXPECT_FALSE(items.stage_of(first.ticket));
+  EXPECT_EQ(items.take_finished(), item_numbers{});
+  EXPECT_EQ(items.credit(), 0U);
+  pass(items, items.next_call().value(), 0);
+  EXPECT_EQ(items.take_finished(), item_numbers{item});
+  EXPECT_EQ(items.credit(), 1U);
+}
+
+TEST(flow, keeps_a_key_waiting_through_a_pause_and_lets_other_keys_pass) {
+  flow items(9, {{.is_ordered = true}});
+  items.advance({});
+  for (const char* key : {"a", "a", "b"}) static_cast<void>(items.admit(nullptr, key));
+  items.fail(items.next_call().value().ticket, {errc::crashed, ""});
+  EXPECT_EQ(items.next_call().value().item, 2U);
+  items.advance(time_point(10ms - 1ns));
+  EXPECT_FALSE(items.next_call());
+  items.advance(time_point(10ms));
+  const flow_call again = items.next_call().value();
+  EXPECT_EQ(again.item, 0U);
+  EXPECT_FALSE(items.next_call());
+  pass(items, again, 0);
+  EXPECT_EQ(items.next_call().value().item, 1U);
+}
+
+TEST(flow, makes_a_dead_letter_at_the_last_attempt_and_counts_no_rejection) {
+  flow items(9, {{.attempts = 2, .max_pause = 30ms}});
+  time_point now;
+  items.advance(now);
+  static_cast<void>(items.admit(nullptr, ""));
+  const auto pause_after = [&](const error& reason) {
+    items.fail(items.next_call().value().ticket, reason);
+    const duration pause = items.next_due() - now;
+    items.advance(now += pause);
+    return pause;
+  };
+  EXPECT_EQ(pause_after({errc::crashed, ""}), 10ms);
+  EXPECT_EQ(pause_after({errc::unavailable, ""}), 20ms);
+  EXPECT_EQ(pause_after({errc::overloaded, ""}), 30ms);
+  EXPECT_EQ(pause_after({errc::rate_limited, "", 1s}), 1s);
+  items.fail(items.next_call().value().ticket, {errc::deadline_exceeded, ""});
+  EXPECT_EQ(pause_after({errc::bad_input, "the dead letters fail as well"}), 10ms);
+  const flow_call letter = items.next_call().value();
+  EXPECT_EQ(letter.failure->attempts, 2U);
+  EXPECT_EQ(letter.failure->reason.code, errc::deadline_exceeded);
+  EXPECT_EQ(items.take_finished(), item_numbers{});
+  pass(items, letter, 0);
+  EXPECT_EQ(items.take_finished(), item_numbers{0});
+}
+
+TEST(flow, stops_a_stage_that_multiplies_while_the_next_is_full_and_blames_that_one) {
+  flow items(4, {{.concurrent = 1}, {.concurrent = 1}});
+  items.advance({});
+  for (int count = 0; count < 4; ++count) static_cast<void>(items.admit(nullptr, ""));
+  pass(items, items.next_call().value(), 4);
+  const flow_call write = items.next_call().value();
+  EXPECT_FALSE(items.next_call());
+  items.advance(time_point(1s));
+  const flow_report report = items.take_report();
+  EXPECT_EQ(report.bottleneck, 1U);
+  EXPECT_EQ(report.stages[1].held_seconds, 7);
+  pass(items, write, 0);
+  EXPECT_EQ(items.next_call().value().stage, 1U);
+  EXPECT_EQ(items.next_call().value().stage, 0U);
+}
+
+}  // namespace
+}  // namespace troupe::pipelines
