@@ -302,11 +302,13 @@ json take_element(std::string_view& data) {
   }
 }
 
-json elements_of(const tensor& output) {
+json elements_of(const tensor& output, std::size_t& values_left) {
   json list = json::array();
   with_element(output.datatype, [&]<class Element>(Element) {
-    for (std::string_view rest = output.data; !rest.empty();)
+    for (std::string_view rest = output.data; !rest.empty(); --values_left) {
+      require(values_left > 0, "JSON takes 4,194,304 values at most; ask for binary_data");
       list.push_back(take_element<Element>(rest));
+    }
   });
   return list;
 }
@@ -322,13 +324,14 @@ http_body body_of(const inference_response& response, const response_form& form)
   json document{{"model_name", response.model}, {"id", form.id}, {"outputs", json::array()}};
   if (!response.version.empty()) document["model_version"] = response.version;
   std::vector<std::string_view> binary;
+  std::size_t values_left = 1U << 22U;  // Each takes some 50 bytes until the text is written.
   for (std::size_t index = 0; index < response.outputs.size(); ++index) {
     const tensor& output = response.outputs[index];
     json entry{{"name", output.name}, {"datatype", output.datatype}, {"shape", output.shape}};
     if (form.outputs.empty() ? form.is_binary : form.outputs.at(index).is_binary) {
       entry["parameters"]["binary_data_size"] = binary.emplace_back(output.data).size();
     } else {
-      for_tensor(output.name, [&] { entry["data"] = elements_of(output); });
+      for_tensor(output.name, [&] { entry["data"] = elements_of(output, values_left); });
     }
     document["outputs"].push_back(std::move(entry));
   }

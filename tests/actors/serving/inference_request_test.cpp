@@ -77,6 +77,15 @@ TEST(binary_data, carries_what_json_cannot) {
   }
 }
 
+TEST(a_response_in_json, has_a_limit_for_the_values_of_all_its_tensors) {
+  const tensor most{"a", "BOOL", {1 << 22}, std::string(1U << 22U, '\0')};
+  const inference_response response{"m", "", {most, {"b", "BOOL", {1}, "\1"}}};
+  const auto body = write_http(response, {});
+  ASSERT_FALSE(body);
+  EXPECT_TRUE(contains(body.error().text, "'b': JSON takes 4,194,304 values"));
+  EXPECT_TRUE(write_http(response, {.is_binary = true}));
+}
+
 TEST(a_tensor_in_protobuf, has_either_typed_or_raw_contents) {
   proto::ModelInferRequest message;
   auto& input = *message.add_inputs();

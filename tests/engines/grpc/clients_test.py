@@ -150,6 +150,19 @@ class Node(WithNode):
             self.assertEqual(by_grpc["incidents"], json.load(response)["incidents"])
         self.assert_status(grpc.StatusCode.INVALID_ARGUMENT, lambda: detect(request(input=b"\0\1\2"), timeout=TIME))
 
+    def test_a_token_reaches_only_its_projects(self):
+        made = subprocess.run([PROGRAMS / "troupe", "token", "operator", "ben", "--project", "office", "--set",
+                               f"http.token_file={self.folder}/token"], text=True, capture_output=True, check=True)
+        token = ("authorization", "Bearer " + made.stdout.split()[0])
+        self.start_troupe("node", "--set", "learning.enabled=true", "--set", "http.writes_need_operator=true")
+        capture = (ROOT / "tests/captures/dns.pcap").read_bytes()
+        for name, field in ("Detection/Detect", "input"), ("Discovery/Discover", "capture"):
+            call, request = self.method("troupe.wire." + name)
+            message = request(**{field: capture})
+            call(message, metadata=[token, ("troupe-project", "office")], timeout=TIME)
+            for metadata in [token, ("troupe-project", "lab")], [("troupe-project", "office")]:
+                self.assert_status(grpc.StatusCode.PERMISSION_DENIED, lambda: call(message, metadata=metadata, timeout=TIME))
+
     def test_health_needs_no_token_and_reports_the_stop(self):
         self.start_troupe("node", "--set", "http.trust_loopback=false")
         self.assertIn("Unauthenticated", self.grpcurl("list"))
