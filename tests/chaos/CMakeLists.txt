@@ -25,7 +25,7 @@ troupe_test(simulated_cluster_test SOURCES simulated_cluster_test.cpp operated_c
   LIBRARIES troupe_simulation troupe_cluster troupe_rollouts nlohmann_json::nlohmann_json LABELS chaos)
 
 troupe_test(confinement_test SOURCES confinement_test.cpp
-  LIBRARIES troupe_simulation troupe_alerts troupe_assessment troupe_detection troupe_privacy troupe_tracing LABELS chaos)
+  LIBRARIES troupe_simulation troupe_alerts troupe_assessment troupe_detection troupe_pipelines troupe_privacy troupe_tracing LABELS chaos)
 
 troupe_test(cluster_rounds_test SOURCES cluster_rounds_test.cpp LIBRARIES troupe_cluster_simulation TIMEOUT 600)
 add_test(NAME chaos.a_hundred_simulated_clusters_keep_all_rules COMMAND troupe-chaos cluster)

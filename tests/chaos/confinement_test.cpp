@@ -1,7 +1,9 @@
 #include <troupe/alerts.hpp>
 #include <troupe/assessment.hpp>
-#include <troupe/detection.hpp>
-#include <troupe/kafka.hpp>
+#include <troupe/detection_input.hpp>
+#include <troupe/kafka_pipeline.hpp>
+#include <troupe/pipeline.hpp>
+#include <troupe/pipeline_inlet.hpp>
 #include <troupe/privacy.hpp>
 #include <troupe/redis.hpp>
 #include <troupe/simulation.hpp>
@@ -111,6 +113,67 @@ TEST_F(a_simulation_with_the_settings_of_production,
   EXPECT_TRUE(world.run(10s).passed());
   EXPECT_PRED2(contains, metrics, "detection_rules");
   EXPECT_FALSE(contains(metrics, "troupe_kafka")) << metrics;
+}
+
+TEST_F(a_simulation_with_the_settings_of_production, detects_in_a_source_that_replaces_its_inputs) {
+  settings.config_folder = TROUPE_SOURCE_DIR "/config";
+  settings.of<kafka_settings>().brokers = outside.address();
+  settings.of<detection_settings>() = {.netflow = "0", .topic = "flows", .logs = {"conn.log"}};
+  simulation world(setup);
+  group& node = world.node("shop", {detection_module(), kafka_module()});
+  auto& threats = world.find_module<detection_handle>("shop");
+  const pipeline_inlet<traffic_piece> pieces(100);
+  const pipeline flows = add_pipeline(node, "flows", pieces.source(),
+                                      pipeline_stages<traffic_piece>(), threats.input("flows/0"));
+  EXPECT_THROW(static_cast<void>(threats.input("flows/0")), std::invalid_argument);
+  EXPECT_FALSE(pieces.offer({"no flow"}));
+  for (int port = 1; port <= 40; ++port) {
+    EXPECT_FALSE(pieces.offer({fmt::format(
+        R"({{"ts":1700000000.{0:02},"id.orig_h":"10.1.0.7","id.orig_p":40000,"id.resp_h":"10.2.0.7",)"
+        R"("id.resp_p":{0},"proto":"tcp","duration":0.01,"conn_state":"REJ","orig_pkts":1,)"
+        R"("orig_ip_bytes":40,"resp_pkts":1,"resp_ip_bytes":40}})",
+        port)}));
+  }
+  std::string incidents;
+  world.at(9s, [&] { incidents = world.request("shop", {.path = "/v1/threats"})->body; });
+  EXPECT_TRUE(world.run(10s).passed());
+  EXPECT_PRED2(contains, incidents, "10.1.0.7");
+  EXPECT_EQ(flows.status().acknowledged, 41U);
+  EXPECT_EQ(flows.status().stages.front().failed, 1U);
+}
+
+TEST(a_pipeline_into_detection, is_drained_by_the_stop_of_a_real_node) {
+  options settings;
+  settings.config_folder = TROUPE_SOURCE_DIR "/config";
+  settings.log.level = "error";
+  settings.node.drain_time = 60s;
+  node host(settings, {detection_module()});
+  const pipeline_inlet<traffic_piece> pieces(200);
+  const pipeline flows =
+      add_pipeline(host, "flows", pieces.source(), pipeline_stages<traffic_piece>(),
+                   host.find_module<detection_handle>().input("own"), {.max_items = 1});
+  for (int port = 1; port <= 200; ++port) {
+    EXPECT_FALSE(pieces.offer({fmt::format(
+        R"({{"ts":1700000000.{0:03},"id.orig_h":"10.1.0.7","id.orig_p":{0},"id.resp_h":"10.2.0.7",)"
+        R"("id.resp_p":80,"proto":"tcp","duration":0.01,"conn_state":"SF","orig_pkts":1,)"
+        R"("orig_ip_bytes":40,"resp_pkts":1,"resp_ip_bytes":40}})",
+        port)}));
+  }
+  host.stop();
+  EXPECT_EQ(flows.status().stages.front().completed, 200U);
+}
+
+TEST_F(a_simulation_with_the_settings_of_production, fails_each_write_to_a_topic) {
+  settings.of<kafka_settings>().brokers = outside.address();
+  simulation world(setup);
+  group& node = world.node("shop", {kafka_module()});
+  const pipeline_inlet<std::string> orders(1);
+  const pipeline billing = add_pipeline(
+      node, "billing", orders.source(), pipeline_stages<std::string>(),
+      topic_sink<std::string>(world.find_module<kafka_handle>("shop"), {.topic = "orders"}));
+  EXPECT_FALSE(orders.offer("tea"));
+  EXPECT_TRUE(world.run(10s).passed());
+  EXPECT_EQ(billing.status().stages.front().failed, 1U);
 }
 
 }  // namespace

@@ -9,10 +9,9 @@ namespace troupe::structure {
 namespace {
 
 // Paths are below runtime/modules/.
-constexpr auto feeds = std::to_array<allowance>({
-    {"kafka/", "", "The feed of Kafka has threads of its own, and is off in a simulation."},
-    {"detection/streams/", "", "So are the feeds of NetFlow and Kafka that detection reads."},
-    {"detection/detection_module.hpp", "runtime/modules/kafka/", "It starts these feeds."},
+constexpr auto real_waits = std::to_array<allowance>({
+    {"kafka/client.cpp", "std::thread", "The end of a client may hang, and is then abandoned."},
+    {"detection/streams/flow_stream.cpp", "_clock::now", "A timed lock needs the system's clock."},
 });
 
 // These files are older than the rule, so the reasons for their mutexes stand here.
@@ -38,7 +37,7 @@ source_tree module_with(std::string_view text, const char* path = "runtime/modul
 }
 
 TEST(module_rules, hold_in_this_tree) {
-  std::vector<allowance> allowances(feeds.begin(), feeds.end());
+  std::vector<allowance> allowances(real_waits.begin(), real_waits.end());
   allowances.insert(allowances.end(), older_mutexes.begin(), older_mutexes.end());
   const std::string problems = problems_in(read_tree(TROUPE_SOURCE_DIR), allowances);
   EXPECT_TRUE(problems.empty()) << problems;

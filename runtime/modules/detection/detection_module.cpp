@@ -12,6 +12,7 @@
 #include "runtime/modules/detection/feedback/alert_finding.hpp"
 #include "runtime/modules/detection/feedback/tree_trainer.hpp"
 #include "runtime/modules/detection/input/protocol_names.hpp"
+#include "runtime/modules/detection/streams/stream_sink.hpp"
 #include "runtime/modules/detection/streams/topic_stream.hpp"
 
 namespace troupe::detection {
@@ -136,7 +137,7 @@ threats_module::threats_module(const module_context& node)
       rollouts_(node.find_if_present<rollouts_handle>()),
       alerts_(node.find_if_present<alerts_handle>()),
       learning_(node.find_if_present<learning_handle>()),
-      kafka_(node.find_if_present<kafka::feeds_module>()),
+      kafka_(node.find_if_present<kafka::partition_feeds>()),
       store_(node.find_if_present<durable_store>()),
       silences_(silence_list_of(settings_)),
       rules_(std::make_shared<live_rules>(
@@ -176,6 +177,8 @@ threats_module::threats_module(const module_context& node)
   streams_.on_growth = std::bind_front(&threats_module::raise, this);
   streams_.silences = std::bind_front(&threats_module::silences, this);
   streams_.log = parts_.log;
+  streams_.now = [node] { return node.now(); };
+  streams_.wall_time = [node] { return node.wall_time(); };
   add_tree_trainers(node.find_if_present<retraining_handle>(), parts_.settings,
                     [this] { return start(); });
 }
@@ -187,24 +190,43 @@ void threats_module::add_services(group& services) {
   if (!is_configured(settings_)) return;
   if (const error problem = start()) throw std::runtime_error(problem.text);
   if (parts_.is_simulated) return;
-  if (!settings_.netflow.empty())
-    inputs_.push_back(
-        fmt::format("NetFlow on {}", listener_.emplace(settings_.netflow, streams_).endpoint()));
+  if (!settings_.netflow.empty()) {
+    listener_.emplace(services, settings_.netflow, streams_);
+    add_input(netflow_input, fmt::format("NetFlow on {}", listener_->endpoint()));
+  }
   if (!settings_.topic.empty()) {
     kafka_->add_feed(feed_options_of(settings_), topic_streams(settings_, streams_));
-    inputs_.push_back(fmt::format("the topic {}", settings_.topic));
+    add_input(settings_.topic + '/', fmt::format("the topic {}", settings_.topic));
   }
   if (!settings_.logs.empty()) {
     logs_.emplace(settings_.logs, store_, parts_.settings.node.name, streams_);
     services.every(std::chrono::seconds(1), "detection_logs",
                    [this] { logs_->read(stop_.get_token()); });
-    inputs_.push_back(fmt::format("the logs {}", join(settings_.logs, ", ")));
+    add_input(logs_input, fmt::format("the logs {}", join(settings_.logs, ", ")));
   }
-  if (inputs_.empty()) return;
+  if (!inputs().empty()) parts_.log.info("detection_started", {{"inputs", join(inputs(), ", ")}});
+}
+
+sink_of<traffic_piece> threats_module::input(const std::string& name) {
+  if (const error problem = start()) throw std::runtime_error(problem.text);
+  add_input(name, fmt::format("the pipeline into {}", name));
+  return stream_sink(streams_, name);
+}
+
+// The name of a topic ends with '/', and stands for all its partitions.
+void threats_module::add_input(const std::string& name, const std::string& description) {
+  std::unique_lock hold(start_lock_);
+  if (name.empty() || input_names_.contains(name.substr(0, name.find('/') + 1)) ||
+      !input_names_.insert(name).second)
+    throw std::invalid_argument(
+        fmt::format("'{}' is empty or names another input of detection; choose another", name));
+  inputs_.update([&](std::vector<std::string>& all) { all.push_back(description); });
+  if (input_names_.size() > 1) return;
+  hold.unlock();
+  group& services = services_.value();
   services.every(std::chrono::seconds(5), "detection_forests", [this] { forests_.save(); });
   if (past_) services.every(std::chrono::minutes(1), "detection_past", [this] { past_->save(); });
   add_stream_metrics(*parts_.node_metrics, board());
-  parts_.log.info("detection_started", {{"inputs", join(inputs_, ", ")}});
   const http_section& server = parts_.settings.http;
   if (server.enabled && server.trust_loopback && http::is_loopback(server.address)) {
     parts_.log.warn(
@@ -239,7 +261,8 @@ void threats_module::start_engines() {
   streams_.name_protocol = classifier_ ? following_namer(classifier_) : classifier_namer(model);
   if (!settings_.baseline.empty()) streams_.learned = learn_configured_baseline(parts_, registry_);
   engines_.emplace(services_.value(), parts_.settings,
-                   std::bind_front(&live_rules::current, rules_), registry_, rollouts_);
+                   std::bind_front(&live_rules::current, rules_), registry_, rollouts_,
+                   parts_.is_simulated);
   services_->every(std::chrono::seconds(1), "detection_indicator_files",
                    std::bind_front(&live_indicators::refresh, indicators_));
   if (!settings_.rules.empty())

@@ -1,7 +1,9 @@
 #pragma once
 
 #include <troupe/alerts.hpp>
+#include <troupe/detection_input.hpp>
 #include <troupe/learning.hpp>
+#include <troupe/module/kafka_partitions.hpp>
 
 #include <atomic>
 
@@ -14,12 +16,13 @@
 #include "runtime/modules/detection/own_forests.hpp"
 #include "runtime/modules/detection/stored_past.hpp"
 #include "runtime/modules/detection/streams/netflow_listener.hpp"
-#include "runtime/modules/kafka/kafka_module.hpp"
 
 namespace troupe::detection {
 
 /// Joins inputs, engines and alerts in a node. Until it is configured or asked, it has only its routes.
-class threats_module final : public node_module, public personal_data_holder {
+class threats_module final : public node_module,
+                             public personal_data_holder,
+                             public detection_handle {
  public:
   explicit threats_module(const module_context& node);
 
@@ -46,6 +49,8 @@ class threats_module final : public node_module, public personal_data_holder {
     return past_ ? past_->between_transfers(erase) : erase();
   }
 
+  [[nodiscard]] sink_of<traffic_piece> input(const std::string& name) override;
+
   /// Starts the engines unless they run. Blocks. The next two functions need it.
   [[nodiscard]] error start();
   [[nodiscard]] pipeline_options options_until(const std::stop_token& stop, bool explains,
@@ -55,11 +60,13 @@ class threats_module final : public node_module, public personal_data_holder {
   [[nodiscard]] const own_forests& forests() const { return forests_; }
   [[nodiscard]] learning_handle* learning() const { return learning_; }
   [[nodiscard]] const stream_board& board() const { return *streams_.board; }
-  [[nodiscard]] const std::vector<std::string>& inputs() const { return inputs_; }
+  [[nodiscard]] std::vector<std::string> inputs() const { return *inputs_.get(); }
   [[nodiscard]] std::vector<std::string> problems() const;
 
  private:
   void start_engines();
+  /// `description` is for people. Throws std::invalid_argument if the name is taken.
+  void add_input(const std::string& name, const std::string& description);
   void raise(const incident& alert, const std::string& input) const;
   [[nodiscard]] silence_list silences() const { return *silences_.get(); }
 
@@ -70,7 +77,7 @@ class threats_module final : public node_module, public personal_data_holder {
   rollouts_handle* rollouts_;
   alerts_handle* alerts_;
   learning_handle* learning_;
-  kafka::feeds_module* kafka_;
+  kafka::partition_feeds* kafka_;
   const durable_store* store_;
 
   std::optional<group> services_;
@@ -89,7 +96,8 @@ class threats_module final : public node_module, public personal_data_holder {
   std::shared_ptr<stored_past> past_;  // null without a store
   std::optional<engine_services> engines_;
   stream_parts streams_;
-  std::vector<std::string> inputs_;
+  std::set<std::string> input_names_;  // under `start_lock_`
+  published<std::vector<std::string>> inputs_;
   std::optional<netflow_listener> listener_;
   std::optional<followed_logs> logs_;
 };

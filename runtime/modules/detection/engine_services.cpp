@@ -72,14 +72,29 @@ std::ostream& operator<<(std::ostream& out, const engine_response& response) {
              << response.found.abstentions;
 }
 
+namespace {
+
+// A node that waits for its pipelines takes only calls with an id.
+result<engine_response> call_during_drain(const service<engine_request, engine_response>& target,
+                                          const engine_request& request) {
+  detail::service_client& client = *target.client();
+  return detail::typed<engine_response>(client.call({.content = detail::to_any(request),
+                                                     .deadline = client.now() + engine_deadline,
+                                                     .id = {UINT64_MAX}}));
+}
+
+}  // namespace
+
 // A batch takes milliseconds, which is too long for the threads that actors share.
 engine_services::engine_services(group& services, const options& settings,
                                  const std::function<rule_set_ptr()>& rules,
-                                 model_registry* registry, const rollouts_handle* rollouts)
-    : rollouts_(rollouts) {
-  const auto add = [&](const std::string& name, engine_worker worker) {
-    served_.push_back({name, services.add_function(fmt::format("detection_{}", name),
-                                                   std::move(worker), {.blocking = true})});
+                                 model_registry* registry, const rollouts_handle* rollouts,
+                                 bool is_simulated)
+    : rollouts_(rollouts), is_simulated_(is_simulated) {
+  const auto add = [&](const std::string& name, const engine_worker& worker) {
+    served_.push_back(
+        {name, services.add_function(fmt::format("detection_{}", name), worker, {.blocking = true}),
+         worker.evaluate});
   };
   add("rules",
       {[rules](const engine_request& request) { return rules()->evaluate(*request.flows); }});
@@ -106,8 +121,8 @@ void engine_services::add_model(group& services, const std::string& name, const 
   service_options properties{.blocking = true};
   properties.version = configured_version;
   properties.shadow = safe_to_shadow<engine_request, engine_response>(suspect_same_flows);
-  added.target =
-      services.add_function(name, configured ? *configured : engine_worker{abstain}, properties);
+  added.configured = configured ? configured->evaluate : abstain;
+  added.target = services.add_function(name, engine_worker{added.configured}, properties);
   served_.push_back(std::move(added));
   if (registry == nullptr) return;
   registry->serve(name, [name](const model_files& files) {
@@ -135,8 +150,11 @@ std::vector<engine> engine_services::engines(const std::stop_token& stop, bool e
 
 result<findings> engine_services::call(served_engine& served, const std::stop_token& stop,
                                        const engine_request& request) {
+  if (is_simulated_) return served.configured(request);
   while (true) {
     result<engine_response> response = served.target.call(request, engine_deadline);
+    if (!response && response.error().code == errc::stopping)
+      response = call_during_drain(served.target, request);
     std::unique_lock hold(lock_);
     served.call_problem = response ? "" : response.error().text;
     if (response) return std::move(response->found);

@@ -27,10 +27,11 @@ std::ostream& operator<<(std::ostream& out, const engine_response& response);
 /// restart loses nothing. Thread-safe.
 class engine_services {
  public:
-  /// `registry` and `rollouts` may be null. `rules` returns the current ones.
+  /// `registry` and `rollouts` may be null. `rules` returns the current ones. No task of a simulation can wait for a
+  /// service, so with `is_simulated` streams call the configured engines directly.
   engine_services(group& services, const options& settings,
                   const std::function<rule_set_ptr()>& rules, model_registry* registry,
-                  const rollouts_handle* rollouts);
+                  const rollouts_handle* rollouts, bool is_simulated);
 
   /// The engines of one stream, whose flows go to `learner`. A model that fails abstains. Rules and statistics can
   /// alert alone, so their calls are repeated, and throw std::runtime_error if `stop` comes first.
@@ -43,6 +44,7 @@ class engine_services {
   struct served_engine {
     std::string name;
     service<engine_request, engine_response> target;
+    std::function<findings(const engine_request&)> configured = {};
     bool is_model = false;
     std::string load_problem = {};  // of the version "configured"
     std::string call_problem = {};  // of the latest call, under `lock_`
@@ -54,6 +56,7 @@ class engine_services {
                                       const engine_request& request);
 
   const rollouts_handle* rollouts_;
+  bool is_simulated_;
   // A lock, because the thread of each stream notes the outcome of each batch, and pauses on it.
   mutable std::mutex lock_;
   std::vector<served_engine> served_;

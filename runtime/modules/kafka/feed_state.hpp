@@ -1,10 +1,10 @@
 #pragma once
 
+#include <troupe/module/kafka_partitions.hpp>
+
 #include <condition_variable>
 #include <deque>
 #include <mutex>
-
-#include "runtime/modules/kafka/partition_handler.hpp"
 
 namespace troupe::kafka {
 
@@ -49,8 +49,9 @@ struct feed_status {
   std::string problem = {};
 };
 
-/// What the two threads of a feed share, under `lock`, because they block in librdkafka and are no workers.
+/// What the consumer and the processor of a feed share. It outlasts their restarts.
 struct feed_state {
+  // A lock, because each blocks in librdkafka for seconds, and a message would wait that long.
   mutable std::mutex lock;
   std::condition_variable_any changed;
   partition_map partitions;

@@ -26,11 +26,13 @@ partition_list new_list() { return partition_list(rd_kafka_topic_partition_list_
 }  // namespace
 
 group_member::group_member(const kafka_settings& settings, const kafka_feed_options& options,
-                           feed_state& state, const logger& log)
+                           feed_state& state, const logger& log,
+                           std::shared_ptr<const thread_clock> clock)
     : topic_(options.topic),
       max_waiting_(settings.max_waiting),
       state_(state),
       log_(log),
+      clock_(std::move(clock)),
       consumer_(new_client(RD_KAFKA_CONSUMER,
                            {{{"group.id", options.group},
                              {"enable.auto.offset.store", "false"},
@@ -46,24 +48,30 @@ group_member::group_member(const kafka_settings& settings, const kafka_feed_opti
   if (!consumer_->login_advice().empty())
     log_.warn("kafka_library_too_old", {{"reason", consumer_->login_advice()}});
   rd_kafka_poll_set_consumer(consumer_->get());
-  const partition_list topics = new_list();
-  rd_kafka_topic_partition_list_add(topics.get(), topic_.c_str(), -1);
-  if (const auto code = rd_kafka_subscribe(consumer_->get(), topics.get()))
-    throw std::invalid_argument(consumer_->failure(topic_, code).text);
 }
 
-void group_member::run(const std::stop_token& stop) {
-  time_point next_commit;
-  while (!stop.stop_requested()) {
-    fetch();
-    regulate();
-    if (std::chrono::steady_clock::now() < next_commit) continue;
-    count_expired();
-    commit_between_rebalances();
-    probe();
-    next_commit = std::chrono::steady_clock::now() + 1s;
-  }
-  if (!leave()) log_.warn("kafka_leave_unconfirmed", {{"topic", topic_}});
+void group_member::subscribe() {
+  const partition_list topics = new_list();
+  rd_kafka_topic_partition_list_add(topics.get(), topic_.c_str(), -1);
+  const auto code = rd_kafka_subscribe(consumer_->get(), topics.get());
+  is_subscribed_ = !code;
+  consumer_error_ = code ? consumer_->failure(topic_, code).text : "";
+}
+
+void group_member::step() {
+  if (!is_subscribed_) subscribe();
+  fetch();
+  regulate();
+  if (clock_->now() < next_commit_) return;
+  count_expired();
+  commit_between_rebalances();
+  probe();
+  next_commit_ = clock_->now() + 1s;
+}
+
+void group_member::finish() {
+  if (!consumer_) return;
+  if (is_subscribed_ && !leave()) log_.warn("kafka_leave_unconfirmed", {{"topic", topic_}});
   consumer_.reset();
 }
 
@@ -132,7 +140,7 @@ void group_member::regulate() {
 
 // Records that an earlier owner has finished, and that only the replay lacks, are no loss.
 void group_member::count_expired() {
-  const time_point now = std::chrono::steady_clock::now();
+  const time_point now = clock_->now();
   for (const auto& [number, partition] : state_.partitions) {
     if (partition->expired.empty()) continue;
     auto stored = read_replay_ends({{number, partition}});
@@ -184,7 +192,7 @@ void group_member::note_commit(rd_kafka_resp_err_t code) {
 
 void group_member::note_failed_commit(std::string_view reason, bool may_be_rebalance) {
   const std::lock_guard hold(state_.lock);
-  const time_point now = std::chrono::steady_clock::now();
+  const time_point now = clock_->now();
   const time_point since = uncommitted_since_.value_or(now);
   uncommitted_since_ = since;
   if (may_be_rebalance && now - since < max_rebalance_time) return;
@@ -231,7 +239,7 @@ result<std::map<std::int32_t, std::int64_t>> group_member::read_replay_ends(
 }
 
 // Asks for the end of one partition after the other: no fetch reports that of a paused one, and nothing
-// else tells a quiet topic from a broker that is gone. Only this thread changes the set of partitions.
+// else tells a quiet topic from a broker that is gone. Only the consumer changes the set of partitions.
 void group_member::probe() {
   auto next = state_.partitions.upper_bound(probed_);
   if (next == state_.partitions.end()) next = state_.partitions.begin();
@@ -301,9 +309,9 @@ void group_member::release(std::span<const rd_kafka_topic_partition_t> revoked) 
 bool group_member::leave() {
   const owned<rd_kafka_queue_t, rd_kafka_queue_destroy> queue(rd_kafka_queue_new(consumer_->get()));
   const kafka_error problem(rd_kafka_consumer_close_queue(consumer_->get(), queue.get()));
-  const time_point until = std::chrono::steady_clock::now() + 2s;
+  const time_point until = clock_->now() + 2s;
   while (!rd_kafka_consumer_closed(consumer_->get())) {
-    if (problem || std::chrono::steady_clock::now() >= until) return false;
+    if (problem || clock_->now() >= until) return false;
     rd_kafka_queue_poll_callback(queue.get(), 20);
   }
   return true;

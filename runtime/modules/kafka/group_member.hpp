@@ -1,5 +1,7 @@
 #pragma once
 
+#include <troupe/module/thread_clock.hpp>
+
 #include "runtime/modules/kafka/client.hpp"
 #include "runtime/modules/kafka/feed_state.hpp"
 
@@ -10,16 +12,19 @@ namespace troupe::kafka {
 class group_member {
  public:
   group_member(const kafka_settings& settings, const kafka_feed_options& options, feed_state& state,
-               const logger& log);
+               const logger& log, std::shared_ptr<const thread_clock> clock);
 
-  /// Blocks until `stop`, and then leaves the group.
-  void run(const std::stop_token& stop);
+  /// Joins the group unless it has, fetches for up to 100 ms, and once a second commits.
+  void step();
+  /// Commits and leaves the group. No step may follow.
+  void finish();
 
   /// Returns the `replay_end` of these partitions, which is stored with their offsets. Blocks. Thread-safe.
   [[nodiscard]] result<std::map<std::int32_t, std::int64_t>> read_replay_ends(
       const partition_map& partitions) const;
 
  private:
+  void subscribe();
   void fetch();
   /// Returns whether there is room for more.
   bool accept(const rd_kafka_message_t& message);
@@ -41,6 +46,9 @@ class group_member {
   std::uint32_t max_waiting_;
   feed_state& state_;
   logger log_;
+  std::shared_ptr<const thread_clock> clock_;
+  bool is_subscribed_ = false;
+  time_point next_commit_;
   std::int32_t probed_ = -1;
   std::string consumer_error_;  // since the last record or end of a partition
   time_point last_expiry_;

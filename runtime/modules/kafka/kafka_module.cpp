@@ -1,9 +1,12 @@
 #include "runtime/modules/kafka/kafka_module.hpp"
 
 #include <fmt/core.h>
+#include <troupe/on_demand.hpp>
 
+#include "runtime/modules/kafka/offered_records.hpp"
 #include "runtime/modules/kafka/service_handler.hpp"
 #include "runtime/modules/kafka/topic_feed.hpp"
+#include "runtime/modules/kafka/topic_outlet.hpp"
 
 namespace troupe::kafka {
 namespace {
@@ -57,6 +60,15 @@ void add_feed_metrics(metric_registry& metrics, const std::shared_ptr<topic_feed
   add("troupe_kafka_paused_partitions", &feed_status::paused, "Partitions whose queue is full");
 }
 
+class simulated_outlet final : public detail::topic_writer {
+ public:
+  void write(const detail::any_sink& /*owner*/, std::string /*value*/, const item_info& /*info*/,
+             write_receipt done) override {
+    done({errc::bad_config, "a simulation has no brokers: give the pipeline another sink"});
+  }
+  void withdraw(const detail::any_sink& /*owner*/) override {}
+};
+
 }  // namespace
 
 void feeds_module::add_feed(const kafka_feed_options& options, handler_factory make_handler) {
@@ -71,10 +83,61 @@ void feeds_module::add_feed(const kafka_feed_options& options, handler_factory m
     }
   }
   feeds_.push_back(std::make_shared<topic_feed>(parts_.settings.of<kafka_settings>(), options,
-                                                std::move(make_handler), parts_.log));
+                                                std::move(make_handler), parts_.log,
+                                                node_.actors.clock()));
   const std::shared_ptr<topic_feed> added = feeds_.back();
+  const std::string name = fmt::format("kafka_feed_{}", feeds_.size());
   hold.unlock();  // A scrape asks for the readiness while it holds the lock of the metrics.
   add_feed_metrics(*parts_.node_metrics, added);
+  start_tasks([added, name](group& parent) { added->start(parent, name); });
+}
+
+std::shared_ptr<detail::topic_writer> feeds_module::add_outlet(const topic_sink_options& options) {
+  if (parts_.is_simulated) return std::make_shared<simulated_outlet>();
+  const auto added = std::make_shared<topic_outlet>(
+      parts_.settings.of<kafka_settings>(), options,
+      node_.wall_time().time_since_epoch() / std::chrono::milliseconds(1), parts_.log);
+  std::unique_lock hold(lock_);
+  if (is_stopping_) throw std::runtime_error("the node stops, and takes no further sink");
+  outlets_.push_back(added);
+  const std::string name = fmt::format("kafka_sink_{}", outlets_.size());
+  hold.unlock();
+  start_tasks([added, name](group& parent) { added->start(parent, name); });
+  return added;
+}
+
+void feeds_module::add_services(group& services) {
+  if (parts_.is_simulated) return;
+  const auto starter =
+      add_on_demand(services, "kafka_starter",
+                    [this](const task_start& start) {
+                      start_tasks(start);
+                      return success{};
+                    },
+                    {.blocking = true, .direct = true, .thread = worker_thread::borrowed});
+  std::unique_lock hold(lock_);
+  tree_ = {services, starter};
+  const std::vector<task_start> starts = std::exchange(early_starts_, {});
+  hold.unlock();
+  for (const task_start& start : starts) start(services);
+}
+
+void feeds_module::start_tasks(const task_start& start) {
+  std::unique_lock hold(lock_);
+  if (!tree_) return early_starts_.push_back(start);
+  running_tree tree = *tree_;
+  hold.unlock();
+  try {
+    start(tree.services);
+  } catch (const std::invalid_argument&) {
+    throw;
+  } catch (const std::logic_error&) {  // The actors share this thread.
+    tree.starter.call(start, std::chrono::minutes(1),
+                      [log = parts_.log](const result<success>& started) {
+                        if (!started)
+                          log.error("kafka_not_started", {{"reason", started.error().text}});
+                      });
+  }
 }
 
 void feeds_module::feed_service(detail::kafka_target target, const kafka_feed_options& options) {
@@ -84,6 +147,11 @@ void feeds_module::feed_service(detail::kafka_target target, const kafka_feed_op
 std::vector<std::shared_ptr<topic_feed>> feeds_module::feeds() const {
   const std::lock_guard hold(lock_);
   return feeds_;
+}
+
+std::vector<std::shared_ptr<topic_outlet>> feeds_module::outlets() const {
+  const std::lock_guard hold(lock_);
+  return outlets_;
 }
 
 error feeds_module::check_readiness() const {
@@ -105,6 +173,11 @@ std::vector<component_health> feeds_module::health_report() const {
     out.push_back({fmt::format("kafka/{}/{}", feed->options().group, feed->options().topic),
                    problem.empty() ? health::healthy : health::degraded, problem});
   }
+  for (const auto& outlet : outlets()) {
+    const std::string problem = outlet->problem();
+    out.push_back({fmt::format("kafka/{}", outlet->topic()),
+                   problem.empty() ? health::healthy : health::degraded, problem});
+  }
   return out;
 }
 
@@ -113,10 +186,38 @@ void feeds_module::prepare_stop(time_point /*until*/) {
     const std::lock_guard hold(lock_);
     is_stopping_ = true;
   }
+  for (const auto& feed : feeds()) feed->begin_stop();
   for (const auto& feed : feeds()) feed->stop();
 }
 
+void feeds_module::save(bool /*was_ready*/) {
+  for (const auto& outlet : outlets()) outlet->stop();
+}
+
+void feeds_module::release() {
+  const std::lock_guard hold(lock_);
+  tree_.reset();
+}
+
 }  // namespace troupe::kafka
+
+std::shared_ptr<troupe::detail::topic_reader> troupe::detail::read_topic(
+    kafka_handle& module, const topic_source_options& options,
+    std::function<any_value(const kafka_record&)> decode) {
+  auto& feeds = dynamic_cast<kafka::feeds_module&>(module);
+  const auto records =
+      std::make_shared<kafka::offered_records>(std::move(decode), feeds.drain_time());
+  feeds.add_feed({.topic = options.topic,
+                  .group = options.group,
+                  .dead_letter_topic = options.dead_letter_topic},
+                 kafka::offering_handlers(records));
+  return records;
+}
+
+std::shared_ptr<troupe::detail::topic_writer> troupe::detail::write_topic(
+    kafka_handle& module, const topic_sink_options& options) {
+  return dynamic_cast<kafka::feeds_module&>(module).add_outlet(options);
+}
 
 troupe::module_definition troupe::kafka_module() {
   return define_module<kafka::feeds_module>("kafka").settings(kafka::kafka_keys());

@@ -1,7 +1,8 @@
 #pragma once
 
+#include <troupe/module/kafka_partitions.hpp>
+
 #include "runtime/modules/kafka/client.hpp"
-#include "runtime/modules/kafka/partition_handler.hpp"
 
 namespace troupe::kafka {
 

@@ -11,16 +11,6 @@
 namespace troupe::kafka {
 namespace {
 
-/// Runs a function of the program, whose exceptions reject the record.
-error rejection_by(const std::function<void()>& convert) try {
-  convert();
-  return {};
-} catch (const std::exception& problem) {
-  return {errc::bad_input, problem.what()};
-} catch (...) {
-  return {errc::bad_input, "an exception of an unknown type"};
-}
-
 class service_handler final : public partition_handler {
  public:
   service_handler(std::shared_ptr<const detail::kafka_target> target, kafka_feed_options options,
@@ -165,6 +155,15 @@ class service_handler final : public partition_handler {
 };
 
 }  // namespace
+
+error rejection_by(const std::function<void()>& convert) try {
+  convert();
+  return {};
+} catch (const std::exception& problem) {
+  return {errc::bad_input, problem.what()};
+} catch (...) {
+  return {errc::bad_input, "an exception of an unknown type"};
+}
 
 handler_factory service_handlers(detail::kafka_target target, const kafka_feed_options& options,
                                  std::shared_ptr<detail::tracer> traces) {

@@ -14,16 +14,6 @@ using namespace std::chrono_literals;
 
 constexpr std::size_t max_batch_records = 1000;
 
-void check_topic(const std::string& name) {
-  const auto is_allowed = [](unsigned char c) {
-    return std::isalnum(c) != 0 || c == '.' || c == '_' || c == '-';
-  };
-  if (!name.empty() && name.size() <= 249 && std::ranges::all_of(name, is_allowed)) return;
-  throw std::invalid_argument(
-      fmt::format("'{}' is no name of a topic: use 1 to 249 letters, digits, '.', '_' and '-'",
-                  clean_text(name)));
-}
-
 const kafka_feed_options& checked(const kafka_feed_options& options) {
   check_topic(options.topic);
   check_topic(options.dead_letter_topic);
@@ -62,19 +52,39 @@ void fill_batch(partition_state& partition) {
 
 }  // namespace
 
+void check_topic(const std::string& name) {
+  const auto is_allowed = [](unsigned char c) {
+    return std::isalnum(c) != 0 || c == '.' || c == '_' || c == '-';
+  };
+  if (!name.empty() && name.size() <= 249 && std::ranges::all_of(name, is_allowed)) return;
+  throw std::invalid_argument(
+      fmt::format("'{}' is no name of a topic: use 1 to 249 letters, digits, '.', '_' and '-'",
+                  clean_text(name)));
+}
+
 topic_feed::topic_feed(const kafka_settings& settings, const kafka_feed_options& options,
-                       handler_factory make_handler, const logger& log)
+                       handler_factory make_handler, const logger& log,
+                       const std::shared_ptr<const thread_clock>& clock)
     : options_(checked(options)),
       make_handler_(std::move(make_handler)),
       log_(log),
+      clock_(clock),
       publisher_(properties_of(settings), options, log),
-      member_(settings, options, state_, log),
-      member_thread_(std::bind_front(&group_member::run, &member_)),
-      processor_thread_(std::bind_front(&topic_feed::process, this)) {}
+      member_(settings, options, state_, log, clock) {}
+
+// The steps handle all failures of brokers and handlers. Only a lack of memory is left, after which a next step
+// might commit past a record that this one has lost, so the process ends.
+void topic_feed::start(group& parent, const std::string& name) {
+  consumer_.start(parent, name + "_consumer",
+                  [this](const std::stop_token&) noexcept { member_.step(); });
+  processor_.start(parent, name + "_processor",
+                   [this](const std::stop_token& token) noexcept { process(token); });
+}
 
 void topic_feed::stop() {
-  processor_thread_ = {};
-  member_thread_ = {};
+  processor_.stop();
+  consumer_.stop();
+  member_.finish();
   const std::lock_guard hold(state_.lock);
   state_.partitions.clear();
 }
@@ -99,21 +109,19 @@ feed_status topic_feed::status() const {
 }
 
 void topic_feed::process(const std::stop_token& stop) {
-  while (!stop.stop_requested()) {
-    const std::shared_ptr<partition_state> partition = take_batch(stop);
-    if (!partition) continue;
-    process_batch(*partition, stop);
-    const std::lock_guard hold(state_.lock);
-    partition->is_busy = false;
-    state_.changed.notify_all();
-  }
+  const std::shared_ptr<partition_state> partition = take_batch(stop);
+  if (!partition) return;
+  process_batch(*partition, stop);
+  const std::lock_guard hold(state_.lock);
+  partition->is_busy = false;
+  state_.changed.notify_all();
 }
 
 std::shared_ptr<partition_state> topic_feed::take_batch(const std::stop_token& stop) {
   std::shared_ptr<partition_state> next;
   std::unique_lock hold(state_.lock);
   state_.changed.wait_for(hold, stop, 100ms, [&] {
-    const time_point now = std::chrono::steady_clock::now();
+    const time_point now = clock_->now();
     for (const auto& [number, partition] : state_.partitions) {
       if (is_due(*partition, now) && (!next || partition->last_batch < next->last_batch))
         next = partition;
@@ -176,7 +184,7 @@ void topic_feed::process_batch(partition_state& partition, const std::stop_token
   partition.safe = std::min(partition.processed, result.keep_from.value_or(partition.processed));
   partition.in_process = batch.size();
   partition.problem = clean_text(result.problem);
-  partition.last_batch = std::chrono::steady_clock::now();
+  partition.last_batch = clock_->now();
   partition.next_attempt = partition.last_batch + std::max(partition.backoff, result.retry_after);
   state_.totals.records += result.done;
   state_.totals.outputs = publisher_.totals().outputs;

@@ -155,6 +155,31 @@ def test_a_node_stops_after_its_topic_was_deleted(cluster):
         assert node.stop() == 0
 
 
+def test_a_pipeline_between_topics_loses_no_record_and_keeps_the_order_of_each_key_when_its_node_dies(cluster):
+    cluster.create('piped-orders', 2)
+    cluster.create('piped-confirmations', 2)
+    (folder := cluster.folder / 'piped').mkdir()
+    (folder / 'pipeline').write_text('piped-')
+    values = [b'%05d' % number for number in range(6000)]
+    for partition, key in enumerate([b'ada', b'bob']):
+        cluster.produce('piped-orders', values, partition, key)
+
+    def written():
+        return sum(cluster.end('piped-confirmations', partition) for partition in (0, 1))
+
+    def first_responses(key):
+        return list(dict.fromkeys(each.value[:5] for each in cluster.records('piped-confirmations') if each.key == key))
+
+    settings = {'kafka.brokers': cluster.address, **QUICK_GROUPS}
+    for _ in range(3):
+        before = written()
+        with Shop(folder, settings):  # It ends by SIGKILL.
+            eventually(lambda: written() > before + 1200)
+    with Shop(folder, settings) as node:
+        eventually(lambda: len(first_responses(b'ada') + first_responses(b'bob')) == 2 * len(values), 120)
+        assert first_responses(b'ada') == first_responses(b'bob') == values and node.stop() == 0
+
+
 def processor_seconds(node):
     fields = pathlib.Path(f'/proc/{node.process.pid}/stat').read_text().split()
     return (int(fields[13]) + int(fields[14])) / os.sysconf('SC_CLK_TCK')

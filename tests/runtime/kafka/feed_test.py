@@ -260,6 +260,46 @@ def test_a_library_whose_scram_kafka_4_rejects_is_named_at_the_start(folder):
                 assert ('librdkafka 2.6.1 or later' in node.log()) == is_affected
 
 
+def test_a_handler_on_a_shared_thread_may_add_a_feed(folder):
+    (folder / 'late').touch()
+    with MockCluster(TOPICS) as cluster, Node(folder, cluster.settings()) as node:
+        cluster.produce('orders', orders(0, 3), key=b'ada')
+        eventually(lambda: confirmed(cluster) == orders(0, 3))
+        assert node.stop() == 0
+
+
+def test_a_pipeline_between_topics_keeps_key_order_and_trace_and_commits_behind_its_dead_letters(folder):
+    (folder / 'pipeline').touch()
+    with MockCluster(TOPICS) as cluster, Node(folder, cluster.settings()) as node:
+        cluster.produce('orders', [*orders(0, 20), b'bad', b'odd', b'quiet', None, *orders(20, 40)], key=b'ada')
+        cluster.produce('orders', [b'tea'], 1, b'bob', {'traceparent': f'00-{"ab" * 16}-{"cd" * 8}-01', 'tracestate': 'a=1'})
+        eventually(lambda: (cluster.committed('orders'), cluster.committed('orders', 1)) == (44, 1))
+        records = cluster.records('confirmations')
+        assert [each.value[:5] for each in records if each.key == b'ada'] == orders(0, 40) and len(records) == 41
+        traced, = [each.headers for each in records if each.key == b'bob']
+        assert 'ab' * 16 in traced['traceparent'] and traced['tracestate'].endswith('a=1')
+        bad, odd, null = [each.headers['troupe-error'] for each in cluster.records('troupe-dead-letters')]
+        assert (bad, odd) == ('bad_input: no such item', 'bad_input: it has no encoding') and 'is null' in null
+        assert node.stop() == 0
+
+
+def test_a_pipeline_commits_nothing_that_its_topic_lacks_and_loses_nothing_in_a_crash_of_its_worker(folder):
+    for name in 'pipeline', 'tripwire':
+        (folder / name).touch()
+    values = [*orders(0, 20), b'trip', *orders(20, 40)]
+    with MockCluster(TOPICS) as cluster:
+        cluster.produce('orders', values, key=b'ada')
+        cluster.reject(PRODUCE, TOPIC_AUTHORIZATION_FAILED)
+        with Node(folder, {**cluster.settings(), 'node.drain_time': '100ms'}) as node:
+            eventually(lambda: 'authorization failed' in node.health())
+            assert node.stop() == 0
+        assert cluster.committed('orders') == 0
+        cluster.reject(PRODUCE, None)
+        with Node(folder, cluster.settings()) as node:
+            eventually(lambda: cluster.committed('orders') == 41)
+        assert list(dict.fromkeys(confirmed(cluster))) == values and not (folder / 'tripwire').exists()
+
+
 def test_settings_that_cannot_work_or_would_lose_records_end_the_start(folder):
     with MockCluster(TOPICS) as cluster:
         for settings, reason in [({'kafka.brokers': ''}, 'kafka.brokers is empty'),

@@ -1,11 +1,13 @@
 // The program of feed_test.py: services of a user that are fed from topics.
 
-#include <troupe/kafka.hpp>
+#include <troupe/kafka_pipeline.hpp>
 #include <troupe/module.hpp>
+#include <troupe/pipeline.hpp>
 #include <troupe/program.hpp>
 #include <troupe/tracing.hpp>
 
 #include <filesystem>
+#include <fstream>
 #include <thread>
 
 namespace {
@@ -39,6 +41,8 @@ class fed_shop : public troupe::node_module {
       options.deadline = std::chrono::seconds(1);
       options.attempts = 2;
     }
+    if (std::filesystem::exists("pipeline")) return add_pipeline(services, orders);
+    if (std::filesystem::exists("late")) return feed_from_a_handler(services, orders, options);
     kafka_.feed(orders, options);
     if (std::filesystem::exists("stock")) add_stock(services);
     if (!std::filesystem::exists("squares")) return;
@@ -52,6 +56,34 @@ class fed_shop : public troupe::node_module {
   }
 
  private:
+  using order_service = troupe::service<std::string, std::string>;
+
+  // The file "pipeline" has a prefix for the topics. A response with "trip" crashes the worker of the pipeline, once.
+  void add_pipeline(troupe::group& services, const order_service& orders) {
+    const auto encode = [](const std::string& response) -> std::optional<std::string> {
+      if (response.starts_with("trip") && std::filesystem::remove("tripwire")) throw 1;
+      if (response.starts_with("odd")) throw std::invalid_argument("it has no encoding");
+      return response.starts_with("quiet") ? std::nullopt : std::optional(response);
+    };
+    std::string prefix;
+    std::ifstream("pipeline") >> prefix;
+    troupe::add_pipeline(
+        services, "billing",
+        troupe::topic_source<std::string>(kafka_, {.topic = prefix + "orders"}),
+        troupe::stage("confirm", orders),
+        troupe::topic_sink<std::string>(kafka_, {.topic = prefix + "confirmations"}, encode),
+        {.max_items = 8, .ordered = true});
+  }
+
+  void feed_from_a_handler(troupe::group& services, const order_service& orders,
+                           const troupe::kafka_feed_options& options) {
+    const auto feeder = services.add_function("feeder", [this, orders, options](const int& any) {
+      kafka_.feed(orders, options);
+      return any;
+    });
+    if (!feeder.call(0, std::chrono::minutes(1))) throw std::runtime_error("it could not feed");
+  }
+
   void add_stock(troupe::group& services) {
     const auto stock = services.add_function(
         "stock", [](const std::optional<std::string>& count) { return count.value_or("unknown"); });

@@ -15,11 +15,11 @@
 #include "runtime/modules/detection/cli/incident_report.hpp"
 #include "runtime/modules/detection/cli/input_session.hpp"
 #include "runtime/modules/detection/cli/story_report.hpp"
+#include "runtime/modules/detection/cli/watch_streams.hpp"
 #include "runtime/modules/detection/feedback/alert_finding.hpp"
 #include "runtime/modules/detection/input/incident_json.hpp"
 #include "runtime/modules/detection/live_indicators.hpp"
 #include "runtime/modules/detection/streams/stream_stories.hpp"
-#include "runtime/modules/detection/streams/watch_streams.hpp"
 #include "runtime/modules/discovery/cli/report/formatting.hpp"
 #include "runtime/modules/discovery/models.hpp"
 

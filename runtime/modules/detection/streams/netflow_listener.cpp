@@ -59,36 +59,38 @@ int bind_udp(const std::string& endpoint) {
 
 }  // namespace
 
-netflow_listener::netflow_listener(const std::string& endpoint, stream_parts parts)
+netflow_listener::netflow_listener(group& parent, const std::string& endpoint, stream_parts parts)
     : parts_(std::move(parts)), socket_(bind_udp(endpoint)) {
   udp_endpoint local;
   ::getsockname(socket_, local.raw(), &local.size);
   endpoint_ = local.text();
-  thread_ = std::jthread(std::bind_front(&netflow_listener::run, this));
+  try {
+    loop_.start(parent, "detection_netflow", [this](const std::stop_token&) {
+      pollfd readable{socket_, POLLIN, 0};
+      ::poll(&readable, 1, 200);
+      step(false);
+    });
+  } catch (...) {
+    loop_.stop();
+    ::close(socket_);
+    throw;
+  }
 }
 
 netflow_listener::~netflow_listener() {
-  thread_ = {};
+  loop_.stop();
+  step(true);
   ::close(socket_);
 }
 
-void netflow_listener::run(const std::stop_token& stop) {
-  std::optional<flow_stream> stream;
-  for (bool is_last = false; !is_last;) {
-    pollfd readable{socket_, POLLIN, 0};
-    ::poll(&readable, 1, 200);
-    is_last = stop.stop_requested();
-    try {
-      if (!stream) stream.emplace(parts_, netflow_input);
-      receive(*stream);
-      for (const incident& opened : stream->evaluate(std::chrono::steady_clock::now(), is_last))
-        stream->alert(opened);
-    } catch (const std::exception& problem) {
-      parts_.log.error("netflow_stream_restarted", {{"reason", problem.what()}});
-      parts_.board->add_counts({}, {.last_problem = problem.what()});
-      stream.reset();
-    }
-  }
+void netflow_listener::step(bool is_last) try {
+  if (!stream_) stream_ = std::make_unique<flow_stream>(parts_, netflow_input);
+  receive(*stream_);
+  for (const incident& opened : stream_->evaluate(parts_.now(), is_last)) stream_->alert(opened);
+} catch (const std::exception& problem) {
+  parts_.log.error("netflow_stream_restarted", {{"reason", problem.what()}});
+  parts_.board->add_counts({}, {.last_problem = problem.what()});
+  stream_.reset();
 }
 
 void netflow_listener::receive(flow_stream& stream) const {
@@ -100,7 +102,7 @@ void netflow_listener::receive(flow_stream& stream) const {
     if (size < 0) break;
     if (const error problem =
             stream.read_netflow(byte_view(datagram).first(static_cast<std::size_t>(size)),
-                                sender.text(), std::chrono::system_clock::now().time_since_epoch()))
+                                sender.text(), parts_.wall_time().time_since_epoch()))
       parts_.log.debug("netflow_rejected", {{"exporter", sender.text()}, {"reason", problem.text}});
   }
   std::array<std::uint32_t, SK_MEMINFO_VARS> usage{};

@@ -25,7 +25,7 @@ using silence_list = std::shared_ptr<const std::vector<silence>>;
 using alert_sink = std::function<void(const incident&, const std::string& input)>;
 
 /// What streams are made of. Each partition of a topic and each listener is a stream, and they call these
-/// functions on their own threads. All but the first may be empty.
+/// functions on their own tasks. All but the first may be empty.
 struct stream_parts {
   /// Is called for each stream. `on_opened` and `on_closed` of its result are replaced.
   std::function<pipeline_options(const std::string& input)> make_options = {};
@@ -41,6 +41,9 @@ struct stream_parts {
   // They are called before a stream's first record and after its last.
   std::function<void(flow_stream&)> on_begin = {};
   std::function<void(flow_stream&)> on_end = {};
+  // The two clocks, which NetFlow and topics need.
+  std::function<time_point()> now = {};
+  std::function<std::chrono::system_clock::time_point()> wall_time = {};
 };
 
 }  // namespace troupe::detection

@@ -15,6 +15,7 @@ class topic_stream final : public kafka::partition_handler {
   topic_stream(const detection_settings& settings, const stream_parts& parts,
                std::int32_t partition)
       : to_line_(settings.alerts_format == "eve" ? to_eve_line : to_json_line),
+        now_(parts.now),
         window_(settings.replay),
         stream_(parts, fmt::format("{}/{}", settings.topic, partition),
                 std::bind_front(&replay_window::add_time, &window_)) {}
@@ -32,7 +33,7 @@ class topic_stream final : public kafka::partition_handler {
         out.rejected.push_back({out.done, problem.text});
       ++out.done;
     }
-    for (const incident& opened : stream_.evaluate(std::chrono::steady_clock::now()))
+    for (const incident& opened : stream_.evaluate(now_()))
       out.outputs.push_back(output_of(opened));
     out.keep_from = window_.first_offset();
     return out;
@@ -62,6 +63,7 @@ class topic_stream final : public kafka::partition_handler {
   }
 
   std::string (*to_line_)(const incident&, std::string_view);
+  std::function<time_point()> now_;
   replay_window window_;
   flow_stream stream_;
   std::exception_ptr failure_;

@@ -1,9 +1,9 @@
 #pragma once
 
 #include <troupe/detection.hpp>
+#include <troupe/module/kafka_partitions.hpp>
 
 #include "runtime/modules/detection/streams/stream_parts.hpp"
-#include "runtime/modules/kafka/partition_handler.hpp"
 
 namespace troupe::detection {
 

@@ -1,6 +1,7 @@
-#include "runtime/modules/detection/streams/watch_streams.hpp"
+#include "runtime/modules/detection/cli/watch_streams.hpp"
 
 #include <fmt/core.h>
+#include <troupe/node.hpp>
 
 #include "runtime/modules/detection/streams/netflow_listener.hpp"
 #include "runtime/modules/detection/streams/topic_stream.hpp"
@@ -34,22 +35,29 @@ error watch_streams(const options& settings, stream_parts parts,
   const auto& own = settings.of<detection_settings>();
   if (own.topic.empty() && own.netflow.empty())
     return {errc::bad_config, "there is nothing to read: name a topic, or a port for NetFlow"};
-  // A lock, because each input of the command alerts on a thread of its own.
+  // A lock, because each input of the command alerts on a task of its own.
   std::mutex printing;
   parts.on_alert = [&printing, print = std::move(parts.on_alert)](const incident& alert,
                                                                   const std::string& input) {
     const std::lock_guard hold(printing);
     if (print) print(alert, input);
   };
+  const auto clock = std::make_shared<const thread_clock>();
+  parts.now = [clock] { return clock->now(); };
+  parts.wall_time = [] { return std::chrono::system_clock::now(); };
+  options quiet;
+  quiet.log.level = "off";
+  node tasks(quiet);
   std::optional<netflow_listener> listener;
   std::optional<kafka::topic_feed> feed;
   std::unique_lock hold(printing);
   if (!own.netflow.empty())
     on_note(fmt::format("listening for NetFlow on {}",
-                        listener.emplace(own.netflow, parts).endpoint()));
+                        listener.emplace(tasks, own.netflow, parts).endpoint()));
   if (!own.topic.empty()) {
     feed.emplace(settings.of<kafka_settings>(), feed_options_of(own), topic_streams(own, parts),
-                 parts.log);
+                 parts.log, clock);
+    feed->start(tasks, "kafka_feed");
     on_note(fmt::format("reading the topic {} in the group {}; alerts also go to {}", own.topic,
                         own.group, own.alerts_topic));
   }

@@ -1,5 +1,8 @@
 #pragma once
 
+// For a module that keeps state for each partition of a topic, as detection does. It links troupe::kafka, and
+// `uses("kafka")`. docs/guides/kafka.md is the guide.
+
 #include <troupe/kafka.hpp>
 
 #include <span>
@@ -45,5 +48,13 @@ class partition_handler : public interface {
 };
 
 using handler_factory = std::function<std::unique_ptr<partition_handler>(std::int32_t partition)>;
+
+/// `node.find<kafka::partition_feeds>()`. Thread-safe.
+class partition_feeds : public interface {
+ public:
+  /// Like `kafka_handle::feed`, but each partition goes to a handler of its own, which has ended when
+  /// the module "kafka" has prepared its stop. `deadline`, `concurrent` and `attempts` have no effect.
+  virtual void add_feed(const kafka_feed_options& options, handler_factory make_handler) = 0;
+};
 
 }  // namespace troupe::kafka
