@@ -17,6 +17,9 @@ bool counts_as_failure(errc code, const stage_rules& rules) {
          (code != errc::overloaded && code != errc::rate_limited && code != errc::unavailable);
 }
 
+// After `fenced`, another owner of the lease can take the item.
+bool deserves_another_attempt(errc code) { return is_retryable(code) || code == errc::fenced; }
+
 }  // namespace
 
 flow::flow(std::uint32_t max_items, const std::vector<stage_rules>& stages)
@@ -106,7 +109,7 @@ void flow::fail(std::uint64_t ticket, const error& reason) {
   piece& failed = pieces_[piece_of(ticket)];
   if (counts_as_failure(reason.code, rules)) ++failed.failures;
   const bool is_exhausted = rules.attempts > 0 && failed.failures >= rules.attempts;
-  if (stage != dead_letters && (is_exhausted || !is_retryable(reason.code))) {
+  if (stage != dead_letters && (is_exhausted || !deserves_another_attempt(reason.code))) {
     ++counts.failed;
     auto failure = std::make_shared<piece_failure>(piece_failure{stage, reason, failed.failures});
     enter({.failure = std::move(failure), .stage = dead_letters, .item = failed.item});

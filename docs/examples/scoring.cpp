@@ -8,7 +8,7 @@
 
 #include "scoring.hpp"
 
-int main(int argc, char** argv) {
+int main(int argc, char** argv) try {
   if (argc != 3) return 2;
   troupe::options settings;
   settings.of<troupe::kafka_settings>().brokers = argv[1];
@@ -20,4 +20,7 @@ int main(int argc, char** argv) {
   if (const auto problem = node.find_module<troupe::rollouts_handle>().start("model", {"2.0"}))
     std::cerr << "no canary: " << problem.text << '\n';
   std::cin.get();  // The stop of the node drains the pipeline.
+} catch (const std::exception& problem) {
+  std::cerr << problem.what() << '\n';
+  return 1;
 }

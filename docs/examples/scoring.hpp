@@ -8,12 +8,10 @@
 using amount = google::protobuf::DoubleValue;
 
 struct account {  // There is one for each key. It responds with the largest payment so far.
-  amount largest;
-  amount operator()(const amount& paid) {
-    return paid.value() > largest.value() ? largest = paid : largest;
-  }
-  [[nodiscard]] amount save() const { return largest; }
-  void restore(const amount& saved) { largest = saved; }
+  amount top;
+  amount operator()(const amount& paid) { return paid.value() > top.value() ? top = paid : top; }
+  [[nodiscard]] amount save() const { return top; }
+  void restore(const amount& saved) { top = saved; }
 };
 
 template <int Limit>

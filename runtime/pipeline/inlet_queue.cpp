@@ -61,7 +61,7 @@ class inlet_queue {
   }
 
  private:
-  error wake(std::unique_lock<std::mutex> hold, bool is_news) const {
+  [[nodiscard]] error wake(std::unique_lock<std::mutex> hold, bool is_news) const {
     const std::function<void()> wake_reader = is_news ? wake_ : nullptr;
     hold.unlock();
     if (wake_reader) wake_reader();

@@ -17,7 +17,8 @@
 
 namespace troupe {
 
-/// When a stage or a sink gets an item again. An error that is not `is_retryable` makes a dead letter at once.
+/// When a stage or a sink gets an item again. An error that is neither `is_retryable` nor `fenced` makes a dead letter
+/// at once.
 struct pipeline_retries {
   std::uint32_t attempts = 5;  // After so many failures the item is a dead letter; 0 means never.
   // Whether `overloaded`, `rate_limited` and `unavailable` count as failures. They say nothing about the item, so

@@ -69,6 +69,16 @@ TEST(flow, makes_a_dead_letter_at_the_last_attempt_and_counts_no_rejection) {
   EXPECT_EQ(items.take_finished(), item_numbers{0});
 }
 
+TEST(flow, tries_an_item_again_whose_stage_has_lost_its_lease) {
+  flow items(1, {{.attempts = 2}});
+  static_cast<void>(items.admit(nullptr, ""));
+  for (const bool is_dead : {false, true}) {
+    items.fail(items.next_call().value().ticket, {errc::fenced, ""});
+    EXPECT_EQ(items.take_report().stages[0].failed, is_dead ? 1U : 0U);
+    items.advance(time_point(1s));
+  }
+}
+
 TEST(flow, stops_a_stage_that_multiplies_while_the_next_is_full_and_blames_that_one) {
   flow items(4, {{.concurrent = 1}, {.concurrent = 1}});
   items.advance({});

@@ -139,7 +139,10 @@ simulation_report play_scoring(const simulation_options& run) {
   });
   world.require("the canary has calls", [&] {
     const auto page = world.request("n1", {.path = "/metrics"});
-    return run.max_time < 30s || (page && page->body.find(R"(version="2.0")") != std::string::npos);
+    const std::string calls = R"(troupe_version_requests_total{service="model",version="2.0"} )";
+    const std::size_t found = page ? page->body.find(calls) : std::string::npos;
+    return run.max_time < 30s ||
+           (found != std::string::npos && page->body[found + calls.size()] != '0');
   });
   return world.run(30s);
 }
