@@ -22,6 +22,8 @@ class grpc_directory {
   /// Each new connection may flood up to its limits. So after this many have done so in a second, their
   /// address gets no further one until that second is over.
   static constexpr std::uint32_t max_floods_per_second = 10;
+  /// Of one address. Many connections can fill the event loop while each stays below its own limit.
+  static constexpr std::uint32_t max_resets_per_second = 3000;
 
   /// Returns null if there is no such method.
   [[nodiscard]] route_ptr find_method(const std::string& path, const route_table& routes) {
@@ -32,16 +34,15 @@ class grpc_directory {
     return nullptr;
   }
 
-  void count_flood(const std::string& client, time_point now) {
-    if (now >= floods_until_) {
-      floods_.clear();
-      floods_until_ = now + std::chrono::seconds(1);
-    }
-    ++floods_[client];
+  void count_flood(const std::string& client, time_point now) { ++counts_of(client, now).floods; }
+  /// Returns false if it is one too many.
+  [[nodiscard]] bool count_reset(const std::string& client, time_point now) {
+    return ++counts_of(client, now).resets <= max_resets_per_second;
   }
   [[nodiscard]] bool has_flooded(const std::string& client, time_point now) const {
-    const auto found = floods_.find(client);
-    return now < floods_until_ && found != floods_.end() && found->second >= max_floods_per_second;
+    const auto found = counts_.find(client);
+    return now < counts_until_ && found != counts_.end() &&
+           found->second.floods >= max_floods_per_second;
   }
 
   std::unordered_map<connection_id, address> calls;  // that hold a slot
@@ -49,9 +50,22 @@ class grpc_directory {
   connection_id next_call = 1ULL << 63U;
 
  private:
+  struct counts {
+    std::uint32_t floods = 0;
+    std::uint32_t resets = 0;
+  };
+
+  counts& counts_of(const std::string& client, time_point now) {
+    if (now >= counts_until_) {
+      counts_.clear();
+      counts_until_ = now + std::chrono::seconds(1);
+    }
+    return counts_[client];
+  }
+
   std::unordered_map<std::string, route_ptr> methods_;  // that were found so far, by path
-  std::unordered_map<std::string, std::uint32_t> floods_;
-  time_point floods_until_ = time_point::min();
+  std::unordered_map<std::string, counts> counts_;      // of the current second, by address
+  time_point counts_until_ = time_point::min();
 };
 
 }  // namespace troupe::http

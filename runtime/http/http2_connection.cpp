@@ -84,7 +84,9 @@ void http2_connection::stream_closed(stream_id stream, bool has_error) {
   auto* call = find(stream);
   if (call == nullptr) return;
   if (head_began_ && head_began_->first == stream) head_began_.reset();
-  if ((has_error || !call->has_status()) && ++resets_ > max_resets_per_second)
+  if ((has_error || !call->has_status()) &&
+      (++resets_ > max_resets_per_second ||
+       !around_.directory.count_reset(around_.address, around_.now)))
     session_->end_for_load();
   call->closed();
   forget_if_over(stream);
@@ -130,6 +132,8 @@ void http2_connection::flush() {
     io.send(around_.connection, std::move(output));
   }
   if (!sending_since_ && session_->has_ended()) {
+    // To linger would mean to read the flood, or to let it fill the buffers of the system.
+    if (session_->is_flooded()) return broken(around_.now);
     phase_ = phase::lingering;
     quiet_since_ = around_.now;
     for_each_call([](grpc_stream& call) { call.closed(); });

@@ -125,6 +125,7 @@ class Server(unittest.TestCase):
 
     def test_memory_is_bounded_and_the_node_lives_while_clients_misbehave(self):
         self.launch()
+        self.assertEqual(self.call(TEA), TEA)  # An open connection outlasts the pause that floods bring to their address.
         streams = range(1, 256, 2)
         bomb = gzip.compress(b"\x0a\x80\x80\xf0\x01" + b"x" * (4 * MIB - 256 * 1024))
         faults = {

@@ -185,6 +185,9 @@ TEST_F(grpc_serving, the_reset_after_a_thousand_in_a_second_ends_the_connection)
   EXPECT_EQ(client(id).goaway, std::nullopt);
   write(id, resets(1));
   EXPECT_EQ(client(id).goaway, NGHTTP2_ENHANCE_YOUR_CALM);
+  for (int count = 0; count < 2; ++count)  // Its address may have 3,000.
+    EXPECT_EQ(client(begin(resets(1000))).goaway, std::nullopt);
+  EXPECT_EQ(client(begin(resets(1))).goaway, NGHTTP2_ENHANCE_YOUR_CALM);
   EXPECT_TRUE(is_live());
 }
 
@@ -261,7 +264,7 @@ TEST_F(grpc_serving, headers_are_limited_in_number_size_and_time) {
   const auto endless = begin(first);
   for (int count = 0; count < 10; ++count)
     write(endless, frames::frame(NGHTTP2_CONTINUATION, 0, 1));
-  EXPECT_TRUE(peers.at(endless).is_output_ended);
+  EXPECT_TRUE(peers.at(endless).is_closed || peers.at(endless).is_output_ended);
   const auto slow_head = begin(first);
   const auto slow_body = begin(frames::open(1, "t/Echo"));
   advance(settings.request_time - 1ns);
