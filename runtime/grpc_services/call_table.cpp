@@ -6,9 +6,27 @@
 #include <google/protobuf/message.h>
 
 #include <algorithm>
+#include <random>
 #include <stdexcept>
 
 namespace troupe::grpc_services {
+namespace {
+
+std::string random_key_prefix() {
+  std::random_device entropy;
+  std::string prefix = "call-";
+  for (int part = 0; part < 3; ++part) prefix += std::to_string(entropy()) + '-';
+  return prefix;
+}
+
+}  // namespace
+
+call_table::call_table(detail::protobuf_service types, const grpc_stream_options& options,
+                       bool streams_requests)
+    : types_(std::move(types)),
+      options_(options),
+      streams_requests_(streams_requests),
+      key_prefix_(random_key_prefix()) {}
 
 void call_table::stream::fail_from(std::uint64_t offset, const error& reason) {
   if (failure && failed_offset <= offset) return;
@@ -24,15 +42,18 @@ void call_table::accept(const grpc_call_ptr& call) {
   const http_request& request = call->request();
   const auto attributes = std::make_shared<call_attributes>(request.attributes);
   attributes->version.clear();  // A version belongs to one service, and not to all stages.
-  const std::lock_guard hold(lock_);
+  std::unique_lock hold(lock_);
   const std::uint64_t number = ++last_stream_;
   const std::string& key = attributes->routing_key;
-  advance(
-      std::make_shared<stream>(stream{call,
-                                      {.key = key.empty() ? "call-" + std::to_string(number) : key,
-                                       .origin = {number, 0},
-                                       .trace = request.trace,
-                                       .attributes = attributes}}));
+  const auto target = std::make_shared<stream>(
+      stream{call,
+             {.key = key.empty() ? key_prefix_ + std::to_string(number) : key,
+              .origin = {number, 0},
+              .trace = request.trace,
+              .attributes = attributes}});
+  if (streams_requests_) return advance(target);
+  hold.unlock();
+  receive(target, request.body);
 }
 
 result<detail::any_value> call_table::parse(const std::string& message) const {
@@ -45,7 +66,7 @@ void call_table::receive(const stream_ptr& target, const std::optional<std::stri
   const result<detail::any_value> request = message ? parse(*message) : detail::any_value();
   const std::lock_guard hold(lock_);
   if (target->state == phase::finished) return;
-  target->state = message ? phase::paused : phase::has_all_requests;
+  target->state = message && streams_requests_ ? phase::paused : phase::has_all_requests;
   item_origin& origin = target->next.origin;
   if (!request) {
     target->fail_from(origin.offset, request.error());
@@ -157,17 +178,18 @@ void call_table::fail_busy_calls(const error& reason) {
 
 namespace {
 
-void check_against_proto(const std::string& name, const detail::protobuf_service& types) {
+// Returns whether the method streams its requests. One without a .proto does.
+bool check_against_proto(const std::string& name, const detail::protobuf_service& types) {
   const std::size_t slash = name.find('/');
   const auto* service =
       google::protobuf::DescriptorPool::generated_pool()->FindServiceByName(name.substr(0, slash));
-  if (service == nullptr) return;
+  if (service == nullptr) return true;
   const auto* method = service->FindMethodByName(name.substr(slash + 1));
   const bool streams_responses = types.response_type != nullptr;
   if (method != nullptr && method->input_type() == types.request_prototype->GetDescriptor() &&
       method->server_streaming() == streams_responses &&
       (!streams_responses || method->output_type() == types.response_type))
-    return;
+    return method->client_streaming();
   throw std::invalid_argument(concat(
       {service->file()->name(), " has no method ", name, " that takes ",
        types.request_prototype->GetTypeName(), " and returns ",
@@ -181,14 +203,14 @@ troupe::detail::grpc_stream_binding troupe::detail::bind_grpc_streams(
     const std::string& name, const protobuf_service& types, const grpc_stream_options& options) {
   if (options.max_items_of_call == 0)
     throw std::invalid_argument(name + ": max_items_of_call must be at least 1");
-  const auto table = std::make_shared<grpc_services::call_table>(types, options);
+  const bool streams_requests = grpc_services::check_against_proto(name, types);
+  const auto table = std::make_shared<grpc_services::call_table>(types, options, streams_requests);
   http_route route =
       grpc_route({.name = name,
                   .description = "Passes a stream through a pipeline.",
-                  .streams_requests = true,
+                  .streams_requests = streams_requests,
                   .max_time = options.max_time,
                   .handler = [table](const grpc_call_ptr& call) { table->accept(call); }});
-  grpc_services::check_against_proto(name, types);
   std::string pipeline_name = name;
   std::ranges::replace_if(
       pipeline_name, [](char letter) { return letter == '.' || letter == '/'; }, '_');

@@ -17,8 +17,9 @@ namespace troupe::grpc_services {
 class call_table final : public detail::grpc_streams,
                          public std::enable_shared_from_this<call_table> {
  public:
-  call_table(detail::protobuf_service types, const grpc_stream_options& options)
-      : types_(std::move(types)), options_(options) {}
+  /// Unless it `streams_requests`, the only request of a call is its body.
+  call_table(detail::protobuf_service types, const grpc_stream_options& options,
+             bool streams_requests = true);
 
   void accept(const grpc_call_ptr& call);
 
@@ -55,6 +56,8 @@ class call_table final : public detail::grpc_streams,
 
   const detail::protobuf_service types_;
   const grpc_stream_options options_;
+  const bool streams_requests_;
+  const std::string key_prefix_;  // random, since keyed state outlives the table and is shared
   std::mutex lock_;  // Calls run on the threads of the server, and the pipeline on its worker.
   std::function<void()> wake_;
   error closed_by_{errc::unavailable, "the pipeline of this method has not started"};

@@ -2,6 +2,8 @@
 
 #include <troupe/support/text.hpp>
 
+#include <nlohmann/json.hpp>
+
 #include <algorithm>
 #include <array>
 #include <set>
@@ -31,6 +33,12 @@ auto find_in_query(const std::vector<http_parameter>& known, std::string_view na
   return std::ranges::find_if(known, [name](const http_parameter& parameter) {
     return parameter.name == name && !describes_path(parameter);
   });
+}
+
+// A route with this schema belongs to a protocol whose errors are texts, as are those of the paths below it.
+bool has_text_errors(const http_route& route, std::string_view path) {
+  return route.schemas.contains("TextError") &&
+         (matches(route, path) || path.starts_with(route.path + '/'));
 }
 
 // Returns an empty text if the route is valid.
@@ -75,15 +83,22 @@ route_ptr route_table::find(std::string_view method, std::string_view path) cons
 http_response route_table::explain_missing(std::string_view path) const {
   std::set<std::string> paths;
   std::vector<std::string> methods;
+  bool is_text = false;
   for (const auto& route : all()) {
     if (is_grpc_route(*route)) continue;
     if (!is_page_asset(*route)) paths.insert(route->path);
-    if (matches(*route, path))
-      methods.push_back(route->method == "GET" ? "GET, HEAD" : route->method);
+    is_text = is_text || has_text_errors(*route, path);
+    const std::string method = route->method == "GET" ? "GET, HEAD" : route->method;
+    if (matches(*route, path) && std::ranges::find(methods, method) == methods.end())
+      methods.push_back(method);
   }
-  if (methods.empty()) return rejection(404, "no such path; there are " + join(paths, ", "));
   const auto allowed = join(methods, ", ");
-  return rejection(405, "this path answers only " + allowed, {{"Allow", allowed}});
+  const std::string text = methods.empty() ? "no such path; there are " + join(paths, ", ")
+                                           : "this path answers only " + allowed;
+  auto response =
+      methods.empty() ? rejection(404, text) : rejection(405, text, {{"Allow", allowed}});
+  if (is_text) response.body = nlohmann::json{{"error", text}}.dump();
+  return response;
 }
 
 std::vector<route_ptr> route_table::all() const {

@@ -5,9 +5,13 @@
 #include <google/protobuf/descriptor.pb.h>
 #include <gtest/gtest.h>
 
+#include <set>
+
 #include "messages/grpc/reflection.pb.h"
 #include "runtime/grpc_services/call_table.hpp"
 #include "runtime/grpc_services/reflection.hpp"
+#include "runtime/http/grpc_channel.hpp"
+#include "runtime/http/route_table.hpp"
 #include "tests/runtime/grpc_services/testing.pb.h"
 
 namespace troupe::test {
@@ -160,6 +164,55 @@ TEST_F(a_streaming_method, must_match_its_proto) {
   EXPECT_EQ(bind("grpc.testing.Numbers/Double").pipeline_name, "grpc_testing_Numbers_Double");
   EXPECT_THROW(bind("grpc.testing.Numbers/Add"), std::invalid_argument);
   EXPECT_THROW(bind("grpc.testing.Numbers/Triple"), std::invalid_argument);
+}
+
+TEST_F(a_streaming_method, has_a_key_for_each_call_that_no_other_method_or_start_has) {
+  std::set<std::string> keys{"call-1", "call-2"};
+  for (int start = 0; start < 2; ++start) {
+    table_ = std::make_shared<grpc_services::call_table>(
+        detail::grpc_types_of<Number>(Number::descriptor()), grpc_stream_options{});
+    table_->open([] {});
+    call_with(2);
+    call_with(1);
+    detail::read_buffer buffer{.credit = 3};
+    table_->read(buffer);
+    for (const auto& item : buffer.items) keys.insert(item.info.key);
+  }
+  EXPECT_EQ(keys.size(), 6U);
+}
+
+TEST_F(a_streaming_method, takes_exactly_one_request_if_its_proto_says_so) {
+  const auto bound =
+      detail::bind_grpc_streams("grpc.testing.TestService/StreamingOutputCall",
+                                detail::grpc_types_of<grpc::testing::StreamingOutputCallRequest>(
+                                    grpc::testing::StreamingOutputCallResponse::descriptor()),
+                                {});
+  EXPECT_EQ(bound.route.request_body.at(0).type, http::grpc_single_request);
+  table_ = std::make_shared<grpc_services::call_table>(
+      detail::grpc_types_of<Number>(Number::descriptor()), grpc_stream_options{}, false);
+  table_->open([] {});
+  const auto call = call_with(0);
+  EXPECT_FALSE(call->reader);
+  EXPECT_FALSE(call->end);
+  respond(take(10).at(0));
+  EXPECT_EQ(call->written.size(), 1U);
+  EXPECT_EQ(call->end, grpc_code::ok);
+}
+
+TEST(a_missing_route, is_a_text_below_the_inference_protocol_and_names_each_method_once) {
+  http::route_table routes;
+  for (const char* path : {"/v2", "/v2/x/infer", "/v2/{model}/infer"}) {
+    ASSERT_FALSE(routes.add({.method = "POST",
+                             .path = path,
+                             .name = "inference",
+                             .description = "",
+                             .schemas = {{"TextError", "{}"}},
+                             .handler = [](const auto&, const auto&) {}}));
+  }
+  EXPECT_EQ(routes.explain_missing("/v2/x/infer").body,
+            R"({"error":"this path answers only POST"})");
+  EXPECT_TRUE(routes.explain_missing("/v2/x/config").body.starts_with(R"({"error":"no such)"));
+  EXPECT_NE(routes.explain_missing("/v20").body.find(R"("what")"), std::string::npos);
 }
 
 using reflection = with_played_calls;
