@@ -1,4 +1,4 @@
-"""Measures latency, throughput, accuracy, answers in time, processor time and memory of each module,
+"""Measures latency, throughput, accuracy, answers in time, processor time and memory of the modules,
 saves the run with a page of HTML, and compares it with a saved one. docs/guides/benchmark-suite.md has the method."""
 import argparse
 import os
@@ -13,6 +13,7 @@ from pathlib import Path
 import findings_workloads
 import program_workloads
 import service_workloads
+import serving_workloads
 from comparison import Comparison, compare
 from measure import measure_round
 from page import page_of
@@ -20,7 +21,10 @@ from report import printable, text_of
 from saved_run import Run, read, save
 from testbed import ROOT
 
-ENTRIES = service_workloads.ENTRIES | program_workloads.ENTRIES | findings_workloads.ENTRIES
+ENTRIES = service_workloads.ENTRIES | program_workloads.ENTRIES | findings_workloads.ENTRIES | serving_workloads.ENTRIES
+NOT_MEASURED = {"pipelines": "`./dev bench streams` measures it",
+                "grpc_pipelines": "it has no benchmark; `./dev bench streams` and `./dev bench grpc` measure what it joins",
+                "grpc_client": "it has no benchmark"}
 RUNS = ROOT / "build/suite"
 EPILOG = """examples:
   ./dev bench suite --save before.json
@@ -36,7 +40,7 @@ def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser("./dev bench suite", description=__doc__, epilog=EPILOG, allow_abbrev=False,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
-    add("--list", action="store_true", help="print the modules with their workloads")
+    add("--list", action="store_true", help="print the modules with their workloads, and those that are not measured")
     add("--only", action="extend", nargs="+", metavar="MODULE", help="these modules, with spaces or commas")
     add("--quick", action="store_true", help="one round of 0.2 s: shows that all works, but is too short to compare speeds")
     add("--seconds", type=float, help="of each load in each round (0.75)")
@@ -54,6 +58,8 @@ def parse_arguments() -> argparse.Namespace:
             parser.error(f"--{name}: expected {low} to {high}")
     arguments.only = ",".join(arguments.only).split(",") if arguments.only else []
     if unknown := [name for name in arguments.only if name not in ENTRIES]:
+        if unknown[0] in NOT_MEASURED:
+            parser.error(f"--only: the suite does not measure {unknown[0]}: {NOT_MEASURED[unknown[0]]}")
         parser.error(f"--only: there is no module {unknown[0]!r}; there are: {', '.join(ENTRIES)}")
     if arguments.save and arguments.show:
         parser.error("--show measures nothing, so there is nothing to --save")
@@ -130,7 +136,9 @@ def main() -> int:
     saved = read_baseline(arguments.compare) if arguments.compare else None
     if arguments.list:
         for name in arguments.only or ENTRIES:
-            print(f"{name:12}{ENTRIES[name].empty_result().workload}\n{'':12}right means: {ENTRIES[name].truth}")
+            print(f"{name:16}{ENTRIES[name].empty_result().workload}\n{'':16}right means: {ENTRIES[name].truth}")
+        for name in () if arguments.only else NOT_MEASURED:
+            print(f"{name:16}not measured by the suite: {NOT_MEASURED[name]}")
         return 0
     path = arguments.show or arguments.save or RUNS / time.strftime("%Y%m%d-%H%M%S.json", time.gmtime())
     if arguments.show:

@@ -6,7 +6,7 @@ bench_suite() {
   need_packages python3
   if [[ ! " $* " =~ \ (-h|--help|--list|--show)[\ =] ]]; then
     "${suite[@]}" "$@" --list >/dev/null # A mistyped option should not cost a build.
-    need_packages "${product_packages[@]}" redis-server time
+    need_packages "${product_packages[@]}" curl redis-server time
     configure release TROUPE_BUILD_BENCH
     build release troupe troupe-chaos troupe-suite-node
   fi

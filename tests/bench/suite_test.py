@@ -171,12 +171,19 @@ class Comparisons(InFolder):
 class Runs(InFolder):
     SHORT = ["--rounds=1", "--seconds=0.05", "--save=run.json"]
 
-    def test_each_module_has_an_entry_with_a_rate_or_a_reason(self):
+    def test_each_module_has_an_entry_with_a_rate_or_a_reason_or_is_named_as_not_measured(self):
         names = set(re.search(r"set\(troupe_components ([^)]+)", (ROOT / "cmake/components.cmake").read_text())[1].split())
         self.assertIn("runtime", names)
-        self.assertEqual(names - set(main.ENTRIES), set(), "see 'Adding a module' in docs/guides/benchmark-suite.md")
+        self.assertEqual(names - set(main.ENTRIES), set(main.NOT_MEASURED),
+                         "see 'Adding a module' in docs/guides/benchmark-suite.md")
         for name, entry in main.ENTRIES.items():
             self.assertNotEqual(bool(entry.rate), bool(entry.no_patterns), name)
+
+    def test_the_list_and_the_guide_say_what_is_not_measured(self):
+        guide = (ROOT / "docs/guides/benchmark-suite.md").read_text()
+        for name, instead in main.NOT_MEASURED.items():
+            self.expect(0, f"{name:16}not measured by the suite: {instead}", "--list")
+            self.assertIn(f"| `{name}` | {instead} |", guide)
 
     def test_a_wrong_answer_or_an_error_fails_its_module_and_the_others_go_on(self):
         def entry(score):
