@@ -69,7 +69,7 @@ struct grpc_method {
   // If true, the handler starts with the call and reads the messages. Otherwise it starts when the only
   // message is there. Either kind may write any number of messages.
   bool streams_requests = false;
-  duration max_time = std::chrono::minutes(1);  // of the whole call; `duration::max()` means no limit
+  duration max_time = std::chrono::minutes(1);  // of the whole call; `duration::max()`: no limit
   std::function<void(const grpc_call_ptr&)> handler = {};
   std::function<void()> on_overload = {};
   bool awaits_services = false;

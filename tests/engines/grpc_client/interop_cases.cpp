@@ -8,7 +8,7 @@
 
 #include <future>
 
-#include "tests/engines/grpc_client/interop.pb.h"
+#include "tests/runtime/grpc_services/testing.pb.h"
 #include "tests/support/contains.hpp"
 
 namespace troupe {

@@ -59,6 +59,7 @@ OF_PAGE = {
     "gates": """
         extern decltype(rollouts.gate("")) checkout; extern troupe::http_route route; extern int cart;
         troupe::error new_checkout(int), old_checkout(int);""",
+    "grpc": "struct pricing { shop::Price operator()(const shop::Order&); }; void chat(const troupe::grpc_call_ptr&);",
     "grpc-services": "extern troupe::service<shop::Order, shop::Price> prices; extern troupe::sink_of<shop::Price> ledger;",
     "http": "extern troupe::cluster_service<shop::Price, shop::Price> prices, carts;",
     "interceptors": "using list_prices = pricing;",

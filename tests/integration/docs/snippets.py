@@ -14,7 +14,7 @@ ROOT = Path(__file__).resolve().parents[3]
 # A block gets the wrapper of the first pattern that it contains.
 WRAPPERS = [
     (r"^double operator\(\)", None),  # a list of alternatives
-    (r"^(int main|TEST|troupe::(module|workload)_definition )", "namespace scope { CODE }"),
+    (r"^(int main|void chat|TEST|troupe::(module|workload)_definition )", "namespace scope { CODE }"),
     (r"\[prices\]\(troupe::http", "void scope(troupe::service<order, double> prices) { CODE }"),
     (r"^troupe::keeper<delivery", "struct scope { void add_services() { CODE } };"),
     (r"^(troupe::task<\w+> operator|void tick)", "struct scope { CODE };"),

@@ -29,6 +29,7 @@ void collect_help(const name_list& path, std::map<std::string, std::string>& pag
 TEST(common_flags, every_command_has_them_or_a_reason_not_to) {
   const std::map<std::string, std::string> without_result{
       {"node", "It serves until a signal comes."},
+      {"serve", "It serves until a signal comes."},
       {"demo", "It narrates as it goes; its verdict is the exit code."}};
   const std::map<std::string, std::string> without_json{
       {"help", "It prints pages for people."},

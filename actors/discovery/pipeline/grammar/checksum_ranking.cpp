@@ -163,6 +163,8 @@ bool varies_too_little(std::span<const codeword> matches, const checksum_relatio
   const auto varying = varying_columns(matches, false);
   if (varying < 2 && std::ranges::all_of(matches, is_copy)) return true;
   if (parser::is_digest(rule)) return varying < 2 || has_many_copies(matches);
+  // Among so many functions of one byte, some turn one counter into another.
+  if (rule.kind == rule_kind::crc_byte) return varying < 2;
   return !mixes_bits(rule) && varying < (is_plain_trailer ? 1U : 3U);
 }
 
