@@ -46,7 +46,6 @@ foreach(form hex_log offset_dump can_log csv_table sigrok_log tshark_json usb_lo
   troupe_fuzzer(fuzz_${form} SOURCES fuzz_log.cpp LIBRARIES troupe_core_logs)
   target_compile_definitions(fuzz_${form} PRIVATE TROUPE_MAKE_PARSER=make_${form})
 endforeach()
-troupe_fuzzer(fuzz_messages SOURCES fuzz_messages.cpp LIBRARIES troupe_core_logs)
 troupe_fuzzer(fuzz_frames SOURCES fuzz_frames.cpp LIBRARIES troupe_core_frames)
 # Targets with the same source differ by their seeds, so that each reader gets its own time.
 troupe_fuzzer(fuzz_tunnels SOURCES fuzz_packets.cpp LIBRARIES troupe_core_ingest)

@@ -39,7 +39,7 @@ std::string next_frames(FuzzedDataProvider& input, std::uint32_t& next_stream) {
   const auto choice = input.ConsumeIntegral<std::uint8_t>();
   const std::uint32_t stream =
       1 + 2 * (input.ConsumeIntegral<std::uint8_t>() % (next_stream / 2 + 1));
-  const std::string text = input.ConsumeRandomLengthString(300);
+  std::string text = input.ConsumeRandomLengthString(300);
   switch (step) {
     case 0:
       return frames::open(std::exchange(next_stream, next_stream + 2), methods.at(choice % 7U),

@@ -112,6 +112,7 @@ struct grpc_client_worker {
     }
   }
 
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): a grpc_response takes its parts
   static result<Response> response_from(const grpc_caller& parser, grpc_outcome outcome,
                                         error failure) {
     Response response;

@@ -128,10 +128,10 @@ http_route infer_route(const std::string& path, std::string name, http_access ac
 
 std::vector<http_route> rest_routes(model_front& front) {
   std::vector<http_route> routes;
-  const auto add_status = [&](std::string path, const char* description, http_access access,
+  const auto add_status = [&](const std::string& path, const char* description, http_access access,
                               auto page) {
     routes.push_back(
-        {.path = std::move(path),
+        {.path = path,
          .name = "inference",
          .description = description,
          .access = access,

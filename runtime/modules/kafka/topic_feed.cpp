@@ -75,10 +75,12 @@ topic_feed::topic_feed(const kafka_settings& settings, const kafka_feed_options&
 // The steps handle all failures of brokers and handlers. Only a lack of memory is left, after which a next step
 // might commit past a record that this one has lost, so the process ends.
 void topic_feed::start(group& parent, const std::string& name) {
+  // NOLINTBEGIN(bugprone-exception-escape)
   consumer_.start(parent, name + "_consumer",
                   [this](const std::stop_token&) noexcept { member_.step(); });
   processor_.start(parent, name + "_processor",
                    [this](const std::stop_token& token) noexcept { process(token); });
+  // NOLINTEND(bugprone-exception-escape)
 }
 
 void topic_feed::stop() {

@@ -169,6 +169,7 @@ class setup_reader {
   }
 
   [[nodiscard]] std::string url_of(const tracing_settings& settings, bool is_grpc) const {
+    const char* const usual_base = is_grpc ? "http://localhost:4317" : "http://localhost:4318";
     std::string base = settings.endpoint;
     if (base.empty()) {
       const std::vector<std::string> exporters = words("OTEL_TRACES_EXPORTER");
@@ -177,8 +178,7 @@ class setup_reader {
       if (std::string whole = variable_("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"); !whole.empty())
         return whole;
       base = variable_("OTEL_EXPORTER_OTLP_ENDPOINT");
-      if (base.empty() && is_named)
-        base = is_grpc ? "http://localhost:4317" : "http://localhost:4318";
+      if (base.empty() && is_named) base = usual_base;
     }
     if (base.empty() || is_grpc) return base;
     return concat({base, base.ends_with('/') ? "" : "/", "v1/traces"});

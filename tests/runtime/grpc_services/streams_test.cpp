@@ -90,6 +90,7 @@ class a_streaming_method : public with_played_calls {
     detail::read_buffer buffer{.credit = credit};
     table_->read(buffer);
     std::vector<item_origin> out;
+    out.reserve(buffer.items.size());
     for (const auto& item : buffer.items) out.push_back(item.info.origin);
     return out;
   }

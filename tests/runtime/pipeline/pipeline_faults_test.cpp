@@ -99,6 +99,13 @@ cluster_simulation::installer scoring_with(topics& own) {
   };
 }
 
+bool has_canary_calls(simulation& world) {
+  const auto page = world.request("n1", {.path = "/metrics"});
+  const std::string calls = R"(troupe_version_requests_total{service="model",version="2.0"} )";
+  const std::size_t found = page ? page->body.find(calls) : std::string::npos;
+  return found != std::string::npos && page->body[found + calls.size()] != '0';
+}
+
 simulation_report play_scoring(const simulation_options& run) {
   std::map<std::string, topics> nodes{{"n1", {}}, {"n2", {}}, {"n3", {}}};
   simulation world(run);
@@ -137,13 +144,8 @@ simulation_report play_scoring(const simulation_options& run) {
     for (const auto& entry : nodes) peak = std::max(peak, entry.second.max_under_way);
     return peak == bound || (peak < bound && (!run.without_faults.empty() || run.max_time < 30s));
   });
-  world.require("the canary has calls", [&] {
-    const auto page = world.request("n1", {.path = "/metrics"});
-    const std::string calls = R"(troupe_version_requests_total{service="model",version="2.0"} )";
-    const std::size_t found = page ? page->body.find(calls) : std::string::npos;
-    return run.max_time < 30s ||
-           (found != std::string::npos && page->body[found + calls.size()] != '0');
-  });
+  world.require("the canary has calls",
+                [&] { return run.max_time < 30s || has_canary_calls(world); });
   return world.run(30s);
 }
 
