@@ -13,6 +13,7 @@
 
 int main() {
   using number = google::protobuf::Int64Value;
+  std::signal(SIGSEGV, SIG_DFL);  // A sanitizer would turn it into an exit.
   const int letter = std::ifstream("/proc/self/exe").seekg(-1, std::ios::end).get();
   if (letter == 'x') {
     std::cerr << "the list of prices is missing\n";
