@@ -9,8 +9,8 @@
 
 #include <algorithm>
 
-#include "actors/detection/baseline/learned_protocol.hpp"
-#include "actors/discovery/pipeline/grammar/grammar_model.hpp"
+#include "actors/apps/detection/baseline/learned_protocol.hpp"
+#include "actors/apps/discovery/pipeline/grammar/grammar_model.hpp"
 
 namespace troupe::detection {
 namespace {

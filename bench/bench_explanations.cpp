@@ -6,9 +6,9 @@
 
 #include <troupe/discovery/capture.hpp>
 
-#include "actors/discovery/pipeline/classifier/model_file.hpp"
-#include "actors/discovery/pipeline/grammar/grammar.hpp"
-#include "actors/explanation/explain_group.hpp"
+#include "actors/apps/discovery/pipeline/classifier/model_file.hpp"
+#include "actors/apps/discovery/pipeline/grammar/grammar.hpp"
+#include "actors/apps/explanation/explain_group.hpp"
 
 namespace troupe::explanation {
 namespace {

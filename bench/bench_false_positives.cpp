@@ -8,17 +8,17 @@
 #include <map>
 #include <troupe/rng.hpp>
 
-#include "actors/discovery/pipeline/grammar/ber_shape.hpp"
-#include "actors/discovery/pipeline/grammar/embedded_content.hpp"
-#include "actors/discovery/pipeline/grammar/field_evidence.hpp"
-#include "actors/discovery/pipeline/grammar/grammar.hpp"
-#include "actors/discovery/pipeline/grammar/item_lists.hpp"
-#include "actors/discovery/pipeline/grammar/message_frame.hpp"
-#include "actors/discovery/pipeline/grammar/name_chains.hpp"
-#include "actors/discovery/pipeline/grammar/prefixed_text.hpp"
-#include "actors/discovery/pipeline/grammar/record_lists.hpp"
-#include "actors/discovery/pipeline/grammar/tagged_values.hpp"
-#include "actors/discovery/pipeline/grammar/wire_encodings.hpp"
+#include "actors/apps/discovery/pipeline/grammar/ber_shape.hpp"
+#include "actors/apps/discovery/pipeline/grammar/embedded_content.hpp"
+#include "actors/apps/discovery/pipeline/grammar/field_evidence.hpp"
+#include "actors/apps/discovery/pipeline/grammar/grammar.hpp"
+#include "actors/apps/discovery/pipeline/grammar/item_lists.hpp"
+#include "actors/apps/discovery/pipeline/grammar/message_frame.hpp"
+#include "actors/apps/discovery/pipeline/grammar/name_chains.hpp"
+#include "actors/apps/discovery/pipeline/grammar/prefixed_text.hpp"
+#include "actors/apps/discovery/pipeline/grammar/record_lists.hpp"
+#include "actors/apps/discovery/pipeline/grammar/tagged_values.hpp"
+#include "actors/apps/discovery/pipeline/grammar/wire_encodings.hpp"
 
 namespace troupe::grammar {
 namespace {

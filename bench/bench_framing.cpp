@@ -7,7 +7,7 @@
 #include <ctime>
 #include <map>
 
-#include "actors/discovery/ingest/framing_choice.hpp"
+#include "actors/apps/discovery/ingest/framing_choice.hpp"
 #include "tests/support/drawn_stream.hpp"
 
 namespace {

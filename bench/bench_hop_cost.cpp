@@ -11,11 +11,11 @@
 #include <cstdio>
 #include <memory>
 
-#include "actors/discovery/pipeline/worker/stage_worker_actor.hpp"
+#include "actors/apps/discovery/pipeline/worker/stage_worker_actor.hpp"
 #include "bench/support/closed_loop.hpp"
 #include "bench/support/traffic.hpp"
 #include "chaos/discovery/world/discovery_core.hpp"
-#include "runtime/modules/discovery/routers.hpp"
+#include "runtime/apps/discovery/routers.hpp"
 
 namespace troupe::bench {
 namespace {

@@ -20,10 +20,10 @@
 #include <vector>
 
 #include <troupe/discovery/capture.hpp>
-#include "actors/discovery/pipeline/grammar/grammar.hpp"
-#include "actors/discovery/pipeline/grammar/grammar_model.hpp"
-#include "actors/discovery/pipeline/parser/parse_all.hpp"
-#include "actors/discovery/pipeline/statistics/statistics.hpp"
+#include "actors/apps/discovery/pipeline/grammar/grammar.hpp"
+#include "actors/apps/discovery/pipeline/grammar/grammar_model.hpp"
+#include "actors/apps/discovery/pipeline/parser/parse_all.hpp"
+#include "actors/apps/discovery/pipeline/statistics/statistics.hpp"
 #include "bench/support/traffic.hpp"
 
 namespace troupe::bench {

@@ -6,13 +6,13 @@
 
 #include <cstdio>
 
+#include "actors/apps/discovery/coordinator/stage_gate.hpp"
+#include "actors/apps/discovery/pipeline/worker/stage_worker_actor.hpp"
 #include "actors/breaker/circuit_breaker_actor.hpp"
-#include "actors/discovery/coordinator/stage_gate.hpp"
-#include "actors/discovery/pipeline/worker/stage_worker_actor.hpp"
 #include "bench/support/closed_loop.hpp"
 #include "bench/support/traffic.hpp"
 #include "chaos/discovery/world/discovery_core.hpp"
-#include "runtime/modules/discovery/routers.hpp"
+#include "runtime/apps/discovery/routers.hpp"
 
 namespace troupe::bench {
 namespace {

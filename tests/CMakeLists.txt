@@ -2,14 +2,14 @@
 add_subdirectory(support)
 add_subdirectory(structure)
 add_subdirectory(messages)
-foreach(folder base resilience sla cluster rollouts models tracing anomalies alerts trees detection explanation assessment
-               jobs learning privacy packets)
+foreach(folder base resilience sla cluster rollouts models tracing anomalies alerts trees jobs learning privacy
+               apps/detection apps/explanation apps/assessment apps/packets)
   add_subdirectory(actors/${folder})
 endforeach()
 foreach(folder ingest ingest/logs pipeline/statistics pipeline/grammar pipeline/grammar_training pipeline/parser pipeline/classifier
     pipeline/classifier_members
                pipeline/validator pipeline/formats pipeline/questions pipeline/worker breaker cache coordinator deadlines)
-  add_subdirectory(actors/discovery/${folder})
+  add_subdirectory(actors/apps/discovery/${folder})
 endforeach()
 foreach(folder supervision routing config telemetry http report sla_report node modules service pipeline interceptors store cluster rollouts
                tracing anomalies alerts kafka detection assessment jobs learning privacy

@@ -11,8 +11,8 @@
 #include "bench/load/load_report.hpp"
 #include "chaos/discovery/live/node_protocol.hpp"
 #include "chaos/live/http_client.hpp"
+#include "runtime/apps/discovery/wire/discover_body.hpp"
 #include "runtime/config/units.hpp"
-#include "runtime/modules/discovery/wire/discover_body.hpp"
 
 namespace troupe::bench {
 namespace {

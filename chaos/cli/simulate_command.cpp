@@ -18,7 +18,7 @@
 #include "chaos/discovery/world/discovery_core.hpp"
 #include "chaos/engine/runner/simulate.hpp"
 #include "chaos/engine/scenario/scenario_reader.hpp"
-#include "runtime/modules/discovery/models.hpp"
+#include "runtime/apps/discovery/models.hpp"
 
 namespace troupe::chaos {
 

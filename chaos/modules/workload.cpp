@@ -6,7 +6,7 @@
 #include "chaos/kit/defined_workload.hpp"
 #include "chaos/modules/office.hpp"
 #include "chaos/modules/office_day.hpp"
-#include "runtime/app/troupe_program.hpp"
+#include "runtime/main/troupe_program.hpp"
 
 namespace troupe::chaos {
 namespace {

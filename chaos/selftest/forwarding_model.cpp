@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <stdexcept>
 
-#include "runtime/modules/discovery/wire/discover_response.hpp"
+#include "runtime/apps/discovery/wire/discover_response.hpp"
 
 namespace troupe::chaos {
 

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "runtime/modules/discovery/wire/discover_body.hpp"
+#include "runtime/apps/discovery/wire/discover_body.hpp"
 
 namespace troupe::chaos {
 

@@ -7,8 +7,8 @@
 #include "chaos/selftest/puppet.hpp"
 #include "chaos/selftest/random_discovery.hpp"
 #include "chaos/selftest/random_histories.hpp"
-#include "runtime/modules/discovery/cluster_access.hpp"
-#include "runtime/modules/discovery/discovery_routes.hpp"
+#include "runtime/apps/discovery/cluster_access.hpp"
+#include "runtime/apps/discovery/discovery_routes.hpp"
 
 namespace troupe::chaos {
 

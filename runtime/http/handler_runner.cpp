@@ -12,7 +12,7 @@
 #include <system_error>
 #include <utility>
 
-#include "runtime/http/grpc_channel.hpp"
+#include "runtime/grpc/server/grpc_channel.hpp"
 #include "runtime/http/responses.hpp"
 
 namespace troupe::http {

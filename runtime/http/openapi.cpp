@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <cctype>
 
-#include "runtime/http/grpc_channel.hpp"
+#include "runtime/grpc/server/grpc_channel.hpp"
 #include "runtime/http/path_pattern.hpp"
 
 namespace troupe::http {

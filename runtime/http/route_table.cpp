@@ -8,7 +8,7 @@
 #include <array>
 #include <set>
 
-#include "runtime/http/grpc_channel.hpp"
+#include "runtime/grpc/server/grpc_channel.hpp"
 #include "runtime/http/openapi.hpp"
 #include "runtime/http/path_pattern.hpp"
 #include "runtime/http/responses.hpp"

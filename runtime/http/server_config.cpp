@@ -7,8 +7,8 @@
 
 #include <algorithm>
 
+#include "runtime/grpc/server/http2_session.hpp"
 #include "runtime/http/access_policy.hpp"
-#include "runtime/http/http2_session.hpp"
 #include "runtime/http/http_rules.hpp"
 
 namespace troupe::http {

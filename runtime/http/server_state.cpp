@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "runtime/http/http2_connection.hpp"
+#include "runtime/grpc/server/http2_connection.hpp"
 
 namespace troupe::http {
 namespace {

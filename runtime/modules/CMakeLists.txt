@@ -1,3 +1,3 @@
-foreach(folder rollouts tracing anomalies alerts kafka models serving inference jobs learning privacy discovery detection assessment)
+foreach(folder rollouts tracing anomalies alerts kafka models serving inference jobs learning privacy)
   add_subdirectory(${folder})
 endforeach()

@@ -5,7 +5,7 @@ troupe_actor_library(troupe_runtime
           policy_branch.cpp service_worker_turns.cpp blocking_pool.cpp keeper.cpp on_demand.cpp
           service_policies.cpp service_metrics.cpp service_fallback.cpp task_frame.cpp worker_api.cpp group_services.cpp
           routed_versions.cpp hosted_service.cpp batch_job.cpp dispatcher_batches.cpp
-          process_api.cpp process_service.cpp process_relay.cpp process_requests.cpp process_worker_actor.cpp process_child.cpp
-          inert_group.cpp
+          process/process_api.cpp process/process_service.cpp process/process_relay.cpp process/process_requests.cpp
+          process/process_worker_actor.cpp process/process_child.cpp process/inert_group.cpp
   LIBRARIES troupe_isolation troupe_node troupe_actors_breaker)
 target_compile_features(troupe_runtime PUBLIC cxx_std_20)  # for programs that link an installed copy

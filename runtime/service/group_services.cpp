@@ -10,7 +10,7 @@
 #include "runtime/service/batch_job.hpp"
 #include "runtime/service/dispatcher.hpp"
 #include "runtime/service/group_orders.hpp"
-#include "runtime/service/process_service.hpp"
+#include "runtime/service/process/process_service.hpp"
 #include "runtime/service/service_branch.hpp"
 
 namespace troupe::detail {

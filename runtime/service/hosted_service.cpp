@@ -7,7 +7,7 @@
 #include <stdexcept>
 
 #include "messages/versions.hpp"
-#include "runtime/service/process_service.hpp"
+#include "runtime/service/process/process_service.hpp"
 #include "runtime/service/routed_versions.hpp"
 
 namespace troupe {

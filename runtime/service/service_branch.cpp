@@ -16,7 +16,7 @@
 #include "runtime/node/sla_branch.hpp"
 #include "runtime/service/batch_job.hpp"
 #include "runtime/service/policy_branch.hpp"
-#include "runtime/service/process_service.hpp"
+#include "runtime/service/process/process_service.hpp"
 #include "runtime/service/service_router_actor.hpp"
 #include "runtime/service/service_worker_actor.hpp"
 

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "runtime/node/scheduler.hpp"
-#include "runtime/service/process_service.hpp"
+#include "runtime/service/process/process_service.hpp"
 
 namespace troupe::detail {
 

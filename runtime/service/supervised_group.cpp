@@ -13,7 +13,7 @@
 
 #include "runtime/service/group_orders.hpp"
 #include "runtime/service/periodic_task_actor.hpp"
-#include "runtime/service/process_service.hpp"
+#include "runtime/service/process/process_service.hpp"
 #include "runtime/service/routed_versions.hpp"
 
 namespace troupe::detail {

@@ -14,10 +14,10 @@
 
 #include <fstream>
 
-#include "runtime/modules/detection/followed_logs.hpp"
-#include "runtime/modules/detection/stored_past.hpp"
-#include "runtime/modules/detection/streams/flow_stream.hpp"
-#include "runtime/modules/detection/streams/netflow_listener.hpp"
+#include "runtime/apps/detection/followed_logs.hpp"
+#include "runtime/apps/detection/stored_past.hpp"
+#include "runtime/apps/detection/streams/flow_stream.hpp"
+#include "runtime/apps/detection/streams/netflow_listener.hpp"
 #include "tests/support/contains.hpp"
 #include "tests/support/temporary_folder.hpp"
 

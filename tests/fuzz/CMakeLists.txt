@@ -16,7 +16,7 @@ troupe_fuzzer(fuzz_http_body SOURCES fuzz_http_body.cpp LIBRARIES troupe_wire)
 troupe_fuzzer(fuzz_stored_result SOURCES fuzz_stored_result.cpp LIBRARIES troupe_core_cache)
 troupe_fuzzer(fuzz_saved_page SOURCES fuzz_saved_page.cpp LIBRARIES troupe_core_cache)
 troupe_fuzzer(fuzz_format SOURCES fuzz_format.cpp LIBRARIES troupe_wire)
-troupe_fuzzer(fuzz_parser SOURCES fuzz_parser.cpp ${PROJECT_SOURCE_DIR}/tests/actors/discovery/pipeline/parser/wild_formats.cpp
+troupe_fuzzer(fuzz_parser SOURCES fuzz_parser.cpp ${PROJECT_SOURCE_DIR}/tests/actors/apps/discovery/pipeline/parser/wild_formats.cpp
   LIBRARIES troupe_core_validator)
 troupe_fuzzer(fuzz_grammar_model SOURCES fuzz_grammar_model.cpp LIBRARIES troupe_core_grammar)
 troupe_fuzzer(fuzz_traffic_group SOURCES fuzz_traffic_group.cpp LIBRARIES troupe_stages)

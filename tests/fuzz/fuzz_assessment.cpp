@@ -4,10 +4,10 @@
 
 #include <algorithm>
 
-#include "actors/assessment/assess.hpp"
-#include "actors/assessment/redaction.hpp"
-#include "runtime/modules/assessment/chat.hpp"
-#include "runtime/modules/assessment/controls.hpp"
+#include "actors/apps/assessment/assess.hpp"
+#include "actors/apps/assessment/redaction.hpp"
+#include "runtime/apps/assessment/chat.hpp"
+#include "runtime/apps/assessment/controls.hpp"
 #include "tests/fuzz/must.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size);

@@ -1,11 +1,11 @@
 // Takes any bytes through the readers of traffic, the flow table, the features and the vote.
 
 #include <troupe/support/text.hpp>
-#include "actors/detection/packets/payload_facts.hpp"
-#include "actors/detection/pipeline.hpp"
-#include "actors/detection/statistics/statistics.hpp"
-#include "runtime/modules/detection/input/incident_json.hpp"
-#include "runtime/modules/detection/input/traffic_input.hpp"
+#include "actors/apps/detection/packets/payload_facts.hpp"
+#include "actors/apps/detection/pipeline.hpp"
+#include "actors/apps/detection/statistics/statistics.hpp"
+#include "runtime/apps/detection/input/incident_json.hpp"
+#include "runtime/apps/detection/input/traffic_input.hpp"
 #include "tests/fuzz/must.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size);

@@ -4,9 +4,9 @@
 
 #include <cstring>
 
-#include "actors/discovery/pipeline/classifier/flow_network.hpp"
-#include "actors/discovery/pipeline/classifier/model_file.hpp"
-#include "actors/explanation/flow_explainer.hpp"
+#include "actors/apps/discovery/pipeline/classifier/flow_network.hpp"
+#include "actors/apps/discovery/pipeline/classifier/model_file.hpp"
+#include "actors/apps/explanation/flow_explainer.hpp"
 #include "tests/fuzz/must.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -1,7 +1,7 @@
 // Reads any bytes as a log of Zeek or Suricata, a table, NetFlow or sFlow, whole and in pieces.
 #include <cstdlib>
 
-#include "actors/detection/records/record_file.hpp"
+#include "actors/apps/detection/records/record_file.hpp"
 
 namespace {
 

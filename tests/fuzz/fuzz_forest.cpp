@@ -4,7 +4,7 @@
 
 #include <bit>
 
-#include "actors/detection/models/flow_forest.hpp"
+#include "actors/apps/detection/models/flow_forest.hpp"
 #include "tests/fuzz/must.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -5,11 +5,11 @@
 #include <string_view>
 
 #include <troupe/discovery/stored_format.hpp>
-#include "actors/discovery/pipeline/formats/format_diff.hpp"
-#include "actors/discovery/pipeline/formats/format_identity.hpp"
-#include "actors/discovery/pipeline/formats/refine.hpp"
-#include "actors/discovery/pipeline/parser/format_check.hpp"
-#include "runtime/modules/discovery/wire/discover_response.hpp"
+#include "actors/apps/discovery/pipeline/formats/format_diff.hpp"
+#include "actors/apps/discovery/pipeline/formats/format_identity.hpp"
+#include "actors/apps/discovery/pipeline/formats/refine.hpp"
+#include "actors/apps/discovery/pipeline/parser/format_check.hpp"
+#include "runtime/apps/discovery/wire/discover_response.hpp"
 #include "tests/fuzz/must.hpp"
 #include "tests/support/shipped_grammar.hpp"
 

@@ -4,7 +4,7 @@
 
 #include <sstream>
 
-#include "actors/discovery/ingest/frames/frame_search.hpp"
+#include "actors/apps/discovery/ingest/frames/frame_search.hpp"
 #include "tests/fuzz/must.hpp"
 
 namespace {

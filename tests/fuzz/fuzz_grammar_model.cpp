@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "actors/discovery/pipeline/grammar/grammar_model.hpp"
+#include "actors/apps/discovery/pipeline/grammar/grammar_model.hpp"
 #include "tests/fuzz/must.hpp"
 
 namespace {

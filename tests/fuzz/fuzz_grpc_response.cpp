@@ -2,7 +2,7 @@
 
 #include <troupe/support/text.hpp>
 
-#include "runtime/grpc_client/call_rules.hpp"
+#include "runtime/grpc/client/call_rules.hpp"
 #include "tests/fuzz/must.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

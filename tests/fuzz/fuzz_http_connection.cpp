@@ -2,8 +2,8 @@
 // pieces the network cuts them. `simulated_server` throws if a rule is broken.
 #include <cstdint>
 
+#include "runtime/apps/discovery/accept_header.hpp"
 #include "runtime/http/responses.hpp"
-#include "runtime/modules/discovery/accept_header.hpp"
 #include "tests/runtime/http/simulated_server.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -4,9 +4,9 @@
 
 #include <sstream>
 
-#include "actors/detection/outside/indicator_engine.hpp"
-#include "actors/detection/outside/list_file.hpp"
-#include "actors/detection/packets/payload_facts.hpp"
+#include "actors/apps/detection/outside/indicator_engine.hpp"
+#include "actors/apps/detection/outside/list_file.hpp"
+#include "actors/apps/detection/packets/payload_facts.hpp"
 #include "tests/fuzz/must.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -3,12 +3,12 @@
 
 #include <troupe/support/text.hpp>
 
-#include "actors/discovery/pipeline/grammar/grammar.hpp"
-#include "actors/discovery/pipeline/parser/format_check.hpp"
-#include "actors/discovery/pipeline/questions/compare.hpp"
-#include "actors/discovery/pipeline/questions/hint_text.hpp"
-#include "actors/discovery/pipeline/questions/locate.hpp"
-#include "actors/discovery/pipeline/validator/validator.hpp"
+#include "actors/apps/discovery/pipeline/grammar/grammar.hpp"
+#include "actors/apps/discovery/pipeline/parser/format_check.hpp"
+#include "actors/apps/discovery/pipeline/questions/compare.hpp"
+#include "actors/apps/discovery/pipeline/questions/hint_text.hpp"
+#include "actors/apps/discovery/pipeline/questions/locate.hpp"
+#include "actors/apps/discovery/pipeline/validator/validator.hpp"
 #include "tests/fuzz/must.hpp"
 #include "tests/support/shipped_grammar.hpp"
 

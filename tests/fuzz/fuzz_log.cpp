@@ -2,7 +2,7 @@
 // parser also gets lines that would never have been recognised.
 #include <sstream>
 
-#include "actors/discovery/ingest/logs/log_parser.hpp"
+#include "actors/apps/discovery/ingest/logs/log_parser.hpp"
 #include "tests/fuzz/must.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

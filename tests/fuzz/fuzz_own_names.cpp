@@ -1,7 +1,7 @@
 // Reads any bytes as a file of own names, and compares the same bytes with them as a message.
 #include <troupe/support/text.hpp>
 
-#include "actors/discovery/pipeline/classifier/own_names.hpp"
+#include "actors/apps/discovery/pipeline/classifier/own_names.hpp"
 #include "tests/fuzz/must.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -1,6 +1,6 @@
 // Decodes packets of any link type. The input is laid out like a pcap, but no length in it can be wrong. Each packet
 // gets memory of its exact size, because a read beyond its end would go unnoticed in the buffer of a file.
-#include "actors/discovery/ingest/input.hpp"
+#include "actors/apps/discovery/ingest/input.hpp"
 #include "tests/fuzz/must.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

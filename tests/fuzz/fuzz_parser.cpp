@@ -5,9 +5,9 @@
 #include <cstdlib>
 #include <span>
 
-#include "actors/discovery/pipeline/parser/parser.hpp"
-#include "actors/discovery/pipeline/validator/validator.hpp"
-#include "tests/actors/discovery/pipeline/parser/wild_formats.hpp"
+#include "actors/apps/discovery/pipeline/parser/parser.hpp"
+#include "actors/apps/discovery/pipeline/validator/validator.hpp"
+#include "tests/actors/apps/discovery/pipeline/parser/wild_formats.hpp"
 
 namespace {
 

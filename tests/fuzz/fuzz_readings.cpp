@@ -2,9 +2,9 @@
 
 #include <troupe/support/text.hpp>
 
-#include "actors/discovery/pipeline/questions/hint_text.hpp"
-#include "actors/discovery/pipeline/questions/readings.hpp"
-#include "actors/discovery/pipeline/signals/dbc.hpp"
+#include "actors/apps/discovery/pipeline/questions/hint_text.hpp"
+#include "actors/apps/discovery/pipeline/questions/readings.hpp"
+#include "actors/apps/discovery/pipeline/signals/dbc.hpp"
 #include "tests/fuzz/must.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -2,7 +2,7 @@
 
 #include <troupe/support/text.hpp>
 
-#include "actors/detection/rules/rule_file.hpp"
+#include "actors/apps/detection/rules/rule_file.hpp"
 #include "tests/fuzz/must.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -6,7 +6,7 @@
 #include <string>
 #include <variant>
 
-#include "actors/discovery/cache/saved_page.hpp"
+#include "actors/apps/discovery/cache/saved_page.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view input(reinterpret_cast<const char*>(data), size);

@@ -7,7 +7,7 @@
 #include <string>
 #include <variant>
 
-#include "actors/discovery/cache/result_codec.hpp"
+#include "actors/apps/discovery/cache/result_codec.hpp"
 
 namespace {
 

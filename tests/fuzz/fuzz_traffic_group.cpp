@@ -3,7 +3,7 @@
 
 #include <memory>
 
-#include "actors/discovery/pipeline/worker/stage_functions.hpp"
+#include "actors/apps/discovery/pipeline/worker/stage_functions.hpp"
 #include "tests/support/shipped_grammar.hpp"
 #include "tests/support/wild_group.hpp"
 

@@ -1,8 +1,8 @@
 // Reads any bytes as each kind of example that is kept with a finding.
 #include <troupe/support/text.hpp>
 
-#include "runtime/modules/detection/feedback/alert_finding.hpp"
-#include "runtime/modules/discovery/name_trainer.hpp"
+#include "runtime/apps/detection/feedback/alert_finding.hpp"
+#include "runtime/apps/discovery/name_trainer.hpp"
 #include "tests/fuzz/must.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -30,9 +30,9 @@ import mutation  # noqa: E402
 from group_search import search  # noqa: E402
 from mutant_builds import broken, draw, execute, one_line, run, say  # noqa: E402
 
-FOLDERS = ["runtime/supervision", "runtime/routing", "runtime/node", "runtime/service", "runtime/modules/discovery",
-           "actors/base", "actors/resilience", "actors/sla", "actors/discovery/cache", "actors/discovery/coordinator",
-           "actors/breaker", "actors/discovery/deadlines", "runtime/include/troupe/module",
+FOLDERS = ["runtime/supervision", "runtime/routing", "runtime/node", "runtime/service", "runtime/apps/discovery",
+           "actors/base", "actors/resilience", "actors/sla", "actors/apps/discovery/cache", "actors/apps/discovery/coordinator",
+           "actors/breaker", "actors/apps/discovery/deadlines", "runtime/include/troupe/module",
            "runtime/include/troupe/resilience", "runtime/include/troupe/cache", "runtime/interceptors", "runtime/drivers/redis"]
 # The folders of cluster, store, rollouts and alerts, with the programs that test them.
 PROGRAMS = {"actors/cluster": ["cluster_core_test", "cluster_rounds_test", "simulated_cluster_test"],
@@ -44,9 +44,9 @@ PROGRAMS = {"actors/cluster": ["cluster_core_test", "cluster_rounds_test", "simu
             "runtime/modules/alerts": ["alerts_test"]}
 CHOICES = [*FOLDERS, "runtime/http", *PROGRAMS]
 # The tests of the other folders are in tests/FOLDER, except for these.
-TESTS_OF = {"runtime/modules/discovery": "runtime/discovery", "runtime/drivers/redis": "runtime/discovery/cache",
+TESTS_OF = {"runtime/apps/discovery": "runtime/discovery", "runtime/drivers/redis": "runtime/discovery/cache",
             "runtime/include/troupe/module": "runtime/modules", "runtime/include/troupe/resilience": "actors/resilience",
-            "runtime/include/troupe/cache": "actors/discovery/cache", "actors/breaker": "actors/discovery/breaker"}
+            "runtime/include/troupe/cache": "actors/apps/discovery/cache", "actors/breaker": "actors/apps/discovery/breaker"}
 # Conversions, and commands, which only tests with real processes run.
 LEFT_OUT = re.compile("/wire/|^(" + "|".join(PROGRAMS) + ")/cli/")
 # The decisions of HTTP.

@@ -15,10 +15,10 @@ bool may_show_caf(std::string_view path) {
          path == "troupe/keeper.hpp" || path.starts_with("troupe/module/");
 }
 
-/// Such as "actors/discovery/cache/x.hpp", or the generated "messages/discovery.pb.h".
+/// Such as "actors/apps/discovery/cache/x.hpp", or the generated "messages/discovery.pb.h".
 bool belongs_to_discovery(std::string_view path) {
-  return path.starts_with("messages/discovery") || path.starts_with("actors/discovery/") ||
-         path.starts_with("runtime/modules/discovery/");
+  return path.starts_with("messages/discovery") || path.starts_with("actors/apps/discovery/") ||
+         path.starts_with("runtime/apps/discovery/");
 }
 
 }  // namespace
@@ -48,22 +48,22 @@ violations public_headers(const source_tree& tree) {
 violations discovery_is_a_module(const source_tree& tree) {
   violations found;
   for_each_include(tree, [&](const std::string& path, const include_line& include) {
-    if (path.starts_with("actors/packets/") && include.target.starts_with("troupe/discovery"))
+    if (path.starts_with("actors/apps/packets/") && include.target.starts_with("troupe/discovery"))
       found.push_back({location_of(path, include.line), "packets know nothing of discovery"});
     if (!include.quoted || belongs_to_discovery(path) == belongs_to_discovery(include.target))
       return;
     if (builds_on_discovery(path)) return;
     if (belongs_to_discovery(path)) {
-      if (path.starts_with("runtime/") && include.target.starts_with("actors/explanation/")) return;
-      if (include.target.starts_with("actors/packets/")) return;
+      if (path.starts_with("runtime/") && include.target.starts_with("actors/apps/explanation/")) return;
+      if (include.target.starts_with("actors/apps/packets/")) return;
       // Its stages have the same breaker as services, whose messages are not installed.
       if (include.target == "messages/breaker.hpp" || include.target.starts_with("actors/breaker/"))
         return;
       // The traffic that it keeps for training is masked in every program.
-      if (path.starts_with("runtime/") && include.target == "actors/assessment/redaction.hpp")
+      if (path.starts_with("runtime/") && include.target == "actors/apps/assessment/redaction.hpp")
         return;
       // Its commands are built from the parts of the command line, and read values as the configuration does.
-      if (path.starts_with("runtime/modules/discovery/cli/") &&
+      if (path.starts_with("runtime/apps/discovery/cli/") &&
           (include.target.starts_with("runtime/cli/") ||
            include.target == "runtime/config/units.hpp"))
         return;

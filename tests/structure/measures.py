@@ -20,6 +20,8 @@ FORBIDDEN = {"one", "what", "which", "how", "why", "who", "whom", "whose", "give
              "with"}
 SOURCES = ("messages", "actors", "runtime", "chaos", "bench", "tests", "docs")
 PRODUCT = ("messages", "actors", "runtime", "chaos")
+# Each of these is compiled into the libraries of another folder, and counts as a part of it.
+PARTS = {"runtime/grpc/server": "runtime/http", "runtime/service/process": "runtime/service"}
 SHORT_LINES = 3
 CLOSING = {"(": ")", "[": "]", "{": "}"}
 NOT_CODE = re.compile(r"""//[^\n]*|/\*.*?\*/|R"(\w*)\(.*?\)\1"|"(?:\\.|[^"\\\n])*"|(?<!\w)'(?:\\.|[^'\\\n])+'""", re.DOTALL)
@@ -145,13 +147,18 @@ def class_sizes(declarations):
     return {scope: (len(functions[scope]), members[scope]) for scope in functions.keys() | members.keys()}
 
 
+def folder_of(path):
+    folder = path.rsplit("/", 1)[0]
+    return PARTS.get(folder, folder)
+
+
 def folder_circles(sources):
     """Groups of folders that include each other, directly or through others."""
     edges = collections.defaultdict(set)
     for path, source in sources.items():
-        folder = path.rsplit("/", 1)[0]
+        folder = folder_of(path)
         for target in source.includes:
-            other = target.rsplit("/", 1)[0]
+            other = folder_of(target)
             if folder != other and path.startswith(PRODUCT) and target in sources:
                 edges[folder].add(other)
 

@@ -8,7 +8,9 @@
 namespace troupe::structure {
 namespace {
 
-constexpr std::string_view modules_folder = "runtime/modules/";
+bool is_in_module(std::string_view path) {
+  return path.starts_with("runtime/modules/") || path.starts_with("runtime/apps/");
+}
 
 struct module_finding {
   std::size_t line = 0;
@@ -40,7 +42,8 @@ std::vector<module_finding> findings_in_module(std::string_view path, const sour
        {"_clock::now", is_real},
        {"std::time(", is_real},
        {"random_device", is_real}}};
-  const std::string_view own = path.substr(0, path.find('/', modules_folder.size()) + 1);
+  const std::string_view own =
+      path.substr(0, path.find('/', path.size() - below_layer(path).size()) + 1);
   std::vector<module_finding> found;
   for (const include_line& include : includes_of(lines)) {
     if (include.target.starts_with("runtime/") && !include.target.starts_with(own))
@@ -64,7 +67,7 @@ violations modules_stand_on_the_runtime(const source_tree& tree,
   violations found;
   std::set<const allowance*> used;
   for (const auto& [path, lines] : tree) {
-    if (!is_cpp(path) || !path.starts_with(modules_folder) || has_text(path, "cli/")) continue;
+    if (!is_cpp(path) || !is_in_module(path) || has_text(path, "cli/")) continue;
     const std::string_view in_modules = below_layer(path);
     for (const module_finding& finding : findings_in_module(path, lines)) {
       const auto allowed = std::ranges::find_if(allowances, [&](const allowance& listed) {

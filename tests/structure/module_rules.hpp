@@ -2,7 +2,7 @@
 
 #include "tests/structure/structure_rules.hpp"
 
-// What holds in runtime/modules, outside of the commands in cli/.
+// What holds in runtime/modules and runtime/apps, outside of the commands in cli/.
 
 namespace troupe::structure {
 

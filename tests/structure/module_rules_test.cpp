@@ -8,7 +8,7 @@
 namespace troupe::structure {
 namespace {
 
-// Paths are below runtime/modules/.
+// Paths are below runtime/modules/ or runtime/apps/.
 constexpr auto real_waits = std::to_array<allowance>({
     {"kafka/client.cpp", "std::thread", "The end of a client may hang, and is then abandoned."},
 });

@@ -20,7 +20,7 @@ struct source_line {
 using source_lines = std::vector<source_line>;
 
 /// The text files of a repository by their path from its root, such as
-/// "actors/discovery/cache/result_cache.hpp".
+/// "actors/apps/discovery/cache/result_cache.hpp".
 using source_tree = std::map<std::string, source_lines, std::less<>>;
 
 /// One `#include "..."` or `#include <...>`.

@@ -25,13 +25,13 @@ std::string_view parent_of(std::string_view path) { return path.substr(0, path.r
 /// "actors/cache/x" for "actors/cache/x.hpp".
 std::string_view stem_of(std::string_view path) { return path.substr(0, path.rfind('.')); }
 
-/// The module of a file in actors/, such as "sla", or "cache" for actors/discovery/cache. Empty for
+/// The module of a file in actors/, such as "sla", or "cache" for actors/apps/discovery/cache. Empty for
 /// other files.
 std::string_view module_of(std::string_view path) {
   constexpr std::string_view actors = "actors/";
-  constexpr std::string_view discovery = "actors/discovery/";
+  constexpr std::string_view discovery = "actors/apps/discovery/";
   if (path.starts_with(discovery)) return folder_of(path.substr(discovery.size()));
-  return path.starts_with(actors) ? folder_of(path.substr(actors.size())) : std::string_view{};
+  return path.starts_with(actors) ? folder_of(below_layer(path)) : std::string_view{};
 }
 
 bool may_use_caf(std::string_view path) {
@@ -160,7 +160,7 @@ void check_words(const std::string& path, const source_lines& lines, violations&
   }
 }
 
-/// "actors/pipeline/parser/" for "actors/discovery/pipeline/parser/ber.hpp".
+/// "actors/pipeline/parser/" for "actors/apps/discovery/pipeline/parser/ber.hpp".
 std::string module_folder(std::string_view path) { return std::string(parent_of(path)) + "/"; }
 
 /// Whether a file at `path` counts as a test of the cores in `folder`: it is in the corresponding

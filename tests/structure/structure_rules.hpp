@@ -12,7 +12,7 @@ namespace troupe::structure {
 
 /// Where a rule is violated, and what to do about it.
 struct violation {
-  std::string location;  // "actors/discovery/cache/result_cache.cpp:12", or a folder
+  std::string location;  // "actors/apps/discovery/cache/result_cache.cpp:12", or a folder
   std::string advice;
 };
 
@@ -27,7 +27,7 @@ struct exemption {
 /// Includes follow messages <- actors <- runtime <- chaos. bench and tests may include everything.
 [[nodiscard]] violations include_directions(const source_tree& tree);
 
-/// Modules inside actors/ and actors/discovery/ do not include each other. pipeline/ is one
+/// Modules inside actors/ and actors/apps/discovery/ do not include each other. pipeline/ is one
 /// module.
 [[nodiscard]] violations module_boundaries(const source_tree& tree);
 

@@ -229,13 +229,13 @@ TEST(structure_rules, an_include_across_the_border_of_discovery_is_found) {
     const auto line = "#include \"" + target + "\"\n";
     return only_location(discovery_is_a_module(tree_of({{path, line.c_str()}})));
   };
-  EXPECT_EQ(location("runtime/modules/discovery/x.cpp", "runtime/node/y.hpp"),
-            "runtime/modules/discovery/x.cpp:1");
-  EXPECT_EQ(location("runtime/node/x.cpp", "actors/discovery/y.hpp"), "runtime/node/x.cpp:1");
-  EXPECT_EQ(location("runtime/modules/discovery/x.cpp", "actors/discovery/y.hpp"), "");
-  EXPECT_EQ(location("runtime/cli/x.cpp", "runtime/modules/discovery/y.hpp"),
+  EXPECT_EQ(location("runtime/apps/discovery/x.cpp", "runtime/node/y.hpp"),
+            "runtime/apps/discovery/x.cpp:1");
+  EXPECT_EQ(location("runtime/node/x.cpp", "actors/apps/discovery/y.hpp"), "runtime/node/x.cpp:1");
+  EXPECT_EQ(location("runtime/apps/discovery/x.cpp", "actors/apps/discovery/y.hpp"), "");
+  EXPECT_EQ(location("runtime/cli/x.cpp", "runtime/apps/discovery/y.hpp"),
             "runtime/cli/x.cpp:1");
-  EXPECT_EQ(location("runtime/modules/discovery/cli/x.cpp", "runtime/cli/y.hpp"), "");
+  EXPECT_EQ(location("runtime/apps/discovery/cli/x.cpp", "runtime/cli/y.hpp"), "");
 }
 
 TEST(structure_rules, headers_begin_with_pragma_once) {

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <random>
 
-#include "actors/discovery/ingest/frames/frame_search.hpp"
-#include "actors/discovery/pipeline/parser/checksum_catalogue.hpp"
-#include "actors/discovery/pipeline/parser/checksums.hpp"
+#include "actors/apps/discovery/ingest/frames/frame_search.hpp"
+#include "actors/apps/discovery/pipeline/parser/checksum_catalogue.hpp"
+#include "actors/apps/discovery/pipeline/parser/checksums.hpp"
 
 namespace troupe::test {
 

@@ -3,7 +3,7 @@
 #include <memory>
 #include <stdexcept>
 
-#include "actors/discovery/pipeline/grammar/grammar_model.hpp"
+#include "actors/apps/discovery/pipeline/grammar/grammar_model.hpp"
 
 namespace troupe::test {
 

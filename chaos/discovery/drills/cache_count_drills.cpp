@@ -7,7 +7,7 @@
 #include "chaos/discovery/drills/cache_restart.hpp"
 #include "chaos/discovery/drills/drills.hpp"
 #include "chaos/discovery/drills/metric_ledger.hpp"
-#include "runtime/modules/discovery/cache/saved_answers.hpp"
+#include "runtime/apps/discovery/cache/saved_answers.hpp"
 
 namespace troupe::chaos {
 

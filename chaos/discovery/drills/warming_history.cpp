@@ -8,7 +8,7 @@
 #include "chaos/discovery/drills/cache_restart.hpp"
 #include "chaos/discovery/drills/random_result.hpp"
 #include "chaos/engine/base/temporary_folder.hpp"
-#include "runtime/modules/discovery/cache/saved_answers.hpp"
+#include "runtime/apps/discovery/cache/saved_answers.hpp"
 
 namespace troupe::chaos {
 

@@ -7,7 +7,7 @@
 #include <sstream>
 
 #include "messages/discovery.pb.h"
-#include "runtime/modules/discovery/wire/discover_body.hpp"
+#include "runtime/apps/discovery/wire/discover_body.hpp"
 
 namespace troupe::chaos {
 

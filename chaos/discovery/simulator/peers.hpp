@@ -5,8 +5,8 @@
 
 #include <memory>
 
-#include "runtime/modules/discovery/completion.hpp"
-#include "runtime/modules/discovery/node_directory.hpp"
+#include "runtime/apps/discovery/completion.hpp"
+#include "runtime/apps/discovery/node_directory.hpp"
 
 namespace troupe::chaos {
 

@@ -5,7 +5,7 @@
 
 #include "chaos/discovery/simulator/attempt_counts.hpp"
 #include "chaos/discovery/world/discovery_invariants.hpp"
-#include "runtime/modules/discovery/cache/saved_answers.hpp"
+#include "runtime/apps/discovery/cache/saved_answers.hpp"
 
 namespace troupe::chaos {
 

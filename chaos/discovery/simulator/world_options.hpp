@@ -6,7 +6,7 @@
 #include <memory>
 #include <vector>
 
-#include "runtime/modules/discovery/node_parts.hpp"
+#include "runtime/apps/discovery/node_parts.hpp"
 
 namespace troupe::chaos {
 

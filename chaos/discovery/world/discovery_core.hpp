@@ -3,7 +3,7 @@
 #include <functional>
 #include <utility>
 
-#include "runtime/modules/discovery/discovery_module.hpp"
+#include "runtime/apps/discovery/discovery_module.hpp"
 #include "runtime/node/node_core.hpp"
 
 namespace troupe::detail {

@@ -9,7 +9,7 @@
 #include "messages/discovery/coordinator.hpp"
 #include "messages/discovery/sla_counts.hpp"
 #include "messages/discovery/stage.hpp"
-#include "runtime/modules/discovery/ingress_actor.hpp"
+#include "runtime/apps/discovery/ingress_actor.hpp"
 
 namespace troupe::chaos {
 

@@ -8,7 +8,7 @@
 #include "runtime/drivers/cluster/cluster_client.hpp"
 #include "runtime/drivers/cluster/cluster_module.hpp"
 #include "runtime/drivers/cluster/key_runner.hpp"
-#include "runtime/service/process_service.hpp"
+#include "runtime/service/process/process_service.hpp"
 #include "runtime/service/service_module.hpp"
 
 namespace troupe {

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <set>
 
-#include "actors/detection/base/incident.hpp"
-#include "actors/detection/rules/rule_file.hpp"
+#include "actors/apps/detection/base/incident.hpp"
+#include "actors/apps/detection/rules/rule_file.hpp"
 #include "actors/learning/ranking.hpp"
 #include "actors/learning/report.hpp"
 #include "tests/support/contains.hpp"

@@ -3,7 +3,7 @@
 #include <array>
 
 #include "actors/serving/inference_wire.hpp"
-#include "runtime/http/grpc_wire.hpp"
+#include "runtime/grpc/grpc_wire.hpp"
 #include "tests/support/contains.hpp"
 
 namespace troupe::inference {

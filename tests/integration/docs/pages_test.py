@@ -47,7 +47,8 @@ class Pages(unittest.TestCase):
 
     def test_the_reference_has_the_metrics_of_the_modules_and_no_others(self):
         """Modules define their metrics while they run, so the names are taken from their sources."""
-        sources = "".join(file.read_text("utf-8") for file in (ROOT / "runtime/modules").rglob("*.?pp"))
+        sources = "".join(file.read_text("utf-8") for folder in ("modules", "apps")
+                          for file in (ROOT / "runtime" / folder).rglob("*.?pp"))
         defined = set(re.findall(r'(?:counter|gauge|latency|Name|add|set)\(\s*"(troupe_\w+)"', sources))
         page = (ROOT / "docs/reference/metrics.md").read_text("utf-8")
         of_detection = "".join(guide.read_text("utf-8") for guide in ROOT.glob("docs/guides/detection*.md"))

@@ -1,6 +1,6 @@
 # Checks exported formats with the real tools: the Kaitai Struct compiler (npm), tshark, Scapy and Graphviz.
 troupe_library(troupe_export_tools SOURCES device_cases.cpp export_case.cpp kaitai_tool.cpp scapy_tool.cpp tools.cpp tshark_tool.cpp
-  ${PROJECT_SOURCE_DIR}/tests/actors/discovery/pipeline/parser/random_formats.cpp
+  ${PROJECT_SOURCE_DIR}/tests/actors/apps/discovery/pipeline/parser/random_formats.cpp
   LIBRARIES troupe_core_ingest troupe_core_formats troupe_core_grammar troupe_core_parser troupe_core_statistics nlohmann_json::nlohmann_json
             GTest::gtest)
 target_compile_definitions(troupe_export_tools PRIVATE TROUPE_SOURCE_DIR="${PROJECT_SOURCE_DIR}"

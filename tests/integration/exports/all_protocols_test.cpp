@@ -8,10 +8,10 @@
 #include <cstdlib>
 #include <filesystem>
 
-#include "actors/discovery/pipeline/grammar/grammar.hpp"
-#include "actors/discovery/pipeline/parser/parser.hpp"
-#include "actors/discovery/pipeline/statistics/statistics.hpp"
-#include "tests/actors/discovery/pipeline/grammar/labelled_traffic.hpp"
+#include "actors/apps/discovery/pipeline/grammar/grammar.hpp"
+#include "actors/apps/discovery/pipeline/parser/parser.hpp"
+#include "actors/apps/discovery/pipeline/statistics/statistics.hpp"
+#include "tests/actors/apps/discovery/pipeline/grammar/labelled_traffic.hpp"
 #include "tests/integration/exports/tools.hpp"
 #include "tests/support/shipped_grammar.hpp"
 

@@ -3,10 +3,10 @@
 
 #include <gtest/gtest.h>
 
-#include "actors/discovery/pipeline/parser/checksum_catalogue.hpp"
-#include "actors/discovery/pipeline/parser/checksum_code.hpp"
-#include "actors/discovery/pipeline/parser/checksums.hpp"
-#include "actors/discovery/pipeline/parser/scapy_export.hpp"
+#include "actors/apps/discovery/pipeline/parser/checksum_catalogue.hpp"
+#include "actors/apps/discovery/pipeline/parser/checksum_code.hpp"
+#include "actors/apps/discovery/pipeline/parser/checksums.hpp"
+#include "actors/apps/discovery/pipeline/parser/scapy_export.hpp"
 #include "tests/integration/exports/tools.hpp"
 
 namespace troupe {

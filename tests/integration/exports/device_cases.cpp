@@ -1,9 +1,9 @@
 #include <bit>
 
-#include "actors/discovery/pipeline/grammar/message_body.hpp"
-#include "actors/discovery/pipeline/grammar/type_checksums.hpp"
-#include "actors/discovery/pipeline/parser/checksum_catalogue.hpp"
-#include "tests/actors/discovery/pipeline/grammar/device_traffic.hpp"
+#include "actors/apps/discovery/pipeline/grammar/message_body.hpp"
+#include "actors/apps/discovery/pipeline/grammar/type_checksums.hpp"
+#include "actors/apps/discovery/pipeline/parser/checksum_catalogue.hpp"
+#include "tests/actors/apps/discovery/pipeline/grammar/device_traffic.hpp"
 #include "tests/integration/exports/export_case.hpp"
 
 namespace troupe {

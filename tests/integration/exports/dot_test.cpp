@@ -1,7 +1,7 @@
 #include <gtest/gtest.h>
 
-#include "actors/discovery/pipeline/formats/state_machine.hpp"
-#include "actors/discovery/pipeline/parser/parser.hpp"
+#include "actors/apps/discovery/pipeline/formats/state_machine.hpp"
+#include "actors/apps/discovery/pipeline/parser/parser.hpp"
 #include "tests/integration/exports/export_case.hpp"
 
 namespace troupe {

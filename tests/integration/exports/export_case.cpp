@@ -9,10 +9,10 @@
 #include <fstream>
 #include <stdexcept>
 
-#include "actors/discovery/pipeline/grammar/grammar.hpp"
-#include "actors/discovery/pipeline/statistics/statistics.hpp"
-#include "tests/actors/discovery/pipeline/parser/builders.hpp"
-#include "tests/actors/discovery/pipeline/parser/random_formats.hpp"
+#include "actors/apps/discovery/pipeline/grammar/grammar.hpp"
+#include "actors/apps/discovery/pipeline/statistics/statistics.hpp"
+#include "tests/actors/apps/discovery/pipeline/parser/builders.hpp"
+#include "tests/actors/apps/discovery/pipeline/parser/random_formats.hpp"
 #include "tests/support/shipped_grammar.hpp"
 
 namespace troupe {

@@ -4,8 +4,8 @@
 
 #include <filesystem>
 
-#include "actors/discovery/pipeline/parser/kaitai_export.hpp"
-#include "actors/discovery/pipeline/parser/parser.hpp"
+#include "actors/apps/discovery/pipeline/parser/kaitai_export.hpp"
+#include "actors/apps/discovery/pipeline/parser/parser.hpp"
 #include "tests/integration/exports/tools.hpp"
 
 namespace troupe {

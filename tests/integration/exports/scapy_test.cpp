@@ -1,7 +1,7 @@
 #include <gtest/gtest.h>
 
-#include "actors/discovery/pipeline/parser/scapy_export.hpp"
-#include "tests/actors/discovery/pipeline/parser/builders.hpp"
+#include "actors/apps/discovery/pipeline/parser/scapy_export.hpp"
+#include "tests/actors/apps/discovery/pipeline/parser/builders.hpp"
 #include "tests/integration/exports/tools.hpp"
 
 namespace troupe {

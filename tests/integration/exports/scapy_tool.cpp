@@ -2,9 +2,9 @@
 
 #include <nlohmann/json.hpp>
 
-#include "actors/discovery/pipeline/parser/numbers.hpp"
-#include "actors/discovery/pipeline/parser/parser.hpp"
-#include "actors/discovery/pipeline/parser/scapy_export.hpp"
+#include "actors/apps/discovery/pipeline/parser/numbers.hpp"
+#include "actors/apps/discovery/pipeline/parser/parser.hpp"
+#include "actors/apps/discovery/pipeline/parser/scapy_export.hpp"
 #include "tests/integration/exports/tools.hpp"
 
 namespace troupe {

@@ -4,8 +4,8 @@
 #include <regex>
 #include <sstream>
 
-#include "actors/discovery/pipeline/parser/lua_export.hpp"
-#include "actors/discovery/pipeline/parser/parser.hpp"
+#include "actors/apps/discovery/pipeline/parser/lua_export.hpp"
+#include "actors/apps/discovery/pipeline/parser/parser.hpp"
 #include "tests/integration/exports/tools.hpp"
 
 namespace troupe {

@@ -9,8 +9,8 @@
 #include <iterator>
 #include <sstream>
 
-#include "runtime/app/troupe_program.hpp"
 #include "runtime/cli/command_line.hpp"
+#include "runtime/main/troupe_program.hpp"
 
 namespace troupe::cli {
 

@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
+#include "runtime/apps/discovery/cli/commands.hpp"
 #include "runtime/cli/settings.hpp"
-#include "runtime/modules/discovery/cli/commands.hpp"
 #include "tests/runtime/cli/cli_run.hpp"
 #include "tests/support/contains.hpp"
 

@@ -2,8 +2,8 @@
 
 #include <regex>
 
-#include "runtime/app/troupe_program.hpp"
 #include "runtime/cli/command_line.hpp"
+#include "runtime/main/troupe_program.hpp"
 #include "tests/runtime/cli/cli_run.hpp"
 #include "tests/support/contains.hpp"
 

@@ -1,7 +1,7 @@
 #include "tests/runtime/cli/example_group.hpp"
 
-#include "actors/discovery/pipeline/parser/parse_all.hpp"
-#include "actors/discovery/pipeline/parser/parser.hpp"
+#include "actors/apps/discovery/pipeline/parser/parse_all.hpp"
+#include "actors/apps/discovery/pipeline/parser/parser.hpp"
 
 namespace troupe::cli {
 namespace {

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "runtime/modules/discovery/cli/report/group_report.hpp"
+#include "runtime/apps/discovery/cli/report/group_report.hpp"
 
 namespace troupe::cli {
 

@@ -4,7 +4,7 @@
 #include <sstream>
 
 #include <troupe/result.hpp>
-#include "runtime/modules/discovery/cli/sinks.hpp"
+#include "runtime/apps/discovery/cli/sinks.hpp"
 #include "tests/support/contains.hpp"
 
 namespace troupe::cli {

@@ -2,9 +2,9 @@
 
 #include <vector>
 
-#include "runtime/app/troupe_program.hpp"
 #include "runtime/config/keys.hpp"
 #include "runtime/config/pages.hpp"
+#include "runtime/main/troupe_program.hpp"
 #include "tests/runtime/config/expect_page.hpp"
 
 namespace troupe {

@@ -2,8 +2,8 @@
 
 #include <gtest/gtest.h>
 
-#include "actors/discovery/pipeline/parser/checksums.hpp"
-#include "tests/actors/discovery/pipeline/grammar/device_traffic.hpp"
+#include "actors/apps/discovery/pipeline/parser/checksums.hpp"
+#include "tests/actors/apps/discovery/pipeline/grammar/device_traffic.hpp"
 #include "tests/runtime/cli/cli_run.hpp"
 #include "tests/support/contains.hpp"
 

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "runtime/apps/discovery/cli/report/formatting.hpp"
+#include "runtime/apps/discovery/cli/report/hex_view.hpp"
 #include "runtime/cli/table.hpp"
-#include "runtime/modules/discovery/cli/report/formatting.hpp"
-#include "runtime/modules/discovery/cli/report/hex_view.hpp"
 #include "tests/runtime/cli/example_group.hpp"
 #include "tests/support/contains.hpp"
 

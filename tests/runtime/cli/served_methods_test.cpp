@@ -10,8 +10,8 @@
 
 #include "messages/grpc/inference.pb.h"
 #include "messages/traffic.pb.h"
-#include "runtime/app/troupe_program.hpp"
-#include "runtime/http/grpc_wire.hpp"
+#include "runtime/grpc/grpc_wire.hpp"
+#include "runtime/main/troupe_program.hpp"
 #include "tests/actors/trees/small_model.hpp"
 #include "tests/runtime/http/raw_client.hpp"
 #include "tests/support/contains.hpp"

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 #include <nlohmann/json.hpp>
 
-#include "tests/actors/discovery/pipeline/grammar/device_traffic.hpp"
+#include "tests/actors/apps/discovery/pipeline/grammar/device_traffic.hpp"
 #include "tests/runtime/cli/cli_run.hpp"
 #include "tests/support/contains.hpp"
 

@@ -4,8 +4,8 @@
 
 #include <filesystem>
 
-#include "actors/discovery/pipeline/grammar/grammar_model.hpp"
-#include "tests/actors/discovery/pipeline/grammar_training/synthetic_protocols.hpp"
+#include "actors/apps/discovery/pipeline/grammar/grammar_model.hpp"
+#include "tests/actors/apps/discovery/pipeline/grammar_training/synthetic_protocols.hpp"
 #include "tests/runtime/cli/cli_run.hpp"
 #include "tests/support/contains.hpp"
 

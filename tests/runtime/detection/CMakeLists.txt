@@ -1,5 +1,5 @@
-troupe_test(flow_records_test SOURCES replay_window_test.cpp ../../actors/detection/records/record_file_test.cpp
-  ../../actors/detection/records/recording_test.cpp ../../actors/detection/records/log_follower_test.cpp
+troupe_test(flow_records_test SOURCES replay_window_test.cpp ../../actors/apps/detection/records/record_file_test.cpp
+  ../../actors/apps/detection/records/recording_test.cpp ../../actors/apps/detection/records/log_follower_test.cpp
   LIBRARIES troupe_core_detection_records)
 
 foreach(script forest_test node_test netflow_test records_test registry_test topic_test)

@@ -1,4 +1,4 @@
-#include "runtime/modules/detection/streams/replay_window.hpp"
+#include "runtime/apps/detection/streams/replay_window.hpp"
 
 #include <gtest/gtest.h>
 

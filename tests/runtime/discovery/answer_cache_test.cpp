@@ -1,4 +1,4 @@
-#include "runtime/modules/discovery/answer_cache.hpp"
+#include "runtime/apps/discovery/answer_cache.hpp"
 
 #include <gtest/gtest.h>
 

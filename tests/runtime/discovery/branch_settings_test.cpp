@@ -2,7 +2,7 @@
 
 #include <set>
 
-#include "runtime/modules/discovery/gateway_branch.hpp"
+#include "runtime/apps/discovery/gateway_branch.hpp"
 #include "tests/runtime/discovery/virtual_module.hpp"
 #include "tests/support/contains.hpp"
 

@@ -5,7 +5,7 @@
 #include <random>
 #include <set>
 
-#include "runtime/modules/discovery/cache/saved_answers.hpp"
+#include "runtime/apps/discovery/cache/saved_answers.hpp"
 #include "tests/runtime/discovery/cache/file_content.hpp"
 #include "tests/runtime/discovery/observed_module.hpp"
 #include "tests/support/temporary_folder.hpp"

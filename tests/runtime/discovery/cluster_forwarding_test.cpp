@@ -1,6 +1,6 @@
 // Two nodes of one process share their requests over loopback. The test plays their actors.
 
-#include "runtime/modules/discovery/cluster_forwarding.hpp"
+#include "runtime/apps/discovery/cluster_forwarding.hpp"
 
 #include <gtest/gtest.h>
 
@@ -9,8 +9,8 @@
 
 #include "messages/discovery.pb.h"
 #include "messages/discovery/forwarding.pb.h"
+#include "runtime/apps/discovery/discovery_module.hpp"
 #include "runtime/drivers/cluster/cluster_module.hpp"
-#include "runtime/modules/discovery/discovery_module.hpp"
 #include "tests/support/temporary_folder.hpp"
 
 namespace troupe::detail {

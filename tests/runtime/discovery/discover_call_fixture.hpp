@@ -6,7 +6,7 @@
 
 #include <deque>
 
-#include "runtime/modules/discovery/discover_call.hpp"
+#include "runtime/apps/discovery/discover_call.hpp"
 #include "tests/runtime/discovery/recorded_exchange.hpp"
 #include "tests/support/packet_builder.hpp"
 

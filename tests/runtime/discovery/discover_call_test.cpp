@@ -1,4 +1,4 @@
-#include "runtime/modules/discovery/discover_call.hpp"
+#include "runtime/apps/discovery/discover_call.hpp"
 
 #include "messages/discovery.pb.h"
 #include "tests/runtime/discovery/discover_call_fixture.hpp"

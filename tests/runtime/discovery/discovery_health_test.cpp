@@ -1,4 +1,4 @@
-#include "runtime/modules/discovery/discovery_health.hpp"
+#include "runtime/apps/discovery/discovery_health.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "runtime/modules/discovery/discovery_routes.hpp"
+#include "runtime/apps/discovery/discovery_routes.hpp"
 
 #include "tests/runtime/discovery/discover_call_fixture.hpp"
 

@@ -1,4 +1,4 @@
-#include "runtime/modules/discovery/ingress_actor.hpp"
+#include "runtime/apps/discovery/ingress_actor.hpp"
 
 #include <troupe/module/actor_base.hpp>
 

@@ -2,7 +2,7 @@
 
 #include <filesystem>
 
-#include "actors/discovery/cache/saved_page.hpp"
+#include "actors/apps/discovery/cache/saved_page.hpp"
 #include "tests/runtime/discovery/observed_module.hpp"
 #include "tests/support/temporary_folder.hpp"
 

@@ -1,6 +1,6 @@
 // The rules of the discovery module hold for every kind of request, stage, error and setting.
 
-#include "runtime/modules/discovery/discovery_health.hpp"
+#include "runtime/apps/discovery/discovery_health.hpp"
 #include "tests/runtime/discovery/observed_module.hpp"
 #include "tests/runtime/discovery/recorded_exchange.hpp"
 

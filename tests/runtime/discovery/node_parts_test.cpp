@@ -1,11 +1,11 @@
-#include "runtime/modules/discovery/node_parts.hpp"
+#include "runtime/apps/discovery/node_parts.hpp"
 
 #include <gtest/gtest.h>
 
 #include <fstream>
 
-#include "actors/discovery/pipeline/classifier/own_names.hpp"
-#include "runtime/modules/discovery/models.hpp"
+#include "actors/apps/discovery/pipeline/classifier/own_names.hpp"
+#include "runtime/apps/discovery/models.hpp"
 #include "tests/runtime/discovery/cache/scripted_server.hpp"
 #include "tests/support/contains.hpp"
 #include "tests/support/temporary_folder.hpp"

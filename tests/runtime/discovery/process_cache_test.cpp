@@ -1,4 +1,4 @@
-#include "runtime/modules/discovery/process_cache.hpp"
+#include "runtime/apps/discovery/process_cache.hpp"
 
 #include <gtest/gtest.h>
 

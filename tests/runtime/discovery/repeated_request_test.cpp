@@ -3,8 +3,8 @@
 #include <google/protobuf/util/json_util.h>
 
 #include "messages/discovery.pb.h"
-#include "runtime/modules/discovery/accept_header.hpp"
-#include "runtime/modules/discovery/request_memo.hpp"
+#include "runtime/apps/discovery/accept_header.hpp"
+#include "runtime/apps/discovery/request_memo.hpp"
 #include "tests/runtime/discovery/discover_call_fixture.hpp"
 
 namespace troupe::detail {

@@ -1,4 +1,4 @@
-#include "runtime/modules/discovery/request_dispatcher.hpp"
+#include "runtime/apps/discovery/request_dispatcher.hpp"
 
 #include <gtest/gtest.h>
 

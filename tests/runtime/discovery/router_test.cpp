@@ -1,4 +1,4 @@
-#include "runtime/modules/discovery/routers.hpp"
+#include "runtime/apps/discovery/routers.hpp"
 
 #include <gtest/gtest.h>
 

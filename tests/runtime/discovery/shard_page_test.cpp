@@ -1,11 +1,11 @@
-#include "runtime/modules/discovery/shard_page.hpp"
+#include "runtime/apps/discovery/shard_page.hpp"
 
 #include <gtest/gtest.h>
 
 #include <algorithm>
 #include <memory>
 
-#include "actors/discovery/cache/result_cache.hpp"
+#include "actors/apps/discovery/cache/result_cache.hpp"
 
 namespace troupe::detail {
 namespace {

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "runtime/modules/discovery/discovery_module.hpp"
+#include "runtime/apps/discovery/discovery_module.hpp"
 #include "runtime/telemetry/metrics.hpp"
 #include "tests/support/virtual_time.hpp"
 

@@ -9,7 +9,7 @@
 #include <iterator>
 
 #include "bench/support/traffic.hpp"
-#include "runtime/modules/discovery/cache/saved_answers.hpp"
+#include "runtime/apps/discovery/cache/saved_answers.hpp"
 #include "tests/runtime/discovery/node_requests.hpp"
 #include "tests/runtime/http/raw_client.hpp"
 #include "tests/support/token_file.hpp"

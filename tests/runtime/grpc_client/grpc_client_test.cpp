@@ -6,9 +6,9 @@
 #include <netinet/in.h>
 #include <unistd.h>
 
-#include "runtime/grpc_client/call_rules.hpp"
-#include "runtime/grpc_client/server_socket.hpp"
-#include "runtime/http/grpc_wire.hpp"
+#include "runtime/grpc/client/call_rules.hpp"
+#include "runtime/grpc/client/server_socket.hpp"
+#include "runtime/grpc/grpc_wire.hpp"
 #include "tests/support/contains.hpp"
 
 namespace troupe::grpc_client {

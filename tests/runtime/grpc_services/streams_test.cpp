@@ -9,9 +9,9 @@
 
 #include "messages/grpc/health.pb.h"
 #include "messages/grpc/reflection.pb.h"
-#include "runtime/grpc_services/call_table.hpp"
-#include "runtime/grpc_services/reflection.hpp"
-#include "runtime/http/grpc_channel.hpp"
+#include "runtime/grpc/server/grpc_channel.hpp"
+#include "runtime/grpc/services/call_table.hpp"
+#include "runtime/grpc/services/reflection.hpp"
 #include "runtime/http/route_table.hpp"
 #include "tests/runtime/grpc_services/played_call.hpp"
 #include "tests/runtime/grpc_services/testing.pb.h"

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "runtime/http/grpc_wire.hpp"
+#include "runtime/grpc/grpc_wire.hpp"
 
 // Writes the frames of a client by hand, so that a test can break any rule, and reads those of a server.
 

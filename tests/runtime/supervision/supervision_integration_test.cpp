@@ -8,7 +8,7 @@
 #include <iostream>
 #include <mutex>
 
-#include "runtime/modules/discovery/routers.hpp"
+#include "runtime/apps/discovery/routers.hpp"
 #include "tests/runtime/supervision/crash_scenario.hpp"
 
 // Tests a stage whose workers crash, with detached workers on the real scheduler.

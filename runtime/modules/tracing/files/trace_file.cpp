@@ -5,7 +5,7 @@
 
 #include <google/protobuf/io/coded_stream.h>
 
-#include "actors/packets/byte_source.hpp"
+#include "actors/apps/packets/byte_source.hpp"
 #include "runtime/modules/tracing/files/shared_ids.hpp"
 #include "runtime/modules/tracing/files/trace_json.hpp"
 

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-#include "actors/discovery/cache/result_codec.hpp"
+#include "actors/apps/discovery/cache/result_codec.hpp"
 
 namespace troupe::cache {
 namespace {

@@ -7,7 +7,7 @@
 
 #include <filesystem>
 
-#include "actors/discovery/cache/result_codec.hpp"
+#include "actors/apps/discovery/cache/result_codec.hpp"
 #include "tests/runtime/discovery/cache/reply_queue.hpp"
 #include "tests/runtime/discovery/cache/scripted_server.hpp"
 

@@ -1,4 +1,4 @@
-#include "runtime/modules/discovery/cache/saved_answers.hpp"
+#include "runtime/apps/discovery/cache/saved_answers.hpp"
 
 #include <gtest/gtest.h>
 

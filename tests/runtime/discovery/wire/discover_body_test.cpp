@@ -1,4 +1,4 @@
-#include "runtime/modules/discovery/wire/discover_body.hpp"
+#include "runtime/apps/discovery/wire/discover_body.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,10 +1,10 @@
-#include "runtime/modules/discovery/wire/discover_response.hpp"
+#include "runtime/apps/discovery/wire/discover_response.hpp"
 
 #include <google/protobuf/util/json_util.h>
 #include <google/protobuf/util/message_differencer.h>
 #include <gtest/gtest.h>
 
-#include "runtime/modules/discovery/wire/to_proto.hpp"
+#include "runtime/apps/discovery/wire/to_proto.hpp"
 
 namespace troupe::wire {
 namespace {

@@ -4,8 +4,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "runtime/modules/discovery/wire/discover_response.hpp"
-#include "tests/actors/discovery/pipeline/parser/random_formats.hpp"
+#include "runtime/apps/discovery/wire/discover_response.hpp"
+#include "tests/actors/apps/discovery/pipeline/parser/random_formats.hpp"
 
 namespace troupe::wire {
 namespace {

@@ -8,9 +8,9 @@
 
 #include <random>
 
-#include "runtime/modules/detection/feedback/alert_finding.hpp"
-#include "runtime/modules/discovery/name_trainer.hpp"
-#include "runtime/modules/discovery/wire/discover_body.hpp"
+#include "runtime/apps/detection/feedback/alert_finding.hpp"
+#include "runtime/apps/discovery/name_trainer.hpp"
+#include "runtime/apps/discovery/wire/discover_body.hpp"
 #include "runtime/modules/learning/retraining/training_set.hpp"
 #include "tests/support/temporary_folder.hpp"
 

@@ -1,0 +1,67 @@
+#pragma once
+
+#include "actors/apps/detection/records/flow_log.hpp"
+#include "actors/apps/detection/records/sensed_flow.hpp"
+
+namespace troupe::detection {
+
+/// Reads the tables of nfdump, Argus and AWS VPC by the names of their columns.
+class flow_columns {
+ public:
+  enum class column : std::uint8_t {
+    start,
+    end,
+    duration,
+    source,
+    target,
+    packet_source,
+    packet_target,
+    source_port,
+    target_port,
+    transport,
+    flags,
+    state,
+    packets,
+    bytes,
+    back_packets,
+    back_bytes,
+    total_packets,
+    total_bytes,
+    action,
+    status,
+    exporter,
+    other
+  };
+  static constexpr std::size_t column_count = static_cast<std::size_t>(column::other) + 1;
+
+  /// Returns the name of the table that has its header among these first lines, or nothing.
+  [[nodiscard]] static std::string_view sniff(std::string_view head);
+
+  /// Returns whether the line names the columns. The default records of AWS imply theirs, and give false.
+  bool read_header(std::string_view line);
+  [[nodiscard]] bool has_header() const noexcept { return !columns_.empty(); }
+  [[nodiscard]] result<flow_log::line_kind> read_row(std::string_view line,
+                                                     const sensed_sink& sink);
+
+ private:
+  class row;
+
+  std::vector<column> columns_;
+  std::array<std::string, column_count> names_;  // as they are written; empty if absent
+  std::string start_name_;                       // in lower case; it tells the three programs apart
+  char separator_ = ',';
+  bool is_in_summary_ = false;
+};
+
+/// Reads the lines of any log or table of flows.
+class flow_lines {
+ public:
+  /// A line without its line break. An error leaves the reader usable for the next.
+  [[nodiscard]] result<flow_log::line_kind> read(std::string_view line, const sensed_sink& sink);
+
+ private:
+  flow_log log_;
+  flow_columns table_;
+};
+
+}  // namespace troupe::detection

@@ -1,0 +1,37 @@
+#pragma once
+
+#include <troupe/result.hpp>
+
+#include <vector>
+
+#include "actors/apps/detection/records/log_fields.hpp"
+
+namespace troupe::detection {
+
+/// Reads the lines of Zeek's logs, with tabs or as JSON, and of Suricata's EVE log, also as Elastic, Splunk and
+/// syslog wrap them.
+class flow_log {
+ public:
+  static constexpr std::size_t max_line_bytes = 1U << 20U;
+
+  enum class line_kind : std::uint8_t { record, header, other_event };
+
+  /// Returns "Zeek log" or "Suricata EVE" if the first bytes are those of such a log, or else nothing.
+  [[nodiscard]] static std::string_view sniff(std::string_view head);
+
+  /// A line without its line break. An error leaves the reader usable for the next.
+  [[nodiscard]] result<line_kind> read_line(std::string_view line, const record_sink& sink);
+
+ private:
+  [[nodiscard]] result<line_kind> read_content(std::string_view line, const record_sink& sink,
+                                               bool is_unwrapped);
+  void read_header(std::string_view line);
+  [[nodiscard]] error read_columns(std::string_view line);
+
+  std::vector<std::optional<std::size_t>> columns_;  // indices of fields
+  std::string unset_ = "-";
+  std::string empty_ = "(empty)";
+  log_fields fields_;
+};
+
+}  // namespace troupe::detection

@@ -1,0 +1,299 @@
+#include "actors/apps/detection/records/log_fields.hpp"
+
+#include <nlohmann/json.hpp>
+#include <troupe/support/clean_text.hpp>
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+#include <troupe/tables/written_time.hpp>
+
+#include <algorithm>
+#include <cmath>
+#include <unordered_map>
+
+namespace troupe::detection {
+namespace {
+
+constexpr double max_log_seconds = 4.2e9;  // the year 2103; a time plus an interval fits as well
+
+traffic_time from_log_seconds(double seconds) {
+  return std::chrono::microseconds(std::llround(seconds * 1e6));
+}
+
+std::optional<double> seconds_since_1970(std::string_view text) {
+  // Zeek can be set to write milliseconds.
+  if (const auto number = parse_number<double>(text))
+    return *number > 1e11 ? *number / 1e3 : *number;
+  if (text.size() < 19 || text.size() > 40 || (text[4] != '-' && text[4] != '/'))
+    return std::nullopt;
+  const auto written = tables::read_written_time(text);
+  if (!written || !written->clock) return std::nullopt;
+  const auto day = written->date(tables::date_order::year_first, 1970);
+  if (!day) return std::nullopt;
+  return std::chrono::duration<double>(day->time_since_epoch()).count() + *written->clock -
+         written->zone.value_or(0);
+}
+
+/// Takes the events of the JSON parser, so that no tree is built.
+class json_field_collector {
+ public:
+  explicit json_field_collector(std::span<std::string> values) : values_(values) {}
+
+  static bool null() { return true; }
+  static bool binary(const nlohmann::json::binary_t& /*bytes*/) { return false; }
+  bool boolean(bool value) { return string(value ? "true" : "false"); }
+  bool number_integer(std::int64_t value) { return string(std::to_string(value)); }
+  bool number_unsigned(std::uint64_t value) { return string(std::to_string(value)); }
+  bool number_float(double /*value*/, const std::string& text) { return string(text); }
+  bool string(const std::string& text) {
+    constexpr std::size_t max_name_bytes = 64;
+    if (const auto index =
+            path_.size() < max_name_bytes ? log_fields::index_of(path_) : std::nullopt)
+      add(*index, text);
+    return true;
+  }
+
+  bool start_object(std::size_t /*size*/) {
+    parents_.push_back(path_.size());
+    return parents_.size() <= 32;
+  }
+  bool key(const std::string& name) {
+    path_.resize(parents_.back());
+    path_.append(path_.empty() ? "" : ".").append(name);
+    return true;
+  }
+  bool end_object() {
+    path_.resize(parents_.back());
+    parents_.pop_back();
+    return true;
+  }
+  bool start_array(std::size_t size) {
+    ++arrays_;
+    return start_object(size);
+  }
+  bool end_array() {
+    --arrays_;
+    return end_object();
+  }
+  bool parse_error(std::size_t position, const std::string& /*token*/,
+                   const std::exception& /*reason*/) {
+    problem = concat({"the JSON is invalid at byte ", std::to_string(position)});
+    return false;
+  }
+
+  std::string problem;
+
+ private:
+  // A shipper may keep a value under its old name and its new one. Its own host and message give way.
+  void add(std::size_t index, const std::string& text) const {
+    std::string& value = values_[index];
+    if (index == log_field_id("host").index || index == log_field_id("message").index) {
+      const bool is_sensors = path_.find("event.") != std::string::npos ||
+                              path_.ends_with("url.domain") || path_.ends_with("_raw");
+      if (value.empty() || is_sensors) value = text;
+    } else if (arrays_ > 0 || value != text) {
+      value.append(value.empty() ? "" : ",").append(text);
+    }
+  }
+
+  std::span<std::string> values_;
+  int arrays_ = 0;  // that are open
+  std::string path_;
+  std::vector<std::size_t> parents_;  // the sizes of their paths
+};
+
+/// Reads the usual line faster than the parser: one object of plain texts, unsigned numbers and words.
+/// It decides nothing about any other line.
+class flat_json_reader {
+ public:
+  explicit flat_json_reader(std::string_view line) : rest_(line) {}
+
+  /// After false, `values` may have a part of the line.
+  bool read(std::span<std::string> values) {
+    if (!take('{')) return false;
+    std::string name;
+    do {
+      const auto key = take('"') ? take_text() : std::nullopt;
+      const auto value = key && take(':') ? take_value() : std::nullopt;
+      if (!key || !value) return false;
+      const auto index = log_fields::index_of(name.assign(*key));
+      if (index && !std::exchange(values[*index], *value).empty()) return false;
+    } while (take(','));
+    return take('}') && rest_.empty();
+  }
+
+ private:
+  bool take(char expected) {
+    take_while([](char c) { return c == ' '; });
+    if (!rest_.starts_with(expected)) return false;
+    rest_.remove_prefix(1);
+    return true;
+  }
+  template <class Predicate>
+  std::string_view take_while(Predicate fits) {
+    const std::string_view part(rest_.begin(), std::ranges::find_if_not(rest_, fits));
+    rest_.remove_prefix(part.size());
+    return part;
+  }
+  std::optional<std::string_view> take_text() {
+    const std::string_view text =
+        take_while([](char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; });
+    return take('"') ? std::optional(text) : std::nullopt;
+  }
+  std::optional<std::string_view> take_value() {
+    if (take('"')) return take_text();
+    const auto is_digit = [](char c) { return c >= '0' && c <= '9'; };
+    const std::string_view start = rest_;
+    const std::string_view whole = take_while(is_digit);
+    if (whole.empty()) {
+      const std::string_view word = take_while([](char c) { return c >= 'a' && c <= 'z'; });
+      return word == "true" || word == "false" ? std::optional(word) : std::nullopt;
+    }
+    if (whole.size() > 19 || (whole.size() > 1 && whole.front() == '0')) return std::nullopt;
+    if (rest_.starts_with('.') && take('.') && take_while(is_digit).empty()) return std::nullopt;
+    return start.substr(0, start.size() - rest_.size());
+  }
+
+  std::string_view rest_;
+};
+
+struct other_log_name {
+  std::string_view name;
+  log_field_id field;
+};
+
+// The names that Elastic's integrations give to the values of Zeek and Suricata, and those under which shippers
+// keep a whole line.
+std::vector<other_log_name> other_log_names() {
+  // clang-format off
+  return {{"dns.queries.rrname", "dns.rrname"}, {"dns.queries.rrtype", "dns.rrtype"},
+          {"source.ip", "id.orig_h"}, {"source.port", "id.orig_p"}, {"destination.ip", "id.resp_h"},
+          {"destination.port", "id.resp_p"}, {"zeek.connection.icmp.type", "id.orig_p"},
+          {"zeek.connection.icmp.code", "id.resp_p"}, {"network.transport", "proto"},
+          {"network.protocol", "service"}, {"network.application", "service"},
+          {"source.packets", "orig_pkts"}, {"destination.packets", "resp_pkts"},
+          {"source.bytes", "orig_ip_bytes"}, {"destination.bytes", "resp_ip_bytes"},
+          {"zeek.connection.state", "conn_state"}, {"zeek.connection.history", "history"},
+          {"zeek.dns.query", "query"}, {"zeek.dns.qtype", "qtype"}, {"zeek.dns.rcode", "rcode"},
+          {"zeek.dns.answers", "answers"}, {"zeek.dns.rtt", "rtt"}, {"zeek.ssl.server.name", "server_name"},
+          {"zeek.ssl.server_name", "server_name"}, {"url.domain", "host"}, {"url.original", "uri"},
+          {"zeek.notice.note", "note"}, {"zeek.notice.msg", "msg"},
+          {"_raw", "message"}, {"event", "message"}, {"event.original", "message"}};
+  // clang-format on
+}
+
+}  // namespace
+
+std::optional<traffic_time> parse_log_time(std::string_view text) {
+  const double seconds = seconds_since_1970(text).value_or(-1);
+  if (seconds >= 0 && seconds <= max_log_seconds) return from_log_seconds(seconds);
+  return std::nullopt;
+}
+
+std::optional<traffic_time> parse_log_interval(std::string_view text) {
+  const double seconds = text.empty() ? 0 : parse_number<double>(text).value_or(-1);
+  // Packets that were captured out of order give a little less than 0.
+  if (seconds > -1 && seconds <= max_log_seconds) return from_log_seconds(std::max(seconds, 0.0));
+  return std::nullopt;
+}
+
+namespace {
+
+// Zeek can be set to write id_orig_h, and its plugin for Kafka to wrap a record in the name of its log. Splunk
+// wraps it in "result" or "event", and Elasticsearch in "_source".
+std::unordered_map<std::string, std::size_t> log_field_indices() {
+  std::unordered_map<std::string, std::size_t> all;
+  for (std::size_t index = 0; index < log_field_names.size(); ++index)
+    all.emplace(log_field_names[index], index);
+  for (const auto& [other, field] : other_log_names())
+    for (const char* wrapper : {"", "result.", "_source."})
+      all.emplace(concat({wrapper, other}), field.index);
+  for (std::size_t index = 0; index < log_field_names.size(); ++index) {
+    const std::string_view known = log_field_names[index];
+    for (const char* wrapper :
+         {"", "conn.", "dns.", "ssl.", "http.", "notice.", "result.", "event.", "_source."}) {
+      all.emplace(concat({wrapper, known}), index);
+      if (known.starts_with("id.")) all.emplace(concat({wrapper, "id_", known.substr(3)}), index);
+    }
+  }
+  return all;
+}
+
+}  // namespace
+
+std::optional<std::size_t> log_fields::index_of(const std::string& name) {
+  static const auto indices = log_field_indices();
+  const auto found = indices.find(name);
+  return found == indices.end() ? std::nullopt : std::optional(found->second);
+}
+
+void log_fields::clear() {
+  for (std::string& value : values_) value.clear();
+  problem_ = {};
+}
+
+error log_fields::read_json(std::string_view line) {
+  if (flat_json_reader(line).read(values_)) return {};
+  for (std::string& value : values_) value.clear();
+  json_field_collector collector(values_);
+  if (nlohmann::json::sax_parse(line, &collector)) return {};
+  return {errc::bad_input,
+          collector.problem.empty() ? "the JSON has more than 32 levels" : collector.problem};
+}
+
+void log_fields::adopt_shipped_times() {
+  const std::size_t duration_index = log_field_id("duration").index;
+  if (has("ts")) {
+    // This is Zeek's own duration, inside an event of Splunk.
+    if (!has("duration")) set(duration_index, text("event.duration"));
+  } else if (has("id.orig_h")) {
+    set(log_field_id("ts").index, has("event.start") ? text("event.start") : text("@timestamp"));
+    const auto nanoseconds = parse_number<double>(text("event.duration"));
+    set(duration_index, nanoseconds ? exact_number(*nanoseconds / 1e9) : text("event.duration"));
+  }
+}
+
+void log_fields::reject(log_field_id field, std::string_view expected) {
+  if (problem_) return;
+  problem_ = {errc::bad_input,
+              concat({log_field_names[field.index], " is '", clean_text(text(field).substr(0, 60)),
+                      "', and must be ", expected})};
+}
+
+address log_fields::host(log_field_id field) {
+  const std::optional<address> value = address::parse(text(field));
+  if (!value) reject(field, "an IP address");
+  return value.value_or(address{});
+}
+
+traffic_time log_fields::time(log_field_id field) {
+  if (const auto value = parse_log_time(text(field))) return *value;
+  reject(field, "seconds since 1970 or a time in ISO 8601");
+  return {};
+}
+
+traffic_time log_fields::interval(log_field_id field) {
+  if (const auto value = parse_log_interval(text(field))) return *value;
+  reject(field, "a number of seconds");
+  return {};
+}
+
+std::uint16_t log_fields::word(log_field_id field) {
+  const auto value = parse_number<std::uint16_t>(text(field));
+  if (!value && has(field)) reject(field, "a number from 0 to 65535");
+  return value.value_or(0);
+}
+
+float log_fields::count(log_field_id field) {
+  if (const auto value = parse_number<std::uint64_t>(text(field)))
+    return static_cast<float>(*value);
+  if (has(field)) reject(field, "a whole number from 0");
+  return missing;
+}
+
+std::optional<std::uint8_t> log_fields::byte(log_field_id field, int base) {
+  const auto value = parse_number<std::uint8_t>(text(field), base);
+  if (!value && has(field)) reject(field, "the value of one byte");
+  return value;
+}
+
+}  // namespace troupe::detection

@@ -1,0 +1,123 @@
+#pragma once
+
+#include <troupe/error.hpp>
+
+#include "actors/apps/detection/base/flow_record.hpp"
+
+namespace troupe::detection {
+
+/// The names that Zeek and Suricata give to the values that we use.
+inline constexpr auto log_field_names =
+    std::to_array<std::string_view>({"ts",
+                                     "id.orig_h",
+                                     "id.orig_p",
+                                     "id.resp_h",
+                                     "id.resp_p",
+                                     "proto",
+                                     "ip_proto",
+                                     "service",
+                                     "duration",
+                                     "orig_bytes",
+                                     "resp_bytes",
+                                     "conn_state",
+                                     "history",
+                                     "orig_pkts",
+                                     "resp_pkts",
+                                     "orig_ip_bytes",
+                                     "resp_ip_bytes",
+                                     "query",
+                                     "qtype",
+                                     "rcode",
+                                     "answers",
+                                     "rtt",
+                                     "event_type",
+                                     "timestamp",
+                                     "src_ip",
+                                     "src_port",
+                                     "dest_ip",
+                                     "dest_port",
+                                     "icmp_type",
+                                     "icmp_code",
+                                     "app_proto",
+                                     "flow.start",
+                                     "flow.end",
+                                     "flow.pkts_toserver",
+                                     "flow.pkts_toclient",
+                                     "flow.bytes_toserver",
+                                     "flow.bytes_toclient",
+                                     "tcp.tcp_flags_ts",
+                                     "tcp.tcp_flags_tc",
+                                     "dns.type",
+                                     "dns.rrname",
+                                     "dns.rrtype",
+                                     "server_name",
+                                     "host",
+                                     "uri",
+                                     "tls.sni",
+                                     "http.hostname",
+                                     "http.url",
+                                     "@timestamp",
+                                     "event.start",
+                                     "event.duration",
+                                     "message",
+                                     "direction",
+                                     "alert.signature_id",
+                                     "alert.signature",
+                                     "alert.category",
+                                     "alert.severity",
+                                     "alert.source.ip",
+                                     "alert.metadata.signature_severity",
+                                     "note",
+                                     "msg",
+                                     "src",
+                                     "dst"});
+
+/// One of these names. Any other does not compile.
+struct log_field_id {
+  // NOLINTNEXTLINE(google-explicit-constructor): callers write the name
+  consteval log_field_id(const char* name) {
+    while (log_field_names.at(index) != name) ++index;
+  }
+
+  std::size_t index = 0;
+};
+
+/// Reads seconds or milliseconds since 1970, or a date with the year first and a time. No zone means UTC.
+[[nodiscard]] std::optional<traffic_time> parse_log_time(std::string_view text);
+/// Reads seconds. An empty text is 0.
+[[nodiscard]] std::optional<traffic_time> parse_log_interval(std::string_view text);
+
+/// The values of one line of a log, whether it has tabs or is JSON. An absent value is an empty text. The
+/// functions that convert a value remember the first that is invalid.
+class log_fields {
+ public:
+  [[nodiscard]] static std::optional<std::size_t> index_of(const std::string& name);
+
+  void clear();
+  void set(std::size_t index, std::string_view value) { values_.at(index) = value; }
+  /// Takes the time and the duration from the fields of a shipper, if the record has none of its own.
+  void adopt_shipped_times();
+  /// Nested names are joined by dots, and the items of an array by commas.
+  [[nodiscard]] error read_json(std::string_view line);
+
+  [[nodiscard]] std::string_view text(log_field_id field) const { return values_[field.index]; }
+  [[nodiscard]] bool has(log_field_id field) const { return !text(field).empty(); }
+  // These two are required.
+  [[nodiscard]] address host(log_field_id field);
+  [[nodiscard]] traffic_time time(log_field_id field);
+  // These are 0 if they are absent.
+  [[nodiscard]] traffic_time interval(log_field_id field);
+  [[nodiscard]] std::uint16_t word(log_field_id field);
+
+  [[nodiscard]] float count(log_field_id field);
+  [[nodiscard]] std::optional<std::uint8_t> byte(log_field_id field, int base = 10);
+
+  void reject(log_field_id field, std::string_view expected);
+  [[nodiscard]] const error& problem() const noexcept { return problem_; }
+
+ private:
+  std::array<std::string, log_field_names.size()> values_;
+  error problem_;
+};
+
+}  // namespace troupe::detection

@@ -1,0 +1,45 @@
+#pragma once
+
+#include "actors/apps/detection/records/flow_columns.hpp"
+#include "actors/apps/detection/records/record_order.hpp"
+
+namespace troupe::detection {
+
+/// Reads a file of flow records in pieces of any size: a log of Zeek or Suricata, a table, or messages of NetFlow,
+/// IPFIX or sFlow one after the other. What cannot be read is skipped and counted.
+class record_file {
+ public:
+  /// Returns the name of the format of a file that begins so, or nothing. Pass 4 KiB if there are as many.
+  [[nodiscard]] static std::string_view sniff(byte_view head);
+
+  /// For a part of a recording. The caller finishes that.
+  explicit record_file(record_order& recording) : order_(recording) {}
+  /// For a file by itself, whose flows are passed on as they come.
+  explicit record_file(const record_sink& sink)
+      : own_order_(std::make_unique<record_order>(sink, input_order::arrival)),
+        order_(*own_order_) {}
+
+  void feed(byte_view bytes);
+  [[nodiscard]] std::vector<unused_records> finish();
+  [[nodiscard]] bool has_rejections() const noexcept { return rejected_.count + lost_bytes_ > 0; }
+
+ private:
+  void read_lines(std::string_view text);
+  void read_line(std::string_view line);
+  /// Reads while more than `kept_bytes` are buffered.
+  void read_messages(std::size_t kept_bytes);
+  void reject(std::string_view unit, const error& problem, std::size_t bytes);
+
+  std::unique_ptr<record_order> own_order_;
+  record_order& order_;
+  sensed_sink sink_ = std::bind_front(&record_order::add, &order_);
+  flow_lines lines_;
+  std::optional<bool> is_binary_;
+  std::string buffer_;
+  std::uint64_t position_ = 0;  // in lines or messages
+  unused_records other_events_{"events that are neither flows nor DNS questions"};
+  std::uint64_t lost_bytes_ = 0;  // behind a place where no message begins
+  unused_records rejected_;
+};
+
+}  // namespace troupe::detection

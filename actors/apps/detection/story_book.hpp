@@ -1,0 +1,45 @@
+#pragma once
+
+#include "actors/apps/detection/base/recent_table.hpp"
+#include "actors/apps/detection/story.hpp"
+
+namespace troupe::detection {
+
+/// Keeps the signs of each host, from all engines, below the alert and above it. The vote writes it, and opens an
+/// incident when `add_up` returns one. When it is full, it drops the least suspicious of the least recent hosts.
+class story_book {
+ public:
+  static constexpr std::size_t max_signs = 16;  // of a host
+
+  explicit story_book(std::size_t max_hosts) : hosts_(max_hosts) {}
+
+  void advance(traffic_time now) { latest_record_ = now; }
+  /// `features` may be null, and so may `alert`, the incident that has taken this evidence.
+  /// Returns whether the sign is one that `add_up` counts.
+  bool add(const evidence& reason, const flow_record& record, const feature_row* features,
+           const incident* alert);
+  /// Returns an incident without an id, if the host's signs that no incident has reach `alert_score`.
+  [[nodiscard]] std::optional<incident> add_up(const address& host, traffic_time time);
+  /// Notes that this result of `add_up` has been opened, so that its signs open no other.
+  void note_opened(const incident& alert, traffic_time time);
+  /// The weak signs of an incident that a silence has ended are below the alert again.
+  void note_silenced(const incident& alert);
+  /// `is_unwanted` may change the sign.
+  void erase_if(const std::function<bool(sign&)>& is_unwanted);
+
+  /// Returns the signs that weigh most now, for a restart. They are valid until the next change.
+  [[nodiscard]] std::vector<const sign*> weightiest(std::size_t limit) const;
+  /// The sign takes the place of an earlier state of itself.
+  void restore(sign kept);
+
+  [[nodiscard]] hunt_result hunt(const hunt_query& query) const;
+
+ private:
+  std::vector<sign>& signs_of(const address& host);
+  void add_signs_of_others(std::vector<story>& stories) const;
+
+  recent_table<std::vector<sign>> hosts_;  // No list is empty.
+  traffic_time latest_record_{0};
+};
+
+}  // namespace troupe::detection

@@ -1,0 +1,369 @@
+#include <troupe/discovery/capture.hpp>
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
+
+#include <algorithm>
+#include <array>
+#include <filesystem>
+#include <limits>
+#include <memory>
+#include <string_view>
+#include <utility>
+
+#include <troupe/tables/saved_text.hpp>
+#include "actors/apps/discovery/ingest/input_steps.hpp"
+#include "actors/apps/discovery/ingest/logs/parser_options.hpp"
+#include "actors/apps/discovery/ingest/recording.hpp"
+#include "actors/apps/discovery/ingest/timed_reading.hpp"
+#include "actors/apps/packets/link_type.hpp"
+
+namespace troupe::ingest {
+namespace {
+
+constexpr auto readable_forms =
+    "give a capture (pcap, pcapng, btsnoop), a log with bytes (55 AA, 55AA, 55:AA, 0x55, 85 170, "
+    "\\x55, bits, base64, pulses), a dump (xxd, hexdump, "
+    "tshark -x or -T json), CSV, JSONL, an export of candump, sigrok or Saleae, or raw bytes with "
+    "--framing; see `troupe help inputs`";
+
+error reject(const std::string& name, const std::string& reason, const std::string& advice) {
+  return {errc::bad_input, name + ": " + reason + "; " + advice};
+}
+
+std::string summarize(const std::vector<unused_input>& records) {
+  constexpr std::size_t max_shown = 3;
+  std::string text;
+  for (std::size_t i = 0; i < records.size() && i < max_shown; ++i) {
+    if (i > 0) text += ", ";
+    text += records[i].reason + " (" + std::to_string(records[i].messages) + ", first at " +
+            records[i].first_place + ")";
+  }
+  return text;
+}
+
+// Caps the budgets, because offsets into a group's bytes have 32 bits.
+ingest_options within_limits(ingest_options options) {
+  constexpr std::uint64_t max_budget = std::numeric_limits<std::uint32_t>::max() / 2;
+  for (auto* budget : {&options.group_budget_bytes, &options.total_budget_bytes,
+                       &options.opening_budget_bytes, &options.held_budget_bytes}) {
+    *budget = std::min(*budget, max_budget);
+  }
+  options.message_limit_bytes =
+      std::max(options.message_limit_bytes, stream_cutter::min_limit_bytes);
+  return options;
+}
+
+std::string log_name(const std::string& path) {
+  const auto file_name = std::filesystem::path(path).filename().string();
+  return file_name.substr(0, file_name.find('.'));
+}
+
+// A kilobyte of zstd can stand for gigabytes. Traffic with times or counters packs far less than that.
+class expansion_guard final : public byte_source {
+ public:
+  /// `source` reads from `packed`, and owns it.
+  expansion_guard(std::unique_ptr<byte_source> source, const byte_reader& packed)
+      : source_(std::move(source)), packed_(packed) {}
+
+  std::size_t read(std::span<std::uint8_t> buffer) override {
+    constexpr std::uint64_t free_bytes = std::uint64_t{8} << 20U;
+    constexpr std::uint64_t max_ratio = 1000;
+    if (!problem_.empty()) return 0;
+    const std::size_t size = source_->read(buffer);
+    unpacked_bytes_ += size;
+    if (size == 0) problem_ = source_->problem();
+    if (unpacked_bytes_ <= std::max(free_bytes, max_ratio * packed_.position())) return size;
+    problem_ =
+        "it unpacks to more than 8 MiB and 1,000 times its size, the limit of expansion; unpack it "
+        "beforehand";
+    return 0;
+  }
+
+  bool is_idle() override { return source_->is_idle(); }
+
+ private:
+  std::unique_ptr<byte_source> source_;
+  const byte_reader& packed_;
+  std::uint64_t unpacked_bytes_ = 0;
+};
+
+struct packing {
+  std::string_view magic;
+  std::string_view name;
+  std::unique_ptr<byte_source> (*unpack)(std::unique_ptr<byte_reader>);  // null if it is not read
+};
+
+// pzstd begins with a frame that is skipped.
+constexpr std::array<packing, 9> packings{{{"\x1f\x8b", "gzip", inflate},
+                                           {"\x28\xb5\x2f\xfd", "zstd", unpack_zstd},
+                                           {"\x50\x2a\x4d\x18", "zstd", unpack_zstd},
+                                           {"\xfd\x37zXZ", "xz", unpack_xz},
+                                           {"BZh91AY&", "bzip2", nullptr},
+                                           {"\x04\x22\x4d\x18", "lz4", nullptr},
+                                           {"7z\xbc\xaf", "7-Zip", nullptr},
+                                           {"PK\3\4", "zip, as workbooks are", nullptr},
+                                           {"Rar!\x1a", "rar", nullptr}}};
+
+const packing* packing_of(byte_reader& reader) {
+  const auto found = std::ranges::find_if(packings, [&](const packing& each) {
+    return as_text(reader.peek(8)).starts_with(each.magic);
+  });
+  return found == packings.end() ? nullptr : &*found;
+}
+
+struct reading_options {
+  logs::parser_options parser;
+  sender_rules stated;
+  bool reads_recordings = false;
+};
+
+// A recording may begin like wide text, or have a zero in every second byte.
+bool is_wide_text(std::string_view head) {
+  using enum tables::text_encoding;
+  const tables::text_encoding encoding = tables::encoding_of(head);
+  if (encoding == utf8) return false;
+  const std::size_t unit_bytes = encoding == utf16_le || encoding == utf16_be ? 2 : 4;
+  const std::size_t units = std::min<std::size_t>(head.size(), 4096) / unit_bytes;
+  std::size_t text_units = 0;
+  std::size_t control_units = 0;
+  for (std::size_t i = 0; i < units; ++i) {
+    const std::uint64_t unit = load(as_bytes(head).subspan(i * unit_bytes), unit_bytes,
+                                    encoding == utf16_le || encoding == utf32_le);
+    if (unit < 128) ++(is_text_byte(static_cast<char>(unit)) ? text_units : control_units);
+  }
+  return text_units * 4 >= units && control_units * 8 <= text_units;
+}
+
+framing frames_of_all(capture_file* file) {
+  const auto* framed = dynamic_cast<const framed_file*>(file);
+  if (framed == nullptr) return {.delimiter = {}, .explained_share = 0};
+  for (bool has_more = true; has_more;) has_more = file->next().has_value();
+  return framed->frames();
+}
+
+// A protocol in text has numbers that pass for bytes. The stated rule shows which of the two it means.
+bool is_text_recording(byte_view buffered, const reading_options& options) {
+  const std::optional<frames::framing>& rule = options.stated[0];
+  if (!rule) return false;
+  const byte_view sample = at_most(buffered, frames::stream_sample::max_bytes);
+  byte_reader text(open_memory(sample));
+  std::string refusal;
+  if (frames_of_all(open_recording(text, options.stated, refusal).get()).explained_share <= 0.5)
+    return false;
+  byte_reader lines(open_memory(sample));
+  const framing logged = frames_of_all(open_log(lines, options.parser, options.stated).get());
+  // A size or a line end fits the text of any log, so then that must have few bytes.
+  return logged.explained_share < 0.5 &&
+         (!rule->starts.empty() || rule->checksum || logged.skipped_bytes * 16 < sample.size());
+}
+
+std::unique_ptr<capture_file> open_text(packet_input& input, const reading_options& options,
+                                        std::string& refusal) {
+  const std::string_view head = as_text(input.reader->buffered());
+  const bool seems_wide = tables::encoding_of(head) != tables::text_encoding::utf8;
+  const bool may_be_raw = options.reads_recordings && !is_wide_text(head) &&
+                          options.parser.columns.empty() && !options.parser.encoding &&
+                          !options.parser.keeps_lines;
+  if (may_be_raw && seems_wide)
+    if (auto recording = open_recording(*input.reader, options.stated, refusal)) return recording;
+  decode_wide_text(input);
+  auto log = open_log(*input.reader, options.parser, options.stated);
+  if (!may_be_raw || seems_wide || (log && !is_text_recording(input.reader->buffered(), options)))
+    return log;
+  return open_recording(*input.reader, options.stated, refusal);
+}
+
+std::unique_ptr<capture_file> open_packets(packet_input& input, const reading_options& options,
+                                           std::string& refusal) {
+  byte_reader& reader = *input.reader;
+  const byte_view head = reader.peek(8);
+  if (looks_like_pcap(head)) return open_pcap(reader);
+  if (looks_like_pcapng(head)) return open_pcapng(reader);
+  if (looks_like_btsnoop(head)) return open_btsnoop(reader);
+  return packing_of(reader) == nullptr ? open_text(input, options, refusal) : nullptr;
+}
+
+error not_recognised(const std::string& name, byte_reader& reader, const log_options& log,
+                     const std::string& refusal) {
+  if (const packing* packed = packing_of(reader))
+    return reject(name, concat({"it is packed with ", packed->name}),
+                  "unpack it, or save a workbook as CSV; one layer of gzip, zstd or xz is read");
+  const std::string head = to_hex(reader.peek(8), " ");
+  if (!reader.problem().empty()) return reject(name, reader.problem(), readable_forms);
+  if (!log.encoding.empty())
+    return reject(name, concat({"no line has bytes in --encoding ", log.encoding}), readable_forms);
+  return reject(name, "not a capture or a log with bytes, it begins with " + head,
+                refusal.empty() ? readable_forms : concat({refusal, "; ", readable_forms}));
+}
+
+result<packet_input> recognise(packet_input input, const std::string& name, const log_options& log,
+                               bool reads_recordings) {
+  const auto options = logs::parser_options::parse(log);
+  if (!options) return options.error();
+  const result<sender_rules> stated = parse_sender_rules(log.framing);
+  if (!stated) return stated.error();
+  if (log.keeps_lines && !log.framing.empty())
+    return error{errc::bad_config, "--framing: it cuts the lines anew; leave out --keep-lines"};
+  auto& reader = input.reader;
+  if (reader->peek(8).empty())
+    return reject(name, reader->problem().empty() ? "it is empty" : reader->problem(),
+                  readable_forms);
+  std::string refusal;
+  input.packets = open_packets(input, {*options, *stated, reads_recordings}, refusal);
+  if (!input.packets) return not_recognised(name, *reader, log, refusal);
+  return input;
+}
+
+result<ingest_result> read_source(std::unique_ptr<byte_source> source, const std::string& name,
+                                  const ingest_options& options,
+                                  const std::function<bool()>& is_late = {}) {
+  const auto input =
+      open_input(std::move(source), name, options.input_limit_bytes, options.log, is_late);
+  if (!input) return input.error();
+  group_collector collector(name, options);
+  std::uint64_t count = 0;
+  for (; const auto packet = input->packets->next(); ++count) collector.add(*packet);
+  auto collected = collector.finish(input->report(count), input->frames());
+  if (collected.groups.empty()) return nothing_usable(name, collected.report);
+  return collected;
+}
+
+}  // namespace
+
+void decode_wide_text(packet_input& input) {
+  using enum tables::text_encoding;
+  auto& reader = input.reader;
+  if (const auto encoding = tables::encoding_of(as_text(reader->buffered())); encoding != utf8) {
+    const std::size_t unit_bytes = encoding == utf16_le || encoding == utf16_be ? 2 : 4;
+    input.encodings += unit_bytes == 2 ? "UTF-16, " : "UTF-32, ";
+    reader = std::make_unique<byte_reader>(from_wide_text(
+        std::move(reader), unit_bytes, encoding == utf16_le || encoding == utf32_le));
+  }
+}
+
+packet_input unpack_input(std::unique_ptr<byte_source> source, std::uint64_t limit_bytes) {
+  packet_input input;
+  auto& reader = input.reader;
+  reader = std::make_unique<byte_reader>(std::move(source), limit_bytes);
+  if (const packing* packed = packing_of(*reader); packed != nullptr && packed->unpack != nullptr) {
+    input.encodings = concat({packed->name, ", "});
+    const byte_reader& packed_reader = *reader;
+    reader = std::make_unique<byte_reader>(
+        std::make_unique<expansion_guard>(packed->unpack(std::move(reader)), packed_reader),
+        limit_bytes);
+  }
+  return input;
+}
+
+result<packet_input> open_input(std::unique_ptr<byte_source> source, const std::string& name,
+                                std::uint64_t limit_bytes, const log_options& log,
+                                const std::function<bool()>& is_late) {
+  packet_input input = unpack_input(std::move(source), limit_bytes);
+  auto& reader = input.reader;
+  if (is_late)
+    reader =
+        std::make_unique<byte_reader>(std::make_unique<timed_source>(std::move(reader), is_late));
+  return recognise(std::move(input), name, log, true);
+}
+
+result<packet_input> recognise_input(packet_input input, const std::string& name,
+                                     const log_options& log) {
+  return recognise(std::move(input), name, log, false);
+}
+
+framing packet_input::frames() const {
+  const auto* file = dynamic_cast<const framed_file*>(packets.get());
+  return file == nullptr ? framing() : file->frames();
+}
+
+ingest_report packet_input::report(std::uint64_t packet_count) const {
+  ingest_report summary;
+  summary.packets = packet_count;
+  summary.bytes = reader ? reader->position() : 0;
+  summary.problem = packets->problem();
+  summary.rejected = packets->rejected().records();
+  for (const auto type : packets->link_types()) summary.link_types.push_back(link_type_name(type));
+  packets->describe(summary);
+  summary.format.insert(0, encodings);
+  const auto packet_facts =
+      summary.link_types.empty()
+          ? ""
+          : concat({" (", join(summary.link_types, ", "), "), ", std::to_string(packet_count),
+                    packet_count == 1 ? " packet" : " packets"});
+  summary.read_as =
+      concat({summary.format, packet_facts, summary.read_as.empty() ? "" : ", ", summary.read_as});
+  return summary;
+}
+
+group_collector::group_collector(const std::string& name, const ingest_options& options)
+    : options_(within_limits(options)), builder_(options_), log_(log_name(name), options_) {}
+
+void group_collector::add(const raw_packet& packet) {
+  if (packet.link_type == link_log_message) return log_.add(packet, builder_.rejected());
+  builder_.add(packet);
+}
+
+ingest_result group_collector::finish(ingest_report report, framing frames) {
+  auto groups = builder_.finish();
+  if (auto group = log_.finish(std::move(frames))) groups.push_back(std::move(group));
+  std::ranges::move(builder_.rejected().take(), std::back_inserter(report.rejected));
+  std::ranges::move(builder_.notes(), std::back_inserter(report.notes));
+  builder_.describe_framing(report);
+  const auto is_cut = [](const traffic_group_ptr& group) { return !group->frames.text.empty(); };
+  if (!options_.log.framing.empty() && options_.keeps_messages &&
+      std::ranges::none_of(groups, is_cut))
+    report.notes.emplace_back("--framing was not used: it cuts logs, recordings and TCP streams, and Bluetooth channels that it fits");
+  return {std::move(groups), std::move(report)};
+}
+
+result<ingest_result> read_capture_in_time(byte_view bytes, const std::string& name,
+                                           const ingest_options& options,
+                                           const std::function<bool()>& is_late) {
+  bool was_cut = false;
+  auto read = read_source(open_memory(bytes), name, options, [&] { return was_cut = is_late(); });
+  if (!was_cut) return read;
+  return error{errc::deadline_exceeded,
+               name + ": the deadline passed while it was read; raise deadline_ms, or send less"};
+}
+
+error nothing_usable(const std::string& name, const ingest_report& report) {
+  if (!report.problem.empty())
+    return reject(name, report.problem, "capture it again or repair the file");
+  // Lines were read then, but the framing left nothing of them.
+  for (const std::string& warning : report.warnings)
+    if (warning.starts_with("the frames are in doubt"))
+      return reject(name, concat({"it has no messages as ", report.format}), warning);
+  if (!report.warnings.empty() && report.rejected.empty())
+    return reject(name, "it has no messages", report.warnings.back());
+  const auto reasons = report.rejected.empty() ? "it has no messages" : summarize(report.rejected);
+  if (report.link_types.empty() && !report.format.ends_with("pcapng"))
+    return reject(name, concat({"no line could be used as ", report.format, ": ", reasons}),
+                  readable_forms);
+  if (report.packets == 0)
+    return reject(name, "the capture has no packets", "give one with traffic in it");
+  return reject(
+      name,
+      concat({"none of its ", std::to_string(report.packets), " packets could be used: ", reasons}),
+      "supported are Ethernet, raw IP, Linux cooked, loopback, PPP, Cisco HDLC, 802.11, CAN, "
+      "802.15.4, Bluetooth HCI and USB; "
+      "`editcap -T user0` makes each packet of any link a message");
+}
+
+}  // namespace troupe::ingest
+
+namespace troupe {
+
+result<ingest_result> read_capture(const std::string& path, const ingest_options& options,
+                                   const progress_callback& on_progress,
+                                   const std::stop_token& stop) {
+  auto opened = ingest::open_file(path, on_progress, stop);
+  if (!opened) return opened.error();
+  return ingest::read_source(*std::move(opened), path == "-" ? "standard input" : path, options);
+}
+
+result<ingest_result> read_capture(std::span<const std::uint8_t> bytes, const std::string& name,
+                                   const ingest_options& options) {
+  return ingest::read_source(ingest::open_memory(bytes), name, options);
+}
+
+}  // namespace troupe

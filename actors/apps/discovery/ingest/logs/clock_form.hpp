@@ -1,0 +1,21 @@
+#pragma once
+
+#include "actors/apps/discovery/ingest/logs/log_parser.hpp"
+
+namespace troupe::logs {
+
+/// Rewrites clocks such as 14.05.00.250 or 14:5:0.80 in the usual way. A single line cannot tell them from
+/// addresses, bytes or fractions, so it does that only if they rise in the sample.
+class clock_form {
+ public:
+  explicit clock_form(sample_lines sample);
+
+  [[nodiscard]] std::string rewritten(std::string_view line) const;
+
+ private:
+  std::optional<std::size_t> pattern_;
+  std::size_t fraction_digits_ = 0;  // not 0 if the fraction is a count without zeros in front
+  bool is_unusual_ = false;
+};
+
+}  // namespace troupe::logs

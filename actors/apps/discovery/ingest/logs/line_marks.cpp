@@ -1,0 +1,269 @@
+#include "actors/apps/discovery/ingest/logs/line_marks.hpp"
+
+#include <troupe/support/text.hpp>
+
+#include <re2/re2.h>
+
+#include <algorithm>
+#include <chrono>
+#include <set>
+
+#include "actors/apps/discovery/ingest/logs/re2_text.hpp"
+
+namespace troupe::logs {
+namespace {
+
+constexpr double seconds_per_day = 86'400;
+
+void blank_out(std::string& line, re2::StringPiece part) {
+  std::fill_n(line.begin() + (part.data() - line.data()), part.size(), ' ');
+}
+
+// Removes a date. Returns it in seconds if it begins with the year; in others, day and month are ambiguous.
+std::optional<double> take_date(std::string& line, std::size_t clock_offset,
+                                std::string& ambiguous_date) {
+  static const RE2 year_first(R"(((\d{4})[-/.](\d\d)[-/.](\d\d)[T_, -]+)$)", RE2::Latin1);
+  static const RE2 other(R"((\b\d\d?[-/.]\d\d?(?:[-/.]\d{2,4})?[, ]+|\b[A-Z][a-z]{2} +\d\d? +)$)",
+                         RE2::Latin1);
+  const re2::StringPiece text(line.data(), clock_offset);
+  re2::StringPiece whole;
+  int year = 0;
+  int month = 0;
+  int day = 0;
+  if (!RE2::PartialMatch(text, year_first, &whole, &year, &month, &day)) {
+    if (!RE2::PartialMatch(text, other, &whole)) return std::nullopt;
+    ambiguous_date = trimmed(std::string(whole));
+    blank_out(line, whole);
+    return std::nullopt;
+  }
+  blank_out(line, whole);
+  const auto date = std::chrono::year(year) / month / day;
+  if (!date.ok()) return std::nullopt;
+  return static_cast<double>(std::chrono::sys_days(date).time_since_epoch().count()) *
+         seconds_per_day;
+}
+
+double zone_seconds(const std::string& zone) {
+  if (zone.empty()) return 0;
+  return (zone[0] == '-' ? -60.0 : 60.0) *
+         (std::stoi(zone.substr(1, 2)) * 60 + std::stoi(zone.substr(zone.size() - 2)));
+}
+
+// Removes a time at the beginning of a line that is no time of day.
+std::optional<double> take_counted_time(std::string& line) {
+  static const RE2 minutes(R"(^\W*((\d\d?):([0-5]\d(?:\.\d{1,9})?))[\] \t]+\S)", RE2::Latin1);
+  static const RE2 seconds(
+      R"(^[\s\[(+<>]*?(?:\d+(?:\s+|\s*[,;|]\s*)[\[(]?)?(-?\d{1,10}\.\d+|1[3-9]\d{8}(?:\d{3})?)[^\w.])",
+      RE2::Latin1);
+  // "I (1234)" of ESP-IDF, "[1234][D]" of Arduino
+  static const RE2 milliseconds(
+      R"(^(?:[EWIDV] \(|\[ *)(\d{1,13})(?:\)| ?ms\]|\](?:\[[EWIDV]\]| \[\w{3})))", RE2::Latin1);
+  re2::StringPiece whole;
+  int minute = 0;
+  if (std::string second; RE2::PartialMatch(line, minutes, &whole, &minute, &second)) {
+    blank_out(line, whole);
+    // "11:00" may begin with hours; only "11:00.250" is clear.
+    return second.size() == 2 ? std::nullopt : std::optional(minute * 60 + std::stod(second));
+  }
+  const bool has_seconds = RE2::PartialMatch(line, seconds, &whole);
+  if (!has_seconds && !RE2::PartialMatch(line, milliseconds, &whole)) return std::nullopt;
+  const double value = std::strtod(std::string(whole).c_str(), nullptr);
+  blank_out(line, whole);
+  return has_seconds && value < 1e12 ? value : value / 1000;
+}
+
+RE2 word_marks(std::string_view outgoing, std::string_view incoming) {
+  return {concat({"(?:^|[^a-zA-Z])(?i:(", outgoing, ")|(", incoming, "))(?:$|[^a-zA-Z])"}),
+          RE2::Latin1};
+}
+
+// "TuyaReceived" has the word "Received".
+std::string with_separate_words(std::string_view text) {
+  static const RE2 word_boundary("([a-z])([A-Z])", RE2::Latin1);
+  std::string words(text);
+  RE2::GlobalReplace(&words, word_boundary, R"(\1 \2)");
+  return words;
+}
+
+// Each pattern has a group for outgoing and one for incoming marks.
+std::span<const RE2> mark_kinds() {
+  static const RE2 kinds[] = {
+      word_marks("tx|sen[dt]",
+                 "rx|recv|received"),  // These win over the "read" in "[read_task] TX".
+      word_marks(
+          "txd?|sen[dt]|sending|sendto|transmit(?:ted)?|writ(?:e|ing|ten)|wrote|mosi|c2s|peer0",
+          "rxd?|recv?d?|recvfrom|rcvd?|receiv(?:ed?|ing)|read|notif(?:y|ication)|miso|s2c|peer1"),
+      {R"(([-=]*>+|\xe2\x86\x92|\xc2\xbb)|(<+[-=]*|\xe2\x86\x90|\xc2\xab))", RE2::Latin1},
+      word_marks("req(?:uest)?s?|query|cmd|command|out(?:going)?|master|client|host",
+                 "resp?|responses?|rsp|reply|answer|in(?:coming)?|slave|server|device"),
+      word_marks("[stwq]:", "[ra]:"),
+      {R"(^\s*(?:(\[)|(<))$)", RE2::Latin1},  // libmodbus prints [01][03] and <01><03>.
+      {R"((?:^|[\s\[,;|])(?:([TWS])|(R))[\s\],;|])", RE2::Latin1}};
+  return kinds;
+}
+
+// Returns the numbers of outgoing and of incoming marks.
+std::array<std::size_t, 2> count_marks(sample_lines texts, const RE2& kind) {
+  std::array<std::size_t, 2> counts{};
+  for (const auto& text : texts)
+    if (std::string outgoing; RE2::PartialMatch(with_separate_words(text), kind, &outgoing))
+      ++counts[outgoing.empty() ? 1 : 0];
+  return counts;
+}
+
+// Returns the sender and the receiver of "a -> b" or "b <- a".
+std::optional<std::pair<std::string, std::string>> parties_of(std::string_view text) {
+  static const RE2 arrow(R"(((?:\w[\w.:]{0,60})?\w) ?([-=]*>+|<+[-=]*) ?((?:\w[\w.:]{0,60})?\w))",
+                         RE2::Latin1);
+  std::string left;
+  std::string mark;
+  std::string right;
+  if (!RE2::PartialMatch(re2_text(text), arrow, &left, &mark, &right) || left == right)
+    return std::nullopt;
+  return mark.back() == '>' ? std::pair(left, right) : std::pair(right, left);
+}
+
+}  // namespace
+
+std::optional<double> time_reader::take(std::string& line) {
+  // The characters around a clock tell it from bytes such as 10:20:30:40.
+  static const RE2 clock(
+      R"((?:^|[^[:xdigit:]:])(([012]?\d):([0-5]\d):([0-5]\d)(?:\.(\d{1,9})|[,:](\d{3,4}|\d{6}))?(?: ([AP])M)?(?:Z|([+-]\d\d:?\d\d))?)(?:$|[^[:xdigit:]:]|:[^[:xdigit:]]))",
+      RE2::Latin1);
+  re2::StringPiece whole;
+  int hour = 0;
+  int minute = 0;
+  int second = 0;
+  std::string after_point;
+  std::string after_comma;
+  std::string half_of_day;
+  std::string zone;
+  if (!RE2::PartialMatch(line, clock, &whole, &hour, &minute, &second, &after_point, &after_comma,
+                         &half_of_day, &zone))
+    return take_counted_time(line);
+  if (!half_of_day.empty()) hour = hour % 12 + (half_of_day == "P" ? 12 : 0);
+  const double seconds = hour * 3600 + minute * 60 + second +
+                         std::stod(concat({"0.", after_point, after_comma})) - zone_seconds(zone);
+  blank_out(line, whole);
+  const auto earlier_date = previous_date_;
+  if (const auto date =
+          take_date(line, static_cast<std::size_t>(whole.data() - line.data()), previous_date_))
+    return *date + seconds;
+  const bool has_new_date = !earlier_date.empty() && earlier_date != previous_date_;
+  if (has_new_date || seconds < previous_seconds_ - seconds_per_day / 2)
+    day_offset_ += seconds_per_day;
+  previous_seconds_ = seconds;
+  return day_offset_ + seconds;
+}
+
+direction_reader::direction_reader(sample_lines texts) {
+  std::pair<std::size_t, std::size_t> best_score;
+  for (std::size_t kind = 0; kind < mark_kinds().size(); ++kind) {
+    const auto counts = count_marks(texts, mark_kinds()[kind]);
+    constexpr std::size_t unmistakable_kinds =
+        2;  // The others only count if both directions occur.
+    const std::pair score(std::ranges::min(counts),
+                          kind < unmistakable_kinds ? counts[0] + counts[1] : 0);
+    const bool has_only_incoming_arrows =
+        kind == unmistakable_kinds && counts[1] > best_score.second && best_score.first == 0;
+    if (score <= best_score && !has_only_incoming_arrows) continue;
+    best_score = score;
+    kind_ = kind;
+  }
+  std::multiset<std::pair<std::string, std::string>> pairs;
+  for (const auto& text : texts)
+    if (const auto parties = parties_of(text)) pairs.insert(*parties);
+  const auto answered =
+      static_cast<std::size_t>(std::ranges::count_if(pairs, [&](const auto& pair) {
+        return pairs.contains({pair.second, pair.first});
+      }));
+  names_parties_ = answered * 2 > std::max(pairs.size(), best_score.second);
+}
+
+void direction_reader::read(std::string_view text, log_record& record) {
+  bool to_server = true;
+  std::string mark;
+  if (names_parties_) {
+    const auto parties = parties_of(text);
+    if (!parties) return;
+    const auto& [sender, receiver] = *parties;
+    record.flow = concat({std::min(sender, receiver), " ", std::max(sender, receiver)});
+    constexpr std::size_t flows_limit = 65'536;
+    if (client_by_flow_.size() > flows_limit) client_by_flow_.clear();
+    to_server = client_by_flow_.try_emplace(record.flow, sender).first->second == sender;
+  } else {
+    std::string incoming;
+    if (!RE2::PartialMatch(with_separate_words(text), mark_kinds()[kind_], &mark, &incoming))
+      return;
+    to_server = incoming.empty();
+    mark += incoming;
+  }
+  record.dir = to_server ? direction::client_to_server : direction::server_to_client;
+  if (auto& first = first_marks_[to_server ? 0 : 1]; first.empty()) first = mark.substr(0, 16);
+}
+
+std::string direction_reader::description() const {
+  if (names_parties_) return "the names at the arrows";
+  if (first_marks_[0].empty() != first_marks_[1].empty())
+    return concat({first_marks_[0], first_marks_[1], " only"});
+  return join(first_marks_, "/");
+}
+
+bool is_blank_or_comment(std::string_view line) {
+  line = trimmed(line);
+  // "#1" and "#define" begin no comment.
+  const bool may_count = line.size() > 1 && (line[1] == 'd' || (line[1] >= '0' && line[1] <= '9'));
+  return line.empty() || line.starts_with("//") || (line.starts_with('#') && !may_count);
+}
+
+std::string_view without_comment(std::string_view line) {
+  return line.substr(0, std::min({line.find(" # "), line.find(" //"), line.find("\t# ")}));
+}
+
+std::string_view removed_part(std::string_view line, std::string_view rest) {
+  line = line.substr(0, rest.size());
+  while (!line.empty() && line.back() == rest[line.size() - 1]) line.remove_suffix(1);
+  return {std::ranges::mismatch(line, rest).in1, line.end()};
+}
+
+std::string direction_text(std::string_view before, std::string_view after) {
+  static const RE2 trailing_mark(R"("?[^\w"]*(?i:[tr]x|sent|received)\W*)", RE2::Latin1);
+  return concat({before, RE2::FullMatch(re2_text(after), trailing_mark) ? after : ""});
+}
+
+std::string marks_beside(std::string_view line, std::string_view data) {
+  std::string before(text_before(line, data));
+  time_reader().take(before);
+  return direction_text(before, line.substr(before.size() + data.size()));
+}
+
+std::size_t wording_of(std::string_view before, std::string_view after) {
+  std::size_t hash = 0;
+  for (const std::string_view text : {before, after})
+    for (const char c : text)  // The letters up to f are those of numbers.
+      if ((c | 0x20) > 'f' && (c | 0x20) <= 'z') hash = hash * 31 + static_cast<std::size_t>(c);
+  return hash * 2 + 1;
+}
+
+bool begins_with_unit(std::string_view text) {
+  static const RE2 unit(concat({"^", unit_pattern}), RE2::Latin1);
+  // Most numbers are followed by another byte.
+  const bool is_digit = text.size() > 1 && text[1] >= '0' && text[1] <= '9';
+  return !text.empty() && !is_digit && RE2::PartialMatch(re2_text(text), unit);
+}
+
+double time_unit_in(std::string_view text) {
+  static const RE2 unit(R"((?:^|[^a-z])(?:(ms|millis)|(us|\xc2\xb5s|micros)|s|sec\w*)(?:$|[^a-z]))",
+                        RE2::Latin1);
+  std::string milli;
+  std::string micro;
+  if (!RE2::PartialMatch(re2_text(text), unit, &milli, &micro)) return 0;
+  return !milli.empty() ? 1e-3 : !micro.empty() ? 1e-6 : 1;
+}
+
+double seconds_of(tables::time_unit unit) {
+  return std::array{
+      1e-9, 1e-6, 1e-3, 1.0, 60.0, 3600.0, seconds_per_day}[static_cast<std::size_t>(unit)];
+}
+
+}  // namespace troupe::logs

@@ -1,0 +1,219 @@
+#include "actors/apps/discovery/ingest/logs/running_account.hpp"
+
+#include <troupe/support/text.hpp>
+
+#include <algorithm>
+#include <array>
+
+#include <troupe/tables/saved_text.hpp>
+#include "actors/apps/discovery/ingest/logs/line_marks.hpp"
+#include "actors/apps/discovery/ingest/logs/re2_text.hpp"
+
+namespace troupe::logs {
+namespace {
+
+constexpr std::size_t block_bytes = std::size_t{64} << 10U;
+constexpr std::size_t blocks_per_form_check = 8;  // A check costs as much as some blocks do.
+constexpr std::size_t min_strange_lines = 8;
+constexpr std::size_t max_strange_lines = 128;
+
+std::optional<std::size_t> stated_count(const std::string& line) {
+  static const RE2 count(R"((?i)\b(?:len|length|size) ?[=: ] ?(\d{1,6})\b|\b(\d{1,6}) ?bytes?\b)",
+                         RE2::Latin1);
+  std::string behind_word;
+  std::string before_word;
+  if (!RE2::PartialMatch(line, count, &behind_word, &before_word)) return std::nullopt;
+  return std::stoul(behind_word + before_word);
+}
+
+// Whether `fresh` makes at most half as many messages as `own` of the lines that both use, as of the rows of a dump.
+// It has read only `lines`, and numbered them from 1.
+bool joins_lines(const sample_reading& fresh, const sample_reading& own,
+                 std::span<const std::pair<std::uint64_t, std::size_t>> lines) {
+  std::size_t count = 0;
+  for (std::uint64_t number = 1; number <= lines.size(); ++number)
+    if (own.messages.contains(lines[number - 1].first) && !fresh.bad_lines.contains(number) &&
+        !fresh.other_lines.contains(number))
+      ++count;
+  return !fresh.messages.empty() && count >= std::max(min_strange_lines, 2 * fresh.messages.size());
+}
+
+bool is_another_form(const log_record& fresh, const log_record& own) {
+  return payload_of(fresh).find(payload_of(own)) == std::string_view::npos ||
+         (fresh.seconds && !own.seconds) || (fresh.link_type && !own.link_type);
+}
+
+}  // namespace
+
+running_account::running_account(account_findings findings, std::size_t sample_size,
+                                 parser_options options)
+    : findings_(std::move(findings)), sample_size_(sample_size), options_(std::move(options)) {
+  options_.columns.clear();
+}
+
+void running_account::add(log_parser& parser, std::string line, std::uint64_t number) {
+  reading_.add(parser, line, number);
+  block_bytes_ += line.size() + sizeof(std::string);
+  lines_.resize(number - reading_.first_line);  // A line that is too long does not come here.
+  lines_.push_back(std::move(line));
+  if (block_bytes_ < block_bytes && number != sample_size_) return;
+  // The lines from the latest message on may belong to one that is still open.
+  const std::uint64_t end = reading_.messages.empty() ? 0 : reading_.messages.rbegin()->first;
+  if (end > reading_.first_line) return settle(end, parser.output());
+  // No message is this long, so these lines have none.
+  if (block_bytes_ > 16 * max_record_bytes) settle(number + 1, parser.output());
+}
+
+void running_account::finish(log_parser& parser) {
+  reading_.finish(parser);
+  settle(reading_.first_line + lines_.size(), parser.output());
+}
+
+const std::string& running_account::line_at(std::uint64_t number) const {
+  return lines_[number - reading_.first_line];
+}
+
+void running_account::settle(std::uint64_t end, log_output& output) {
+  std::vector<std::uint64_t> unexplained;
+  for (std::uint64_t number = reading_.first_line; number < end; ++number)
+    if (add_tokens(number, output) && number > sample_size_) unexplained.push_back(number);
+  check_form(output);
+  if (!unexplained.empty() && !findings_.has_warning)
+    account(reading_, lines_, unexplained).report_left(output, findings_);
+  // A count shows that bytes are missing if it is right for most other messages, or if it varies while their
+  // size does not.
+  if (counts_.too_high > 0 && (counts_.right * 3 >= std::max<std::size_t>(counts_.too_high, 6) ||
+                               (counts_.sizes.size() == 1 && counts_.counts.size() > 2)))
+    output.warn(counts_.first.line, counts_.first.reason);
+  output.left_tokens = tokens_note();
+  lines_.erase(lines_.begin(),
+               lines_.begin() + static_cast<std::ptrdiff_t>(end - reading_.first_line));
+  reading_.forget_before(end);
+  block_bytes_ = 0;
+  if (++blocks_ % blocks_per_form_check == 0) ++form_checks_left_;
+}
+
+// Returns whether the line may have more bytes than were read.
+bool running_account::add_tokens(std::uint64_t number, log_output& output) {
+  const std::string& line = line_at(number);
+  if (trimmed(line).empty() || reading_.excused_lines.contains(number)) return false;
+  const auto [begin, end] = reading_.messages.equal_range(number);
+  if (begin == end && is_blank_or_comment(line)) {
+    count_token({token_reason::comment, trimmed(line)}, number);
+    return false;
+  }
+  std::vector<const log_record*> messages;
+  for (auto message = begin; message != end; ++message) messages.push_back(&message->second);
+  static const log_record unknown;
+  const bool is_other = reading_.other_lines.contains(number);
+  const log_record& latest = end == reading_.messages.begin() ? unknown : std::prev(end)->second;
+  rest_.read(line, messages, is_other ? nullptr : &latest);
+  follow_form(number, output);
+  if (reading_.bad_lines.contains(number)) return false;
+  for (const left_token& token : rest_.tokens()) count_token(token, number);
+  if (reading_.evidence != data_evidence::signature)
+    check_count(number, is_other ? nullptr : &latest);
+  return rest_.may_hide_bytes();
+}
+
+void running_account::count_token(const left_token& token, std::uint64_t number) {
+  constexpr std::size_t max_labelled_kinds = 8;
+  const auto find = [&](std::string_view label) {
+    return std::ranges::find_if(tokens_, [&](const token_kind& kind) {
+      return kind.reason == token.reason && kind.label == label;
+    });
+  };
+  const bool is_listed = tokens_.size() < max_labelled_kinds || find(token.label) != tokens_.end();
+  const std::string_view label = is_listed ? token.label : std::string_view();
+  if (find(label) == tokens_.end())
+    tokens_.push_back({.reason = token.reason,
+                       .label = std::string(label),
+                       .first_text = tables::quoted_cell(token.text),
+                       .first_line = number});
+  ++find(label)->count;
+}
+
+std::string running_account::tokens_note() const {
+  constexpr std::array reasons{"has a label of its own", "is a decimal number",
+                               "stands apart from the data", "stands in a line without a message",
+                               "is a comment"};
+  if (tokens_.empty()) return {};
+  const auto describe = [&](const token_kind& kind) {
+    const bool is_later = kind.first_line != tokens_[0].first_line;
+    const bool has_others = kind.reason == token_reason::label && kind.label.empty();
+    return concat({kind.first_text, has_others ? " and others (" : " (",
+                   is_later ? concat({"line ", std::to_string(kind.first_line), ", "}) : "",
+                   reasons[static_cast<std::size_t>(kind.reason)], ", ", std::to_string(kind.count),
+                   " x)"});
+  };
+  return concat({"line ", std::to_string(tokens_[0].first_line),
+                 ": not taken for data: ", join(tokens_, ", ", describe)});
+}
+
+// `record` is null in a line without bytes, whose count is that of the message below it.
+void running_account::check_count(std::uint64_t number, const log_record* record) {
+  std::optional<std::size_t> count = std::exchange(counts_.of_heading, {});
+  if (record != nullptr && (record->line != number || record->link_type)) return;
+  const std::optional<std::size_t> own = stated_count(line_at(number));
+  if (record == nullptr) counts_.of_heading = own;
+  if (own) count = own;
+  if (record == nullptr || !count) return;
+  const std::size_t size = record->bytes.size();
+  if (counts_.sizes.size() < 2) counts_.sizes.insert(size);
+  if (*count == size) ++counts_.right;
+  if (*count <= size) return;
+  if (counts_.counts.size() < 3) counts_.counts.insert(*count);
+  if (counts_.too_high++ > 0) return;
+  counts_.first = {
+      number, concat({"it counts ", std::to_string(*count), " bytes, but ", std::to_string(size),
+                      " were read; the log may be shortened, so let its program write all bytes"})};
+}
+
+// Collects lines in a row that are unlike all those from which the sample's messages were read.
+void running_account::follow_form(std::uint64_t number, log_output& output) {
+  const bool is_used =
+      !reading_.other_lines.contains(number) && !reading_.bad_lines.contains(number);
+  const bool is_in_sample = number <= sample_size_;
+  // A reader with better evidence than the shape does not take a line of another form for its own.
+  const bool is_trusted = is_used ? is_in_sample || reading_.evidence != data_evidence::shape
+                                  : is_in_sample && reading_.evidence == data_evidence::option;
+  const std::size_t shape = rest_.shape();
+  if (is_used && is_in_sample) known_shapes_.insert(shape);
+  if (is_trusted || known_shapes_.contains(shape)) return check_form(output);
+  if (strange_lines_.size() < max_strange_lines) strange_lines_.emplace_back(number, shape);
+}
+
+// Lets the readers compete for the strange lines alone. Bytes that only the winner finds beside the present
+// data are no change of form, but left over.
+void running_account::check_form(log_output& output) {
+  constexpr std::size_t max_shapes = 65'536;
+  if (strange_lines_.empty()) return;
+  const auto strange = std::exchange(strange_lines_, {});
+  if (strange.size() < min_strange_lines || form_checks_left_ == 0 || has_changed_form_) return;
+  --form_checks_left_;
+  std::vector<std::string> lines;
+  for (const auto& [number, shape] : strange) {
+    lines.push_back(line_at(number));
+    if (known_shapes_.size() < max_shapes) known_shapes_.insert(shape);
+  }
+  const parser_ptr parser = make_best_reader(lines, options_);
+  const sample_reading fresh(parser, lines);
+  const auto differs = [&](const auto& entry) {
+    const std::uint64_t number = strange[entry.first - 1].first;
+    if (reading_.other_lines.contains(number)) return parser->output().doubts.empty();
+    const auto own = reading_.messages.find(number);
+    if (own == reading_.messages.end()) return reading_.bad_lines.contains(number);
+    return is_another_form(entry.second, own->second);
+  };
+  const auto count = static_cast<std::size_t>(std::ranges::count_if(fresh.messages, differs));
+  const bool differ = count * 2 >= min_strange_lines && count * 2 > fresh.messages.size();
+  has_changed_form_ = differ || joins_lines(fresh, reading_, strange);
+  if (!has_changed_form_) return;
+  const auto first =
+      differ ? std::ranges::find_if(fresh.messages, differs) : fresh.messages.begin();
+  output.warn(strange[first->first - 1].first,
+              concat({"the form of the log changes, and these lines alone are read as ",
+                      parser->output().form, "; split the file here"}));
+}
+
+}  // namespace troupe::logs

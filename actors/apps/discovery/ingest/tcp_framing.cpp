@@ -1,0 +1,132 @@
+#include "actors/apps/discovery/ingest/tcp_framing.hpp"
+
+#include <troupe/support/text.hpp>
+
+#include <algorithm>
+
+#include "actors/apps/discovery/ingest/cutter.hpp"
+#include "actors/apps/discovery/ingest/frames/packet_fit.hpp"
+
+namespace troupe::ingest {
+namespace {
+
+using frames::stream_sample;
+
+sender_samples samples_by_sender(const tcp_samples& all) {
+  sender_samples samples;
+  std::array<std::size_t, 2> bytes{};
+  for (std::size_t i = 0; i < all.streams.size(); ++i) {
+    const std::size_t sender = all.from_client[i] ? 0 : 1;
+    if (all.streams[i].bytes.empty() || bytes[sender] >= stream_sample::max_bytes) continue;
+    bytes[sender] += samples[sender].streams.emplace_back(all.streams[i]).bytes.size();
+  }
+  return samples;
+}
+
+// Counts the short packets. Behind some the other side sends, or a pause follows. Behind the others only the
+// push flag says that a message ends, and a serial bridge sets it anywhere.
+struct end_counts {
+  explicit end_counts(const std::vector<stream_sample>& streams) {
+    for (const stream_sample& stream : streams) add(stream.pieces);
+  }
+
+  void add(const std::vector<stream_sample::piece>& packets) {
+    for (std::size_t i = 0; i < packets.size(); ++i) {
+      const bool is_evident = packets[i].ends_turn || i + 1 == packets.size() ||
+                              *packets[i + 1].time - *packets[i].time > stream_cutter::pause;
+      const std::size_t size = packets[i].end - (i == 0 ? 0 : packets[i - 1].end);
+      if (is_evident) ++evident;
+      if (!is_evident && size < frames::min_full_packet_bytes) ++pushed;
+    }
+  }
+
+  [[nodiscard]] bool may_be_arbitrary() const { return pushed >= 16 && pushed > 2 * evident; }
+  [[nodiscard]] double evident_ratio() const {
+    return pushed == 0 ? 1 : static_cast<double>(evident) / static_cast<double>(evident + pushed);
+  }
+
+  std::size_t evident = 0;
+  std::size_t pushed = 0;
+};
+
+// A few packets are mostly one message with records in it, and so are lines of text.
+bool is_worth_searching(const sender_sample& sample, const end_counts& ends) {
+  constexpr std::size_t min_packets = 8;
+  const auto is_long_and_binary = [&](const stream_sample& stream) {
+    return stream.pieces.size() >= min_packets &&
+           (ends.may_be_arbitrary() ||
+            !std::ranges::all_of(at_most(as_bytes(stream.bytes), 16), is_text_byte));
+  };
+  return std::ranges::any_of(sample.streams, is_long_and_binary);
+}
+
+// Whether a rule is better than turns, pauses and push flags. TCP loses no bytes, so a rule without a checksum
+// must explain nearly all of them, unless they come from a serial line.
+bool is_stronger(const frames::finding& found, const end_counts& ends) {
+  if (found.checked_frames * 2 > found.frames)
+    return found.doubt.empty() || ends.may_be_arbitrary();
+  return found.doubt.empty() &&
+         (ends.may_be_arbitrary() || found.skipped_bytes * 50 <= found.bytes);
+}
+
+// Returns the doubt that a rule leaves which was not taken. Records within messages recur too, and may have
+// checksums. But they seldom both fill the stream and go on in the next packet.
+std::string doubt_about_packets(const frames::finding& found) {
+  const bool is_evident = found.checked_frames * 2 > found.frames && found.evidence_bits > 64 &&
+                          found.skipped_bytes * 4 <= found.bytes;
+  if (!is_evident || !found.ignores_pieces) return {};
+  return concat({"the bytes may have the framing ", frames::to_string(*found.rule)});
+}
+
+framing_choice search_streams(sender_samples samples, const end_counts& ends,
+                              const std::vector<frames::packet_fit>& fits) {
+  const std::array has_sent{!samples[0].streams.empty(), !samples[1].streams.empty()};
+  for (sender_sample& sample : samples) {
+    if (!is_worth_searching(sample, ends)) sample.streams.clear();
+    sample.options = {.ends_may_be_arbitrary = ends.may_be_arbitrary(), .packet_fits = fits};
+  }
+  framing_choice choice = choose_framing(samples, {});
+  for (std::size_t sender = 0; sender < 2; ++sender) {
+    frames::finding& found = choice.findings[sender];
+    // If this side has sent anything, the rule of the other one is not that of both.
+    found.bytes = std::max<std::size_t>(found.bytes, has_sent[sender] ? 1 : 0);
+    if (has_sent[sender] && choice.rules[sender] && is_stronger(found, ends)) continue;
+    choice.rules[sender].reset();
+    if (!ends.may_be_arbitrary()) found.doubt = doubt_about_packets(found);
+  }
+  return choice;
+}
+
+framing from_packet_fit(const frames::packet_fit& fit) {
+  const std::optional<frames::length_field>& length = fit.rule.length;
+  framing rule{.kind = length ? framing::method::length_prefix : framing::method::delimiter,
+               .delimiter = fit.rule.end,
+               .explained_share = fit.explained_ratio,
+               .text = frames::to_string(fit.rule)};
+  if (!length) return rule;
+  rule.offset = static_cast<std::uint32_t>(length->offset);
+  rule.width = static_cast<std::uint32_t>(length->width);
+  rule.little_endian = length->little_endian;
+  rule.bias = length->bias;
+  return rule;
+}
+
+}  // namespace
+
+tcp_framing choose_tcp_framing(const tcp_samples& samples, std::string_view stated) {
+  const std::vector<frames::packet_fit> fits = frames::packet_candidates(samples.streams);
+  const end_counts ends(samples.streams);
+  framing_choice choice =
+      stated.empty() ? search_streams(samples_by_sender(samples), ends, fits)
+                     : choose_framing(samples_by_sender(samples), *parse_sender_rules(stated));
+  framing rule{
+      .kind = framing::method::direction_and_pause, .delimiter = {}, .text = choice.text()};
+  for (const frames::packet_fit& fit : fits)
+    if (frames::to_string(fit.rule) == rule.text)
+      return {.rule = from_packet_fit(fit),
+              .expects_packet_ends = stated.empty() && fit.confirmed_ratio >= 0.5};
+  if (rule.text.empty()) rule.confidence = (1 + ends.evident_ratio()) / 2;
+  return {.rule = std::move(rule), .choice = std::move(choice)};
+}
+
+}  // namespace troupe::ingest

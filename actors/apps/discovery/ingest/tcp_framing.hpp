@@ -1,0 +1,25 @@
+#pragma once
+
+#include "actors/apps/discovery/ingest/framing_choice.hpp"
+
+namespace troupe::ingest {
+
+/// The parts of the streams of a group between their gaps, in the order of their connections.
+struct tcp_samples {
+  std::vector<frames::stream_sample> streams = {};
+  std::vector<bool> from_client = {};  // for each stream
+};
+
+struct tcp_framing {
+  framing rule = {};
+  framing_choice choice = {};  // empty for a length prefix and a delimiter
+  std::uint64_t flaws = 0;     // that the cutting has met
+  // The rule was found, and most of its messages end with a packet.
+  bool expects_packet_ends = false;
+  bool has_overrun_packets = false;  // in any connection
+};
+
+/// Decides how the streams of a group are cut. `stated` is a valid value of --framing, or empty.
+[[nodiscard]] tcp_framing choose_tcp_framing(const tcp_samples& samples, std::string_view stated);
+
+}  // namespace troupe::ingest

@@ -1,0 +1,114 @@
+#include "actors/apps/discovery/pipeline/questions/linear_fit.hpp"
+
+#include <troupe/support/number_text.hpp>
+
+#include <algorithm>
+#include <array>
+#include <cmath>
+#include <numeric>
+
+namespace troupe::questions {
+
+namespace {
+
+/// A free level or factor may be anywhere in six orders of magnitude, which is this range in nats.
+constexpr double log_range = 13.8;
+constexpr double root_of_two_pi = 2.5;
+
+/// Factors that devices use, and the prior probability of each. Powers of ten have most.
+constexpr auto usual_factors = std::to_array<std::pair<double, double>>({{1, 0.25},
+                                                                         {0.1, 0.25},
+                                                                         {0.01, 0.15},
+                                                                         {1e-3, 0.08},
+                                                                         {10, 0.02},
+                                                                         {100, 0.01},
+                                                                         {1e-4, 0.01},
+                                                                         {1e-5, 0.01},
+                                                                         {1e-6, 0.02},
+                                                                         {1e-7, 0.01},
+                                                                         {0.5, 0.04},
+                                                                         {0.25, 0.01},
+                                                                         {0.2, 0.005},
+                                                                         {0.125, 0.005},
+                                                                         {0.0625, 0.01},
+                                                                         {0.05, 0.005},
+                                                                         {0.02, 0.005},
+                                                                         {1.0 / 256, 0.005},
+                                                                         {2, 0.005}});
+constexpr auto usual_biases = std::to_array<std::pair<double, double>>(
+    {{0, 0.8}, {-40, 0.05}, {-50, 0.01}, {-100, 0.01}, {-128, 0.01}, {-273.15, 0.01}});
+constexpr double prior_of_free = 0.1;
+
+/// Returns the chance that a free parameter falls within its standard error of the best value.
+double occam_factor(double value, double standard_error) {
+  return root_of_two_pi * standard_error / (log_range * (std::abs(value) + standard_error));
+}
+
+}  // namespace
+
+linear_fitter::linear_fitter(const readings& measured)
+    : measured_(measured), count_(static_cast<double>(measured.values.size())) {
+  mean_ = std::accumulate(measured.values.begin(), measured.values.end(), 0.0) / count_;
+  double step_squares = 0;
+  for (auto before = measured.values.front(); const auto value : measured.values) {
+    squares_ += (value - mean_) * (value - mean_);
+    step_squares += (value - before) * (value - before);
+    before = value;
+  }
+  const auto deviation = deviation_of(std::min(squares_, step_squares), 1);
+  log_unrelated_ =
+      -count_ * std::log(deviation) + std::log(occam_factor(mean_, deviation / std::sqrt(count_)));
+}
+
+/// Nothing fits better than the last digit of the readings allows.
+double linear_fitter::deviation_of(double squares, int free_parameters) const {
+  return std::sqrt(std::max(squares, 0.0) / std::max(1.0, count_ - free_parameters) +
+                   measured_.resolution * measured_.resolution / 16);
+}
+
+std::optional<linear_fit> linear_fitter::operator()(std::span<const double> numbers) const {
+  const auto mean = std::accumulate(numbers.begin(), numbers.end(), 0.0) / count_;
+  double squares = 0;
+  double products = 0;
+  for (std::size_t i = 0; i < numbers.size(); ++i) {
+    squares += (numbers[i] - mean) * (numbers[i] - mean);
+    products += (numbers[i] - mean) * (measured_.values[i] - mean_);
+  }
+  const auto rounding = 0.26 * count_ * measured_.resolution * measured_.resolution;
+  const auto max_residual = count_ < 3 ? rounding : std::max(rounding, squares_ / 2);
+  if (!std::isfinite(squares) ||
+      squares_ - (squares > 0 ? products * products / squares : 0) > max_residual)
+    return std::nullopt;
+  std::optional<linear_fit> best;
+  // `leverage` is the sum of squares that determines a free factor, and 0 for a usual one.
+  const auto consider = [&](double factor, std::optional<double> usual_bias, double prior,
+                            double leverage) {
+    const auto bias = usual_bias.value_or(mean_ - factor * mean);
+    const auto miss = mean_ - factor * mean - bias;
+    const auto residual =
+        squares_ - 2 * factor * products + factor * factor * squares + count_ * miss * miss;
+    if (residual > max_residual || factor == 0) return;
+    const auto deviation = deviation_of(residual, (usual_bias ? 0 : 1) + (leverage > 0 ? 1 : 0));
+    if (!usual_bias) prior *= occam_factor(mean_, deviation / std::sqrt(count_));
+    if (leverage > 0) prior *= occam_factor(factor, deviation / std::sqrt(leverage));
+    const auto evidence = std::log(prior) - count_ * std::log(deviation) - log_unrelated_;
+    if (!best || evidence > best->log_bayes_factor)
+      best = {.factor = factor,
+              .bias = bias,
+              .error = std::sqrt(std::max(residual, 0.0) / count_),
+              .log_bayes_factor = evidence};
+  };
+  const bool can_be_free = count_ >= 4 && squares > 0;
+  for (const auto& [factor, factor_prior] : usual_factors) {
+    for (const auto& [bias, bias_prior] : usual_biases)
+      consider(factor, bias, factor_prior * bias_prior, 0);
+    if (can_be_free) consider(factor, std::nullopt, factor_prior * prior_of_free, 0);
+  }
+  if (!can_be_free) return best;
+  const auto around_zero = squares + count_ * mean * mean;
+  consider((products + count_ * mean * mean_) / around_zero, 0, prior_of_free, around_zero);
+  consider(products / squares, std::nullopt, prior_of_free * prior_of_free, squares);
+  return best;
+}
+
+}  // namespace troupe::questions

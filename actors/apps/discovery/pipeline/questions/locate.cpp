@@ -1,0 +1,381 @@
+#include "actors/apps/discovery/pipeline/questions/locate.hpp"
+
+#include <troupe/support/hex.hpp>
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
+#include <algorithm>
+#include <cmath>
+#include <set>
+
+#include "actors/apps/discovery/pipeline/parser/export_text.hpp"
+#include "actors/apps/discovery/pipeline/parser/numbers.hpp"
+#include "actors/apps/discovery/pipeline/questions/bit_series.hpp"
+#include "actors/apps/discovery/pipeline/questions/linear_fit.hpp"
+
+namespace troupe::questions {
+
+namespace {
+
+using occurrence_list = std::vector<value_series::occurrence>;
+
+/// The prior weight of a window of bytes, where that of an inferred number is 1.
+constexpr double window_weight = 0.01;
+constexpr std::size_t min_readings_for_bits = 4;
+constexpr double impossible = -1e9;  // a logarithm
+
+double log_of_sum(double left, double right) {
+  return std::max(left, right) + std::log1p(std::exp(-std::abs(left - right)));
+}
+
+/// Which occurrence each reading shows, for a range of shifts of the clock.
+struct alignment {
+  double shift = 0;
+  double prior = 0;
+  std::vector<std::size_t> indices;
+};
+
+/// Sets of messages that may each come from one device, by their description. The empty one has all.
+using sender_map = std::map<std::string, std::set<std::uint32_t>>;
+
+sender_map senders_of(const traffic_group& group, const parsed_traffic& traffic,
+                      const parsed_traffic::type_series& type) {
+  constexpr std::size_t max_devices = 16;
+  sender_map senders;
+  const auto divide = [&](const occurrence_list& occurrences, auto condition_of) {
+    sender_map parts;
+    for (const auto& value : occurrences) parts[condition_of(value)].insert(value.message);
+    if (!senders.empty() && (parts.size() > max_devices || parts.size() * 3 > occurrences.size()))
+      return;
+    for (auto& part : parts)
+      if (std::ranges::none_of(senders,
+                               [&](const auto& known) { return known.second == part.second; }))
+        senders.insert(std::move(part));
+  };
+  divide(type.messages.occurrences, [](const auto&) { return std::string(); });
+  for (const auto& series :
+       std::span(type.fields).first(std::min<std::size_t>(type.fields.size(), 6))) {
+    const auto kind = series.field.kind;
+    if (kind == field_kind::id || kind == field_kind::enumeration || kind == field_kind::text ||
+        series.field.name.starts_with("header_"))
+      divide(series.occurrences, [&](const auto& value) {
+        return concat({series.field.name, " = ", to_hex(traffic.bytes_of(value))});
+      });
+  }
+  divide(type.messages.occurrences, [&](const auto& value) {
+    return concat({"flow ", std::to_string(group.messages[value.message].flow)});
+  });
+  return senders;
+}
+
+/// Returns the ways to read bytes of one width.
+std::vector<field_hint> notations_of(field_hint field) {
+  std::vector<field_hint> notations;
+  const bool is_binary = field.number.written == number_format::digits::binary;
+  field.kind = field_kind::number;
+  field.number.is_signed = false;
+  for (const auto order : {byte_order::big, byte_order::little}) {
+    field.order = order;
+    notations.push_back(field);
+    notations.emplace_back(field).number.is_signed = true;
+    if (field.width >= 4) notations.emplace_back(field).kind = field_kind::real;
+    if (is_binary) notations.emplace_back(field).number.written = number_format::digits::bcd;
+    if (field.width == 1) break;
+  }
+  return notations;
+}
+
+/// A location without a type holds in all types.
+bool overlap(const location& left, const location& right) {
+  const field_hint& first = left.field;
+  const field_hint& second = right.field;
+  if (left.multiplexer && right.multiplexer && left.bits && right.bits &&
+      left.bits->page != right.bits->page)
+    return false;
+  return (first.type == second.type || first.type.empty() || second.type.empty()) &&
+         first.offset < second.offset + second.width && second.offset < first.offset + first.width;
+}
+
+class locator {
+ public:
+  locator(const traffic_group& group, const parsed_traffic& traffic, const readings& measured,
+          double max_shift)
+      : group_(group),
+        traffic_(traffic),
+        measured_(measured),
+        max_shift_(max_shift),
+        fit_(measured) {}
+
+  std::vector<location> run() {
+    for (const auto& type : traffic_.types()) {
+      const auto senders = senders_of(group_, traffic_, type);
+      for (const auto& [condition, messages] : senders) {
+        condition_ = condition;
+        // Readings are likelier to come from a type that is sent often.
+        const auto weight = static_cast<double>(messages.size());
+        for (const auto& series : type.fields) try_field(sent_by(series, messages), weight);
+        try_windows(sent_by(type.messages, messages), weight * window_weight);
+      }
+    }
+    condition_.clear();
+    if (group_.l4 == transport::can || measured_.values.size() >= min_readings_for_bits)
+      for (const bit_series& series : bit_series_of(group_, traffic_)) try_bits(series);
+    return ranked();
+  }
+
+ private:
+  struct candidate {
+    location found;
+    double log_posterior = impossible;
+  };
+
+  static value_series sent_by(value_series series, const std::set<std::uint32_t>& messages) {
+    std::erase_if(series.occurrences,
+                  [&](const auto& value) { return !messages.contains(value.message); });
+    return series;
+  }
+
+  [[nodiscard]] std::vector<alignment> align(const occurrence_list& occurrences) const {
+    std::vector<alignment> alignments;
+    if (measured_.seconds.empty() || occurrences.empty()) {
+      for (std::size_t i = 0; i < occurrences.size(); ++i)
+        alignments.push_back({0, 1 / static_cast<double>(occurrences.size()), {i}});
+      return alignments;
+    }
+    std::vector<double> times;
+    for (const auto& value : occurrences)
+      times.push_back(
+          std::chrono::duration<double>(group_.messages[value.message].since_start).count());
+    const auto interval =
+        std::max(0.1, (times.back() - times.front()) / static_cast<double>(times.size()));
+    // Only those shifts are tried that leave the middle reading near the messages.
+    const auto middle = measured_.seconds[measured_.seconds.size() / 2];
+    const auto first_shift = std::clamp(times.front() - middle, -max_shift_, max_shift_);
+    const auto last_shift = std::clamp(times.back() + interval - middle, -max_shift_, max_shift_);
+    const auto steps =
+        static_cast<int>(std::clamp(8 * (last_shift - first_shift) / interval, 120.0, 2000.0));
+    const auto step = (last_shift - first_shift) / steps;
+    std::vector<std::size_t> indices;
+    for (int i = 0; i <= steps; ++i) {
+      const auto shift = first_shift + i * step;
+      indices.clear();
+      for (const auto seconds : measured_.seconds)
+        indices.push_back(static_cast<std::size_t>(
+            std::upper_bound(times.begin() + 1, times.end(), seconds + shift) - times.begin() - 1));
+      if (alignments.empty() || alignments.back().indices != indices)
+        alignments.push_back({shift - step / 2, 0, indices});
+      alignments.back().shift += step / 2;
+      alignments.back().prior += 1.0 / (steps + 1);
+    }
+    return alignments;
+  }
+
+  void try_field(value_series series, double weight) {
+    using enum field_kind;
+    const auto kind = series.field.kind;
+    if (series.field.width > 16 || kind == checksum || kind == length) return;
+    // A sensor that has no value yet sends an empty cell or a NaN.
+    std::erase_if(series.occurrences, [&](const auto& value) {
+      return !parser::read_quantity(traffic_.bytes_of(value), kind, series.field.order,
+                                    series.field.number);
+    });
+    const auto alignments = align(series.occurrences);
+    if (kind != real) series.field.kind = number;
+    series.field.number.factor = 1;
+    series.field.number.bias = 0;
+    evaluate(series, alignments,
+             kind == number || kind == real || kind == enumeration ? weight : weight / 10);
+    // The windows do not reach a field that moves or is written in digits.
+    if (series.field.inferred_name.empty() &&
+        series.field.number.written != number_format::digits::hex)
+      return;
+    for (auto& notation : notations_of(series.field)) {
+      series.field = std::move(notation);
+      evaluate(series, alignments, weight * window_weight);
+    }
+  }
+
+  void try_windows(value_series messages, double weight) {
+    std::vector<alignment> alignments;
+    for (std::uint32_t end = 1; end <= 256 && !messages.occurrences.empty(); ++end) {
+      if (std::erase_if(messages.occurrences,
+                        [&](const auto& message) { return message.size < end; }) > 0 ||
+          end == 1)
+        alignments = align(messages.occurrences);
+      for (std::uint32_t width = 1; width <= std::min(end, 4U); ++width) {
+        auto window = messages;
+        for (auto& value : window.occurrences) value = {value.message, end - width, width};
+        for (auto& notation :
+             notations_of({.type = messages.field.type, .offset = end - width, .width = width})) {
+          window.field = std::move(notation);
+          evaluate(window, alignments, width == 3 ? weight / 10 : weight);
+        }
+      }
+    }
+  }
+
+  void try_bits(const bit_series& series) {
+    const auto alignments = align(series.messages);
+    const auto count = static_cast<double>(series.messages.size());
+    const auto try_signal = [&](const signals::bit_signal& source, double weight) {
+      std::vector<double> values;
+      for (const signals::payload message : series.payloads)
+        values.push_back(signals::read_value(message, source));
+      if (source.is_signed && std::ranges::min(values) >= 0) return impossible;
+      return score(location_of(series, source), values, alignments, weight);
+    };
+    // Outside of CAN, whole bytes are likelier than any signal.
+    const double weight = group_.l4 == transport::can ? 2 * count : count * window_weight / 4;
+    for (const auto& source : series.inferred) try_signal(source, weight);
+    if (measured_.values.size() < min_readings_for_bits) return;
+    // The highest bits of a number decide how well it fits. So only the best tops get all their lengths.
+    constexpr std::size_t max_tops = 4;
+    const double any_weight = count * window_weight / 50;
+    std::multimap<double, signals::bit_signal, std::greater<>> tops;
+    for (const auto& top : tops_of(series)) tops.emplace(try_signal(top, any_weight), top);
+    for (std::size_t rank = 0; const auto& [log_posterior, top] : tops) {
+      const bool is_promising = rank++ < max_tops && log_posterior > impossible;
+      for (const auto& source : other_lengths(series, top)) {
+        if (is_promising) try_signal(source, any_weight);
+        if (!is_promising) total_weight_ += any_weight;
+      }
+    }
+  }
+
+  static location location_of(const bit_series& series, const signals::bit_signal& source) {
+    return {.field = {.type = series.type,
+                      .offset = source.bits.first_byte(),
+                      .width = source.bits.end_byte() - source.bits.first_byte(),
+                      .order = source.bits.order,
+                      .number = {.is_signed = source.is_signed}},
+            .can_be_hinted = series.can_be_hinted,
+            .condition = {},
+            .bits = source,
+            .multiplexer = series.multiplexer};
+  }
+
+  void evaluate(const value_series& series, const std::vector<alignment>& alignments,
+                double weight) {
+    const auto& field = series.field;
+    std::vector<double> values;
+    for (const auto& value : series.occurrences) {
+      const auto quantity =
+          parser::read_quantity(traffic_.bytes_of(value), field.kind, field.order, field.number);
+      if (!quantity) return;
+      values.push_back(*quantity);
+    }
+    if (values.empty() ||
+        (field.number.is_signed && std::ranges::min(values) >= 0 && field.name.empty()))
+      return;
+    score({.field = field, .can_be_hinted = series.can_be_hinted, .condition = condition_}, values,
+          alignments, weight);
+  }
+
+  /// Keeps the location if its values fit, and returns the logarithm of its posterior weight.
+  double score(location found, const std::vector<double>& values,
+               const std::vector<alignment>& alignments, double weight) {
+    const auto is_constant = [](const auto& numbers) {
+      return std::ranges::min(numbers) == std::ranges::max(numbers);
+    };
+    if (is_constant(values) && !is_constant(measured_.values)) return impossible;
+    total_weight_ += weight;
+    candidate out{std::move(found)};
+    double best = impossible;
+    std::vector<double> numbers(measured_.values.size());
+    std::vector<double> fitted;
+    std::optional<linear_fit> fit;
+    for (const auto& [shift, prior, indices] : alignments) {
+      std::ranges::transform(indices, numbers.begin(), [&](auto index) { return values[index]; });
+      if (numbers != fitted) fit = fit_(fitted = numbers);
+      if (!fit) continue;
+      out.log_posterior =
+          log_of_sum(out.log_posterior, fit->log_bayes_factor + std::log(prior * weight));
+      // Of equally good shifts the smallest is shown.
+      if (const auto rank = fit->log_bayes_factor - 1e-6 * std::abs(shift); rank > best) {
+        best = rank;
+        out.found.field.number.factor = fit->factor;
+        out.found.field.number.bias = fit->bias;
+        out.found.clock_shift = shift;
+        out.found.error = fit->error;
+      }
+    }
+    return best > impossible ? candidates_.emplace_back(std::move(out)).log_posterior : impossible;
+  }
+
+  /// A DBC file knows no types and conditions, so a signal that fits as well stands for such bytes.
+  [[nodiscard]] bool replaces(const location& other, const location& kept) const {
+    if (group_.l4 != transport::can || kept.bits || !other.bits) return false;
+    return (kept.condition.empty() ? traffic_.types().size() > 1 : other.bits->page.has_value()) &&
+           other.error <= kept.error + measured_.resolution / 100;
+  }
+
+  std::vector<location> ranked() {
+    constexpr std::size_t max_locations = 20;
+    std::ranges::stable_sort(candidates_, std::greater{}, &candidate::log_posterior);
+    const auto log_unrelated = std::log(total_weight_);
+    std::map<std::string, double> log_total_by_type;
+    // The signals of a CAN identifier compete with the bytes of all its types.
+    const auto scope_of = [&](const field_hint& field) {
+      return group_.l4 == transport::can ? std::string() : field.type;
+    };
+    std::vector<candidate> distinct;
+    for (const auto& entry : candidates_) {
+      auto& total =
+          log_total_by_type.try_emplace(scope_of(entry.found.field), log_unrelated).first->second;
+      total = log_of_sum(total, entry.log_posterior);
+      const auto better = std::ranges::find_if(
+          distinct, [&](const candidate& kept) { return overlap(kept.found, entry.found); });
+      if (better != distinct.end()) {
+        better->log_posterior = log_of_sum(better->log_posterior, entry.log_posterior);
+        if (replaces(entry.found, better->found)) better->found = entry.found;
+      } else if (distinct.size() < max_locations) {
+        distinct.push_back(entry);
+      }
+    }
+    std::vector<location> locations;
+    for (auto& [found, log_posterior] : distinct) {
+      found.field.name = measured_.name;
+      for (auto* number : {&found.field.number.factor, &found.field.number.bias})
+        *number = parse_number<double>(short_number(*number, 6)).value_or(*number);
+      if (found.bits) {
+        found.bits->name = measured_.name;
+        found.bits->factor = found.field.number.factor;
+        found.bits->bias = found.field.number.bias;
+      }
+      found.log_evidence = log_posterior - log_unrelated;
+      // A Bayes factor of B or more has a chance of at most 1/B (Markov's inequality).
+      found.p_value = std::min(1.0, std::exp(log_unrelated - log_posterior));
+      found.confidence =
+          std::min(1.0, std::exp(log_posterior - log_total_by_type[scope_of(found.field)]));
+      if (found.p_value <= 0.05 || measured_.values.size() < 3)
+        locations.push_back(std::move(found));
+    }
+    return locations;
+  }
+
+  const traffic_group& group_;
+  const parsed_traffic& traffic_;
+  const readings& measured_;
+  double max_shift_;
+  linear_fitter fit_;
+  std::string condition_;  // of the sender that is being tried
+  double total_weight_ = 0;
+  std::vector<candidate> candidates_;
+};
+
+}  // namespace
+
+std::vector<location> locate(const traffic_group& group, const parsed_traffic& traffic,
+                             const readings& measured, double max_shift) {
+  constexpr std::size_t max_readings = 64;
+  auto subset = measured;
+  for (auto* column : {&subset.seconds, &subset.values}) {
+    if (column->size() <= max_readings) continue;
+    for (std::size_t i = 0; i < max_readings; ++i)
+      (*column)[i] = (*column)[i * column->size() / max_readings];
+    column->resize(max_readings);
+  }
+  return locator(group, traffic, subset, max_shift).run();
+}
+
+}  // namespace troupe::questions

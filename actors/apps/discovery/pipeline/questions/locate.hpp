@@ -1,0 +1,37 @@
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "actors/apps/discovery/pipeline/questions/readings.hpp"
+#include "actors/apps/discovery/pipeline/questions/value_series.hpp"
+#include "actors/apps/discovery/pipeline/signals/bit_signal.hpp"
+
+namespace troupe::questions {
+
+/// Bytes that follow some readings.
+struct location {
+  field_hint field;  // with the name of the readings, and their factor and bias
+  bool can_be_hinted = true;
+  std::string condition;   // "id = 02" if only the messages of one device follow them
+  double clock_shift = 0;  // the seconds to add to the times of the readings
+  double error = 0;        // root mean square, in the unit of the readings
+  double confidence = 0;   // the probability that within its type these bytes are the right ones
+  double p_value = 1;  // the estimated chance that unrelated readings find so good a match anywhere
+  double log_evidence =
+      0;  // the logarithm of the Bayes factor, which orders the locations of several groups
+  /// Set for a number at any bit. Then `field` has the bytes that it touches, and both have the name and the scale.
+  std::optional<signals::bit_signal> bits = {};
+  std::optional<signals::bit_signal> multiplexer = {};  // if `bits` has a page
+};
+
+/// Finds the fields, and any other numbers in the first 256 bytes, whose values follow the readings.
+/// In messages of a fixed size it also tries numbers at any bit; outside of CAN that takes four readings.
+/// A reading shows what the last message before it said, and its clock may be off by `max_shift`
+/// seconds. The best location comes first, and none overlap. Three or more readings only give locations
+/// with a `p_value` of at most 5 %. Fewer cannot prove one, and give all that fit. Of more than 64 readings, 64 at even distances are used.
+[[nodiscard]] std::vector<location> locate(const traffic_group& group,
+                                           const parsed_traffic& traffic, const readings& measured,
+                                           double max_shift);
+
+}  // namespace troupe::questions

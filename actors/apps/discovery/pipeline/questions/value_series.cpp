@@ -1,0 +1,82 @@
+#include "actors/apps/discovery/pipeline/questions/value_series.hpp"
+
+#include <algorithm>
+#include <numeric>
+
+#include "actors/apps/discovery/pipeline/parser/checksums.hpp"
+#include "actors/apps/discovery/pipeline/parser/parser.hpp"
+
+namespace troupe::questions {
+
+namespace {
+
+bool has_data_beside_checksum(const parser::parse_tree::leaf& leaf) {
+  return leaf.source != nullptr && leaf.source->sums && leaf.source->sums->bits < 8;
+}
+
+/// Returns the bytes of a message. A checksum in a part of a byte is cleared, so that the other bits can be read.
+std::vector<std::uint8_t> data_of(const parser::parse_tree& tree) {
+  std::vector bytes(tree.bytes.begin(), tree.bytes.end());
+  for (const auto& leaf : tree.leaves)
+    if (has_data_beside_checksum(leaf))
+      bytes[leaf.offset] &= static_cast<std::uint8_t>(~parser::checksum_mask(*leaf.source->sums));
+  return bytes;
+}
+
+value_series series_of(const parser::parse_tree& tree, const parser::parse_tree::leaf& leaf,
+                       const format& inferred) {
+  value_series series{{.name = tree.path_of(leaf),
+                       .type = inferred.types[tree.type.type].name,
+                       .offset = leaf.offset,
+                       .width = leaf.size,
+                       .kind = leaf.kind,
+                       .order = leaf.order},
+                      leaf.source != nullptr};
+  if (leaf.source != nullptr) series.field.number = leaf.source->number;
+  if (has_data_beside_checksum(leaf)) series.field.kind = field_kind::flags;
+  if (leaf.kind == field_kind::text) series.field.number.written = number_format::digits::decimal;
+  if (leaf.parent != 0 || inferred.is_text) series.field.inferred_name = leaf.name;
+  return series;
+}
+
+}  // namespace
+
+parsed_traffic::parsed_traffic(const traffic_group& group, const format& inferred)
+    : bytes_(group.messages.size()), types_(inferred.types.size()) {
+  constexpr std::size_t max_series = 1024;
+  std::vector<std::uint32_t> by_time(group.messages.size());
+  std::iota(by_time.begin(), by_time.end(), 0U);
+  std::ranges::stable_sort(by_time, {},
+                           [&](auto index) { return group.messages[index].since_start; });
+  const auto reader = parser::message_parser::borrowing(inferred);
+  parser::parse_tree tree;
+  // A series is the n-th occurrence of a field of the format, wherever it stands in its message.
+  // Parts of text lines and BER trees have no field, and go by their path.
+  using identity = std::pair<const field*, std::string>;
+  std::map<std::tuple<std::uint32_t, identity, std::uint32_t>, std::size_t> index_of;
+  for (const auto message : by_time) {
+    reader.parse_into(tree, group.payload(group.messages[message]), group.messages[message].dir);
+    bytes_[message] = data_of(tree);
+    auto& [messages, fields] = types_[tree.type.type];
+    messages.field.type = inferred.types[tree.type.type].name;
+    messages.occurrences.push_back({message, 0, static_cast<std::uint32_t>(tree.bytes.size())});
+    messages.can_be_hinted = !inferred.is_text;
+    std::map<identity, std::uint32_t> seen;
+    for (const auto& leaf : tree.leaves) {
+      const identity source{leaf.source, leaf.source == nullptr ? tree.path_of(leaf) : ""};
+      const std::tuple key{tree.type.type, source, seen[source]++};
+      if (!index_of.contains(key)) {
+        if (fields.size() == max_series) continue;
+        index_of[key] = fields.size();
+        fields.push_back(series_of(tree, leaf, inferred));
+      }
+      auto& series = fields[index_of[key]];
+      series.occurrences.push_back({message, leaf.offset, leaf.size});
+      if (leaf.offset != series.field.offset || leaf.size != series.field.width)
+        series.field.inferred_name = leaf.name;
+    }
+  }
+  std::erase_if(types_, [](const type_series& type) { return type.messages.occurrences.empty(); });
+}
+
+}  // namespace troupe::questions

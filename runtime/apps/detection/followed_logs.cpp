@@ -1,0 +1,210 @@
+#include "runtime/apps/detection/followed_logs.hpp"
+
+#include <fmt/core.h>
+#include <troupe/support/number_text.hpp>
+
+#include <algorithm>
+
+#include "actors/apps/detection/records/record_order.hpp"
+
+namespace troupe::detection {
+namespace {
+
+constexpr duration log_period = std::chrono::seconds(1);
+
+log_round gather_round(const std::function<void(const sensed_sink&, stream_counts&)>& read) {
+  log_round round;
+  record_order order([&](flow_record&& flow) { round.flows.push_back(std::move(flow)); });
+  // Only single directions are joined here. A filter of copies for each round would thin out a flood.
+  const sensed_sink take = [&](sensed_flow&& sensed) {
+    if (sensed.exporter != 0) return order.add(std::move(sensed));
+    round.flows.push_back(std::move(sensed.flow));
+  };
+  read(take, round.losses);
+  order.finish();
+  std::ranges::stable_sort(round.flows, {}, &flow_record::start);
+  round.losses[stream_loss::repeated] = order.copies();
+  return round;
+}
+
+}  // namespace
+
+log_round round_of_lines(const traffic_piece& piece) {
+  return gather_round([&](const sensed_sink& take, stream_counts& losses) {
+    flow_lines log;
+    for (std::string_view rest = piece.bytes; !rest.empty();) {
+      const std::string_view line = rest.substr(0, rest.find('\n'));
+      rest.remove_prefix(std::min(rest.size(), line.size() + 1));
+      const result<flow_log::line_kind> kind = log.read(line, take);
+      if (kind && *kind == flow_log::line_kind::other_event) ++losses[stream_loss::other_event];
+      if (kind) continue;
+      ++losses[stream_loss::unreadable];
+      losses.last_problem = fmt::format("{}: {}", logs_input, kind.error().text);
+    }
+  });
+}
+
+class followed_logs::reader final : public pipeline_source<log_round> {
+ public:
+  reader(followed_logs& owner, const pipeline_context& context)
+      : owner_(owner), log_(context.worker.log), now_(context.now) {}
+
+  void read(source_output<log_round>& output) override {
+    if (is_round_open_ || output.credit() == 0 || now_() < next_round_) return;
+    const bool is_first = logs_.empty();
+    if (const error problem = is_first ? restore() : error{}) {
+      return owner_.problems_.set(
+          {fmt::format("the logs wait for their positions: {}", problem.text)});
+    }
+    read_problems_.clear();
+    has_more_ = false;
+    log_round round = gather_round(std::bind_front(&reader::read_logs, this));
+    is_round_open_ = is_first || has_more_ || !round.losses.last_problem.empty() ||
+                     positions() != *owner_.acknowledged_.get();
+    if (is_round_open_) return output.push(std::move(round));
+    save();
+  }
+
+  void acknowledge(std::span<const item_origin> /*items*/) override {
+    is_round_open_ = false;
+    owner_.acknowledged_.set(positions());
+    save();
+    // The pipeline asks again at once, and then after `log_period`. Tiny rounds would sort and join nothing.
+    if (!has_more_) next_round_ = now_() + log_period / 2;
+  }
+
+ private:
+  struct followed {
+    std::string path;
+    log_follower follower;
+    std::optional<log_position> saved;
+    bool is_unreadable = false;  // It was warned of, and has had no flow since.
+  };
+
+  [[nodiscard]] std::vector<log_position> positions() const {
+    std::vector<log_position> out;
+    out.reserve(logs_.size());
+    for (const followed& log : logs_) out.push_back(log.follower.position());
+    return out;
+  }
+
+  [[nodiscard]] result<log_position> stored_position(const std::string& path) const {
+    if (owner_.store_ == nullptr) return log_position{};
+    const result<store::sql_rows> rows = owner_.store_->query(
+        "SELECT bytes, mark FROM detection_logs WHERE node = $1 AND path = $2 AND version = 1",
+        {owner_.node_, path});
+    if (!rows) return rows.error();
+    if (rows->empty()) return log_position{};
+    return log_position{
+        parse_number<std::uint64_t>(rows->front().at(0)).value_or(0),
+        static_cast<std::uint64_t>(parse_number<std::int64_t>(rows->front().at(1)).value_or(0))};
+  }
+
+  // After a crash of the worker, the store may lack what was acknowledged.
+  [[nodiscard]] error restore() {
+    const auto known = owner_.acknowledged_.get();
+    std::vector<followed> logs;
+    for (const std::string& path : owner_.paths_) {
+      const result<log_position> position =
+          known->empty() ? stored_position(path) : known->at(logs.size());
+      if (!position) return position.error();
+      logs.push_back({path, log_follower(path, *position),
+                      known->empty() ? std::optional(*position) : std::nullopt});
+    }
+    logs_ = std::move(logs);
+    owner_.acknowledged_.set(positions());
+    return {};
+  }
+
+  [[nodiscard]] error save_position(followed& log) const {
+    const log_position position = log.follower.position();
+    if (owner_.store_ == nullptr || position == log.saved) return {};
+    error problem = owner_.store_->transaction([&](store::sql_connection& connection) {
+      connection.execute(
+          "INSERT INTO detection_logs (node, path, version, bytes, mark) VALUES ($1, $2, 1, $3, "
+          "$4) ON CONFLICT (node, path) DO UPDATE SET version = 1, bytes = excluded.bytes, mark = "
+          "excluded.mark",
+          {owner_.node_, log.path, static_cast<std::int64_t>(position.offset),
+           static_cast<std::int64_t>(position.mark)});
+    });
+    if (!problem) log.saved = position;
+    return problem;
+  }
+
+  // No round is open, so all that was read is acknowledged.
+  void save() {
+    std::vector<std::string> problems = read_problems_;
+    for (followed& log : logs_) {
+      const error problem = save_position(log);
+      if (!problem) continue;
+      problems.push_back(fmt::format("the positions of the logs are not saved: {}", problem.text));
+      break;
+    }
+    owner_.problems_.set(std::move(problems));
+  }
+
+  // The rejection itself may quote a record, so it is not for the log.
+  void warn_of_losses(followed& log, const log_follower::progress& read, bool has_flow) const {
+    if (read.has_gap)
+      log_.warn("log_rotated_away", {{"log", log.path}, {"reason", log_follower::gap_text}});
+    if (has_flow) log.is_unreadable = false;
+    if (has_flow || read.unreadable <= (read.has_gap ? 1U : 0U)) return;
+    if (std::exchange(log.is_unreadable, true)) return;
+    log_.warn("log_unreadable", {{"log", log.path},
+                                 {"reason",
+                                  "its new lines give no flow, for example without a header; GET "
+                                  "/v1/threats has the last rejection"}});
+  }
+
+  void read_logs(const sensed_sink& take, stream_counts& losses) {
+    for (followed& log : logs_) {
+      bool has_flow = false;
+      const log_follower::progress read = log.follower.read([&](sensed_flow&& sensed) {
+        has_flow = true;
+        take(std::move(sensed));
+      });
+      warn_of_losses(log, read, has_flow);
+      has_more_ |= read.has_more;
+      losses[stream_loss::unreadable] += read.unreadable;
+      losses[stream_loss::other_event] += read.other_events;
+      if (!read.rejection.empty())
+        losses.last_problem = fmt::format("{}: {}", log.path, read.rejection);
+      if (!read.problem.empty())
+        read_problems_.push_back(fmt::format("the log {}: {}", log.path, read.problem));
+    }
+  }
+
+  followed_logs& owner_;
+  logger log_;
+  std::function<time_point()> now_;
+  std::vector<followed> logs_;
+  std::vector<std::string> read_problems_;  // of the latest round
+  bool has_more_ = false;
+  bool is_round_open_ = false;
+  time_point next_round_;
+};
+
+migration followed_logs::table_step() {
+  return {.sql =
+              "CREATE TABLE detection_logs (node TEXT NOT NULL, path TEXT NOT NULL, version BIGINT "
+              "NOT NULL, bytes BIGINT NOT NULL, mark BIGINT NOT NULL, PRIMARY KEY (node, path))",
+          .keeps_older_programs = true};
+}
+
+followed_logs::followed_logs(std::vector<std::string> paths, const durable_store* store,
+                             std::string node)
+    : paths_(std::move(paths)), store_(store), node_(std::move(node)) {
+  if (paths_.size() > max_logs)
+    throw std::runtime_error(
+        fmt::format("detection.logs has {} files; name at most {}", paths_.size(), max_logs));
+}
+
+source_of<log_round> followed_logs::source() {
+  return {
+      .make =
+          [this](pipeline_context& context) { return std::make_unique<reader>(*this, context); },
+      .blocks = true,
+      .poll_period = log_period};
+}
+
+}  // namespace troupe::detection

@@ -1,0 +1,48 @@
+#pragma once
+
+#include <troupe/module_declaration.hpp>
+#include <troupe/published.hpp>
+#include <troupe/store.hpp>
+
+#include "actors/apps/detection/records/log_follower.hpp"
+#include "runtime/apps/detection/streams/stream_sink.hpp"
+
+namespace troupe::detection {
+
+/// The logs of `detection.logs` as the source of one pipeline. Their positions are kept in the store once a round is
+/// acknowledged, so that a restart of the worker or the node goes on from there. Thread-safe.
+class followed_logs {
+ public:
+  static constexpr const char* table = "detection_logs";
+  static constexpr std::size_t max_logs = 32;
+  [[nodiscard]] static migration table_step();
+
+  /// `store` may be null. Throws std::runtime_error for too many logs.
+  followed_logs(std::vector<std::string> paths, const durable_store* store, std::string node);
+
+  /// This object must outlive the worker of the pipeline.
+  [[nodiscard]] source_of<log_round> source();
+  [[nodiscard]] std::vector<std::string> problems() const { return *problems_.get(); }
+
+ private:
+  class reader;
+
+  std::vector<std::string> paths_;
+  const durable_store* store_;
+  std::string node_;
+  published<std::vector<log_position>> acknowledged_;  // by log; empty until they are restored
+  published<std::vector<std::string>> problems_;
+};
+
+/// The round of a source that replaces the files. A header holds only within its piece.
+[[nodiscard]] log_round round_of_lines(const traffic_piece& piece);
+
+/// The pipeline "detection_logs".
+template <class Item>
+[[nodiscard]] troupe::pipeline add_logs_pipeline(group& parent, const source_of<Item>& source,
+                                                 const pipeline_stages<Item, log_round>& stages,
+                                                 const stream_parts& parts) {
+  return add_pipeline(parent, "detection_logs", source, stages, logs_sink(parts), {.max_items = 1});
+}
+
+}  // namespace troupe::detection

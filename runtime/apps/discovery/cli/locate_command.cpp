@@ -1,0 +1,272 @@
+#include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
+
+#include "actors/apps/discovery/pipeline/grammar/clocks.hpp"
+#include "actors/apps/discovery/pipeline/parser/export_text.hpp"
+#include "actors/apps/discovery/pipeline/questions/bus_locate.hpp"
+#include "actors/apps/discovery/pipeline/questions/hint_text.hpp"
+#include "runtime/apps/discovery/cli/commands.hpp"
+#include "runtime/apps/discovery/cli/hints.hpp"
+#include "runtime/apps/discovery/cli/question.hpp"
+#include "runtime/apps/discovery/cli/report/field_text.hpp"
+#include "runtime/apps/discovery/cli/report/formatting.hpp"
+#include "runtime/apps/discovery/cli/report/signal_report.hpp"
+#include "runtime/cli/table.hpp"
+
+namespace troupe::cli {
+namespace {
+
+/// When the messages of some groups were captured.
+struct capture_time {
+  explicit capture_time(const std::vector<traffic_group_ptr>& groups)
+      : start(std::ranges::min(groups, {}, &traffic_group::start_time)->start_time) {
+    for (const traffic_group_ptr& group : groups) {
+      const duration last =
+          std::ranges::max(group->messages, {}, &message::since_start).since_start;
+      span_seconds = std::max(
+          span_seconds, std::chrono::duration<double>(group->start_time - start + last).count());
+    }
+  }
+
+  duration start;
+  double span_seconds = 0;
+};
+
+/// Says on the error stream what was guessed or left out.
+result<std::vector<questions::readings>> read_readings(const invocation& call,
+                                                       const capture_time& time, console& io) {
+  const auto options = tables::notation_options::parse(
+      call.value("--decimal-mark"), call.value("--date-order"), call.value("--time-unit"));
+  if (!options) return options.error();
+  const double start = std::chrono::duration<double>(time.start).count();
+  const auto context = questions::context_of_capture({start, start + time.span_seconds}, *options);
+  const std::string file = call.value("--values");
+  const bool has_file = !file.empty();
+  const auto text = has_file ? read_small_file(file) : std::string();
+  if (!text) return text.error();
+  auto read = has_file ? questions::parse_readings(*text, context)
+                       : questions::parse_reading(call.value("--name"), call.value("--value"),
+                                                  call.value("--at"), context);
+  const std::string origin = has_file ? file + ": " : "";
+  if (!read) return error{read.error().code, origin + read.error().text};
+  for (const std::string& warning : read->warnings) print_error(io, origin + warning);
+  return std::move(read->quantities);
+}
+
+/// Removes the readings that lie outside of the capture, and says so. It is an error if none is left.
+error keep_within(questions::readings& measured, const capture_time& time, double max_shift,
+                  console& io) {
+  if (measured.seconds.empty()) return {};
+  const auto start = std::chrono::duration<double>(time.start).count();
+  const double span = time.span_seconds;
+  if (span == 0)
+    return {errc::bad_input,
+            "the messages have no times; --value without --at looks in all of them"};
+  const auto begin =
+      std::ranges::lower_bound(measured.seconds, -max_shift) - measured.seconds.begin();
+  const auto end =
+      std::ranges::upper_bound(measured.seconds, span + max_shift) - measured.seconds.begin();
+  const auto outside = measured.seconds.size() - static_cast<std::size_t>(end - begin);
+  const auto text = concat({measured.title, ": ", counted(outside, "reading"),
+                            " outside of the capture, which runs from ", grammar::date_text(start),
+                            " to ", grammar::date_text(start + span), " UTC"});
+  if (begin == end)
+    return {errc::bad_input,
+            text + "; set TZ to the time zone of the readings, or raise --max-shift"};
+  if (outside > 0) print_error(io, "not used: " + text);
+  for (auto* column : {&measured.seconds, &measured.values})
+    *column = {column->begin() + begin, column->begin() + end};
+  return {};
+}
+
+using location_list = std::vector<questions::group_location>;
+
+/// Returns the position and the notation.
+std::pair<std::string, std::string> reading_texts(const questions::location& found) {
+  const field_hint& field = found.field;
+  if (found.bits && !found.bits->bits.is_whole_bytes())
+    return {"bits " + bit_span_text(found.bits->bits), signal_notation(*found.bits)};
+  return {position_text(field), notation_text(field.kind, field.width, field.order, field.number)};
+}
+
+std::string condition_of(const questions::location& found) {
+  if (!found.bits || !found.bits->page || !found.multiplexer) return found.condition;
+  return concat({found.multiplexer->name, " = ", std::to_string(*found.bits->page)});
+}
+
+std::string locations_text(const questions::readings& measured, const location_list& locations,
+                           const style& style) {
+  auto text = paint(style, ink::heading, measured.title) + "  " +
+              counted(measured.values.size(), "reading") + '\n';
+  if (locations.empty())
+    return text +
+           "  No bytes follow these readings better than chance would. It helps to take more of\n  "
+           "them while the value changes, or to raise --max-shift. All inferred fields were "
+           "tried,\n  all other numbers in the first 256 bytes, and with four readings those at "
+           "any bit.\n";
+  table rows({{"type", false, true},
+              {"bytes", false, true},
+              {"read as", false, true},
+              {"clock", true},
+              {"error", true},
+              {"sure", true},
+              {"by chance", true}});
+  for (const auto& [group, found] : locations) {
+    const auto [position, notation] = reading_texts(found);
+    const bool is_can = group->l4 == transport::can;
+    const std::string type = is_can && found.bits ? "" : found.field.type;
+    rows.add({{std::string(trimmed(concat({is_can ? group->name : "", " ", type})))},
+              {position, ink::strong},
+              {notation, ink::strong},
+              {(found.clock_shift >= 0.5 ? "+" : "") +
+               std::to_string(std::lround(found.clock_shift)) + " s"},
+              {short_number(found.error < measured.resolution / 100 ? 0 : found.error, 2)},
+              {percent(found.confidence), score_ink(found.confidence)},
+              {percent(std::max(found.p_value, 1e-9))}});
+    if (const std::string condition = condition_of(found); !condition.empty())
+      rows.note("in the messages with " + condition, 1);
+  }
+  return text + rows.text(style, 2);
+}
+
+/// A hint holds in all messages of its type. If only some of them followed the readings, its name says so.
+field_hint hint_of(const questions::location& found) {
+  auto hint = found.field;
+  if (found.condition.empty()) return hint;
+  auto condition = found.condition;
+  if (const auto equals = condition.find(" = "); equals != std::string::npos)
+    condition.replace(equals, 3, "_");
+  hint.name = parser::unique_names().take(concat({hint.name, "_if_", condition}));
+  return hint;
+}
+
+/// A hint for bits names its CAN identifier, so that it holds nowhere else.
+std::string bits_hint(const traffic_group& group, const signals::bit_signal& source) {
+  return questions::signal_hint_text(group.l4 == transport::can ? group.name : "", source);
+}
+
+nlohmann::ordered_json locations_json(const location_list& locations) {
+  auto out = nlohmann::ordered_json::array();
+  for (const auto& [group, found] : locations) {
+    auto& entry = out.emplace_back(hint_json(hint_of(found)));
+    entry.update({{"condition", condition_of(found)},
+                  {"clock_shift", found.clock_shift},
+                  {"error", found.error},
+                  {"confidence", found.confidence},
+                  {"p_value", found.p_value},
+                  {"group", group->name}});
+    if (found.bits)
+      entry.update(
+          {{"signal", signals::bits_text(*found.bits)}, {"hint", bits_hint(*group, *found.bits)}});
+  }
+  return out;
+}
+
+/// The hints for the best locations, by what --group must say for them.
+class located_hints {
+ public:
+  void add(const questions::readings& measured, const location_list& locations, console& io) {
+    const auto& [group, best] = locations.front();
+    const bool has_rival = std::ranges::any_of(
+        locations, [&](const auto& entry) { return entry.group != locations.front().group; });
+    if (locations.size() > 1 && (best.confidence < 0.5 || (has_rival && best.p_value > 0.05)))
+      return print_error(io,
+                         measured.title + ": several bytes fit; more readings would tell which");
+    if (!best.can_be_hinted) return;
+    const bool needs_group =
+        group->l4 != transport::none && (group->l4 != transport::can || !best.bits);
+    std::vector<std::string>& texts = texts_[needs_group ? group->name : ""];
+    if (!best.bits) return texts.push_back(questions::hint_text(hint_of(best)));
+    for (const auto& source : {best.multiplexer, best.bits}) {
+      if (!source) continue;
+      const std::string text = bits_hint(*group, *source);
+      if (const error conflict = questions::add_signal_hint(text, stated_))
+        return print_error(io, "no hint for " + conflict.text);
+      if (std::ranges::count(texts, text) == 0) texts.push_back(text);
+    }
+  }
+
+  void offer(const question_request& request, console& io) const {
+    for (const auto& [group, texts] : texts_)
+      offer_hint_texts(texts, request, request.call.value("file"), group, io);
+  }
+
+ private:
+  std::map<std::string, std::vector<std::string>> texts_;
+  signals::stated_signals stated_;
+};
+
+std::vector<questions::parsed_group> parse_groups(const std::vector<traffic_group_ptr>& groups,
+                                                  const question_request& request, console& io) {
+  const auto infer = inference_for(request, io);
+  std::vector<questions::parsed_group> parsed;
+  parsed.reserve(groups.size());
+  for (const traffic_group_ptr& group : groups)
+    parsed.push_back({group, questions::parsed_traffic(*group, infer(*group))});
+  return parsed;
+}
+
+exit_code answer_locate(question_request& request, console& io) {
+  const invocation& call = request.call;
+  request.log.date_order = request.log.time_unit = "";  // Here they describe the readings.
+  const auto max_shift = call.number<double>("--max-shift");
+  const auto groups = read_bus(call.value("file"), call.value("--group"), request, io);
+  const capture_time time(groups);
+  auto quantities = value_or_throw(read_readings(call, time, io));
+  const auto parsed = parse_groups(groups, request, io);
+  nlohmann::ordered_json json;
+  located_hints hints;
+  auto code = exit_code::not_found;
+  for (auto& measured : quantities) {
+    if (const auto error = keep_within(measured, time, max_shift, io)) {
+      print_error(io, error.text);
+      if (code != exit_code::done) code = exit_code::bad_input;
+      continue;
+    }
+    if (io.poll_signal()) return exit_code::too_late;
+    const auto locations = questions::locate_in_groups(parsed, measured, time.start, max_shift);
+    json[measured.title] = locations_json(locations);
+    if (!call.as_json())
+      io.out << locations_text(measured, locations, style_for(io, "auto")) << std::flush;
+    if (locations.empty()) continue;
+    code = exit_code::done;
+    hints.add(measured, locations, io);
+  }
+  if (call.as_json()) io.out << json.dump(2) << '\n';
+  hints.offer(request, io);
+  return code;
+}
+
+}  // namespace
+
+void add_locate_command(command_table& program) {
+  command& locate = add_question(
+      program, "locate", "Find the bytes that follow the readings of a display or meter",
+      "  troupe locate capture.pcap --values readings.csv\n"
+      "  troupe locate capture.pcap --value 23.5 --at 12:03 --name temperature",
+      {argument("file", "FILE", "Anything that `troupe discover` reads"),
+       option("--values", "FILE.csv", "Readings over time"),
+       option("--value", "NUMBER", "One reading").excluding({"--values"}),
+       option("--at", "TIME", "When it was read; else at any time").needing({"--value"}),
+       option("--name", "NAME", "What it is called").or_else("value").needing({"--value"}),
+       option("--max-shift", "SECONDS", "By how much the two clocks may differ")
+           .between(0.0, 86'400.0)
+           .or_else("90"),
+       option("--decimal-mark", "point|comma", "Decides what 1,651 and 1.651 are"),
+       option("--date-order", "dmy|mdy|ymd", "Decides which day 3/5/2024 is"),
+       option("--time-unit", "ns|us|ms|s|min|h|days",
+              "What times in plain numbers count; days are those of spreadsheets"),
+       save_hints_option()},
+      answer_locate);
+  locate.notes =
+      concat({"readings.csv has a column for each quantity. Times are local, or seconds since the "
+              "first message:\n"
+              "  time,temperature,power\n  12:03:10,23.5,1480\n  12:05:00,24.1,\n\n"
+              "In the answer, `clock` is what must be added to these times, and `by chance` the "
+              "chance that unrelated\n"
+              "readings would match so well. In a CAN log, all identifiers are tried unless "
+              "--group names one.\n\n",
+              locate.notes});
+}
+
+}  // namespace troupe::cli

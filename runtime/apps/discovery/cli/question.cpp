@@ -1,0 +1,164 @@
+#include "runtime/apps/discovery/cli/question.hpp"
+
+#include <troupe/support/clean_text.hpp>
+#include <troupe/support/text.hpp>
+
+#include <iomanip>
+
+#include "actors/apps/discovery/pipeline/grammar/grammar.hpp"
+#include "actors/apps/discovery/pipeline/questions/hint_text.hpp"
+#include "runtime/apps/discovery/cli/commands.hpp"
+#include "runtime/apps/discovery/cli/hints.hpp"
+#include "runtime/apps/discovery/cli/report/formatting.hpp"
+#include "runtime/apps/discovery/cli/session.hpp"
+#include "runtime/apps/discovery/models.hpp"
+
+namespace troupe::cli {
+
+command& add_question(command_table& program, const std::string& name,
+                      const std::string& description, const std::string& examples,
+                      const parameter_list& parameters,
+                      exit_code (*answer)(question_request&, console&)) {
+  return program.add({.notes = "Exit codes: 0 found, 1 nothing found or a warning, 2 usage, 3 the "
+                               "input cannot be used.",
+                      .reads_settings = true},
+                     name, description, examples,
+                     joined({parameters,
+                             {option("--group", "NAME", "Such as UDP/53; else the largest one")},
+                             log_parameters()}),
+                     [answer](invocation& call, console& io) {
+                       question_request request{call};
+                       const exit_code code = answer(request, io);
+                       return code == exit_code::done && request.has_doubtful_input
+                                  ? exit_code::some_rejected
+                                  : code;
+                     });
+}
+
+parameter save_hints_option() {
+  return option("--save-hints", "FILE", "Append the answer, for `troupe discover --hints`");
+}
+
+namespace {
+
+ingest_result read_for_question(const std::string& path, const question_request& request,
+                                console& io) {
+  progress_line line(io, std::chrono::steady_clock::now());
+  std::stop_source stop;
+  const auto on_progress = [&](std::uint64_t done, std::uint64_t total) {
+    if (io.poll_signal()) stop.request_stop();
+    line.show_reading(path, done, total, std::chrono::steady_clock::now());
+  };
+  auto read = read_capture(path, {.log = request.log}, on_progress, stop.get_token());
+  line.clear();
+  if (!read && read.error().code == errc::cancelled) throw std::runtime_error(read.error().text);
+  if (!read) throw_if(read.error());
+  return *std::move(read);
+}
+
+std::vector<traffic_group_ptr> choose_groups(const ingest_result& read, const std::string& path,
+                                             const std::string& name, bool takes_bus, console& io) {
+  const auto names = join(read.groups, ", ", [](const auto& group) { return group->name; });
+  const auto group = std::ranges::find_if(read.groups, [&](const auto& entry) {
+    return !entry->messages.empty() && (name.empty() || equal_ignoring_case(name, entry->name));
+  });
+  if (group == read.groups.end())
+    throw std::runtime_error(concat({path, ": there are no messages", name.empty() ? "" : " of ",
+                                     name, "; the groups are ", truncated(names, 200)}));
+  std::vector<traffic_group_ptr> chosen{*group};
+  const bool is_bus = takes_bus && name.empty() && (*group)->l4 == transport::can;
+  if (is_bus)
+    std::copy_if(group + 1, read.groups.end(), std::back_inserter(chosen), [](const auto& entry) {
+      return entry->l4 == transport::can && !entry->messages.empty();
+    });
+  if (name.empty() && !is_bus && read.groups.size() > 1)
+    print_error(io, path + ": using " + (*group)->name + "; --group chooses among " +
+                        truncated(names, 200));
+  return chosen;
+}
+
+std::vector<traffic_group_ptr> read_groups(const std::string& path, const std::string& name,
+                                           bool takes_bus, question_request& request, console& io) {
+  const ingest_result read = read_for_question(path, request, io);
+  std::vector<traffic_group_ptr> chosen = choose_groups(read, path, name, takes_bus, io);
+  // The first note shows a line of the log, which is only of interest if there is a doubt.
+  for (const std::string& note : read.report.notes)
+    if (!read.report.warnings.empty() || !note.starts_with("line "))
+      print_error(io, concat({path, ": ", note}));
+  request.has_doubtful_input |= !read.report.warnings.empty();
+  if (!read.report.problem.empty()) print_error(io, path + ": " + read.report.problem);
+  for (const auto& unused : read.report.rejected)
+    print_error(io, path + ": not used: " + unused_text(unused));
+  for (const traffic_group_ptr& group : chosen)
+    for (const auto& unused : group->unused)
+      print_error(io, path + ": not used: " + unused_text(unused));
+  return chosen;
+}
+
+}  // namespace
+
+traffic_group_ptr read_group(const std::string& path, const std::string& name,
+                             question_request& request, console& io) {
+  return read_groups(path, name, false, request, io).front();
+}
+
+std::vector<traffic_group_ptr> read_bus(const std::string& path, const std::string& name,
+                                        question_request& request, console& io) {
+  return read_groups(path, name, true, request, io);
+}
+
+std::function<format(const traffic_group&)> inference_for(const question_request& request,
+                                                          console& io) {
+  options settings = request.call.settings();
+  throw_if(use_active_versions(settings, io, {"grammar"}));
+  for (const auto& warning : detail::model_warnings(settings)) print_error(io, warning);
+  const auto model = value_or_throw(detail::configured_grammar_model(settings));
+  const work_context work{.effort = quality_mode::accurate,
+                          .seed = settings.node.seed,
+                          .thorough_checksum_search = request.thorough_checksum_search};
+  return [model, work](const traffic_group& group) {
+    return grammar::infer_format(group, {}, work, *model);
+  };
+}
+
+format infer_for_question(const traffic_group& group, const question_request& request,
+                          console& io) {
+  return inference_for(request, io)(group);
+}
+
+void offer_hints(std::span<const field_hint> hints, const question_request& request,
+                 const std::string& capture, const traffic_group& group, console& io) {
+  std::vector<std::string> texts;
+  for (const field_hint& hint : hints) texts.push_back(questions::hint_text(hint));
+  offer_hint_texts(texts, request, capture, group.l4 == transport::none ? "" : group.name, io);
+}
+
+void offer_hint_texts(std::span<const std::string> hints, const question_request& request,
+                      const std::string& capture, const std::string& group, console& io) {
+  if (hints.empty()) return;
+  const std::string hints_file = request.call.value("--save-hints");
+  const bool saves = !hints_file.empty();
+  if (!request.call.as_json()) {
+    const auto options =
+        join(hints, " \\\n    ", [](const auto& hint) { return "--hint \"" + hint + '"'; });
+    io.out << "\nTo have the name in the report and in the exports:\n  troupe discover "
+           << std::quoted(clean_text(capture))
+           << (group.empty() ? "" : " --group '" + clean_text(group) + "'") << ' '
+           << (saves ? "--hints " + clean_text(hints_file) : options) << '\n';
+  }
+  if (saves) throw_if(save_hints(hints, hints_file));
+}
+
+nlohmann::ordered_json hint_json(const field_hint& hint) {
+  return {{"type", hint.type},
+          {"offset", hint.offset},
+          {"width", hint.width},
+          {"field", hint.inferred_name},
+          {"order", hint.order == byte_order::big ? "big" : "little"},
+          {"signed", hint.number.is_signed},
+          {"factor", hint.number.factor},
+          {"bias", hint.number.bias},
+          {"hint", questions::hint_text(hint)}};
+}
+
+}  // namespace troupe::cli

@@ -1,0 +1,231 @@
+#include "runtime/grpc/server/http2_connection.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "runtime/http/connection.hpp"
+
+namespace troupe::http {
+namespace {
+
+constexpr std::size_t output_piece_bytes = 256U << 10U;
+// A frame can cause one in return. Above this many, a client has to read before it is heard again.
+constexpr std::size_t max_queued_frames = 512;
+// About what nghttp2 and the records here take, for a connection and for each of its streams.
+constexpr std::uint64_t session_bytes = 32U << 10U;
+constexpr std::uint64_t stream_bytes = 2U << 10U;
+
+}  // namespace
+
+http2_connection::http2_connection(connection_id id, std::string address, server_context& server,
+                                   grpc_directory& directory, time_point now)
+    : session_(http2_factory.load()(*this)),
+      around_{.server = server,
+              .directory = directory,
+              .session = *session_,
+              .connection = id,
+              .address = std::move(address),
+              .now = now},
+      quiet_since_(now),
+      counting_since_(now) {
+  if (!directory.has_flooded(around_.address, now)) return;
+  server.metrics.evictions.Increment();
+  session_->end_for_load();
+}
+
+grpc_stream* http2_connection::find(stream_id stream) {
+  const auto found = calls_.find(stream);
+  return found == calls_.end() ? nullptr : &found->second;
+}
+
+void http2_connection::stream_opened(stream_id stream) {
+  calls_.try_emplace(stream, stream, around_);
+  head_began_ = {stream, around_.now};
+}
+
+void http2_connection::header_received(stream_id stream, std::string_view name,
+                                       std::string_view value) {
+  if (auto* call = find(stream)) call->header_received(name, value);
+}
+
+void http2_connection::headers_ended(stream_id stream) {
+  head_began_.reset();
+  if (auto* call = find(stream)) call->headers_ended();
+}
+
+void http2_connection::data_received(stream_id stream, std::string_view bytes) {
+  if (auto* call = find(stream)) call->data_received(bytes);
+}
+
+void http2_connection::request_ended(stream_id stream) {
+  if (auto* call = find(stream)) call->request_ended();
+}
+
+http2_session::listener::produced http2_connection::produce(stream_id stream,
+                                                            std::span<char> buffer) {
+  auto* call = find(stream);
+  const produced body = call == nullptr ? produced{} : call->produce(buffer);
+  if (body.bytes > 0) control_frames_ = 0;
+  return body;
+}
+
+void http2_connection::begin_next_second() {
+  if (around_.now < counting_since_ + std::chrono::seconds(1)) return;
+  counting_since_ = around_.now;
+  resets_ = control_frames_ = 0;
+}
+
+void http2_connection::control_frame_received() {
+  if (++control_frames_ > max_control_frames_per_second) session_->end_for_load();
+}
+
+// Resets of the server count too, because a client can provoke them.
+void http2_connection::stream_closed(stream_id stream, bool has_error) {
+  auto* call = find(stream);
+  if (call == nullptr) return;
+  if (head_began_ && head_began_->first == stream) head_began_.reset();
+  if ((has_error || !call->has_status()) &&
+      (++resets_ > max_resets_per_second ||
+       !around_.directory.count_reset(around_.address, around_.now)))
+    session_->end_for_load();
+  call->closed();
+  forget_if_over(stream);
+}
+
+void http2_connection::forget_if_over(stream_id stream) {
+  if (!calls_.at(stream).is_over()) return;
+  calls_.erase(stream);
+  if (phase_ == phase::open) quiet_since_ = around_.now;
+}
+
+template <class Event>
+void http2_connection::for_each_call(const Event& event) {
+  for (auto next = calls_.begin(); next != calls_.end();) {
+    auto& [stream, call] = *next++;
+    event(call);
+    forget_if_over(stream);
+  }
+}
+
+void http2_connection::received(std::string_view bytes, time_point now) {
+  around_.now = now;
+  is_receiving_ = false;
+  if (phase_ == phase::lingering) return around_.server.io.receive(around_.connection);
+  if (phase_ != phase::open) return;
+  begin_next_second();
+  const bool was_flooded = session_->is_flooded();
+  session_->receive(bytes);
+  flush();
+  if (was_flooded || !session_->is_flooded()) return;
+  around_.server.metrics.evictions.Increment();
+  around_.directory.count_flood(around_.address, now);
+}
+
+void http2_connection::flush() {
+  if (phase_ != phase::open) return;
+  server_io& io = around_.server.io;
+  if (is_leaving_ && !std::exchange(has_sent_goaway_, true)) session_->go_away();
+  if (std::string output = sending_since_ ? "" : session_->take_output(output_piece_bytes);
+      !output.empty()) {
+    sending_since_ = around_.now;
+    sending_bytes_ = output.size();
+    io.send(around_.connection, std::move(output));
+  }
+  if (!sending_since_ && session_->has_ended()) {
+    // To linger would mean to read the flood, or to let it fill the buffers of the system.
+    if (session_->is_flooded()) return broken(around_.now);
+    phase_ = phase::lingering;
+    quiet_since_ = around_.now;
+    for_each_call([](grpc_stream& call) { call.closed(); });
+    io.end_output(around_.connection);
+  } else if (session_->queued_frames() > max_queued_frames) {
+    return;
+  }
+  if (session_->is_flooded()) return;
+  if (!std::exchange(is_receiving_, true)) io.receive(around_.connection);
+}
+
+void http2_connection::sent(time_point now) {
+  around_.now = now;
+  sending_since_.reset();
+  sending_bytes_ = 0;
+  flush();
+}
+
+void http2_connection::take_orders(stream_id stream, time_point now) {
+  around_.now = now;
+  calls_.at(stream).take_orders();
+  flush();
+}
+
+void http2_connection::responded(stream_id stream, const http_response& response, time_point now) {
+  around_.now = now;
+  calls_.at(stream).responded(response);
+  forget_if_over(stream);
+  flush();
+}
+
+void http2_connection::broken(time_point now) {
+  around_.now = now;
+  if (std::exchange(phase_, phase::disconnected) == phase::disconnected) return;
+  around_.server.io.close(around_.connection);
+  for_each_call([](grpc_stream& call) { call.closed(); });
+}
+
+void http2_connection::evict(time_point now) {
+  around_.server.metrics.evictions.Increment();
+  broken(now);
+}
+
+void http2_connection::stop(bool may_finish, time_point now) {
+  around_.now = now;
+  is_leaving_ = true;
+  for_each_call([&](grpc_stream& call) { call.interrupt(may_finish); });
+  flush();
+}
+
+void http2_connection::expire(time_point now) {
+  around_.now = now;
+  if (socket_deadline() <= now) {
+    if (phase_ == phase::open) around_.server.metrics.timeouts.Increment();
+    broken(now);
+  }
+  for_each_call([&](grpc_stream& call) {
+    if (call.deadline() <= now) call.expire();
+  });
+  is_leaving_ = goaway_deadline() <= now || is_leaving_;
+  flush();
+}
+
+time_point http2_connection::socket_deadline() const {
+  if (phase_ == phase::lingering) return quiet_since_ + connection::linger_time;
+  time_point since = time_point::max();
+  if (sending_since_) since = *sending_since_;
+  if (head_began_) since = std::min(since, head_began_->second);
+  if (phase_ == phase::disconnected || since == time_point::max()) return time_point::max();
+  return since + around_.server.settings.request_time;
+}
+
+// Pings do not keep a connection without calls.
+time_point http2_connection::goaway_deadline() const {
+  if (phase_ != phase::open || has_sent_goaway_) return time_point::max();
+  if (is_leaving_) return quiet_since_;
+  return calls_.empty() ? quiet_since_ + around_.server.settings.idle_time : time_point::max();
+}
+
+// It can always give way, since its other streams may hold any number of bytes while one is at a handler.
+// At the limit of connections, it is then the last one that does.
+connection_table::usage http2_connection::usage() const {
+  connection_table::usage out{.waiting_since = quiet_since_,
+                              .bytes = session_bytes + sending_bytes_,
+                              .deadline = std::min(socket_deadline(), goaway_deadline())};
+  for (const auto& [stream, call] : calls_) {
+    if (call.is_handling()) out.waiting_since = time_point::max();
+    out.bytes += stream_bytes + call.bytes();
+    out.deadline = std::min(out.deadline, call.deadline());
+  }
+  if (phase_ != phase::disconnected) return out;
+  return {.waiting_since = std::nullopt, .deadline = out.deadline};
+}
+
+}  // namespace troupe::http

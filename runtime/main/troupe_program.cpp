@@ -1,0 +1,56 @@
+#include "runtime/main/troupe_program.hpp"
+
+#include <troupe/alerts.hpp>
+#include <troupe/anomalies.hpp>
+#include <troupe/assessment.hpp>
+#include <troupe/detection.hpp>
+#include <troupe/discovery.hpp>
+#include <troupe/grpc_services.hpp>
+#include <troupe/jobs.hpp>
+#include <troupe/kafka.hpp>
+#include <troupe/learning.hpp>
+#include <troupe/models.hpp>
+#include <troupe/pipeline.hpp>
+#include <troupe/privacy.hpp>
+#include <troupe/retraining.hpp>
+#include <troupe/serving.hpp>
+#include <troupe/tracing_grpc.hpp>
+
+#include "runtime/main/demo_command.hpp"
+#include "runtime/main/traffic_methods.hpp"
+
+namespace troupe::app {
+
+/// The pages of docs/ that are topics, by file name. CMakeLists.txt generates it.
+std::map<std::string_view, std::string_view> topic_files();
+
+program troupe_program() {
+  return {.name = "troupe",
+          .description =
+              "Runs supervised services, and finds unknown protocols and threats in traffic.",
+          .modules = {{discovery_module(), discovery_commands},
+                      {detection_module(), detection_commands},
+                      kafka_module(),
+                      {assessment_module(), assessment_commands},
+                      {learning_module(), learning_commands},
+                      retraining_module(),
+                      {serving_module(), serving_commands},
+                      inference_module(),
+                      traffic_methods_module(),
+                      grpc_module(),
+                      pipelines_module(),
+                      {models_module(), models_commands},
+                      {rollouts_module(), rollouts_commands},
+                      {tracing_module_with_grpc(), tracing_commands},
+                      {anomalies_module(), anomalies_commands},
+                      {alerts_module(), alerts_commands},
+                      {jobs_module(), jobs_commands},
+                      {privacy_module(), privacy_commands},
+                      {cluster_module(when_unconfigured::alone), cluster_commands},
+                      {store_module(), store_commands}},
+          .examples = "  troupe demo\n  troupe discover capture.pcap",
+          .topics = topic_files(),
+          .commands = {demo_command()}};
+}
+
+}  // namespace troupe::app

@@ -1,0 +1,185 @@
+#include "runtime/service/process/process_requests.hpp"
+
+#include <troupe/module/actor_base.hpp>
+#include <troupe/support/text.hpp>
+
+#include "runtime/isolation/border_codec.hpp"
+#include "runtime/service/batch_job.hpp"
+
+namespace troupe::detail {
+namespace {
+
+// Further requests stay values until the process has read these.
+constexpr std::size_t max_unsent_bytes = 256U << 10U;
+
+any_result outcome_in(const isolation::frame& arrived, const codec& type) {
+  if (arrived.kind == isolation::frame_kind::error) {
+    const auto failure = isolation::read_body<isolation::error_message>(arrived);
+    return error{failure.code, reported_text(failure.text), failure.retry_after};
+  }
+  any_result value =
+      isolation::decode(type, isolation::read_body<isolation::response_message>(arrived).payload);
+  if (value) return value;
+  return error{errc::internal,
+               concat({"the response of the worker's process is broken: ", value.error().text})};
+}
+
+}  // namespace
+
+bool process_requests::take() {
+  const bool has_any = !queue_.taken.empty();
+  std::ranges::move(queue_.taken, std::back_inserter(waiting_));
+  queue_.taken.clear();
+  return has_any;
+}
+
+void process_requests::write(time_point now) {
+  for (; !waiting_.empty() && unsent_.size() < max_unsent_bytes; waiting_.pop_front()) {
+    const std::uint64_t first = last_number_ + 1;
+    open_attempt added{std::move(waiting_.front())};
+    error problem;
+    if (service_.options.batch.max_size > 1) {
+      write_batch(added, now);
+    } else {
+      problem = write_request(*added.attempt.job, added, now);
+    }
+    if (last_number_ >= first) {
+      open_.emplace_hint(open_.end(), first, std::move(added));
+    } else {
+      report(added.attempt.ticket,
+             problem ? any_result(problem) : to_any(std::move(added.results)));
+    }
+  }
+}
+
+// The count is known only after the requests, since some may not go.
+void process_requests::write_batch(open_attempt& added, time_point now) {
+  const std::size_t offset = unsent_.size();
+  for (const auto& job : static_cast<const batch_job*>(added.attempt.job->request.get())->members) {
+    const error problem = write_request(*job, added, now);
+    if (!problem) added.unanswered.emplace(last_number_, added.results.size());
+    added.results.emplace_back(problem);
+  }
+  if (added.unanswered.empty()) return;
+  std::string head;
+  isolation::append_frame(
+      head, added.unanswered.begin()->first,
+      isolation::batch_message{static_cast<std::uint32_t>(added.unanswered.size())});
+  unsent_.insert(offset, head);
+}
+
+error process_requests::write_request(const service_job& job, open_attempt& added, time_point now) {
+  const call_attributes& attributes = or_defaults(job.attributes);
+  if (now >= job.deadline)
+    return {errc::deadline_exceeded, "the deadline had passed when the worker was free"};
+  if (attributes.cancel.stop_requested()) return {errc::cancelled, "the call was cancelled"};
+  const result<std::string> payload =
+      isolation::encode(service_.codecs.request, job.request, service_.start.max_message_bytes);
+  if (!payload) return payload.error();
+  if (job.begun) *job.begun = now;
+  isolation::request_message message{
+      .context = isolation::context_of(job.deadline, job.id, job.trace, attributes),
+      .payload = *payload,
+      .is_cancellable = attributes.cancel.stop_possible()};
+  if (fault_->next != process_fault::none)
+    message.fault = fault_->next.exchange(process_fault::none);
+  isolation::append_frame(unsent_, ++last_number_, message);
+  if (!message.is_cancellable) return {};
+  added.on_cancel.push_back(std::make_unique<std::stop_callback<std::function<void()>>>(
+      attributes.cancel, [this, post = post_, number = last_number_] {
+        post([this, number] {
+          isolation::append_frame(unsent_, number, isolation::cancel_message{});
+        });
+      }));
+  return {};
+}
+
+process_requests::open_table::const_iterator process_requests::find(std::uint64_t number) const {
+  auto found = open_.upper_bound(number);
+  if (found == open_.begin()) return open_.end();
+  --found;
+  return found->first == number || found->second.unanswered.contains(number) ? found : open_.end();
+}
+
+void process_requests::answer(const isolation::frame& arrived) {
+  if (arrived.id == 0 || arrived.id > last_number_) {
+    throw isolation::protocol_error(
+        concat({"has answered request ", std::to_string(arrived.id), ", which it never got"}));
+  }
+  const auto found = find(arrived.id);
+  if (found == open_.end()) return;  // It has expired.
+  any_result response = outcome_in(arrived, service_.codecs.response);
+  open_attempt& open = open_.erase(found, found)->second;  // the same, to be changed
+  if (!open.results.empty()) {
+    if (const auto member = open.unanswered.extract(arrived.id))
+      open.results[member.mapped()] = std::move(response);
+    if (!open.unanswered.empty()) return;
+    response = to_any(std::move(open.results));
+  }
+  report(open.attempt.ticket, std::move(response));
+  open_.erase(found);
+}
+
+void process_requests::report(const attempt_ticket& ticket, any_result response) {
+  if (response) {
+    queue_.reports.emplace_back(ended_attempt<any_value>{ticket, *std::move(response)});
+  } else {
+    queue_.reports.emplace_back(ended_attempt<caf::error>{ticket, make_error(response.error())});
+  }
+}
+
+void process_requests::expire(const isolation::child_status& status, time_point now) {
+  std::erase_if(open_, [&](const auto& entry) {
+    const auto& [number, open] = entry;
+    if (number > status.begun || number == status.running || now < open.attempt.job->deadline)
+      return false;
+    report(open.attempt.ticket, error{errc::deadline_exceeded, "no answer before the deadline"});
+    return true;
+  });
+}
+
+isolation::child_watch::sample process_requests::sample(isolation::child_status status) const {
+  if (status == isolation::child_status{}) status.running = oldest();  // It does not use its page.
+  isolation::child_watch::sample out{
+      .status = status,
+      .has_unbegun_request = !open_.empty() && open_.rbegin()->first > status.begun};
+  if (const auto running = find(status.running); running != open_.end())
+    out.running_deadline = running->second.attempt.job->deadline;
+  return out;
+}
+
+log_context process_requests::ids_of(std::uint64_t number) const {
+  const auto found = find(number);
+  if (found == open_.end()) return {};
+  return {found->second.attempt.job->id, found->second.attempt.job->trace};
+}
+
+// The crash is reported first, so that the router does not count the attempts of the others.
+caf::error process_requests::lose(std::uint64_t culprit, std::uint64_t begun,
+                                  const std::string& reason) {
+  const auto found = find(culprit);
+  caf::error crash = crash_error(std::make_exception_ptr(std::runtime_error(reason)),
+                                 ids_of(culprit).request, found != open_.end());
+  if (found != open_.end()) {
+    queue_.reports.emplace_back(ended_attempt<caf::error>{found->second.attempt.ticket, crash});
+    open_.erase(found);
+  }
+  give_back(begun);
+  return crash;
+}
+
+void process_requests::give_back(std::uint64_t begun) {
+  for (auto& [number, open] : std::exchange(open_, {})) {
+    if (service_.start.never_repeats && (number <= begun || begun == 0)) {
+      queue_.reports.emplace_back(ended_attempt<caf::error>{
+          open.attempt.ticket,
+          make_error(errc::unavailable, "the worker ended before it responded")});
+    } else {
+      queue_.taken.push_back(std::move(open.attempt));
+    }
+  }
+  std::ranges::move(waiting_, std::back_inserter(queue_.taken));
+  waiting_.clear();
+}
+
+}  // namespace troupe::detail

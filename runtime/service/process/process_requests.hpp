@@ -1,0 +1,75 @@
+#pragma once
+
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+#include "runtime/isolation/child_watch.hpp"
+#include "runtime/service/dispatcher.hpp"
+#include "runtime/service/process/process_relay.hpp"
+
+namespace troupe::detail {
+
+/// The attempts that one worker has for its process, from the dispatcher's `taken` to its `reports`. A batch is one
+/// attempt with an id for each of its requests. For the thread of its worker.
+class process_requests {
+ public:
+  /// Frames are appended to `unsent`.
+  process_requests(const process_service::setup& service, worker_queue& queue,
+                   process_relay::poster post, std::string& unsent)
+      : service_(service), queue_(queue), post_(std::move(post)), unsent_(unsent) {}
+
+  /// Takes over `taken`. Returns whether there was any.
+  bool take();
+  /// Writes waiting attempts while little is unsent.
+  void write(time_point now);
+  /// Takes a response or an error. Throws isolation::protocol_error.
+  void answer(const isolation::frame& arrived);
+  /// Ends the requests that the process has begun, has left open, and has not answered by their deadline.
+  void expire(const isolation::child_status& status, time_point now);
+  /// Adds what the requests say about the page of the process.
+  [[nodiscard]] isolation::child_watch::sample sample(isolation::child_status status) const;
+  /// The process has ended. `culprit` gets the blame, and the others go back. Returns the crash of the worker.
+  [[nodiscard]] caf::error lose(std::uint64_t culprit, std::uint64_t begun,
+                                const std::string& reason);
+  /// The same without a crash.
+  void give_back(std::uint64_t begun);
+
+  [[nodiscard]] log_context ids_of(std::uint64_t number) const;
+  [[nodiscard]] std::uint64_t oldest() const { return open_.empty() ? 0 : open_.begin()->first; }
+  [[nodiscard]] std::size_t size() const noexcept { return open_.size() + waiting_.size(); }
+  [[nodiscard]] bool has_waiting() const noexcept { return !waiting_.empty(); }
+  [[nodiscard]] bool has_sent_any() const noexcept { return last_number_ > 0; }
+
+ private:
+  struct open_attempt {
+    assigned_attempt attempt;
+    std::vector<std::unique_ptr<std::stop_callback<std::function<void()>>>> on_cancel = {};
+    // Of a batch: a result for each member, and the members that have none yet, by their ids.
+    any_results results = {};
+    std::map<std::uint64_t, std::size_t> unanswered = {};
+  };
+  using open_table = std::map<std::uint64_t, open_attempt>;  // by the first id
+
+  void write_batch(open_attempt& added, time_point now);
+  [[nodiscard]] error write_request(const service_job& job, open_attempt& added, time_point now);
+  /// Also finds a batch by any of its open ids.
+  [[nodiscard]] open_table::const_iterator find(std::uint64_t number) const;
+  void report(const attempt_ticket& ticket, any_result response);
+
+  const process_service::setup& service_;
+  worker_queue& queue_;
+  const process_relay::poster post_;
+  std::string& unsent_;
+  const std::shared_ptr<process_hub::fault_slot> fault_ = service_.node.processes->faults_of(
+      queue_.path, service_.options.isolation.max_memory_bytes > 0);
+  std::deque<assigned_attempt> waiting_;
+  open_table open_;
+  std::uint64_t last_number_ = 0;
+};
+
+}  // namespace troupe::detail

@@ -1,0 +1,231 @@
+#include "runtime/service/process/process_service.hpp"
+
+#include <troupe/module/actor_base.hpp>
+#include <troupe/support/clean_text.hpp>
+#include <troupe/support/mix.hpp>
+#include <troupe/support/text.hpp>
+
+#include "runtime/isolation/border_codec.hpp"
+#include "runtime/node/worker_process.hpp"
+#include "runtime/service/process/process_worker_actor.hpp"
+
+namespace troupe::detail {
+namespace {
+
+std::uint8_t lowest_level_of(const logger& log) {
+  std::uint8_t level = 0;
+  while (level < isolation::log_off && !log.wants(static_cast<log_level>(level))) ++level;
+  return level;
+}
+
+/// The calls of `add` and `add_version` in this process, whatever their node.
+struct addition_log {
+  std::mutex lock;
+  std::map<std::pair<std::string, std::string>, std::uint64_t> counts;
+  std::map<std::string, std::string> modules;
+
+  static addition_log& of_process() {
+    static addition_log log;
+    return log;
+  }
+};
+
+}  // namespace
+
+std::shared_ptr<process_hub> make_process_hub() { return std::make_shared<process_hub>(); }
+
+void process_hub::list(const std::string& name, listed_service added) {
+  const std::lock_guard hold(lock_);
+  std::erase_if(services_, [](const auto& entry) { return entry.second.client.expired(); });
+  services_[name] = std::move(added);
+}
+
+process_hub::listed_service process_hub::find(const std::string& name) const {
+  const std::lock_guard hold(lock_);
+  const auto found = services_.find(name);
+  return found == services_.end() ? listed_service{} : found->second;
+}
+
+std::shared_ptr<process_hub::fault_slot> process_hub::faults_of(const std::string& worker_path,
+                                                                bool has_memory_limit) {
+  auto slot = std::make_shared<fault_slot>();
+  slot->has_memory_limit = has_memory_limit;
+  const std::lock_guard hold(lock_);
+  std::erase_if(faults_, [](const auto& entry) { return entry.second.expired(); });
+  faults_[worker_path] = slot;
+  return slot;
+}
+
+std::size_t process_hub::inject(const std::function<bool(std::string_view)>& matches,
+                                process_fault fault) {
+  std::unique_lock hold(lock_);
+  const auto workers = faults_;
+  hold.unlock();
+  std::size_t count = 0;
+  for (const auto& [path, weak] : workers) {
+    const auto slot = weak.lock();
+    if (!slot || (fault == process_fault::leak && !slot->has_memory_limit) || !matches(path))
+      continue;
+    slot->next = fault;
+    ++count;
+  }
+  return count;
+}
+
+std::unique_ptr<isolation::child_process> process_service::start_process() {
+  if (!executable_) executable_ = isolation::held_executable::of_this_program();
+  std::map<std::string, std::string> variables = parts.command->variables;
+  variables.emplace(worker_order::service_variable, parts.start.service);
+  variables.emplace(worker_order::module_variable, module_of_service(parts.start.service));
+  auto process = std::make_unique<isolation::child_process>(*executable_, variables);
+  if (parts.command->has_low_priority) process->lower_priority();
+  isolation::start_message start = parts.start;
+  start.number = ++processes_;
+  start.seed = mix(parts.node.host->entropy(), start.number);
+  start.min_log_level = lowest_level_of(parts.log);
+  std::string bytes;
+  isolation::append_frame(bytes, 0, start);
+  if (process->write(bytes) != bytes.size()) throw std::runtime_error("its socket takes nothing");
+  return process;
+}
+
+std::unique_ptr<isolation::child_process> process_service::take_process() {
+  const std::lock_guard hold(lock_);
+  if (spares_.empty()) return start_process();
+  std::unique_ptr<isolation::child_process> spare = std::move(spares_.front());
+  spares_.pop_front();
+  return spare;
+}
+
+void process_service::add_spares() {
+  const std::lock_guard hold(lock_);
+  while (spares_.size() < parts.options.isolation.spares) spares_.push_back(start_process());
+}
+
+void process_service::drop_spares() {
+  const std::lock_guard hold(lock_);
+  for (auto& spare : std::exchange(spares_, {}))
+    parts.node.processes->monitor.dispose(std::move(spare), process_worker_state::stop_grace);
+}
+
+std::string process_service::objection_to(const process_hello& hello) const {
+  if (hello.protocol_version != isolation::protocol_version) {
+    return concat({"speaks version ", std::to_string(hello.protocol_version),
+                   " of the protocol, and this node version ",
+                   std::to_string(isolation::protocol_version)});
+  }
+  const std::string signature = concat({hello.request_type, " -> ", hello.response_type});
+  if (signature != parts.codecs.signature()) {
+    return concat({"has the types ", clean_text(signature.substr(0, 400)), ", and the service ",
+                   parts.codecs.signature()});
+  }
+  if (parts.options.batch.max_size > 1 && !hello.takes_batches)
+    return "takes no batches, but batch.max_size is above 1";
+  return {};
+}
+
+void process_service::count_hello() {
+  if (++hellos_ == parts.options.workers) parts.started->set({});
+}
+
+std::string count_addition(const std::string& service, const std::string& version) {
+  addition_log& additions = addition_log::of_process();
+  const std::lock_guard hold(additions.lock);
+  if (version.empty()) additions.modules[service] = module_that_adds_services();
+  const std::uint64_t count = ++additions.counts[{service, version}];
+  return count == 1 ? std::string() : std::to_string(count);
+}
+
+std::string module_of_service(const std::string& service) {
+  addition_log& additions = addition_log::of_process();
+  const std::lock_guard hold(additions.lock);
+  const auto found = additions.modules.find(service);
+  return found == additions.modules.end() ? std::string() : found->second;
+}
+
+void name_own_command(service_definition& definition, const std::string& service,
+                      const std::string& version) {
+  if (definition.command && definition.command->executable) return;
+  definition.command = std::make_shared<const held_command>(
+      held_command{.variables = {{worker_order::version_variable, version},
+                                 {worker_order::count_variable, count_addition(service, version)},
+                                 {worker_order::module_variable, module_that_adds_services()}}});
+}
+
+bool is_isolated(const service_definition& definition) {
+  return definition.options.isolated || (definition.command && definition.command->executable);
+}
+
+error check_isolation(const service_definition& definition, bool is_simulated) {
+  const auto reject = [](std::string_view reason) {
+    return error{errc::bad_config, concat({"isolated: ", reason})};
+  };
+  const service_options& options = definition.options;
+  if (!is_isolated(definition)) return {};
+  if (options.direct) return reject("not with direct");
+  if (definition.codecs.request.type == nullptr)
+    return reject("not for keyed services and singletons");
+  if (!isolation::border_codecs(definition.codecs).is_serializable()) {
+    return reject(
+        "the request and the response must be Protobuf messages, types with to_proto and "
+        "from_proto, strings or numbers");
+  }
+  if (is_simulated ? !definition.make_worker : !definition.command) {
+    return reject(is_simulated ? "a simulation starts no command; add a worker class in its place"
+                               : "only for what add or add_version has added, and for commands");
+  }
+  const service_isolation& limits = options.isolation;
+  if (limits.spares > 1000 || limits.max_message_bytes < 1024 ||
+      limits.max_message_bytes > 1U << 30U)
+    return reject("spares is at most 1000, and max_message_bytes 1 KiB to 1 GiB");
+  if (limits.max_run_time < duration{0} || limits.max_run_time > std::chrono::years(1))
+    return reject("max_run_time is 0 to one year");
+  return {};
+}
+
+void isolate(service_definition& definition, bool is_simulated) {
+  definition.options.isolated = true;
+  if (!is_simulated) return;
+  definition.make_worker =
+      [make = std::move(definition.make_worker),
+       codecs = isolation::border_codecs(definition.codecs),
+       max_bytes = definition.options.isolation.max_message_bytes](worker_context& context) {
+        return isolation::behind_codecs(make(context), codecs, max_bytes);
+      };
+}
+
+// The function keeps the service weakly, so that its spares end when its workers do.
+supervision::spawn_function process_workers(const tree_parts& parts,
+                                            const service_definition& definition,
+                                            const service_connections& connections) {
+  const service_options& options = definition.options;
+  const process_service::setup setup{
+      .command = definition.command,
+      .start = {.service = connections.site.service,
+                .version = connections.site.version,
+                .max_message_bytes = options.isolation.max_message_bytes,
+                .never_repeats = options.retries.attempts == 1,
+                .default_deadline = std::min<duration>(options.deadline, std::chrono::years(1))},
+      .options = options,
+      .codecs = isolation::border_codecs(definition.codecs),
+      .node = connections.node,
+      .calls = connections.calls,
+      .started = connections.started,
+      .log = parts.log,
+      .traces = parts.traces};
+  return [setup, running = std::make_shared<std::weak_ptr<process_service>>()](
+             supervision::spawn_context& context) {
+    const auto heir = context.heir.get<process_heir>();
+    if (!heir->service) heir->service = running->lock();
+    if (!heir->service) *running = heir->service = std::make_shared<process_service>(setup);
+    return supervision::spawn_worker<actor_base<process_worker_state>>(
+        context, placement::pool, heir,
+        worker_context{.path = context.path,
+                       .incarnation = context.incarnation.value,
+                       .stop = {},
+                       .log = {},
+                       .heir = context.heir});
+  };
+}
+
+}  // namespace troupe::detail

@@ -1,0 +1,190 @@
+// JSONL and hex lines.
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
+
+#include <lzma.h>
+#include <zstd.h>
+
+#include "tests/actors/apps/discovery/ingest/ingest_reading.hpp"
+
+namespace troupe::test {
+namespace {
+
+std::string line(const std::string& hex_digits, const std::string& more = "") {
+  return R"({"protocol":"x","hex":")" + hex_digits +
+         R"(","direction":"c2s","t":1.5,"fields":[{"hex":"ff","flow":9}],"flow":3)" + more + "}\n";
+}
+
+TEST(jsonl, lines_are_messages_of_one_group_named_by_the_file) {
+  const auto result = must_read(
+      text(line("0102") + R"({"flow":4,"t":0.25,"direction":"s2c","hex":"AABBCC"})" + "\r\n"), {},
+      "folder/dns.small.jsonl");
+  EXPECT_EQ(result.report.format, "JSONL");
+  ASSERT_EQ(result.groups.size(), 1U);
+  const auto& group = *result.groups[0];
+  EXPECT_EQ(group.name, "dns");
+  EXPECT_EQ(group.frames.kind, framing::method::preframed);
+  ASSERT_EQ(group.messages.size(), 2U);
+  EXPECT_EQ(payload_of(group, 0), hex("0102"));
+  EXPECT_EQ(payload_of(group, 1), hex("aabbcc"));
+  EXPECT_EQ(group.messages[1].source, 2U);
+  EXPECT_EQ(group.messages[1].dir, direction::server_to_client);
+  EXPECT_EQ(group.messages[1].flow, 1U);
+  EXPECT_EQ(group.messages[1].since_start, std::chrono::milliseconds(-1250));
+  EXPECT_EQ(group.flows[0].opening.size(), 1U);
+}
+
+TEST(jsonl, a_bad_line_is_rejected_with_its_number_and_the_other_lines_are_read) {
+  const std::vector<std::pair<std::string, std::string>> bad = {
+      {"{\"hex\":\"01\"\n", "not JSON"},
+      {"[1]\n", "not a JSON object"},
+      {line("0g"), "\"hex\": not a hexadecimal digit"},
+      {line("012"), "\"hex\": an odd number of digits"},
+      {line(""), "\"hex\": no bytes"},
+      {R"({"direction":"c2s","t":0,"flow":1})"
+       "\n",
+       "no key \"hex\" with a text"},
+      {R"({"hex":"01","t":0,"flow":1})"
+       "\n",
+       "no key \"direction\" with a text"},
+      {R"({"hex":"01","direction":"c2s","flow":1})"
+       "\n",
+       "no key \"t\" with a number"},
+      {R"({"hex":"01","direction":"c2s","t":0})"
+       "\n",
+       "no key \"flow\" with a number or a text"},
+      {R"({"hex":"01","direction":"up","t":0,"flow":1})"
+       "\n",
+       "\"direction\" is neither \"c2s\" nor \"s2c\""},
+      {R"({"hex":"01","direction":"c2s","t":1e300,"flow":1})"
+       "\n",
+       "\"t\" is out of range"},
+      {std::string(200, '[') + "\n", "not JSON"},
+      {std::string(100'000, '[') + "\n", "the JSON has a depth of more than 200"},
+  };
+  for (const auto& [wrong, reason] : bad) {
+    const auto result = must_read(text(line("01") + wrong + line("03")));
+    ASSERT_EQ(result.report.rejected.size(), 1U) << wrong;
+    EXPECT_EQ(result.report.rejected[0].reason, reason);
+    EXPECT_EQ(result.report.rejected[0].first_place, "line 2");
+    ASSERT_EQ(result.groups[0]->messages.size(), 2U);
+    EXPECT_EQ(result.groups[0]->messages[1].source, 3U);
+  }
+}
+
+TEST(jsonl, a_file_with_only_bad_lines_is_rejected) {
+  const auto reason = must_reject(text("{\"hex\":1}\n"));
+  EXPECT_NE(reason.find("no key \"hex\""), std::string::npos) << reason;
+  EXPECT_NE(reason.find("line 1"), std::string::npos) << reason;
+}
+
+TEST(jsonl, a_line_over_the_limit_is_skipped) {
+  const auto result =
+      must_read(text(line("01") + "{" + std::string(5'000'000, ' ') + "\n" + line("03")));
+  ASSERT_EQ(result.report.rejected.size(), 1U);
+  EXPECT_EQ(result.report.rejected[0].first_place, "line 2");
+  EXPECT_EQ(result.groups[0]->messages.size(), 2U);
+}
+
+TEST(jsonl, gzip_and_a_last_line_without_line_end_are_read) {
+  auto content = line("01") + line("02");
+  content.pop_back();
+  const auto result = must_read(gzip(text(content)));
+  EXPECT_EQ(result.report.format, "gzip, JSONL");
+  EXPECT_EQ(result.groups[0]->messages.size(), 2U);
+}
+
+TEST(packed_input, zstd_and_xz_end_at_the_limit_of_what_they_unpack_to) {
+  std::string content;
+  for (int i = 0; i < 1000; ++i) content += "55aa0102\n";
+  const bytes plain = text(content);
+  bytes zstd(1024);
+  zstd.resize(ZSTD_compress(zstd.data(), zstd.size(), plain.data(), plain.size(), 3));
+  bytes xz(1024);
+  std::size_t xz_size = 0;
+  ASSERT_EQ(lzma_easy_buffer_encode(1, LZMA_CHECK_CRC32, nullptr, plain.data(), plain.size(),
+                                    xz.data(), &xz_size, xz.size()),
+            LZMA_OK);
+  xz.resize(xz_size);
+  for (const bytes& packed : {zstd, xz}) {
+    const auto whole = must_read(packed, {.input_limit_bytes = 9000});
+    EXPECT_EQ(whole.report.problem, "");
+    EXPECT_EQ(whole.report.packets, 1000U);
+    EXPECT_EQ(must_read(packed, {.input_limit_bytes = 8999}).report.problem,
+              "over the limit of 8999 bytes");
+  }
+}
+
+TEST(logs, pieces_are_joined_although_their_bytes_count_up_and_so_satisfy_xor) {
+  std::string log;
+  for (std::size_t i = 0; i < 64; ++i) {
+    const std::size_t size = 40 + i % 4 * 10;
+    bytes frame{0x55, 0xaa, 0, static_cast<std::uint8_t>(size - 4)};
+    while (frame.size() < size) frame.push_back(static_cast<std::uint8_t>(frame.size() + size));
+    log += concat(
+        {to_hex(std::span(frame).first(20)), "\n", to_hex(std::span(frame).subspan(20)), "\n"});
+  }
+  EXPECT_EQ(must_read(text(log)).report.packets, 64U);
+}
+
+TEST(hex_lines, every_line_is_a_message_except_blank_lines_and_comments) {
+  const auto result = must_read(text("# two messages\n\n0a0B 0c\r\n\nxyz\nff"), {}, "two.txt");
+  EXPECT_EQ(result.report.format, "hex lines");
+  const auto& group = *result.groups[0];
+  EXPECT_EQ(group.name, "two");
+  ASSERT_EQ(group.messages.size(), 2U);
+  EXPECT_EQ(payload_of(group, 0), hex("0a0b0c"));
+  EXPECT_EQ(group.messages[0].source, 3U);
+  EXPECT_EQ(group.messages[1].source, 6U);
+  ASSERT_EQ(result.report.rejected.size(), 1U);
+  EXPECT_EQ(result.report.rejected[0].first_place, "line 5");
+}
+
+TEST(logs, lines_may_end_with_carriage_returns_and_follow_much_other_text) {
+  std::string log;
+  for (int i = 0; i < 5000; ++i) log += "the device is booting\r";
+  for (int i = 0; i < 2; ++i) log += "Tx: 55 aa 01 02\rRx: 55 aa 03 04\r";
+  EXPECT_EQ(must_read(text(log)).report.read_as,
+            "hex log, 5004 lines (5000 without bytes), directions from Tx/Rx, no times");
+}
+
+TEST(hex_lines, prose_is_rejected) {
+  EXPECT_NE(must_reject(text("Dear reader,\nthis is no capture.\n")).find("not a capture"),
+            std::string::npos);
+}
+
+TEST(texts, a_message_over_the_limit_is_truncated_and_the_rest_is_counted) {
+  ingest_options options;
+  options.message_limit_bytes = 100;
+  const auto result = must_read(text(line(std::string(300, 'a'))), options);
+  EXPECT_EQ(result.groups[0]->messages[0].size, 100U);
+  ASSERT_EQ(result.groups[0]->unused.size(), 1U);
+  EXPECT_EQ(result.groups[0]->unused[0].bytes, 50U);
+}
+
+TEST(texts, an_opening_over_its_budget_is_counted) {
+  ingest_options options;
+  options.opening_budget_bytes = 3;
+  const auto result = must_read(text(line("0102") + line("0304")), options);
+  const auto& group = *result.groups[0];
+  EXPECT_EQ(group.messages.size(), 2U);
+  EXPECT_EQ(group.flows[0].opening.size(), 1U);
+  ASSERT_EQ(group.unused.size(), 1U);
+  EXPECT_EQ(group.unused[0].bytes, 2U);
+  EXPECT_EQ(group.unused[0].first_place, "line 2");
+}
+
+TEST(texts, a_text_over_its_budget_is_sampled) {
+  std::string content;
+  for (int i = 0; i < 1000; ++i) content += line("0102");
+  ingest_options options;
+  options.group_budget_messages = 10;
+  const auto result = must_read(text(content), options);
+  EXPECT_EQ(result.groups[0]->messages.size(), 10U);
+  EXPECT_EQ(result.groups[0]->messages_seen, 1000U);
+  EXPECT_EQ(result.groups[0]->unused[0].messages, 990U);
+  EXPECT_EQ(result.groups[0]->unused[0].first_place.rfind("line ", 0), 0U);
+}
+
+}  // namespace
+}  // namespace troupe::test
