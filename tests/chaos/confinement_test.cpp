@@ -19,6 +19,7 @@
 #include <fstream>
 
 #include "tests/support/contains.hpp"
+#include "tests/support/paths.hpp"
 #include "tests/support/temporary_folder.hpp"
 
 namespace troupe::test {
@@ -101,7 +102,7 @@ TEST_F(a_simulation_with_the_settings_of_production, erases_nothing_in_redis) {
 TEST_F(a_simulation_with_the_settings_of_production,
        has_no_feed_listener_or_exporter_and_reaches_no_chat) {
   const watched_port taken(SOCK_DGRAM);
-  settings.config_folder = TROUPE_SOURCE_DIR "/config";
+  settings.config_folder = source_path("config");
   settings.of<kafka_settings>().brokers = outside.address();
   settings.of<detection_settings>() = {.netflow = taken.address(), .topic = "flows"};
   settings.of<llm_settings>().url = outside.address("http://");
@@ -116,7 +117,7 @@ TEST_F(a_simulation_with_the_settings_of_production,
 }
 
 TEST_F(a_simulation_with_the_settings_of_production, detects_in_a_source_beside_its_inputs) {
-  settings.config_folder = TROUPE_SOURCE_DIR "/config";
+  settings.config_folder = source_path("config");
   settings.of<kafka_settings>().brokers = outside.address();
   settings.of<detection_settings>() = {.netflow = "0", .topic = "flows", .logs = {"conn.log"}};
   simulation world(setup);
@@ -145,7 +146,7 @@ TEST_F(a_simulation_with_the_settings_of_production, detects_in_a_source_beside_
 
 TEST(a_pipeline_into_detection, is_drained_by_the_stop_of_a_real_node) {
   options settings;
-  settings.config_folder = TROUPE_SOURCE_DIR "/config";
+  settings.config_folder = source_path("config");
   settings.log.level = "error";
   settings.node.drain_time = 60s;
   node host(settings, {detection_module()});

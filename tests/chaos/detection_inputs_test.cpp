@@ -19,6 +19,7 @@
 #include "runtime/apps/detection/streams/flow_stream.hpp"
 #include "runtime/apps/detection/streams/netflow_listener.hpp"
 #include "tests/support/contains.hpp"
+#include "tests/support/paths.hpp"
 #include "tests/support/temporary_folder.hpp"
 
 namespace troupe::detection {
@@ -59,7 +60,7 @@ class simulated_detection : public testing::Test {
  protected:
   static simulation_options setup() {
     simulation_options out;
-    out.settings.config_folder = TROUPE_SOURCE_DIR "/config";
+    out.settings.config_folder = source_path("config");
     out.settings.of<detection_settings>() = {
         .netflow = "2055", .topic = "flows", .logs = {"conn.log"}};
     out.settings.of<privacy_settings>().wait = 3s;

@@ -6,6 +6,7 @@
 #include "chaos/cli/workloads.hpp"
 #include "chaos/engine/runner/simulate.hpp"
 #include "chaos/engine/scenario/scenario_reader.hpp"
+#include "tests/support/paths.hpp"
 #include "tests/support/sample_size.hpp"
 
 namespace troupe::chaos {
@@ -13,7 +14,7 @@ namespace {
 
 std::vector<std::string> shipped() {
   std::vector<std::string> out;
-  const std::filesystem::path folder(TROUPE_SOURCE_DIR "/chaos/scenarios");
+  const std::filesystem::path folder(source_path("chaos/scenarios"));
   for (const auto& entry : std::filesystem::directory_iterator(folder)) {
     if (entry.path().extension() == ".yaml") out.push_back(entry.path().stem().string());
   }
@@ -24,7 +25,7 @@ std::vector<std::string> shipped() {
 class a_shipped_scenario : public ::testing::TestWithParam<std::string> {};
 
 TEST_P(a_shipped_scenario, passes) {
-  const auto file = TROUPE_SOURCE_DIR "/chaos/scenarios/" + GetParam() + ".yaml";
+  const auto file = source_path("chaos/scenarios/") + GetParam() + ".yaml";
   const auto read = load_scenario(file, shipped_workloads());
   ASSERT_TRUE(read) << read.error().text;
   const auto& shipped_scenario = *read;

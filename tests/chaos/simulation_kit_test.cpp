@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "tests/chaos/shop.hpp"
+#include "tests/support/paths.hpp"
 
 namespace troupe::test {
 namespace {
@@ -339,7 +340,7 @@ int run_main(std::vector<const char*> arguments) {
 
 TEST(chaos_main, plays_scenario_files_and_random_faults_with_the_services_of_a_program) {
   testing::internal::CaptureStdout();
-  EXPECT_EQ(run_main({"simulate", TROUPE_SOURCE_DIR "/chaos/scenarios/one_worker_crash.yaml"}), 0);
+  EXPECT_EQ(run_main({"simulate", source_path("chaos/scenarios/one_worker_crash.yaml")}), 0);
   EXPECT_EQ(run_main({"swarm", "--seeds", "20"}), 0);
   EXPECT_EQ(run_main({"explain", "crash"}), 0);
   const auto text = testing::internal::GetCapturedStdout();
@@ -351,10 +352,10 @@ TEST(chaos_main, plays_scenario_files_and_random_faults_with_the_services_of_a_p
 TEST(chaos_main, explains_wrong_usage) {
   testing::internal::CaptureStderr();
   EXPECT_EQ(run_main({"explain", "crush"}), 2);
-  EXPECT_EQ(run_main({"simulate", TROUPE_SOURCE_DIR "/chaos/scenarios/one_worker_crash.yaml",
-                      "--seed", "-1"}),
-            2);
-  EXPECT_EQ(run_main({"simulate", TROUPE_SOURCE_DIR "/README.md"}), 2);
+  EXPECT_EQ(
+      run_main({"simulate", source_path("chaos/scenarios/one_worker_crash.yaml"), "--seed", "-1"}),
+      2);
+  EXPECT_EQ(run_main({"simulate", source_path("README.md")}), 2);
   EXPECT_NE(testing::internal::GetCapturedStderr().find("crush"), std::string::npos);
 }
 

@@ -5,7 +5,7 @@
 function(troupe_fuzzer name)
   cmake_parse_arguments(arg "" "" "SOURCES;LIBRARIES" ${ARGN})
   troupe_executable(${name} SOURCES ${arg_SOURCES} LIBRARIES ${arg_LIBRARIES})
-  target_compile_definitions(${name} PRIVATE TROUPE_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+  target_link_libraries(${name} PRIVATE troupe_test_paths)
   target_link_options(${name} PRIVATE -fsanitize=fuzzer)
 endfunction()
 

@@ -10,6 +10,7 @@
 #include <troupe/tables/series.hpp>
 #include <troupe/tables/table.hpp>
 #include "tests/support/contains.hpp"
+#include "tests/support/paths.hpp"
 
 namespace troupe::tables {
 namespace {
@@ -55,13 +56,13 @@ TEST(saved_text, a_file_that_is_no_text_is_named) {
 }
 
 TEST(saved_text, a_file_is_read_up_to_its_limit_and_no_further) {
-  const std::string path = TROUPE_SOURCE_DIR "/LICENSE";
+  const std::string path = source_path("LICENSE");
   const std::size_t size = read_file(path, 1U << 20U, "a licence")->size();
   EXPECT_TRUE(read_file(path, size, "a licence"));
   EXPECT_EQ(read_file(path, size - 1, "a licence").error().code, errc::too_large);
   EXPECT_TRUE(contains(error_of(read_file("/dev/zero", 1U << 20U, "a licence")),
                        "more than 1 MiB, the size limit of a licence"));
-  EXPECT_TRUE(contains(error_of(read_file(TROUPE_SOURCE_DIR, 9, "a licence")), "cannot be read"));
+  EXPECT_TRUE(contains(error_of(read_file(source_path(), 9, "a licence")), "cannot be read"));
 }
 
 TEST(numbers, a_cell_with_one_reading_needs_no_decimal_mark) {

@@ -5,6 +5,8 @@
 #include <array>
 #include <vector>
 
+#include "tests/support/paths.hpp"
+
 namespace troupe::structure {
 namespace {
 
@@ -38,7 +40,7 @@ source_tree module_with(std::string_view text, const char* path = "runtime/modul
 TEST(module_rules, hold_in_this_tree) {
   std::vector<allowance> allowances(real_waits.begin(), real_waits.end());
   allowances.insert(allowances.end(), older_mutexes.begin(), older_mutexes.end());
-  const std::string problems = problems_in(read_tree(TROUPE_SOURCE_DIR), allowances);
+  const std::string problems = problems_in(read_tree(source_path()), allowances);
   EXPECT_TRUE(problems.empty()) << problems;
 }
 

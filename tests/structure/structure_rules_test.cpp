@@ -7,6 +7,8 @@
 #include <fstream>
 #include <string>
 
+#include "tests/support/paths.hpp"
+
 namespace troupe::structure {
 namespace {
 
@@ -17,7 +19,7 @@ constexpr std::array<exemption, 0> untested_cores{};
 constexpr std::array<exemption, 0> long_files{};
 
 const source_tree& this_tree() {
-  static const source_tree tree = read_tree(TROUPE_SOURCE_DIR);
+  static const source_tree tree = read_tree(source_path());
   return tree;
 }
 
@@ -233,8 +235,7 @@ TEST(structure_rules, an_include_across_the_border_of_discovery_is_found) {
             "runtime/apps/discovery/x.cpp:1");
   EXPECT_EQ(location("runtime/node/x.cpp", "actors/apps/discovery/y.hpp"), "runtime/node/x.cpp:1");
   EXPECT_EQ(location("runtime/apps/discovery/x.cpp", "actors/apps/discovery/y.hpp"), "");
-  EXPECT_EQ(location("runtime/cli/x.cpp", "runtime/apps/discovery/y.hpp"),
-            "runtime/cli/x.cpp:1");
+  EXPECT_EQ(location("runtime/cli/x.cpp", "runtime/apps/discovery/y.hpp"), "runtime/cli/x.cpp:1");
   EXPECT_EQ(location("runtime/apps/discovery/cli/x.cpp", "runtime/cli/y.hpp"), "");
 }
 

@@ -13,12 +13,13 @@
 #include "actors/apps/discovery/pipeline/statistics/statistics.hpp"
 #include "tests/actors/apps/discovery/pipeline/grammar/labelled_traffic.hpp"
 #include "tests/integration/exports/tools.hpp"
+#include "tests/support/paths.hpp"
 #include "tests/support/shipped_grammar.hpp"
 
 namespace troupe {
 namespace {
 
-const std::filesystem::path labelled_folder = TROUPE_SOURCE_DIR "/../shared/data";
+const std::filesystem::path labelled_folder = source_path("../shared/data");
 
 std::vector<export_case> labelled_cases() {
   std::vector<std::filesystem::path> files;

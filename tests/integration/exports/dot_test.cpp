@@ -3,6 +3,7 @@
 #include "actors/apps/discovery/pipeline/formats/state_machine.hpp"
 #include "actors/apps/discovery/pipeline/parser/parser.hpp"
 #include "tests/integration/exports/export_case.hpp"
+#include "tests/support/paths.hpp"
 
 namespace troupe {
 namespace {
@@ -17,7 +18,7 @@ std::size_t count_of(const std::string& text, std::string_view part) {
 
 TEST(dot_export, graphviz_draws_every_state_and_every_transition) {
   const auto folder = fresh_folder("dot");
-  auto cases = inferred_cases(TROUPE_SOURCE_DIR "/tests/captures", 200);
+  auto cases = inferred_cases(source_path("tests/captures"), 200);
   for (auto& test_case : hand_made_cases())
     cases.push_back(std::move(test_case));  // with names that need escaping
   for (const auto& test_case : cases) {

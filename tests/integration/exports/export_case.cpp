@@ -13,6 +13,7 @@
 #include "actors/apps/discovery/pipeline/statistics/statistics.hpp"
 #include "tests/actors/apps/discovery/pipeline/parser/builders.hpp"
 #include "tests/actors/apps/discovery/pipeline/parser/random_formats.hpp"
+#include "tests/support/paths.hpp"
 #include "tests/support/shipped_grammar.hpp"
 
 namespace troupe {
@@ -271,7 +272,7 @@ std::string run_tool(const std::string& command) {
 }
 
 std::string fresh_folder(const std::string& name) {
-  const auto folder = std::filesystem::path(TROUPE_BINARY_DIR) / "exports" / name;
+  const auto folder = std::filesystem::path(binary_path()) / "exports" / name;
   std::filesystem::remove_all(folder);
   std::filesystem::create_directories(folder);
   return folder.string();

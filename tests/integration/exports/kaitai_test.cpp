@@ -1,6 +1,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/integration/exports/tools.hpp"
+#include "tests/support/paths.hpp"
 
 namespace troupe {
 namespace {
@@ -16,7 +17,7 @@ TEST(kaitai_export, random_formats_compile_and_read_the_same_leaves) {
 }
 
 TEST(kaitai_export, formats_inferred_from_captures_compile_and_read_the_same_leaves) {
-  expect_equal(inferred_cases(TROUPE_SOURCE_DIR "/tests/captures", 60), check_with_kaitai,
+  expect_equal(inferred_cases(source_path("tests/captures"), 60), check_with_kaitai,
                "kaitai_inferred");
 }
 

@@ -7,17 +7,18 @@
 #include "actors/apps/discovery/pipeline/parser/kaitai_export.hpp"
 #include "actors/apps/discovery/pipeline/parser/parser.hpp"
 #include "tests/integration/exports/tools.hpp"
+#include "tests/support/paths.hpp"
 
 namespace troupe {
 namespace {
 
 using nlohmann::json;
 
-const std::string source_folder = TROUPE_SOURCE_DIR "/tests/integration/exports";
+const std::string source_folder = source_path("tests/integration/exports");
 
 /// Installs the compiler and runtime that package-lock.json names, once for each build folder.
 std::string module_folder() {
-  const std::filesystem::path folder = std::filesystem::path(TROUPE_BINARY_DIR) / "exports_modules";
+  const std::filesystem::path folder = std::filesystem::path(binary_path()) / "exports_modules";
   std::filesystem::create_directories(folder);
   run_tool("flock '" + folder.string() + "/lock' sh '" + source_folder + "/install.sh' '" +
            source_folder + "' '" + folder.string() + "' 1>&2");

@@ -3,6 +3,7 @@
 #include "actors/apps/discovery/pipeline/parser/lua_export.hpp"
 #include "tests/actors/apps/discovery/pipeline/parser/builders.hpp"
 #include "tests/integration/exports/tools.hpp"
+#include "tests/support/paths.hpp"
 
 namespace troupe {
 namespace {
@@ -33,7 +34,7 @@ TEST(lua_export, random_formats_dissect_into_the_same_leaves) {
 }
 
 TEST(lua_export, formats_inferred_from_captures_dissect_into_the_same_leaves) {
-  expect_equal(inferred_cases(TROUPE_SOURCE_DIR "/tests/captures", 60), check_with_tshark,
+  expect_equal(inferred_cases(source_path("tests/captures"), 60), check_with_tshark,
                "lua_inferred");
 }
 

@@ -3,6 +3,7 @@
 #include "actors/apps/discovery/pipeline/parser/scapy_export.hpp"
 #include "tests/actors/apps/discovery/pipeline/parser/builders.hpp"
 #include "tests/integration/exports/tools.hpp"
+#include "tests/support/paths.hpp"
 
 namespace troupe {
 namespace {
@@ -18,7 +19,7 @@ TEST(scapy_export, random_formats_load_and_read_the_same_leaves) {
 }
 
 TEST(scapy_export, formats_inferred_from_captures_load_and_read_the_same_leaves) {
-  expect_equal(inferred_cases(TROUPE_SOURCE_DIR "/tests/captures", 60), check_with_scapy,
+  expect_equal(inferred_cases(source_path("tests/captures"), 60), check_with_scapy,
                "scapy_inferred");
 }
 

@@ -6,6 +6,7 @@
 #include "actors/apps/discovery/pipeline/parser/parser.hpp"
 #include "actors/apps/discovery/pipeline/parser/scapy_export.hpp"
 #include "tests/integration/exports/tools.hpp"
+#include "tests/support/paths.hpp"
 
 namespace troupe {
 namespace {
@@ -77,9 +78,9 @@ std::vector<tool_verdict> check_with_scapy(const std::vector<export_case>& cases
     lines += line.dump() + '\n';
   }
   write_file(folder + "/cases", lines);
-  const auto answers = run_tool("/usr/bin/python3 '" TROUPE_SOURCE_DIR
-                                "/tests/integration/exports/scapy_driver.py' < '" +
-                                folder + "/cases'");
+  const auto answers =
+      run_tool("/usr/bin/python3 '" +
+               source_path("tests/integration/exports/scapy_driver.py' < '") + folder + "/cases'");
   return check_lines(cases, answers, [](const export_case& test_case, const std::string& line) {
     return check_case(without_escapes(test_case), json::parse(line));
   });

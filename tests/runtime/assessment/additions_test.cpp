@@ -16,6 +16,8 @@
 #include <future>
 #include <sstream>
 
+#include "tests/support/paths.hpp"
+
 namespace troupe {
 namespace {
 
@@ -24,14 +26,14 @@ using namespace std::chrono_literals;
 options options_with_shipped_models() {
   options settings;
   settings.log.level = "off";
-  settings.config_folder = TROUPE_SOURCE_DIR "/config";
+  settings.config_folder = source_path("config");
   settings.compute.priority = "normal";
   return settings;
 }
 
 discovery_request request_to_explain(duration budget = 60s) {
   discovery_request request;
-  request.input = read_capture(TROUPE_SOURCE_DIR "/tests/captures/modbus_poll.pcap")->groups.at(0);
+  request.input = read_capture(source_path("tests/captures/modbus_poll.pcap"))->groups.at(0);
   request.budget = budget;
   request.explain = true;
   return request;
@@ -132,7 +134,7 @@ TEST(additions, a_module_of_the_program_adds_its_own_members_if_they_are_json) {
 TEST(a_classifier, names_flows_without_a_node_as_configured_or_as_a_version) {
   options settings = options_with_shipped_models();
   const classifier_ptr configured = *configured_classifier(settings);
-  std::ifstream file(TROUPE_SOURCE_DIR "/config/models/classifier.model", std::ios::binary);
+  std::ifstream file(source_path("config/models/classifier.model"), std::ios::binary);
   const model_files files{{"model", (std::ostringstream() << file.rdbuf()).str()}};
   const traffic_group_ptr group = request_to_explain().input;
   const flow& first = group->flows.at(0);
@@ -142,7 +144,7 @@ TEST(a_classifier, names_flows_without_a_node_as_configured_or_as_a_version) {
   EXPECT_EQ(configured->namer()(start), of_version(start));
   EXPECT_THROW(of_version({group->l4, first.opening}), std::out_of_range);
   EXPECT_EQ(classifier_version({{"model", "other bytes"}}).error().code, errc::bad_input);
-  EXPECT_EQ(*configured_grammar_file(settings), TROUPE_SOURCE_DIR "/config/models/grammar.model");
+  EXPECT_EQ(*configured_grammar_file(settings), source_path("config/models/grammar.model"));
   settings.models.classifier = settings.models.grammar = "";
   EXPECT_EQ(*configured_classifier(settings), nullptr);
   EXPECT_EQ(configured_grammar_file(settings).error().code, errc::bad_config);
@@ -188,7 +190,7 @@ class simulated_additions : public testing::Test {
     return {.settings = settings};
   }
   std::string ask(const std::string& addition) {
-    std::ifstream file(TROUPE_SOURCE_DIR "/tests/captures/modbus_poll.pcap", std::ios::binary);
+    std::ifstream file(source_path("tests/captures/modbus_poll.pcap"), std::ios::binary);
     const auto response = world.request(
         "n", {.method = "POST",
               .path = "/v1/discover",

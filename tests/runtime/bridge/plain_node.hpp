@@ -12,6 +12,8 @@
 #include <string>
 #include <vector>
 
+#include "tests/support/paths.hpp"
+
 namespace troupe::test {
 
 /// A process of plain_caf_node.cpp. The destructor kills it.
@@ -19,7 +21,7 @@ class plain_node {
  public:
   explicit plain_node(std::vector<std::string> arguments = {}, std::uint16_t wanted_port = 0) {
     arguments.insert(arguments.begin(),
-                     {TROUPE_BINARY_DIR "/bin/plain_caf_node", std::to_string(wanted_port)});
+                     {binary_path("bin/plain_caf_node"), std::to_string(wanted_port)});
     std::vector<char*> pointers(arguments.size() + 1);
     for (std::size_t i = 0; i < arguments.size(); ++i) pointers[i] = arguments[i].data();
     std::array<int, 2> ends{};

@@ -6,6 +6,7 @@
 #include <troupe/discovery.hpp>
 #include "tests/runtime/cli/cli_run.hpp"
 #include "tests/support/contains.hpp"
+#include "tests/support/paths.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -19,7 +20,7 @@ TEST(cache_command, save_writes_the_cache_of_a_node_to_a_file_that_warms_another
     settings.models.classifier.clear();
     settings.http.enabled = true;
     settings.http.port = 0;
-    settings.config_folder = TROUPE_SOURCE_DIR "/config";
+    settings.config_folder = source_path("config");
     settings.http.token_file = folder.path("troupe/token");
     cli_world world;
     world.environment["XDG_STATE_HOME"] = folder.path("");

@@ -11,6 +11,7 @@
 
 #include "runtime/cli/command_line.hpp"
 #include "runtime/main/troupe_program.hpp"
+#include "tests/support/paths.hpp"
 
 namespace troupe::cli {
 
@@ -21,8 +22,8 @@ cli_outcome run_cli(const std::vector<std::string>& arguments, const cli_world& 
   console io{.out = out, .err = err};
   io.environment = world.environment;
   io.out_is_terminal = world.out_is_terminal;
-  io.program_folder = TROUPE_BINARY_DIR "/bin";
-  io.environment.try_emplace("TROUPE_CONFIG_DIR", TROUPE_SOURCE_DIR "/config");
+  io.program_folder = binary_path("bin");
+  io.environment.try_emplace("TROUPE_CONFIG_DIR", source_path("config"));
   if (!world.signal.empty()) {
     io.poll_signal = [name = world.signal,
                       left = world.polls_before_signal]() mutable -> std::optional<std::string> {

@@ -6,6 +6,7 @@
 #include "runtime/main/troupe_program.hpp"
 #include "tests/runtime/cli/cli_run.hpp"
 #include "tests/support/contains.hpp"
+#include "tests/support/paths.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -62,7 +63,7 @@ TEST(common_flags, a_result_that_a_full_device_has_not_taken_is_a_failure) {
 }
 
 TEST(common_flags, the_reference_lists_the_commands_as_they_are_declared) {
-  const std::string page = content_of(TROUPE_SOURCE_DIR "/docs/reference/command_line.md");
+  const std::string page = content_of(source_path("docs/reference/command_line.md"));
   EXPECT_TRUE(page.substr(page.find("\n### ")) == run_cli({"help", "--reference"}).out)
       << "replace the end of docs/reference/command_line.md by `troupe help --reference`";
 }
@@ -87,7 +88,7 @@ class common_flags_at_work : public testing::Test {
 
   temporary_folder folder;
   cli_world world{.environment = {{"XDG_STATE_HOME", folder.path("state")},
-                                  {"TROUPE_CONFIG_DIR", TROUPE_SOURCE_DIR "/config"},
+                                  {"TROUPE_CONFIG_DIR", source_path("config")},
                                   {"TROUPE__STORE__FILE", folder.path("store")},
                                   {"TROUPE__LOG__LEVEL", "off"}}};
 };

@@ -15,6 +15,7 @@
 #include "tests/actors/trees/small_model.hpp"
 #include "tests/runtime/http/raw_client.hpp"
 #include "tests/support/contains.hpp"
+#include "tests/support/paths.hpp"
 #include "tests/support/token_file.hpp"
 
 namespace troupe::test {
@@ -44,7 +45,7 @@ class a_serving_node : public testing::Test {
   }
   static std::string capture(const std::string& name) {
     std::ostringstream bytes;
-    bytes << std::ifstream(TROUPE_SOURCE_DIR "/tests/captures/" + name, std::ios::binary).rdbuf();
+    bytes << std::ifstream(source_path("tests/captures/") + name, std::ios::binary).rdbuf();
     return bytes.str();
   }
 
@@ -54,7 +55,7 @@ class a_serving_node : public testing::Test {
     options out;
     out.log.level = "off";
     out.models.classifier.clear();
-    out.config_folder = TROUPE_SOURCE_DIR "/config";
+    out.config_folder = source_path("config");
     out.store.file = token_.folder + "/store";
     out.http.enabled = true;
     out.http.port = 0;

@@ -3,6 +3,7 @@
 #include <troupe/discovery.hpp>
 #include "tests/runtime/cli/cli_run.hpp"
 #include "tests/support/contains.hpp"
+#include "tests/support/paths.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -11,7 +12,7 @@ options serving() {
   options settings;
   settings.log.level = "off";
   settings.models.classifier.clear();
-  settings.config_folder = TROUPE_SOURCE_DIR "/config";
+  settings.config_folder = source_path("config");
   settings.http.enabled = true;
   settings.http.port = 0;
   settings.node.name = "anna";

@@ -6,6 +6,7 @@
 #include "tests/actors/apps/discovery/pipeline/grammar/device_traffic.hpp"
 #include "tests/runtime/cli/cli_run.hpp"
 #include "tests/support/contains.hpp"
+#include "tests/support/paths.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -74,7 +75,7 @@ TEST(stored_format, a_file_without_a_format_is_rejected_and_named) {
 
 TEST(stored_format, a_group_without_a_stored_format_is_reported_and_the_others_are_refined) {
   const temporary_folder folder;
-  const std::string capture = TROUPE_SOURCE_DIR "/tests/captures/dns.pcap";
+  const std::string capture = source_path("tests/captures/dns.pcap");
   const auto stored = folder.path("a.json");
   ASSERT_EQ(
       run_cli({"discover", "--format", "json", "--group", "UDP/15353", "-o", stored, capture}).code,

@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <fstream>
 
+#include "tests/support/paths.hpp"
+
 using namespace std::chrono_literals;
 
 namespace troupe {
@@ -187,7 +189,7 @@ TEST_F(config_loading, the_folder_is_the_named_one_then_the_variables_then_the_f
 }
 
 TEST_F(config_loading, the_source_trees_folder_is_found_from_a_build_tree_inside_it) {
-  const fs::path source(TROUPE_SOURCE_DIR);
+  const fs::path source(source_path());
   const auto candidates = config_folders_beside(source / "build" / "release" / "bin");
   const auto found = find_config_folder(std::nullopt, std::nullopt, candidates);
   EXPECT_EQ(*found, source / "config");
@@ -195,7 +197,7 @@ TEST_F(config_loading, the_source_trees_folder_is_found_from_a_build_tree_inside
 }
 
 TEST_F(config_loading, the_shipped_environments_are_valid) {
-  request_.folder = fs::path(TROUPE_SOURCE_DIR) / "config";
+  request_.folder = fs::path(source_path()) / "config";
   for (const auto* environment : {"development", "production"}) {
     request_.environment = environment;
     EXPECT_EQ(rejection(), "");

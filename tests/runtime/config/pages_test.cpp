@@ -7,6 +7,7 @@
 #include <troupe/load_options.hpp>
 #include "runtime/config/keys.hpp"
 #include "tests/runtime/config/expect_page.hpp"
+#include "tests/support/paths.hpp"
 
 namespace troupe {
 
@@ -16,7 +17,7 @@ TEST(config_pages, default_yaml_matches_the_table_of_keys) {
 
 TEST(config_pages, default_yaml_sets_every_key_to_the_built_in_value) {
   config_request request;
-  request.folder = std::filesystem::path(TROUPE_SOURCE_DIR) / "config";
+  request.folder = std::filesystem::path(source_path()) / "config";
   const auto result = load_options(request);
   ASSERT_TRUE(result) << result.error().text;
   const auto& loaded = *result;

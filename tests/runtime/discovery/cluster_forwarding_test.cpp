@@ -11,6 +11,7 @@
 #include "messages/discovery/forwarding.pb.h"
 #include "runtime/apps/discovery/discovery_module.hpp"
 #include "runtime/drivers/cluster/cluster_module.hpp"
+#include "tests/support/paths.hpp"
 #include "tests/support/temporary_folder.hpp"
 
 namespace troupe::detail {
@@ -346,7 +347,7 @@ TEST(forwarding_headers, are_sent_by_a_discovery_node_only_in_a_cluster) {
   const test::temporary_folder folder;
   const auto headers_with = [&](const cluster_section& cluster) {
     auto settings = settings_of("alpha", folder, cluster);
-    settings.config_folder = TROUPE_SOURCE_DIR "/config";
+    settings.config_folder = source_path("config");
     settings.models.classifier.clear();
     const discovery_node node(settings);
     const http_request request{.parameters = {{"deadline_ms", "40000"}},

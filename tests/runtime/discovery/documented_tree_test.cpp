@@ -8,6 +8,7 @@
 
 #include <troupe/discovery.hpp>
 #include "tests/runtime/discovery/node_requests.hpp"
+#include "tests/support/paths.hpp"
 
 namespace troupe::detail {
 namespace {
@@ -18,7 +19,7 @@ using paths = std::set<std::string>;
 /// one child, three columns deeper than its parent. Children that exist "only if" something is
 /// configured are left out.
 paths drawn_paths() {
-  std::ifstream page(TROUPE_SOURCE_DIR "/docs/design/architecture.md");
+  std::ifstream page(source_path("docs/design/architecture.md"));
   paths out;
   std::vector<std::string> parents;
   bool in_picture = false;

@@ -14,6 +14,7 @@
 #include "runtime/sla_report/status_json.hpp"
 #include "tests/runtime/http/raw_client.hpp"
 #include "tests/support/contains.hpp"
+#include "tests/support/paths.hpp"
 #include "tests/support/shipped_grammar.hpp"
 #include "tests/support/token_file.hpp"
 
@@ -28,7 +29,7 @@ options serving(std::uint16_t port = 0) {
   options settings;
   settings.log.level = "off";
   settings.models.classifier.clear();
-  settings.config_folder = TROUPE_SOURCE_DIR "/config";
+  settings.config_folder = source_path("config");
   settings.http.enabled = true;
   settings.http.port = port;
   settings.http.token_file = token.path;
@@ -47,7 +48,7 @@ node_parts real_stages() {
 }
 
 std::string capture() {
-  std::ifstream file(TROUPE_SOURCE_DIR "/tests/captures/modbus_poll.pcap", std::ios::binary);
+  std::ifstream file(source_path("tests/captures/modbus_poll.pcap"), std::ios::binary);
   std::ostringstream out;
   out << file.rdbuf();
   return std::move(out).str();

@@ -8,6 +8,7 @@
 #include "runtime/apps/discovery/models.hpp"
 #include "tests/runtime/discovery/cache/scripted_server.hpp"
 #include "tests/support/contains.hpp"
+#include "tests/support/paths.hpp"
 #include "tests/support/temporary_folder.hpp"
 
 namespace troupe::detail {
@@ -16,7 +17,7 @@ namespace {
 class configured_parts : public testing::Test {
  protected:
   configured_parts() {
-    settings.config_folder = TROUPE_SOURCE_DIR "/config";
+    settings.config_folder = source_path("config");
     settings.models.classifier.clear();
   }
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "chaos/discovery/world/discovery_core.hpp"
+#include "tests/support/paths.hpp"
 #include "tests/support/shipped_grammar.hpp"
 
 namespace troupe::detail {
@@ -13,7 +14,7 @@ inline options quiet() {
   options settings;
   settings.log.level = "off";
   settings.models.classifier.clear();
-  settings.config_folder = TROUPE_SOURCE_DIR "/config";
+  settings.config_folder = source_path("config");
   settings.compute.priority = "normal";
   return settings;
 }

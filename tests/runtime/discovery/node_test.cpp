@@ -17,6 +17,7 @@
 #include "chaos/discovery/world/discovery_core.hpp"
 #include "runtime/node/health.hpp"
 #include "tests/runtime/discovery/node_requests.hpp"
+#include "tests/support/paths.hpp"
 
 namespace troupe::detail {
 namespace {
@@ -52,8 +53,8 @@ TEST(node, does_not_start_without_its_grammar_model_and_names_key_and_file) {
   settings.models.grammar = "no_such.model";
   EXPECT_EQ(start_error_of(settings), "models.grammar: " + settings.config_folder +
                                           "/models/no_such.model: cannot open the grammar model");
-  settings.models.grammar = TROUPE_SOURCE_DIR "/config/models/classifier.model";
-  EXPECT_NE(start_error_of(settings).find("models.grammar: " TROUPE_SOURCE_DIR), std::string::npos);
+  settings.models.grammar = source_path("config/models/classifier.model");
+  EXPECT_NE(start_error_of(settings).find("models.grammar: " + source_path()), std::string::npos);
   settings.models.grammar.clear();
   EXPECT_TRUE(start_error_of(settings).starts_with("models.grammar: no grammar model"));
   settings = quiet();

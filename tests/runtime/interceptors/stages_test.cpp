@@ -14,6 +14,7 @@
 #include "tests/runtime/interceptors/scripted.hpp"
 #include "tests/runtime/service/quiet_node.hpp"
 #include "tests/support/contains.hpp"
+#include "tests/support/paths.hpp"
 
 namespace troupe::test {
 namespace {
@@ -55,7 +56,7 @@ class stage_guard final : public interceptor {
 TEST(intercepted_stages, see_the_attributes_of_a_request_and_survive_an_interceptor_that_throws) {
   options settings = quiet();
   settings.models.classifier.clear();
-  settings.config_folder = TROUPE_SOURCE_DIR "/config";
+  settings.config_folder = source_path("config");
   settings.http.enabled = true;
   settings.http.port = 0;
   settings.discovery.deadline = long_time;
@@ -64,8 +65,8 @@ TEST(intercepted_stages, see_the_attributes_of_a_request_and_survive_an_intercep
       settings,
       {discovery_module(), define_module<stage_watch>("watch").interceptor<stage_guard>("guard")});
   std::ostringstream capture;
-  capture << std::ifstream(TROUPE_SOURCE_DIR "/tests/captures/modbus_poll.pcap", std::ios::binary)
-                 .rdbuf();
+  capture
+      << std::ifstream(source_path("tests/captures/modbus_poll.pcap"), std::ios::binary).rdbuf();
   const auto discover = [&](const std::string& key) {
     return http::send_request(server.http_port(), "POST", "/v1/discover",
                               "Content-Type: application/vnd.tcpdump.pcap\r\n"

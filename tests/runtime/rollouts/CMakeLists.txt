@@ -4,7 +4,6 @@ troupe_test(rollouts_test SOURCES versions_test.cpp registry_test.cpp cluster_ro
   LIBRARIES troupe_alerts troupe_models troupe_serving troupe_simulation troupe_cluster troupe_protobuf LABELS chaos TIMEOUT 600)
 troupe_executable(rollouts_test_pricing SOURCES next_pricing.cpp LIBRARIES troupe_rollouts troupe_protobuf)
 add_dependencies(rollouts_test rollouts_test_pricing)
-target_compile_definitions(rollouts_test PRIVATE TROUPE_NEXT_PRICING="$<TARGET_FILE:rollouts_test_pricing>")
 
 # The program of tests/integration/operations/canary_test.mjs.
 troupe_executable(rollouts_test_shop SOURCES shop.cpp

@@ -12,6 +12,7 @@
 #include "runtime/modules/rollouts/code_folders.hpp"
 #include "runtime/modules/rollouts/message_changes.hpp"
 #include "tests/runtime/rollouts/simulated_shop.hpp"
+#include "tests/support/paths.hpp"
 #include "tests/support/temporary_folder.hpp"
 
 namespace troupe::test {
@@ -50,7 +51,7 @@ class a_node_with_code_folders : public testing::Test {
   /// See next_pricing.cpp for the letters.
   void install(const std::string& version, char letter) const {
     const files::path staged = code_ / "pricing" / ".staged";
-    files::copy_file(TROUPE_NEXT_PRICING, staged);
+    files::copy_file(binary_path("bin/rollouts_test_pricing"), staged);
     std::ofstream(staged, std::ios::app) << letter;
     files::rename(staged, code_ / "pricing" / version);
   }

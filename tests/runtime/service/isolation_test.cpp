@@ -16,9 +16,10 @@
 #include "runtime/isolation/child_process.hpp"
 #include "runtime/isolation/frames.hpp"
 #include "runtime/isolation/output_lines.hpp"
+#include "tests/support/paths.hpp"
 #include "tests/support/temporary_folder.hpp"
 
-#define ISOLATED_SHOP TROUPE_BINARY_DIR "/bin/isolated_shop"
+std::string shop_program() { return binary_path("bin/isolated_shop"); }
 
 namespace troupe::test::isolated {
 namespace {
@@ -76,11 +77,11 @@ class worker_process : public testing::Test {
   }
   text_service add_shop(const std::string& name, service_options chosen = {}) {
     chosen.isolation.spares = 0;
-    return add_process<std::string, std::string>(node_, name, {ISOLATED_SHOP}, chosen);
+    return add_process<std::string, std::string>(node_, name, {shop_program()}, chosen);
   }
   static process_command bad_child(const std::string& mode = {}, const std::string& marker = {}) {
     return {"/usr/bin/python3",
-            {"-IS", TROUPE_SOURCE_DIR "/tests/runtime/service/bad_child.py", mode, marker}};
+            {"-IS", source_path("tests/runtime/service/bad_child.py"), mode, marker}};
   }
   template <class Request = std::string>
   std::string start_failure(const process_command& command,
@@ -123,7 +124,7 @@ TEST_F(worker_process,
 TEST_F(worker_process, the_log_has_the_signal_and_a_stack_even_if_the_stack_has_overflowed) {
   EXPECT_FALSE(add_shop("shop", {.retries = {.attempts = 1}}).call("overflow", 1min));
   EXPECT_TRUE(log_->gets("reason=its process died of SIGSEGV stack=/"));
-  EXPECT_TRUE(log_->gets(" | " ISOLATED_SHOP "("));
+  EXPECT_TRUE(log_->gets(" | " + shop_program() + "("));
 }
 
 TEST_F(worker_process, the_context_errors_logs_spans_and_calls_cross_the_border) {
@@ -199,7 +200,7 @@ TEST_F(worker_process, a_crash_in_a_batch_poisons_only_its_request) {
 TEST_F(worker_process, workers_keep_their_code_when_the_executable_is_replaced) {
   const temporary_folder folder;
   const std::string path = folder / "shop";
-  std::filesystem::copy_file(ISOLATED_SHOP, path);
+  std::filesystem::copy_file(shop_program(), path);
   const auto shop =
       add_process<std::string, std::string>(node_, "shop", {path}, {.isolation = {.spares = 0}});
   std::filesystem::remove(path);
@@ -247,7 +248,7 @@ TEST_F(worker_process, add_throws_with_the_reason_if_a_process_does_not_start) {
   EXPECT_TRUE(has_part(start_failure({"/no/such/file"}), "/no/such/file: No such file"));
   EXPECT_TRUE(has_part(start_failure<std::vector<int>>(bad_child()), "must be Protobuf messages"));
   EXPECT_TRUE(has_part(start_failure(bad_child(), {.direct = true}), "not with direct"));
-  EXPECT_EQ(probe_process({ISOLATED_SHOP}, "inner/patient", 1min)->request_type, "bytes");
+  EXPECT_EQ(probe_process({shop_program()}, "inner/patient", 1min)->request_type, "bytes");
   EXPECT_TRUE(
       has_part(probe_process(bad_child("import"), "bad", 1min).error().text, "no_such_module"));
 }
@@ -301,7 +302,7 @@ TEST(simulated_border, a_request_that_is_too_large_fails_alone_in_its_batch) {
 
 std::string output_of_shop(const std::string& arguments) {
   std::string out;
-  FILE* const program = ::popen((ISOLATED_SHOP " " + arguments).c_str(), "r");
+  FILE* const program = ::popen((shop_program() + " " + arguments).c_str(), "r");
   for (int letter = 0; (letter = std::fgetc(program)) != EOF;)
     out.push_back(static_cast<char>(letter));
   return ::pclose(program) == 0 ? out : out + "failed";
@@ -316,7 +317,7 @@ TEST(isolated_program, segfaults_loops_and_leaks_fail_no_innocent_call_and_leave
 }
 
 TEST(isolated_program, a_busy_worker_and_its_fork_end_when_the_node_is_killed) {
-  FILE* const program = ::popen("exec " ISOLATED_SHOP " hold", "r");
+  FILE* const program = ::popen(("exec " + shop_program() + " hold").c_str(), "r");
   std::array<pid_t, 3> pids{};
   ASSERT_EQ(std::fscanf(program, "%d %d %d", &pids[0], &pids[1], &pids[2]), 3);
   std::vector<isolation::descriptor> ends;

@@ -10,6 +10,7 @@
 
 #include <troupe/options.hpp>
 #include "runtime/sla_report/prometheus_rules.hpp"
+#include "tests/support/paths.hpp"
 
 namespace troupe::sla_report {
 namespace {
@@ -89,7 +90,7 @@ TEST_F(sla_rules, promtool_accepts_the_rules_of_every_kind_of_objective) {
 }
 
 TEST_F(sla_rules, the_shipped_rule_file_matches_the_built_in_objectives) {
-  std::ifstream stream(fs::path(TROUPE_SOURCE_DIR) / "config/alerts/objectives.yaml");
+  std::ifstream stream(fs::path(source_path()) / "config/alerts/objectives.yaml");
   std::ostringstream shipped;
   shipped << stream.rdbuf();
   EXPECT_EQ(shipped.str(), prometheus_rules(built_in_objectives()))

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "tests/runtime/telemetry/all_metrics.hpp"
+#include "tests/support/paths.hpp"
 
 namespace troupe::telemetry {
 namespace {
@@ -29,7 +30,7 @@ names_and_types defined() {
 /// Reads the table rows of the form "| `name` | type | question |". Those of the other modules are
 /// checked by tests/integration/docs/pages_test.py.
 names_and_types documented() {
-  std::ifstream page(TROUPE_SOURCE_DIR "/docs/reference/metrics.md");
+  std::ifstream page(source_path("docs/reference/metrics.md"));
   names_and_types found;
   for (std::string line; std::getline(page, line) && line != "## Other modules";) {
     if (!line.starts_with("| `")) continue;

@@ -15,6 +15,7 @@
 #include "actors/apps/explanation/flow_explainer.hpp"
 #include "actors/apps/explanation/question_explainer.hpp"
 #include "tests/actors/apps/discovery/pipeline/classifier/toy_flows.hpp"
+#include "tests/support/paths.hpp"
 
 namespace troupe::explanation {
 namespace {
@@ -118,15 +119,15 @@ TEST(recurrent_gradients, agree_with_finite_differences) {
 explanation_context shipped_context() {
   static const explanation_context context{
       std::make_shared<classifier::classifier_model>(
-          *classifier::load_model(TROUPE_SOURCE_DIR "/config/models/classifier.model")),
+          *classifier::load_model(source_path("config/models/classifier.model"))),
       std::make_shared<grammar::grammar_model>(
-          *grammar::load_grammar_model(TROUPE_SOURCE_DIR "/config/models/grammar.model"))};
+          *grammar::load_grammar_model(source_path("config/models/grammar.model")))};
   return context;
 }
 
 struct discovered_capture {
   explicit discovered_capture(const std::string& name, quality_mode mode = quality_mode::fast)
-      : group(read_capture(TROUPE_SOURCE_DIR "/tests/captures/" + name, {})->groups.front()) {
+      : group(read_capture(source_path("tests/captures/") + name, {})->groups.front()) {
     answer.mode = mode;
     answer.found.protocol =
         std::make_shared<classification>(classifier::classify(*context.classifier, *group, {}));

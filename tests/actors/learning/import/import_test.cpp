@@ -4,6 +4,7 @@
 
 #include "actors/learning/import/finding_file.hpp"
 #include "tests/support/contains.hpp"
+#include "tests/support/paths.hpp"
 #include "tests/support/temporary_folder.hpp"
 
 namespace troupe::learning {
@@ -21,7 +22,7 @@ struct an_import : testing::Test {
 
   import_report sample(const char* name) {
     return *read_finding_file(
-        fmt::format("{}/tests/fuzz/seeds/fuzz_findings/{}", TROUPE_SOURCE_DIR, name), 77, keep);
+        fmt::format("{}/tests/fuzz/seeds/fuzz_findings/{}", source_path(), name), 77, keep);
   }
 
   [[nodiscard]] std::string rules() const {

@@ -12,6 +12,7 @@
 #include "runtime/apps/discovery/name_trainer.hpp"
 #include "runtime/apps/discovery/wire/discover_body.hpp"
 #include "runtime/modules/learning/retraining/training_set.hpp"
+#include "tests/support/paths.hpp"
 #include "tests/support/temporary_folder.hpp"
 
 namespace troupe::retraining {
@@ -90,7 +91,7 @@ TEST(a_request_from_cpp, has_its_findings_kept_in_the_project_of_the_node) {
   const test::temporary_folder folder;
   options settings;
   settings.log.level = "off";
-  settings.config_folder = TROUPE_SOURCE_DIR "/config";
+  settings.config_folder = source_path("config");
   settings.store.file = folder / "store.sqlite";
   settings.of<learning_settings>() = {.enabled = true, .project = "doors"};
   const node host(settings, {discovery_module(), assessment_module(), learning_module(),

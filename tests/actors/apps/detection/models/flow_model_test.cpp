@@ -7,6 +7,7 @@
 
 #include "actors/apps/detection/models/forest_learner.hpp"
 #include "tests/actors/trees/small_model.hpp"
+#include "tests/support/paths.hpp"
 
 namespace troupe::detection {
 namespace {
@@ -30,9 +31,9 @@ TEST(flow_model, a_model_with_other_features_or_without_probabilities_is_rejecte
 }
 
 TEST(flow_model, the_shipped_models_fit_the_features_and_cannot_be_swapped) {
-  EXPECT_TRUE(flow_model::load("ddos", TROUPE_SOURCE_DIR "/config/models/ddos.model"));
-  EXPECT_TRUE(flow_model::load("malware", TROUPE_SOURCE_DIR "/config/models/malware.model"));
-  EXPECT_FALSE(flow_model::load("malware", TROUPE_SOURCE_DIR "/config/models/ddos.model"));
+  EXPECT_TRUE(flow_model::load("ddos", source_path("config/models/ddos.model")));
+  EXPECT_TRUE(flow_model::load("malware", source_path("config/models/malware.model")));
+  EXPECT_FALSE(flow_model::load("malware", source_path("config/models/ddos.model")));
 }
 
 TEST(flow_forest, abstains_until_it_is_fitted_and_then_finds_an_outlier) {

@@ -6,6 +6,7 @@
 
 #include <fstream>
 
+#include "tests/support/paths.hpp"
 #include "tests/support/temporary_folder.hpp"
 
 namespace troupe::detection {
@@ -152,8 +153,8 @@ TEST(rule_file, a_rule_that_can_just_fire_has_no_warning) {
 }
 
 TEST(rule_file, each_label_of_the_shipped_classifier_is_a_known_protocol) {
-  const std::string card = *tables::read_text_file(TROUPE_SOURCE_DIR "/config/models/classifier.md",
-                                                   1U << 20U, "a card");
+  const std::string card =
+      *tables::read_text_file(source_path("config/models/classifier.md"), 1U << 20U, "a card");
   std::string labels = card.substr(card.find("## Labels\n") + 10);
   std::erase_if(labels, [](char c) { return c == '\n' || c == '.'; });
   labels.replace(labels.find("FTP_CONTROL"), 11, "ftp");

@@ -5,6 +5,7 @@
 #include <troupe/support/text.hpp>
 
 #include "actors/apps/detection/rules/rule_file.hpp"
+#include "tests/support/paths.hpp"
 
 namespace troupe::detection {
 namespace {
@@ -14,7 +15,7 @@ TEST(validator_hook,
   options settings;
   settings.log.level = "off";
   settings.models.classifier.clear();
-  settings.config_folder = TROUPE_SOURCE_DIR "/config";
+  settings.config_folder = source_path("config");
   settings.compute.priority = "normal";
   discovery_node node(settings);
   discovery_request request;

@@ -6,11 +6,12 @@
 #include <sstream>
 
 #include "tests/actors/apps/discovery/ingest/ingest_reading.hpp"
+#include "tests/support/paths.hpp"
 
 namespace troupe::test {
 namespace {
 
-const std::filesystem::path data = TROUPE_SOURCE_DIR "/../shared/data";
+const std::filesystem::path data = source_path("../shared/data");
 
 TEST(texts, every_message_of_the_discovery_data_is_read) {
   const auto folder = data / "discovery";

@@ -1,5 +1,6 @@
 // Reads the captures of real servers in tests/captures.
 #include "tests/actors/apps/discovery/ingest/ingest_reading.hpp"
+#include "tests/support/paths.hpp"
 
 namespace troupe::test {
 namespace {
@@ -24,8 +25,7 @@ TEST(recorded_captures, each_service_is_one_group_with_its_framing) {
   };
   for (const auto& expected : all) {
     SCOPED_TRACE(expected.file);
-    const auto answer = read_capture(
-        std::string(TROUPE_SOURCE_DIR "/tests/captures/") + expected.file + ".pcap", {});
+    const auto answer = read_capture(source_path("tests/captures/") + expected.file + ".pcap", {});
     ASSERT_TRUE(answer);
     const auto& result = *answer;
     EXPECT_TRUE(result.report.rejected.empty());

@@ -8,5 +8,5 @@ troupe_test(classifier_data_test SOURCES classifier_data_test.cpp
 
 if(TROUPE_BUILD_BENCH)
   troupe_executable(classifier_eval SOURCES classifier_eval.cpp LIBRARIES troupe_core_classifier troupe_core_ingest)
-  target_compile_definitions(classifier_eval PRIVATE TROUPE_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+  target_link_libraries(classifier_eval PRIVATE troupe_test_paths)
 endif()

@@ -11,6 +11,7 @@
 #include "actors/apps/discovery/pipeline/classifier/generic_text.hpp"
 #include "actors/apps/discovery/pipeline/classifier/model_file.hpp"
 #include "tests/actors/apps/discovery/pipeline/classifier/real_flows.hpp"
+#include "tests/support/paths.hpp"
 
 namespace troupe::classifier {
 namespace {
@@ -52,7 +53,7 @@ TEST_F(labelled_traffic, flows_of_unseen_sources_are_named_correctly_or_not_at_a
 }
 
 TEST_F(labelled_traffic, the_shipped_model_names_most_of_its_training_flows_correctly) {
-  const auto loaded = load_model(TROUPE_SOURCE_DIR "/config/models/classifier.model");
+  const auto loaded = load_model(source_path("config/models/classifier.model"));
   ASSERT_TRUE(loaded) << loaded.error().text;
   flow_classifier classifier(*loaded);
   std::size_t right = 0;

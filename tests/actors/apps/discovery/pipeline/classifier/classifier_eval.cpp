@@ -9,6 +9,7 @@
 
 #include "actors/apps/discovery/pipeline/classifier/model_file.hpp"
 #include "tests/actors/apps/discovery/pipeline/classifier/real_flows.hpp"
+#include "tests/support/paths.hpp"
 
 namespace {
 
@@ -28,7 +29,7 @@ double best_seconds(const Work& work) {
 }  // namespace
 
 int main() {
-  const std::string path = TROUPE_SOURCE_DIR "/config/models/classifier.model";
+  const std::string path = source_path("config/models/classifier.model");
   const auto loaded = troupe::classifier::load_model(path);
   const auto captures = troupe::classifier::read_labelled_captures();
   if (!loaded) {

@@ -8,13 +8,12 @@
 #include <troupe/discovery/capture.hpp>
 #include <troupe/result.hpp>
 #include "actors/apps/discovery/pipeline/classifier/labelled_folder.hpp"
+#include "tests/support/paths.hpp"
 
 namespace troupe::classifier {
 
 /// The folder of the labelled captures. It is next to the repository, not part of it.
-inline std::string labelled_captures() {
-  return TROUPE_SOURCE_DIR "/../shared/data/classification";
-}
+inline std::string labelled_captures() { return source_path("../shared/data/classification"); }
 
 inline bool has_labelled_captures() {
   return std::filesystem::exists(labelled_captures() + "/flows.tsv");

@@ -6,4 +6,4 @@ troupe_test(validator_test
 
 troupe_executable(validator_score SOURCES validator_score.cpp
   LIBRARIES troupe_core_grammar troupe_core_statistics troupe_core_validator troupe_core_grammar_training)
-target_compile_definitions(validator_score PRIVATE TROUPE_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+target_link_libraries(validator_score PRIVATE troupe_test_paths)
