@@ -4,11 +4,14 @@ import http.client
 import json
 import pathlib
 import re
-import socket
 import subprocess
+import sys
 import tempfile
 import time
 import urllib.parse
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "tests/support"))
+from free_port import free_port  # noqa: E402
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 CAPTURE = ROOT / "tests/captures/modbus_poll.pcap"
@@ -31,11 +34,6 @@ def wait_for(condition, pause=0.02):
                 return
         time.sleep(pause)
     raise TimeoutError("a server did not reach the expected state")
-
-
-def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        return listener.getsockname()[1]
 
 
 class Bench(contextlib.ExitStack):

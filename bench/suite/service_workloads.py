@@ -67,7 +67,7 @@ async def http_client(bed: Testbed) -> Call:
 
 
 async def redis(bed: Testbed) -> Call:
-    port = borrow("bench/http/servers.py").free_port()
+    port = borrow("tests/support/free_port.py").free_port()
     await bed.start("Ready to accept", "redis-server", "--bind", "127.0.0.1", "--port", str(port), "--save", "")
     node = await suite_node(bed, "plain", {"cache.redis_port": port, "cache.redis_timeout": "10s",
                                            "services.work.cache.tier": "redis", "services.work.cache.time_to_live": "1h"})

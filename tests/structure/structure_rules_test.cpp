@@ -71,6 +71,7 @@ TEST(structure_rules, the_engine_and_the_kit_of_chaos_include_no_module) {
 TEST(structure_rules, an_include_of_a_module_in_the_engine_or_the_kit_is_found) {
   const auto is_found = [](const char* path, const std::string& target) {
     const auto line = "#include " + target + "\n";
+#include "tests/support/temporary_folder.hpp"
     return !chaos_engine_knows_no_module(tree_of({{path, line.c_str()}})).empty();
   };
   for (const auto* target :
@@ -252,8 +253,8 @@ TEST(structure_rules, a_header_without_pragma_once_is_found) {
 
 TEST(structure_rules, the_tree_is_read_from_disk_without_builds_and_binaries) {
   namespace fs = std::filesystem;
-  const auto root = fs::path(testing::TempDir()) / "troupe_structure_rules";
-  fs::remove_all(root);
+  const test::temporary_folder folder;
+  const fs::path root = folder / "tree";
   fs::create_directories(root / "actors" / "sla");
   fs::create_directories(root / "build");
   std::ofstream(root / "actors" / "sla" / "x.hpp") << "#pragma once\nstd::atomic<int> shared;\n";
@@ -262,7 +263,6 @@ TEST(structure_rules, the_tree_is_read_from_disk_without_builds_and_binaries) {
   const auto tree = read_tree(root);
   EXPECT_EQ(tree.size(), 1U);
   EXPECT_EQ(only_location(banned_words(tree)), "actors/sla/x.hpp:2");
-  fs::remove_all(root);
 }
 
 }  // namespace

@@ -4,3 +4,7 @@ target_link_libraries(troupe_virtual_time INTERFACE troupe_base GTest::gtest)
 
 # packet_builder: builds packets and capture files in memory.
 troupe_library(troupe_test_packets SOURCES packet_builder.cpp LIBRARIES troupe_messages GTest::gtest ZLIB::ZLIB)
+
+troupe_executable(free_port_holder SOURCES free_port_holder.cpp)
+add_test(NAME support.free_port COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/free_port_test.py $<TARGET_FILE:free_port_holder>)
+set_tests_properties(support.free_port PROPERTIES LABELS integration TIMEOUT 120)

@@ -1,11 +1,10 @@
 // What the Collector decodes from the export of a node must be what the node has kept.
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
 import fs from 'node:fs';
-import net from 'node:net';
 import path from 'node:path';
 import test from 'node:test';
 import { capture, eventually, program, startNode, startProcess, temporaryFolder } from '../../integration/operations/running_node.mjs';
+import { freePort } from '../../support/free_port.mjs';
 
 const trace = '4bf92f3577b34da6a3ce929d0e0e4736';
 
@@ -13,14 +12,6 @@ function saved(text, mode) {
   const file = path.join(temporaryFolder(), 'file');
   fs.writeFileSync(file, text, { mode });
   return file;
-}
-
-async function freePort() {
-  const server = net.createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address();
-  await once(server.close(), 'close');
-  return port;
 }
 
 // The Collector leaves out what is empty.

@@ -1,14 +1,18 @@
 """Three brokers of Apache Kafka on loopback, each also a controller. KAFKA_JARS is the folder with their jars."""
 
 import base64
-import contextlib
 import os
 import socket
 import subprocess
+import sys
 from ctypes import POINTER, Structure, byref, c_char_p, c_int, c_int32, c_size_t, c_void_p
+from pathlib import Path
 
 from mock_cluster import Clients, Handle, call, succeed
 from running_node import eventually
+
+sys.path.append(str(Path(__file__).resolve().parents[2] / 'support'))
+from free_port import free_port  # noqa: E402
 
 JAVA = ['setpriv', '--pdeathsig', 'KILL', 'java', '-Xmx256m', '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC',
         '-Djava.net.preferIPv4Stack=true', '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn',
@@ -63,24 +67,12 @@ class Metadata(Structure):
     _fields_ = [('broker_count', c_int), ('brokers', c_void_p), ('count', c_int), ('topics', POINTER(TopicMetadata))]
 
 
-def free_ports(count):
-    """They lie below those that the system gives to clients, so that none takes the port of a killed broker."""
-    ports = []
-    for port in range(20_000 + os.getpid() % 500 * count, 32_000):
-        with contextlib.suppress(OSError), socket.create_server(('127.0.0.1', port)):
-            ports.append(port)
-        if len(ports) == count:
-            return ports
-    raise OSError('too few ports are free')
-
-
 class Brokers(Clients):
     """`folder` gets their data and logs, and tls.crt and tls.key, which serve brokers and clients alike."""
 
     def __init__(self, folder):
         self.folder, self.brokers, self.processes = folder, range(3), {}
-        ports = iter(free_ports(len(self.brokers) * len(PROTOCOLS)))
-        self.listeners = {name: [f'127.0.0.1:{next(ports)}' for _ in self.brokers] for name in PROTOCOLS}
+        self.listeners = {name: [f'127.0.0.1:{free_port()}' for _ in self.brokers] for name in PROTOCOLS}
         self.run('openssl', 'req', '-x509', '-newkey', 'rsa:2048', '-nodes', '-keyout', 'tls.key', '-out', 'tls.crt',
                  '-subj', '/CN=localhost', '-addext', 'subjectAltName=IP:127.0.0.1,DNS:localhost')
         (folder / 'tls.pem').write_text((folder / 'tls.key').read_text() + (folder / 'tls.crt').read_text())

@@ -13,16 +13,18 @@ import contextlib
 import os
 import re
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
 import time
 from pathlib import Path
 
+sys.path.append(str(Path(__file__).resolve().parents[2] / "support"))
+from free_port import free_port  # noqa: E402
+
 ROOT = Path(__file__).resolve().parents[3]
 END = "the command has ended with"
-PATIENCE_SECONDS = 30
+PATIENCE_SECONDS = 60
 
 
 def steps_of(page):
@@ -43,11 +45,6 @@ def shows(shown, printed, varying):
     pattern = "".join(r"(?:.*\n)*" if line == "...\n" else ".*".join(map(re.escape, line.split("...")))
                       for line in normalized(shown, varying))
     return re.fullmatch(pattern, "".join(normalized(printed, varying))) is not None
-
-
-def free_ports():
-    with socket.create_server(("127.0.0.1", 0)) as cluster, socket.create_server(("127.0.0.1", 0)) as http:
-        return {"7000": str(cluster.getsockname()[1]), "8080": str(http.getsockname()[1])}
 
 
 @contextlib.contextmanager
@@ -89,7 +86,7 @@ def check(shell, command, shown, varying, repeats):
 
 
 def main(page, *programs):
-    ports = free_ports()
+    ports = {"7000": str(free_port()), "8080": str(free_port())}
     text = re.sub(r"(?<=127\.0\.0\.1:)(7000|8080)\b", lambda port: ports[port.group()], Path(page).read_text("utf-8"))
     steps = list(steps_of(text))
     assert steps, f"{page} has no commands"
@@ -97,7 +94,7 @@ def main(page, *programs):
         asks_node = re.search(r"(teashop|troupe) (cluster|trace|alerts|rollout|open)", command)
         assert "--node" in command or not asks_node, f"name the node: {command}"
     signal.signal(signal.SIGALRM, lambda *_: sys.exit("a command does not end"))
-    signal.alarm(6 * PATIENCE_SECONDS)
+    signal.alarm(4 * PATIENCE_SECONDS)
     with shell_with(map(Path, programs), ports["8080"]) as shell:
         for step in steps:
             check(shell, *step)

@@ -4,15 +4,8 @@ import { once } from 'node:events';
 import fs from 'node:fs';
 import net from 'node:net';
 import test from 'node:test';
+import { freePort } from '../../support/free_port.mjs';
 import { eventually, run, startNode, startProcess, temporaryFolder } from './running_node.mjs';
-
-async function freePort() {
-  const server = net.createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address();
-  await once(server.close(), 'close');
-  return port;
-}
 
 async function startRedis(context, ...args) {
   const port = await freePort();

@@ -7,6 +7,7 @@ import os from 'node:os';
 import path from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { freePort } from '../../support/free_port.mjs';
 
 export const program = process.env.TROUPE_PROGRAM;
 export const source = file => fileURLToPath(new URL(`../../../${file}`, import.meta.url));
@@ -79,7 +80,8 @@ export async function startNode(context, yaml = '{}', executable = program) {
 
 /** Starts a node with this section `cluster`, on any free port unless that says otherwise. */
 export async function startMember(context, name, cluster = {}, more = {}, executable = program) {
-  const node = await startNode(context, JSON.stringify({ node: { name }, cluster: { listen: '127.0.0.1:0', ...cluster }, ...more }), executable);
+  const listen = `127.0.0.1:${await freePort()}`; // Members go on dialling a killed one, and must not reach another test.
+  const node = await startNode(context, JSON.stringify({ node: { name }, cluster: { listen, ...cluster }, ...more }), executable);
   const view = async () => JSON.parse((await node.call('/v1/cluster')).text);
   return Object.assign(node, {
     view,

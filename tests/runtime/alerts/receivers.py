@@ -7,21 +7,20 @@ import hmac
 import http.server
 import json
 import re
-import socket
 import ssl
 import subprocess
+import sys
 import threading
 import time
+from pathlib import Path
 
 from aiosmtpd.controller import Controller
 from aiosmtpd.smtp import AuthResult
 
+sys.path.append(str(Path(__file__).resolve().parents[2] / "support"))
+from free_port import free_port  # noqa: E402
+
 SECRET = "sesame0123456789abcdef0123456789"
-
-
-def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        return listener.getsockname()[1]
 
 
 class Handler(http.server.BaseHTTPRequestHandler):

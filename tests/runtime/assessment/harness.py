@@ -4,10 +4,14 @@ import os
 import socket
 import struct
 import subprocess
+import sys
 import tempfile
 import time
 import unittest
 from pathlib import Path
+
+sys.path.append(str(Path(__file__).resolve().parents[2] / "support"))
+from free_port import free_port  # noqa: E402, F401
 
 ROOT = Path(__file__).resolve().parents[3]
 TROUPE = os.environ.get("TROUPE", str(ROOT / "build/release/bin/troupe"))
@@ -47,11 +51,6 @@ def pcap(flows, tcp=True):
         struct.pack("<IIII", *divmod(index * 10_000, 10**6), len(each), len(each)) + each
         for index, each in enumerate(packets)
     )
-
-
-def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        return listener.getsockname()[1]
 
 
 def is_listening(port):

@@ -12,6 +12,7 @@
 #include "tests/runtime/bridge/order.hpp"
 #include "tests/runtime/bridge/plain_node.hpp"
 #include "tests/support/contains.hpp"
+#include "tests/support/free_port.hpp"
 #include "tests/support/temporary_folder.hpp"
 
 namespace troupe {
@@ -109,7 +110,7 @@ INSTANTIATE_TEST_SUITE_P(bridged, with_and_without_tls, testing::Bool());
 TEST_P(with_and_without_tls, both_sides_call_each_other_over_restarts_of_the_plain_node) {
   caf_bridge bridge(settings);
   const std::uint16_t port = bridge.publish(prices, {}, patience);
-  std::optional<plain_node> plain(std::in_place, files);
+  std::optional<plain_node> plain(std::in_place, files, test::free_port());
   const std::uint16_t plain_port = plain->port();
   const text_service echo = remote(bridge, {.port = plain_port});
   for (int restart = 0; restart < 3; ++restart) {
@@ -127,7 +128,7 @@ TEST_P(with_and_without_tls, both_sides_call_each_other_over_restarts_of_the_pla
 
 TEST_P(with_and_without_tls, both_sides_call_each_other_over_restarts_of_troupe) {
   const plain_node plain(files);
-  std::uint16_t port = 0;
+  std::uint16_t port = test::free_port();
   for (int restart = 0; restart < 3; ++restart) {
     {
       caf_bridge bridge(settings);
@@ -280,7 +281,7 @@ TEST_F(bridged, the_errors_of_a_plain_actor_get_codes_and_its_silence_ends_at_th
 
 TEST_F(bridged, the_breaker_opens_while_the_plain_node_is_down) {
   caf_bridge bridge(settings);
-  const std::uint16_t port = plain_node().port();
+  const std::uint16_t port = test::free_port();
   const text_service echo =
       remote(bridge, {.port = port}, {.breaker = {.minimum_calls = 3, .open_time = 10min}});
   for (int call = 0; call < 3; ++call) EXPECT_PRED2(contains, ask(echo), "cannot connect");

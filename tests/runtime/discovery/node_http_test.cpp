@@ -14,6 +14,7 @@
 #include "runtime/sla_report/status_json.hpp"
 #include "tests/runtime/http/raw_client.hpp"
 #include "tests/support/contains.hpp"
+#include "tests/support/free_port.hpp"
 #include "tests/support/paths.hpp"
 #include "tests/support/shipped_grammar.hpp"
 #include "tests/support/token_file.hpp"
@@ -161,10 +162,7 @@ TEST(node_http, identifies_its_process_to_a_chaos_harness_only_if_allowed_and_wi
 }
 
 TEST(node_http, while_the_tree_starts_http_reports_live_but_not_ready) {
-  const auto free_port = [] {
-    detail::discovery_core temporary(serving(), real_stages());
-    return temporary.http_port();
-  }();
+  const std::uint16_t free_port = test::free_port();
   auto parts = real_stages();
   std::once_flag once;
   int ready = 0;

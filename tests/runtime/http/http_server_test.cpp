@@ -10,6 +10,7 @@
 #include "runtime/telemetry/memory_log.hpp"
 #include "tests/runtime/http/raw_client.hpp"
 #include "tests/support/contains.hpp"
+#include "tests/support/free_port.hpp"
 
 namespace troupe::http {
 namespace {
@@ -156,6 +157,7 @@ TEST_F(http_serving,
 
 TEST_F(http_serving, a_stop_closes_the_port_and_waits_for_the_response_in_progress) {
   auto held = hold_next();
+  section_.port = test::free_port();
   const auto port = start();
   std::jthread stopper;
   raw_client client(port);
@@ -170,8 +172,8 @@ TEST_F(http_serving, a_stop_closes_the_port_and_waits_for_the_response_in_progre
 
 TEST_F(http_serving, a_stop_answers_for_a_late_handler_whose_responder_outlives_the_server) {
   auto held = hold_next();
-  section_.port = start();
-  raw_client client(section_.port);
+  section_.port = test::free_port();
+  raw_client client(start());
   client.send(post);
   const auto [request, respond] = held.get();
   server_->stop(1ms);
@@ -186,6 +188,7 @@ TEST_F(http_serving, a_hundred_stops_under_load_truncate_no_response_and_leak_no
   const auto open_descriptors = [] {
     return std::distance(std::filesystem::directory_iterator("/proc/self/fd"), {});
   };
+  section_.port = test::free_port();
   const auto before = open_descriptors();
   for (int round = 0; round < 100; ++round) {
     const auto port = start();

@@ -8,23 +8,17 @@ import json
 import os
 import re
 import shutil
-import socket
 import sqlite3
 import subprocess
+import sys
 import urllib.error
 import urllib.request
+from pathlib import Path
 
 from running_node import Node, arguments_of, eventually, run
 
-RESERVATIONS = []
-
-
-def free_port():
-    """The port stays bound, so that no other test draws it. A server that sets SO_REUSEADDR can still listen there."""
-    RESERVATIONS.append(reservation := socket.socket())
-    reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-    reservation.bind(('127.0.0.1', 0))
-    return reservation.getsockname()[1]
+sys.path.append(str(Path(__file__).resolve().parents[2] / 'support'))
+from free_port import free_port  # noqa: E402
 
 
 def pattern_of(subject):

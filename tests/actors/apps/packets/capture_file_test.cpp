@@ -7,6 +7,7 @@
 #include <fstream>
 
 #include "tests/actors/apps/discovery/ingest/ingest_reading.hpp"
+#include "tests/support/temporary_folder.hpp"
 
 namespace troupe::test {
 namespace {
@@ -185,7 +186,8 @@ TEST(files, a_missing_file_and_a_folder_are_rejected_by_name) {
 }
 
 TEST(files, a_file_is_read_like_memory_and_progress_is_reported) {
-  const auto path = std::filesystem::path(testing::TempDir()) / "ingest_file.pcap";
+  const temporary_folder folder;
+  const std::filesystem::path path = folder / "ingest_file.pcap";
   const auto content = small_pcap();
   std::ofstream(path, std::ios::binary)
       .write(reinterpret_cast<const char*>(content.data()),
@@ -196,7 +198,6 @@ TEST(files, a_file_is_read_like_memory_and_progress_is_reported) {
     done = d;
     total = t;
   });
-  std::filesystem::remove(path);
   ASSERT_TRUE(answer);
   expect_question_and_reply(*answer);
   EXPECT_EQ(done, content.size());

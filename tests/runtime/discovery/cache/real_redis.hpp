@@ -13,6 +13,8 @@
 #include <utility>
 #include <vector>
 
+#include "tests/support/free_port.hpp"
+
 namespace troupe::test {
 
 /// Returns a TCP socket that listens on a free port of the loopback address, and that port.
@@ -29,12 +31,6 @@ inline std::pair<int, std::uint16_t> listen_anywhere() {
     return {-1, 0};
   }
   return {descriptor, ntohs(socket_address.sin_port)};
-}
-
-inline std::uint16_t free_port() {
-  const auto [file, port] = listen_anywhere();
-  close(file);
-  return port;
 }
 
 /// A redis-server of the Debian package, on loopback, which writes nothing to disk. It ends with

@@ -12,6 +12,7 @@
 
 #include "actors/apps/discovery/pipeline/classifier/training.hpp"
 #include "tests/actors/apps/discovery/pipeline/classifier/toy_flows.hpp"
+#include "tests/support/temporary_folder.hpp"
 
 namespace troupe::classifier {
 namespace {
@@ -119,24 +120,24 @@ TEST(model_file, the_error_says_what_is_wrong) {
 }
 
 TEST(model_file, a_saved_model_can_be_loaded_and_no_temporary_file_remains) {
-  const auto path = (std::filesystem::path(testing::TempDir()) / "small.model").string();
+  const test::temporary_folder folder;
+  const std::string path = folder / "small.model";
   const error written = save_model(small_model(), path);
   ASSERT_FALSE(written) << written.text;
   EXPECT_TRUE(load_model(path));
   EXPECT_FALSE(std::filesystem::exists(path + ".new"));
-  std::filesystem::remove(path);
 }
 
 TEST(model_file, the_error_for_a_missing_or_foreign_file_contains_its_path) {
   const auto missing = load_model("no/such/folder/a.model");
   ASSERT_FALSE(missing);
   EXPECT_NE(missing.error().text.find("no/such/folder/a.model"), std::string::npos);
-  const auto path = (std::filesystem::path(testing::TempDir()) / "foreign.model").string();
+  const test::temporary_folder folder;
+  const std::string path = folder / "foreign.model";
   std::ofstream(path) << "this is text";
   const auto foreign = load_model(path);
   ASSERT_FALSE(foreign);
   EXPECT_EQ(foreign.error().text, path + ": not a classifier model");
-  std::filesystem::remove(path);
 }
 
 }  // namespace
