@@ -79,8 +79,8 @@ std::vector<tool_verdict> check_with_scapy(const std::vector<export_case>& cases
   }
   write_file(folder + "/cases", lines);
   const auto answers =
-      run_tool("/usr/bin/python3 '" +
-               source_path("tests/integration/exports/scapy_driver.py' < '") + folder + "/cases'");
+      run_tool("/usr/bin/python3 '" + source_path("tests/integration/exports/scapy_driver.py") +
+               "' < '" + folder + "/cases'");
   return check_lines(cases, answers, [](const export_case& test_case, const std::string& line) {
     return check_case(without_escapes(test_case), json::parse(line));
   });

@@ -29,7 +29,7 @@ double best_seconds(const Work& work) {
 }  // namespace
 
 int main() {
-  const std::string path = source_path("config/models/classifier.model");
+  const std::string path = troupe::source_path("config/models/classifier.model");
   const auto loaded = troupe::classifier::load_model(path);
   const auto captures = troupe::classifier::read_labelled_captures();
   if (!loaded) {
