@@ -1,5 +1,7 @@
 """Plants findings into a small repository with the settings of this one, and runs the real linters on it."""
 import json
+import os
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -21,13 +23,17 @@ def lines(word: str, count: int = 20) -> str:
 class Repository(unittest.TestCase):
     def setUp(self):
         self.tree = Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
+        self.cache = self.enterContext(tempfile.TemporaryDirectory())
         for file in SETTINGS:
             self.write(file, (HERE.parents[1] / file).read_text())
-        self.write("build/lint/compile_commands.json", json.dumps([{"command": f"c++ -I{self.tree}"}]))
+        self.configure()
         self.write("runtime/old.hpp", lines("old") + "inline  " + BADLY_NAMED)
         self.git("init")
         self.commit()
         self.git("tag", "base")
+
+    def configure(self, flags=""):
+        self.write("build/lint/compile_commands.json", json.dumps([{"command": f"c++ -I{self.tree} {flags}"}]))
 
     def git(self, *arguments):
         subprocess.run(["git", "-c", "user.name=test", "-c", "user.email=test@localhost", *arguments], cwd=self.tree,
@@ -43,7 +49,7 @@ class Repository(unittest.TestCase):
 
     def lint(self, base="base"):
         return subprocess.run([sys.executable, "-B", HERE / "lint.py", "--tree", self.tree, "--base", base], text=True,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env=os.environ | {"XDG_CACHE_HOME": self.cache})
 
 
 class Linters(Repository):
@@ -83,6 +89,39 @@ class Linters(Repository):
         process = self.lint("0123abc")
         self.assertEqual(process.returncode, 1)
         self.assertIn("git fetch --unshallow", process.stdout)
+
+
+class Memory(Repository):
+    def setUp(self):
+        super().setUp()
+        self.write("runtime/a.hpp", "#include <runtime/old.hpp>\n")
+        self.write("runtime/a.cpp", f'#include "runtime/a.hpp"\n#ifdef PLANTED\n{BADLY_NAMED.replace("Badly", "Ill")}#endif\n')
+        self.write("runtime/b.cpp", "int two() { return 2; }\n")
+        self.expect(status=0, known=0)
+
+    def expect(self, status, known):
+        process = self.lint()
+        self.assertEqual(process.returncode, status, process.stdout)
+        self.assertIn(f"known to be clean: {known}\n", process.stdout)
+        return process.stdout
+
+    def test_another_checkout_reads_no_clean_file_again(self):
+        self.tree = shutil.copytree(self.tree, Path(self.cache).resolve() / "other")
+        self.configure()
+        self.assertNotIn("has read", self.expect(status=0, known=3))
+
+    def test_an_edit_of_an_indirect_header_is_noticed_and_its_finding_stays(self):
+        self.write("runtime/old.hpp", "#define PLANTED\n")
+        self.expect(status=1, known=1)
+        self.expect(status=1, known=2)
+
+    def test_a_new_flag_is_noticed(self):
+        self.configure("-DPLANTED")
+        self.expect(status=1, known=0)
+
+    def test_new_settings_are_noticed(self):
+        self.write(".clang-tidy", "Checks: modernize-use-trailing-return-type\n")
+        self.expect(status=1, known=0)
 
 
 class NewFiles(Repository):

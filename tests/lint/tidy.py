@@ -9,9 +9,12 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import IO
 
+from clean_files import CleanFiles
+
 FINDING = re.compile(r"^(/.+?):\d+:\d+: (?:fatal )?(?:error|warning): .*\[([\w.,+-]+)\]$", re.MULTILINE)
 ERROR = re.compile(r"^(/.+?):\d+:\d+: (?:fatal )?error: ", re.MULTILINE)
 HIDING = re.compile(r"^(/.+?\.cpp):\d+:\d+: note: .*(?:is hidden by|previous definition|found by name lookup)", re.MULTILINE)
+SOURCE_IN_NOTE = re.compile(r"^(/.+?\.cpp):\d+:\d+: note: ", re.MULTILINE)
 # Each file gets its own name for these. Otherwise each program would need a batch of its own.
 ENTRY_POINTS = ("main", "LLVMFuzzerTestOneInput")
 # Functions that use JSON or maps spend any budget of nodes. `./dev check tidy` has the deep analysis.
@@ -39,12 +42,24 @@ def batches_of(files: list[str]) -> list[list[str]]:
 class Tidy:
     def __init__(self, tree: Path, version: str, flags: list[str], files: list[str]):
         self.tree, self.version, self.flags, self.files = tree, version, flags, files
+        self.blamed: set[str] = set()
 
     def findings(self) -> list[str]:
+        clean_files = CleanFiles(self.tree, self.flags, self.settings(), self.files)
+        unchecked = clean_files.unchecked()
+        print(f"lint: clang-tidy, known to be clean: {len(self.files) - len(unchecked)}", flush=True)
         with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-            batches = [part for parts in pool.map(self.compiling_parts, batches_of(self.files)) for part in parts]
+            batches = [part for parts in pool.map(self.compiling_parts, batches_of(unchecked)) for part in parts]
             batches.sort(key=len, reverse=True)
-            return sorted({finding for batch in pool.map(self.check, batches) for finding in batch})
+            findings = sorted({finding for batch in pool.map(self.check, batches) for finding in batch})
+        clean_files.remember(self.blamed)
+        return findings
+
+    def settings(self) -> str:
+        """What decides about findings, beside flags and sources. The versions of packages stand for their headers."""
+        packages = subprocess.check_output(["dpkg-query", "-W", "*-dev", f"clang-tidy-{self.version}"], text=True)
+        files = [self.tree / ".clang-tidy", *sorted(self.tree.glob("*/.clang-tidy")), Path(__file__)]
+        return repr([re.findall(r".+\t.+", packages), *(file.read_text() for file in files)])
 
     def source_of(self, batch: list[str]) -> IO[str]:
         # It is below the tree, where .clang-tidy applies. Its name makes the static analyzer look into the included sources.
@@ -92,7 +107,12 @@ class Tidy:
             return self.check(kept) + self.check([file for file in batch if file not in kept])
         print(f"lint: clang-tidy has read {batch[0]} and {len(batch) - 1} more", flush=True)
         findings = [match[0].removeprefix(f"{self.tree}/") for match in FINDING.finditer(process.stdout)]
+        for pattern in FINDING, SOURCE_IN_NOTE:  # The analyzer follows calls from one source of a batch into another.
+            self.blamed.update([os.path.relpath(match[1], self.tree) for match in pattern.finditer(process.stdout)])
+        if process.returncode not in (0, 1) or errors or any(finding.startswith(("/", "build/")) for finding in findings):
+            self.blamed.update(batch)  # It was not read to its end, or a finding is in none of its files.
         if process.returncode != 0 and not findings:
+            self.blamed.update(batch)
             return [f"clang-tidy failed on {' '.join(batch)}:\n{process.stdout}"]
         return findings
 
