@@ -31,7 +31,7 @@ endif()
 if(TROUPE_BUILD_BENCH)
   add_subdirectory(bench)
 endif()
-if(TROUPE_BUILD_FUZZERS)
+if(TROUPE_BUILD_FUZZERS OR (TROUPE_BUILD_TESTS AND TROUPE_SANITIZE MATCHES address AND CMAKE_CXX_COMPILER_ID STREQUAL Clang))
   add_subdirectory(tests/fuzz)
 endif()
 include(cmake/units.cmake)          # units, optimization and precompiled headers of all targets

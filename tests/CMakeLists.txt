@@ -1,3 +1,10 @@
+# The test programs that .ci/run runs without the address sanitizer, and those that it runs with the thread sanitizer.
+file(STRINGS unsanitized.txt troupe_unsanitized_tests REGEX "^[a-z0-9_]+ ")
+list(TRANSFORM troupe_unsanitized_tests REPLACE " .*" "")
+set_property(DIRECTORY PROPERTY CMAKE_CONFIGURE_DEPENDS unsanitized.txt)
+set(troupe_threaded_tests service_test operated_node_test http_server_test http_client_test grpc_client_test grpc_services_test
+  pipelines_test cluster_node_test)
+
 # The folders mirror those of the product. support/ and captures/ are used by the others.
 add_subdirectory(support)
 add_subdirectory(structure)

@@ -1,5 +1,6 @@
 # libFuzzer targets, built with the preset `fuzz` (clang). Each takes a folder of seeds and, for
-# example, -max_total_time=120.
+# example, -max_total_time=120. The preset `asan` builds them without coverage, which suffices to replay the seeds.
+add_custom_target(troupe_fuzzers)
 
 # troupe_fuzzer(NAME SOURCES a.cpp ... LIBRARIES x ...)
 function(troupe_fuzzer name)
@@ -7,6 +8,7 @@ function(troupe_fuzzer name)
   troupe_executable(${name} SOURCES ${arg_SOURCES} LIBRARIES ${arg_LIBRARIES})
   target_link_libraries(${name} PRIVATE troupe_test_paths)
   target_link_options(${name} PRIVATE -fsanitize=fuzzer)
+  add_dependencies(troupe_fuzzers ${name})
 endfunction()
 
 troupe_fuzzer(fuzz_capture SOURCES fuzz_capture.cpp LIBRARIES troupe_core_ingest)

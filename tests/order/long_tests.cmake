@@ -11,7 +11,7 @@ set_tests_properties(
   released.state
   PROPERTIES COST 30)
 
-# These train or score models on whole collections. .ci/run leaves them to `./dev check long`.
+# These train or score models on whole collections. `./dev test --label-exclude long` leaves them out.
 set_tests_properties(
   anomalies.accuracy faithfulness.removing_the_highest_bytes_costs_twice_as_much_as_removing_random_ones
   labelled_traffic.all_labelled_flows_are_found labelled_traffic.flows_of_unseen_sources_are_named_correctly_or_not_at_all

@@ -1,0 +1,31 @@
+# shellcheck shell=bash
+# The steps of `./dev check` with sanitizers. ./dev reads this file and provides its variables and helpers.
+# tests/CMakeLists.txt says which tests have the labels `core` and `threads`.
+
+check_asan_build() {
+  configure asan TROUPE_BUILD_TESTS
+  build asan troupe_tests_core
+}
+
+check_asan() { # [OPTION...] of ctest
+  check_asan_build
+  ASAN_OPTIONS=detect_stack_use_after_return=1 UBSAN_OPTIONS=print_stacktrace=1 run_ctest asan --no-tests=error -L core "$@"
+}
+
+check_asan_runtime() {
+  check_asan -E "^($(awk '$1 ~ /\./ { gsub(/\./, "[.]", $1); print $1 }' "$root/tests/unsanitized.txt" | paste -sd '|'))"
+}
+
+# Debian's CAF is not instrumented: tsan.supp says what is left out, and why. Whole simulations are left out too: they
+# never run two threads at once, and take many minutes each with this sanitizer.
+run_with_tsan() { # LABEL...
+  configure tsan TROUPE_BUILD_TESTS
+  build tsan "${@/#/troupe_tests_}"
+  TSAN_OPTIONS="suppressions=$root/tests/support/tsan.supp second_deadlock_stack=1" TROUPE__NODE__MAX_THROUGHPUT=1 \
+    run_ctest tsan --no-tests=error -L "$(tr ' ' '|' <<<"$*")" \
+    -E '^(simulation_kit|a_simulation|found_by_simulation|cluster_rounds|the_coverage)\.'
+}
+
+check_tsan() { run_with_tsan unit threads; }
+
+check_tsan_runtime() { run_with_tsan threads; }
