@@ -29,7 +29,8 @@ bool has_unexplained_mutex(const source_lines& lines, std::size_t index) {
 }
 
 std::vector<module_finding> findings_in_module(std::string_view path, const source_lines& lines) {
-  constexpr std::string_view is_private = "a user's module could not: use a public header";
+  constexpr std::string_view is_private =
+      "a user's module could not: use a public header, or runtime/shared";
   constexpr std::string_view is_unsupervised = "use a keeper or a service, and their timers";
   constexpr std::string_view is_real = "take time and seeds from the module_context";
   constexpr std::array<std::pair<std::string_view, std::string_view>, 9> words{
@@ -46,6 +47,7 @@ std::vector<module_finding> findings_in_module(std::string_view path, const sour
       path.substr(0, path.find('/', path.size() - below_layer(path).size()) + 1);
   std::vector<module_finding> found;
   for (const include_line& include : includes_of(lines)) {
+    if (include.target.starts_with("runtime/shared/")) continue;
     if (include.target.starts_with("runtime/") && !include.target.starts_with(own))
       found.push_back({include.line, include.target, is_private});
   }

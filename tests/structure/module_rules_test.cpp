@@ -53,6 +53,7 @@ TEST(module_rules, reject_a_private_include_a_thread_a_real_clock_and_a_mutex_wi
     EXPECT_EQ(problems_in(module_with(line, "runtime/modules/jobs/cli/x.cpp")), "") << line;
   }
   for (const char* text : {"#include \"runtime/modules/jobs/y.hpp\"", "#include <troupe/store.hpp>",
+                           "#include \"runtime/shared/y.hpp\"",
                            "// because each call\n// passes here\nstd::mutex lock_;"})
     EXPECT_EQ(problems_in(module_with(text)), "") << text;
 }

@@ -2,8 +2,9 @@
 
 #include <algorithm>
 #include <cmath>
-#include <ctime>
 #include <nlohmann/json.hpp>
+
+#include "runtime/shared/utc_time.hpp"
 
 namespace troupe::learning {
 namespace {
@@ -247,11 +248,6 @@ std::string json_text(const std::map<std::string, std::vector<pattern>>& pattern
   return dump_document(json_object({{"patterns", all}}));
 }
 
-std::string utc_text(unix_seconds time) {
-  std::tm parts{};
-  gmtime_r(&time, &parts);
-  std::array<char, 40> text{};
-  return {text.data(), std::strftime(text.data(), text.size(), "%FT%TZ", &parts)};
-}
+std::string utc_text(unix_seconds time) { return format_utc(time, "%FT%TZ"); }
 
 }  // namespace troupe::learning

@@ -5,7 +5,6 @@
 #include <openssl/sha.h>
 #include <nlohmann/json.hpp>
 
-#include <ctime>
 #include <set>
 
 #include <troupe/support/clean_text.hpp>
@@ -13,6 +12,7 @@
 #include "actors/apps/detection/base/direction.hpp"
 #include "actors/apps/explanation/decision_json.hpp"
 #include "runtime/apps/detection/input/incident_explainer.hpp"
+#include "runtime/shared/utc_time.hpp"
 
 namespace troupe::detection {
 namespace {
@@ -213,11 +213,7 @@ std::string community_id(flow_key flow) {
 }
 
 std::string utc_text(traffic_time time) {
-  const std::time_t seconds = whole_microseconds(time) / 1'000'000;
-  std::tm parts{};
-  std::array<char, 32> text{};
-  return {text.data(),
-          std::strftime(text.data(), text.size(), "%F %T", ::gmtime_r(&seconds, &parts))};
+  return format_utc(whole_microseconds(time) / 1'000'000, "%F %T");
 }
 
 std::string transport_name(std::uint8_t number) {
