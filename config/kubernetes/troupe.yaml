@@ -62,7 +62,7 @@ spec:
             matchLabels: {app: troupe}
       containers:
         - name: troupe
-          image: troupe:0.3.0
+          image: troupe:0.4.0
           args:
             - node
             - --environment=production

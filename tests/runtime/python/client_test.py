@@ -3,7 +3,10 @@ import http.server
 import os
 import pathlib
 import random
+import runpy
+import shutil
 import socket
+import tempfile
 import threading
 import tomllib
 import unittest
@@ -145,9 +148,19 @@ class Client(unittest.TestCase):
 
 
 class Package(unittest.TestCase):
+    folder = pathlib.Path(troupe.__file__).parents[1]
+
+    def version_in(self, folder):
+        settings = tomllib.loads((folder / "pyproject.toml").read_text())
+        self.assertNotIn("version", settings["project"])
+        return runpy.run_path(str(folder / settings["tool"]["hatch"]["version"]["path"]))["__version__"]
+
     def test_it_has_the_version_of_troupe(self):
-        project = tomllib.loads((pathlib.Path(troupe.__file__).parents[1] / "pyproject.toml").read_text())["project"]
-        self.assertEqual(project["version"], os.environ["TROUPE_VERSION"])
+        self.assertEqual(self.version_in(self.folder), os.environ["TROUPE_VERSION"])
+
+    def test_a_copy_outside_of_the_repository_has_an_unknown_version(self):
+        copy = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "python"
+        self.assertEqual(self.version_in(shutil.copytree(self.folder, copy)), "0+unknown")
 
 
 if __name__ == "__main__":
