@@ -10,26 +10,22 @@ from pathlib import Path
 from programs import ROOT, Node, Programs, run, wait_for
 from servers import webhook
 
-RELEASE = "8acc372"
+LAST_RELEASE = "00a7140"
 CAPTURES = sorted((ROOT / "tests/captures").glob("*.pcap"))
 
 
-def build_release(work):
+def build_release(commit, work):
     """Returns the folder of the programs. A second call finds the build as it was left."""
-    source = work / RELEASE
+    source = work / commit
     if not source.exists():
         work.mkdir(parents=True, exist_ok=True)
-        run("git", "-C", ROOT, "archive", "--output", work / "source.tar", f"--prefix={RELEASE}/", RELEASE)
+        run("git", "-C", ROOT, "archive", "--output", work / "source.tar", f"--prefix={commit}/", commit)
         run("tar", "-xf", "source.tar", cwd=work)
-    print(f"building commit {RELEASE} in {source}", flush=True)
+    print(f"building commit {commit} in {source}", flush=True)
     run("cmake", "--preset", "release", "-DTROUPE_BUILD_TESTS=OFF", "-DTROUPE_BUILD_BENCH=OFF",
         "-DTROUPE_WARNINGS_AS_ERRORS=OFF", "-DCMAKE_CXX_FLAGS_RELEASE=-O1 -DNDEBUG", cwd=source)
     run("cmake", "--build", "build/release", "--target", "troupe", cwd=source, timeout=None)
     return source / "build/release/bin"
-
-
-def members_up(node):
-    return {member["name"] for member in node.get("/v1/cluster")["members"] if member["state"] == "up"}
 
 
 def workers_of(node):
@@ -49,7 +45,7 @@ def order(node, path):
 
 def play(first, second):
     both = {first.name, second.name}
-    wait_for(lambda: members_up(first) == members_up(second) == both, "each node sees both as up")
+    wait_for(lambda: first.members_up() == second.members_up() == both, "each node sees both as up")
     wait_for(lambda: set(workers_of(first)) == both, "the first node forwards requests")
     wait_for(lambda: workers_of(first) == workers_of(second), "both nodes send equal input to the same node")
     for node in (first, second):
@@ -59,7 +55,7 @@ def play(first, second):
     wait_for(lambda: set(workers_of(second)) == {second.name}, "a node that drains gets no requests")
     order(first, "/v1/cluster/leave")
     assert first.process.wait(120) == 0, first.output()
-    wait_for(lambda: members_up(second) == {second.name}, "the first node has left")
+    wait_for(lambda: second.members_up() == {second.name}, "the first node has left")
     assert set(workers_of(second)) == {second.name}
 
 
@@ -98,7 +94,7 @@ def play_rollouts(binaries, home):
         nodes = [running.enter_context(Node(programs["old"], "old", "--cluster", "127.0.0.1:0", *settings))]
         seed = nodes[0].printed(r"--join (\S+)")
         nodes += [running.enter_context(Node(programs["new"], name, "--join", seed, *settings)) for name in ("b", "c")]
-        wait_for(lambda: all(len(members_up(node)) == 3 for node in nodes), "each node sees all as up")
+        wait_for(lambda: all(len(node.members_up()) == 3 for node in nodes), "each node sees all as up")
         roll_out(programs["old"], nodes, "2.0", 0.5, "promoted")
         assert not notifications, notifications
         roll_out(programs["old"], nodes, "3.0", 0, "rolled_back")
@@ -111,12 +107,13 @@ def play_rollouts(binaries, home):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--new", type=Path, required=True, help="the folder with the programs of this tree")
+    parser.add_argument("--release", default=LAST_RELEASE, help="the commit of the release, from 8acc372 on")
     parser.add_argument("--work", type=Path, default=ROOT / "build/released",
                         help="a folder that keeps the build of the release")
     parser.add_argument("--old", type=Path, default=os.environ.get("TROUPE_RELEASED_BIN") or None,
                         help="the folder with the programs of the release (TROUPE_RELEASED_BIN); they are not built then")
     arguments = parser.parse_args()
-    binaries = {"old": arguments.old or build_release(arguments.work.resolve()), "new": arguments.new}
+    binaries = {"old": arguments.old or build_release(arguments.release, arguments.work.resolve()), "new": arguments.new}
     for first_name, second_name in (("old", "new"), ("new", "old")):
         with tempfile.TemporaryDirectory() as home:
             programs = {name: Programs(folder, home) for name, folder in binaries.items()}

@@ -83,9 +83,9 @@ class Node:
         assert found, f"{self.name} has ended without {pattern}:\n{self.output()}"
         return found[1]
 
-    def request(self, method, path, body=None, decodes=True):
+    def request(self, method, path, body=None, decodes=True, content_type="application/vnd.tcpdump.pcap"):
         """Returns the status, the headers and the text or the bytes."""
-        headers = {"Content-Type": "application/vnd.tcpdump.pcap"} if body else {}
+        headers = {"Content-Type": content_type} if body else {}
         token = self.home / "troupe/token"
         if token.exists():
             headers["Authorization"] = "Bearer " + token.read_text().strip()
@@ -103,6 +103,13 @@ class Node:
 
     def discover(self, capture, mode="fast"):
         return self.request("POST", f"/v1/discover?mode={mode}&deadline_ms=30000", capture.read_bytes())
+
+    def members_up(self):
+        return {member["name"] for member in self.get("/v1/cluster")["members"] if member["state"] == "up"}
+
+    def stop(self):
+        self.process.terminate()
+        assert self.process.wait(120) == 0, self.output()
 
     def metrics(self):
         return set(re.findall(r"^# TYPE (\S+)", self.request("GET", "/metrics")[2], re.M))

@@ -3,7 +3,6 @@ import contextlib
 import gzip
 import json
 import lzma
-import random
 import re
 import socket
 import subprocess
@@ -11,29 +10,31 @@ import tempfile
 import unittest
 from pathlib import Path
 
+from free_port import free_port
 from programs import HERE, MAX_SECONDS, ROOT, Node, Programs, run
 from servers import postgresql, redis
-from user_builds import BUILD, build
+from user_builds import BUILD, PREFIX, build
 
-FIRST, SECOND, THIRD = HERE / "a11a076", HERE / "6f3ceb9", HERE / "8acc372"
+FIRST, SECOND, THIRD, FOURTH = HERE / "a11a076", HERE / "6f3ceb9", HERE / "8acc372", HERE / "00a7140"
 EXAMPLES = ROOT / "docs/examples"
 CAPTURES = ROOT / "tests/captures"
-
-
-def free_ports():
-    """Returns the first of three in a row. They are below those that the kernel gives to connections."""
-    while True:
-        first = random.randrange(20_000, 30_000)
-        with contextlib.suppress(OSError):
-            for port in range(first, first + 3):
-                socket.create_server(("127.0.0.1", port)).close()
-            return first
 
 
 class InFolder(unittest.TestCase):
     def setUp(self):
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.programs = Programs(BUILD / "bin", self.folder)
+
+    def three_ports(self):
+        """Returns the first of three in a row, which programs of 0.2 need. All are reserved in the way of `free_port`."""
+        while True:
+            first = free_port()
+            with contextlib.suppress(OSError, OverflowError):
+                for port in first + 1, first + 2:
+                    reservation = self.enterContext(socket.socket())
+                    reservation.bind(("127.0.0.1", port))
+                    reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+                return first
 
     def copy(self, file):
         """Unpacks it if it is compressed."""
@@ -55,7 +56,7 @@ def formats_in(text):
 
 class Files(InFolder):
     def check(self, release):
-        options = self.programs.options | {"env": self.programs.options["env"] | {"CHECK_PORT": str(free_ports())}}
+        options = self.programs.options | {"env": self.programs.options["env"] | {"CHECK_PORT": str(self.three_ports())}}
         self.assertRegex(run(release / "check", BUILD / "bin", **options).stdout, r"(\d+) of \1 open")
 
     def test_the_files_and_names_of_0_2_pass_its_own_check(self):
@@ -63,6 +64,16 @@ class Files(InFolder):
 
     def test_the_files_and_names_of_0_3_pass_its_own_check(self):
         self.check(THIRD)
+
+    def test_the_files_and_names_of_0_4_pass_its_own_check(self):
+        self.check(FOURTH)
+
+    def test_each_log_event_of_0_4_is_still_named_in_the_sources(self):
+        """No run can cause all events, so this only notices one that was renamed or removed."""
+        sources = (file for folder in ("messages", "actors", "runtime") for file in (ROOT / folder).rglob("*")
+                   if file.suffix in (".cpp", ".hpp", ".py"))
+        names = {name for file in sources for name in re.findall(r'"(\w+)"', file.read_text("utf-8"))}
+        self.assertEqual(set((FOURTH / "state/log_events.txt").read_text().split()) - names, set())
 
     def test_each_element_and_each_checksum_has_the_identity_that_0_2_gave_it(self):
         stored = self.copy(SECOND / "all_elements.json.xz")
@@ -165,7 +176,7 @@ class Sources(InFolder):
         self.assertRegex(self.build(FIRST / "embed", "embed").run("embed").stdout, r"protocol: Modbus\nmessage types: [1-9]")
 
     def test_the_programs_of_0_2_run(self):
-        calls = {"tour": ("done", "device.pcap", free_ports()), "stored_files": ("done", "read"),
+        calls = {"tour": ("done", "device.pcap", self.three_ports()), "stored_files": ("done", "read"),
                  "first_service": ("two teas cost 5",), "nested_calls": ("coffee is sold out",),
                  "caf_actors": ("sum after the restart: 6",), "module": ("troupe has 6 letters",),
                  "pricing_test": ("PASSED",), "discovery": ("UDP/9999: ", "device.pcap"), "cluster": ()}
@@ -192,6 +203,15 @@ class Sources(InFolder):
         built = self.build((EXAMPLES if is_shared else project) / "stock")
         self.assertIn("PASSED", built.run("stock_test").stdout)
         self.assertIn("Sells what is in stock", built.run("shop", "--help").stdout)
+
+    def test_the_program_of_0_4_runs(self):
+        built = self.build(FOURTH / "programs", "tour")
+        built.options["env"]["CHECK_PORT"] = "0"
+        self.assertIn("done", built.run("tour", FOURTH / "trees.txt").stdout)
+
+    def test_the_files_that_0_4_has_added_are_still_installed(self):
+        files = (FOURTH / "programs/installed.txt").read_text().split()
+        self.assertEqual([file for file in files if not (PREFIX / file).exists()], [])
 
     def call_cluster(self, built):
         with subprocess.Popen([built.binaries / "cluster", "serve", "127.0.0.1:0"], stdin=subprocess.PIPE,
@@ -221,11 +241,11 @@ class Sources(InFolder):
             self.state_of_0_3("read", "postgresql", address)
 
     def test_a_response_that_0_3_has_cached_in_redis_is_returned(self):
-        with redis(self.copy(THIRD / "state/redis.rdb"), free_ports()) as port:
+        with redis(self.copy(THIRD / "state/redis.rdb"), free_port()) as port:
             self.state_of_0_3("read", "redis", port)
 
     def test_a_program_of_0_3_calls_a_service_over_the_bridge(self):
-        self.state_of_0_3("call", "bridge", free_ports())
+        self.state_of_0_3("call", "bridge", free_port())
 
 
 if __name__ == "__main__":

@@ -39,11 +39,31 @@ def total(node, series):
 
 
 class WithState(InFolder):
+    state = STATE
+
     def load(self, name):
-        return json.loads(self.copy(STATE / name).read_text())
+        return json.loads(self.copy(self.state / name).read_text())
 
     def assert_kept(self, value, released):
         self.assertEqual(known_part(value, released), released)
+
+    def execute_in_sqlite(self, statement):
+        with contextlib.closing(sqlite3.connect(self.folder / "node.sqlite")) as store, store:
+            return "".join(row[0] for row in store.execute(statement))
+
+    def check_cached_answer(self, name):
+        page = (self.state / "answers.cache").read_bytes()
+        self.assertIn(b"TRPE\6\0\0\0", page)
+        (self.folder / "answers.cache").write_bytes(written_now(page))
+        with Node(self.programs, "hall", "--warm-from", "answers.cache", "--set", "cache.warm_time=1m") as node:
+            wait_for(lambda: total(node, r"\w+_warmed_total"), "the page is read")
+            if total(node, r'\w+_warmed_total.*"another_model"'):
+                self.skipTest("the answer was decoded, but belongs to other models")
+            result = json.loads(node.discover(self.state / f"{name}.pcap", "accurate")[2])["results"][0]["result"]
+        self.assertTrue(result["from_cache"])
+        released = self.load(f"{name}.json.xz")["results"][0]["result"]
+        for part in "statistics", "format", "parse", "classification", "validation":
+            self.assert_kept(result[part], released[part])
 
 
 class Stores(WithState):
@@ -65,10 +85,6 @@ class Stores(WithState):
         self.check("store.postgresql=" + address, lambda statement: psql(address, "-c", statement),
                    self.load("postgresql.json"))
 
-    def execute_in_sqlite(self, statement):
-        with contextlib.closing(sqlite3.connect(self.folder / "node.sqlite")) as store, store:
-            return "".join(row[0] for row in store.execute(statement))
-
     def check(self, store, execute, expected):
         self.copy(STATE / "made-up-key.txt").chmod(0o600)
         self.config = ("--config", self.copy(STATE / "node.yaml"), "--set", store)
@@ -86,8 +102,7 @@ class Stores(WithState):
                 self.check_silences(node, silences)
                 self.check_forest(node, expected["forest"])
                 self.check_training_example(node)
-                node.process.terminate()  # An erasure would wait for a node that was killed.
-                self.assertEqual(node.process.wait(120), 0)
+                node.stop()  # An erasure would wait for a node that was killed.
         self.check_findings()
         self.check_pseudonyms(expected["pseudonyms"])
 
@@ -150,18 +165,7 @@ class Discovery(WithState):
         self.assertIn("the same", self.troupe("diff", stored, "refined.json").stdout)
 
     def test_a_cached_answer_of_version_6_is_returned_unless_the_models_have_changed(self):
-        page = (STATE / "answers.cache").read_bytes()
-        self.assertIn(b"TRPE\6\0\0\0", page)
-        (self.folder / "answers.cache").write_bytes(written_now(page))
-        with Node(self.programs, "hall", "--warm-from", "answers.cache", "--set", "cache.warm_time=1m") as node:
-            wait_for(lambda: total(node, r"\w+_warmed_total"), "the page is read")
-            if total(node, r'\w+_warmed_total.*"another_model"'):
-                self.skipTest("the answer was decoded, but belongs to other models")
-            result = json.loads(node.discover(STATE / "nibbles.pcap", "accurate")[2])["results"][0]["result"]
-        self.assertTrue(result["from_cache"])
-        released = self.load("nibbles.json.xz")["results"][0]["result"]
-        for part in "statistics", "format", "parse", "classification", "validation":
-            self.assert_kept(result[part], released[part])
+        self.check_cached_answer("nibbles")
 
 
 class Kafka(WithState):
