@@ -8,6 +8,7 @@
 #include <string>
 
 #include "tests/support/paths.hpp"
+#include "tests/support/temporary_folder.hpp"
 
 namespace troupe::structure {
 namespace {
@@ -71,7 +72,6 @@ TEST(structure_rules, the_engine_and_the_kit_of_chaos_include_no_module) {
 TEST(structure_rules, an_include_of_a_module_in_the_engine_or_the_kit_is_found) {
   const auto is_found = [](const char* path, const std::string& target) {
     const auto line = "#include " + target + "\n";
-#include "tests/support/temporary_folder.hpp"
     return !chaos_engine_knows_no_module(tree_of({{path, line.c_str()}})).empty();
   };
   for (const auto* target :
