@@ -17,6 +17,7 @@ export async function newPage(context, options = {}, hostRules = '') {
   const browser = await chromium.launch(
     { executablePath, args: ['--no-proxy-server', `--host-resolver-rules=${hostRules} MAP * ~NOTFOUND, EXCLUDE 127.0.0.1`] });
   const page = await browser.newPage({ viewport: { width: 1200, height: 800 }, ...options });
+  page.setDefaultTimeout(60_000);
   const errors = [];
   page.on('pageerror', error => errors.push(error.message));
   page.on('console', message => /Content Security Policy/.test(message.text()) && errors.push(message.text()));

@@ -17,7 +17,7 @@ test('the demo passes, its page leads to the bad canary in three clicks, and Ctr
   await says(/as a canary/);
   const page = await newPage(context);
   await page.goto(address);
-  await page.locator('#problems').getByRole('link', { name: 'rollback of pricing' }).click({ timeout: 60_000 });
+  await page.locator('#problems').getByRole('link', { name: 'rollback of pricing' }).click();
   await page.getByRole('link', { name: 'Cause and traces' }).click();
   await page.locator('#traces-list button').first().click();
   await page.locator('#traces-waterfall tr:has(.failed)').getByText('version 2.0').waitFor();

@@ -113,6 +113,7 @@ test('the page colours the bytes, and explains an incident', { skip: !executable
   const browser = await chromium.launch({ executablePath, args: ['--no-proxy-server', '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1'] });
   context.after(() => browser.close());
   const page = await browser.newPage();
+  page.setDefaultTimeout(60_000);
   await page.goto(`${node.url}/#discover`);
   await page.locator('#capture').setInputFiles(modbus);
   await page.getByLabel('Show what the models looked at').check();

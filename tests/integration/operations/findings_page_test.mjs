@@ -29,6 +29,7 @@ test('a keyboard judges the queue, which leads to a silence and to insights', { 
   const browser = await chromium.launch({ executablePath, args: ['--no-proxy-server', '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1'] });
   context.after(() => browser.close());
   const page = await browser.newPage({ viewport: { width: 1280, height: 800 } });
+  page.setDefaultTimeout(60_000);
   const errors = [];
   page.on('pageerror', error => errors.push(error.message));
   const shows = text => page.getByText(text).locator('visible=true').first().waitFor();

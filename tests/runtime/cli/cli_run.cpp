@@ -2,11 +2,14 @@
 
 #include <troupe/support/hex.hpp>
 
+#include <gtest/gtest.h>
 #include <unistd.h>
 
 #include <cstdio>
+#include <cstdlib>
 #include <fstream>
 #include <iterator>
+#include <optional>
 #include <sstream>
 
 #include "runtime/cli/command_line.hpp"
@@ -14,6 +17,22 @@
 #include "tests/support/paths.hpp"
 
 namespace troupe::cli {
+namespace {
+
+// The path of the default store comes from the environment of the process, not from `console`.
+// Without this, all tests would share the store of the user.
+class private_default_store : public testing::Environment {
+  void SetUp() override {
+    ASSERT_EQ(::setenv("XDG_STATE_HOME", folder_.emplace().path("state").c_str(), 1), 0);
+  }
+  void TearDown() override { folder_.reset(); }
+
+  std::optional<temporary_folder> folder_;
+};
+
+const auto* const default_store = testing::AddGlobalTestEnvironment(new private_default_store);
+
+}  // namespace
 
 cli_outcome run_cli(const std::vector<std::string>& arguments, const cli_world& world) {
   std::ostringstream out;

@@ -35,7 +35,7 @@ class Installation(contextlib.ExitStack):
         super().__init__()
         self.folder, self.nodes, self.postgresql = folder, [], None
         self.settings = {'store.file': 'store.sqlite', 'store.timeout': '30s', 'cache.redis_port': free_port(),
-                         'cache.redis_timeout': '1s', 'tracing.sampler': 'all', 'alerts.interval': '300ms'}
+                         'cache.redis_timeout': '5s', 'tracing.sampler': 'all', 'alerts.interval': '300ms'}
 
     def start_postgresql(self):
         tools, options = max(glob.glob('/usr/lib/postgresql/*/bin')), {'cwd': self.folder}

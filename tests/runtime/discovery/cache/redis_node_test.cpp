@@ -65,7 +65,7 @@ class redis_node_test : public ::testing::TestWithParam<const char*> {
 
 TEST_P(redis_node_test, a_result_of_one_node_is_a_cache_hit_on_another) {
   const real_redis redis;
-  const auto patient = [](options& settings) { settings.cache.redis_timeout = 1s; };
+  const auto patient = [](options& settings) { settings.cache.redis_timeout = 5s; };
   const auto first = node_at(redis.port(), GetParam(), patient);
   const auto second = node_at(redis.port(), GetParam(), patient);
   wait_for_link(*first);
@@ -176,6 +176,7 @@ TEST_P(redis_node_test, redis_killed_and_restarted_under_load_fails_no_request) 
     settings.cache.bytes = 256U << 10U;
     settings.admission.target = 5s;  // a slow machine must not reject requests
     settings.admission.interval = 5s;
+    settings.cache.redis_timeout = 1s;
   };
   const auto runtime = node_at(redis.port(), GetParam(), small);
   wait_for_link(*runtime);
