@@ -28,7 +28,14 @@ struct http_transfer {
   std::string request_body;
   std::string response_body;
   std::function<void(client_response)> done;
+  bool was_sent = false;
 };
+
+// libcurl repeats a request whose kept connection dies, which would hide the loss from a check.
+int send_only_once(void* transfer, char*, char*, int, int) {
+  const bool was_sent = std::exchange(static_cast<http_transfer*>(transfer)->was_sent, true);
+  return was_sent ? CURL_PREREQFUNC_ABORT : CURL_PREREQFUNC_OK;
+}
 
 std::size_t append_body(char* data, std::size_t size, std::size_t count, void* transfer) {
   static_cast<http_transfer*>(transfer)->response_body.append(data, size * count);
@@ -63,6 +70,8 @@ std::unique_ptr<http_transfer> prepare(const std::string& url, std::string body,
     }
     curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE, static_cast<long>(transfer->request_body.size()));
     curl_easy_setopt(easy, CURLOPT_POSTFIELDS, transfer->request_body.data());
+    curl_easy_setopt(easy, CURLOPT_PREREQFUNCTION, &send_only_once);
+    curl_easy_setopt(easy, CURLOPT_PREREQDATA, transfer.get());
   }
   if (transfer->headers) curl_easy_setopt(easy, CURLOPT_HTTPHEADER, transfer->headers.get());
   return transfer;
@@ -131,7 +140,8 @@ class http_client::worker {
       curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &response.status);
       if (code != CURLE_OK) {
         response.status = 0;
-        response.error = curl_easy_strerror(code);
+        response.error =
+            curl_easy_strerror(code == CURLE_ABORTED_BY_CALLBACK ? CURLE_GOT_NOTHING : code);
         response.timed_out = code == CURLE_OPERATION_TIMEDOUT;
       }
       curl_multi_remove_handle(multi_, easy);

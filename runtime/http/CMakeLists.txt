@@ -15,4 +15,4 @@ troupe_library(troupe_protobuf SOURCES protobuf_api.cpp LIBRARIES troupe_http_ru
 # Programs without methods of gRPC do not link nghttp2.
 troupe_library(troupe_grpc SOURCES ../grpc/server/grpc_api.cpp ../grpc/server/nghttp2_server.cpp LIBRARIES troupe_protobuf troupe_nghttp2)
 # Requests that block.
-troupe_library(troupe_http_get SOURCES http_get.cpp transfer.cpp mail.cpp LIBRARIES troupe_http_rules CURL::libcurl)
+troupe_library(troupe_http_get SOURCES http_get.cpp transfer.cpp resend_guard.cpp mail.cpp LIBRARIES troupe_http_rules CURL::libcurl)

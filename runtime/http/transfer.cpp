@@ -15,16 +15,15 @@ transfer::transfer() : handle_(curl_easy_init()) {
   if (handle_ == nullptr) throw std::runtime_error("libcurl cannot start");
 }
 
-void transfer::prepare(transfer_request request) {
+void transfer::prepare(transfer_request request, socket_set& sockets) {
   curl_easy_reset(handle_);
   request_ = std::move(request);
   body_.clear();
+  guard_.reset();
+  start_ = std::chrono::steady_clock::now();
   curl_easy_setopt(handle_, CURLOPT_URL, request_.url.c_str());
   curl_easy_setopt(handle_, CURLOPT_NOSIGNAL, 1L);
-  curl_easy_setopt(
-      handle_, CURLOPT_TIMEOUT_MS,
-      std::clamp<long>(std::chrono::ceil<std::chrono::milliseconds>(request_.timeout).count(), 0,
-                       INT32_MAX));
+  set_timeout(request_.timeout);
   // libcurl takes an address without a scheme for HTTP.
   const bool has_scheme = request_.url.find("://") != std::string::npos;
   if (is_loopback(host_in_url(concat({has_scheme ? "" : "http://", request_.url}))))
@@ -34,12 +33,42 @@ void transfer::prepare(transfer_request request) {
                                      {CURLOPT_SSLKEY, &request_.key_file}}) {
     if (!file->empty()) curl_easy_setopt(handle_, option, file->c_str());
   }
+  if (!request_.ca_file.empty() && !request_.keeps_system_cas) {
+    // Debian's libcurl has /etc/ssl/certs built in, beside the bundle that CURLOPT_CAINFO replaces.
+    curl_easy_setopt(handle_, CURLOPT_CAPATH, static_cast<const char*>(nullptr));
+    // Without such a folder it would keep the file's content for a day, and miss a new CA.
+    curl_easy_setopt(handle_, CURLOPT_CA_CACHE_TIMEOUT, 0L);
+  }
   curl_easy_setopt(handle_, CURLOPT_WRITEFUNCTION, &on_body);
   curl_easy_setopt(handle_, CURLOPT_WRITEDATA, this);
   curl_easy_setopt(handle_, CURLOPT_XFERINFOFUNCTION, &on_progress);
   curl_easy_setopt(handle_, CURLOPT_XFERINFODATA, this);
   curl_easy_setopt(handle_, CURLOPT_NOPROGRESS, request_.should_stop ? 0L : 1L);
-  if (!request_.method.empty()) prepare_http();
+  if (request_.method.empty()) return;
+  prepare_http();
+  guard_.emplace(handle_, request_.method, sockets);
+}
+
+void transfer::set_timeout(duration timeout) {
+  const auto rounded = std::chrono::ceil<std::chrono::milliseconds>(timeout);
+  curl_easy_setopt(handle_, CURLOPT_TIMEOUT_MS, std::clamp<long>(rounded.count(), 0, INT32_MAX));
+}
+
+CURLcode transfer::perform() {
+  std::optional<CURLcode> code;
+  while (!code) code = finish(curl_easy_perform(handle_));
+  return *code;
+}
+
+std::optional<CURLcode> transfer::finish(CURLcode code) {
+  if (!guard_) return code;
+  if (!guard_->prepare_restart(code)) return guard_->outcome(code);
+  if (request_.timeout > duration{0}) {
+    const duration elapsed = std::chrono::steady_clock::now() - start_;
+    if (elapsed >= request_.timeout) return CURLE_OPERATION_TIMEDOUT;
+    set_timeout(request_.timeout - elapsed);
+  }
+  return std::nullopt;
 }
 
 // To libcurl, "Name:" removes a header of its own, and "Name;" is one without a value.

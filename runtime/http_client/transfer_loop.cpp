@@ -27,7 +27,7 @@ void transfer_loop::start(transfer_request request, callback done) {
   request.body = added.body = request.body;
   request.accepts_compression = true;
   added.done = std::move(done);
-  added.exchange.prepare(std::move(request));
+  added.exchange.prepare(std::move(request), sockets_);
   // Otherwise the end of a transfer waits for a name server that hangs, and with it the whole loop.
   curl_easy_setopt(added.exchange.handle(), CURLOPT_QUICK_EXIT, 1L);
   const std::lock_guard hold(lock_);
@@ -70,7 +70,10 @@ void transfer_loop::finish_ended(std::list<open_transfer>& running) {
         std::ranges::find(running, message->easy_handle,
                           [](const open_transfer& open) { return open.exchange.handle(); });
     curl_multi_remove_handle(multi_.get(), ended->exchange.handle());
-    ended->done(code, ended->exchange.take_response());
+    const std::optional<CURLcode> outcome = ended->exchange.finish(code);
+    if (!outcome && curl_multi_add_handle(multi_.get(), ended->exchange.handle()) == CURLM_OK)
+      continue;
+    ended->done(outcome.value_or(CURLE_FAILED_INIT), ended->exchange.take_response());
     running.erase(ended);
   }
 }

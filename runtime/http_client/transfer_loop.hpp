@@ -30,6 +30,7 @@ class transfer_loop {
   void admit(std::list<open_transfer>& running);
   void finish_ended(std::list<open_transfer>& running);
 
+  socket_set sockets_;  // of `multi_`
   const std::unique_ptr<CURLM, decltype(&curl_multi_cleanup)> multi_;
   std::mutex lock_;  // for `waiting_`
   std::list<open_transfer> waiting_;

@@ -29,6 +29,8 @@ struct tracing_settings {
   std::string endpoint = {};      // of OTLP over HTTP, without /v1/traces
   std::string protocol = "auto";  // http/protobuf or http/json
   std::string service_name = {};
+  // Whether OTLP over HTTP trusts them in addition to the file in OTEL_EXPORTER_OTLP_CERTIFICATE.
+  bool keep_system_cas = true;
 };
 
 /// A place where failures or delays begin.

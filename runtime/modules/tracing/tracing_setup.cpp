@@ -99,7 +99,8 @@ class setup_reader {
                 .client_key_file = variable_(exporter_name("CLIENT_KEY")),
                 .batches = {.max_batch = static_cast<std::size_t>(
                                 number("OTEL_BSP_MAX_EXPORT_BATCH_SIZE", 1, 10'000).value_or(512)),
-                            .delay = time("OTEL_BSP_SCHEDULE_DELAY", 5000)}};
+                            .delay = time("OTEL_BSP_SCHEDULE_DELAY", 5000)},
+                .keeps_system_cas = settings.keep_system_cas};
   }
 
   /// Call it last.

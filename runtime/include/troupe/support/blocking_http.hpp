@@ -22,11 +22,12 @@ struct transfer_request {
   duration timeout{0};         // 0: none
   std::uint64_t max_response_bytes = 1U << 20U;
   bool cuts_response = false;  // Otherwise a longer one is `too_large`.
-  std::string ca_file = {};
+  std::string ca_file = {};    // in PEM; it replaces the certificates of the system
   std::string certificate_file = {};
   std::string key_file = {};
   std::function<bool()> should_stop = {};  // is asked about once a second
   bool accepts_compression = false;
+  bool keeps_system_cas = false;  // They are trusted in addition to `ca_file`.
 };
 
 class transfer;

@@ -21,7 +21,7 @@ struct mail_request {
   std::string user = {};     // empty: no login
   std::string password = {};
   bool requires_tls = true;
-  std::string ca_file = {};
+  std::string ca_file = {};  // in PEM; it replaces the certificates of the system
   duration timeout = std::chrono::seconds(10);
   std::stop_token stop = {};
   // The mail goes to nobody while the server says "later" (4xx) to one of the recipients.
