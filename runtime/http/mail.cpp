@@ -181,7 +181,8 @@ mail_outcome send_mail(const mail_request& mail) {
                    .timeout = mail.timeout,
                    .cuts_response = true,
                    .ca_file = mail.ca_file,
-                   .should_stop = [&] { return mail.stop.stop_requested(); }});
+                   .should_stop = [&] { return mail.stop.stop_requested(); },
+                   .keeps_system_cas = mail.keeps_system_cas});
   recipients = prepare_mail(request.handle(), mail, state);
   curl_easy_setopt(request.handle(), CURLOPT_SOCKOPTFUNCTION, &connection_cutter::on_socket);
   curl_easy_setopt(request.handle(), CURLOPT_SOCKOPTDATA, &cutter);

@@ -74,7 +74,8 @@ class client_worker {
          .ca_file = options.ca_file,
          .certificate_file = options.certificate_file,
          .key_file = options.key_file,
-         .should_stop = [cancel = context.attributes().cancel] { return cancel.stop_requested(); }},
+         .should_stop = [cancel = context.attributes().cancel] { return cancel.stop_requested(); },
+         .keeps_system_cas = false},
         [setup = setup_, respond](CURLcode code, http_response response) {
           respond(setup->outcome(code, std::move(response)));
         });

@@ -49,7 +49,8 @@ void run_caller(const std::string& kind, const std::string& url, const std::stri
                                   .url = url + request.path,
                                   .body = request.body,
                                   .timeout = call_timeout,
-                                  .ca_file = ca_file}));
+                                  .ca_file = ca_file,
+                                  .keeps_system_cas = false}));
     });
   } else if (kind == "chaos") {
     chaos::http_client client;
@@ -67,7 +68,8 @@ void run_caller(const std::string& kind, const std::string& url, const std::stri
                               .to = {"b@example.org"},
                               .message = request.body,
                               .ca_file = ca_file,
-                              .timeout = call_timeout};
+                              .timeout = call_timeout,
+                              .keeps_system_cas = false};
       return send_mail(mail).problem;
     });
   }

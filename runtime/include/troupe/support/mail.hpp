@@ -21,11 +21,12 @@ struct mail_request {
   std::string user = {};     // empty: no login
   std::string password = {};
   bool requires_tls = true;
-  std::string ca_file = {};  // in PEM; it replaces the certificates of the system
+  std::string ca_file = {};  // in PEM
   duration timeout = std::chrono::seconds(10);
   std::stop_token stop = {};
   // The mail goes to nobody while the server says "later" (4xx) to one of the recipients.
   bool waits_for_deferred = false;
+  bool keeps_system_cas = true;  // With false, a `ca_file` is all that is trusted.
 };
 
 struct mail_outcome {
