@@ -11,6 +11,7 @@
 
 #include "messages/versions.hpp"
 #include "runtime/modules/serving/model_workers.hpp"
+#include "runtime/modules/serving/project_guard.hpp"
 #include "runtime/modules/serving/serving_routes.hpp"
 
 namespace troupe::serving {
@@ -40,7 +41,8 @@ class model_server final : public node_module, public serving_handle {
 
   std::vector<http_route> routes() override { return serving_routes(*this); }
 
-  void add_services(group& services) override {
+  void add_services(group& root) override {
+    group services(root.implementation());  // The user has chosen these names, so none yields.
     // The process of `isolated` trees has no registry and no cluster, and stays in one of these calls.
     if (is_worker_process()) {
       for (const auto& [name, workers] : workers_) services.add_service(workers->first_version());
@@ -81,10 +83,13 @@ class model_server final : public node_module, public serving_handle {
     if (const auto own = workers_.find(name); own != workers_.end()) {
       const std::shared_ptr<const model_workers>& workers = own->second;
       add_model(services, workers->declared().options.fallback.service.value_or(""), begun);
+      const project_guard guard(node_, workers->declared());
+      guard.check_start();
       model->calls = service<payload, payload>(services.add_service(workers->first_version()));
       node_.find<model_registry>().add_kind(
-          {.name = name, .load = [workers](const model_files& files) -> result<loaded_model> {
-             return workers->from_registry(files);
+          {.name = name,
+           .load = [workers, guard](const model_files& files) -> result<loaded_model> {
+             return guard.load([&] { return workers->from_registry(files); });
            }});
       node_.find<version_source_handle>().take_folders(name,
                                                        std::bind_front(define_version, workers));
@@ -127,6 +132,7 @@ class model_server final : public node_module, public serving_handle {
 
 troupe::module_definition troupe::serving_module() {
   return define_module<serving::model_server>("serving")
+      .built_in()
       .settings({keys::text("serving.python", &serving_settings::python,
                             "the Python that runs served code: a path, or a name in PATH"),
                  keys::text("serving.services", &serving_settings::services,
