@@ -9,6 +9,7 @@
 
 #include "runtime/cli/process_console.hpp"
 #include "runtime/node/module_plan.hpp"
+#include "runtime/shared/reserved_names.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -182,11 +183,16 @@ std::runtime_error defect_of(const std::string& owner, const command& declared,
   return std::runtime_error(concat({owner, ", command '", declared.name, "': ", reason}));
 }
 
-// No module extends a command or a family of another.
+// No module extends a command or a family of another. A built-in one that is not reserved yields as a whole.
 void add_declared(command_table& program, const std::string& owner, const command& declared) {
   const std::string family = declared.name.substr(0, declared.name.find(' '));
   if (family.empty() || declared.name.ends_with(' ') || !declared.run)
     throw defect_of(owner, declared, "it needs a name and `run`");
+  if (!reserved::commands.contains(family)) {
+    std::erase_if(program.commands, [&](const listed_command& entry) {
+      return entry.owner.empty() && (entry.declared.name + ' ').starts_with(family + ' ');
+    });
+  }
   const listed_command* parent = program.find(family);
   if (program.find(declared.name) != nullptr ||
       (parent != nullptr && (parent->owner != owner || parent->declared.run)))

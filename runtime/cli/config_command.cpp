@@ -19,11 +19,13 @@ exit_code check(invocation& call, console& io) {
 
 exit_code show(invocation& call, console& io) {
   const loaded_options loaded = call.load_settings();
+  const std::vector<config_key> keys = *config_keys(declarations_of(io.modules));
   table rows({{"key"}, {"value"}, {"from"}});
   for (const auto& source : loaded.sources) {
     const bool shipped = source.origin == "built in" || source.origin.starts_with("default.yaml");
-    const auto* key = find_key(source.key);
-    if (shipped && key != nullptr && !key->module.empty() && !has_module(io.modules, key->module))
+    const auto key = std::ranges::find(keys, source.key, &config_key::name);
+    if (shipped && key != keys.end() && !key->module.empty() &&
+        !has_module(io.modules, key->module))
       continue;
     rows.add({{source.key, ink::strong},
               {source.value},

@@ -24,6 +24,9 @@ namespace troupe {
 /// The key with this name, for example "http.port"; null if there is none.
 [[nodiscard]] const config_key* find_key(std::string_view name);
 
+/// Whether the key is one of `config_keys()`, and not a key of the program that has replaced it.
+[[nodiscard]] bool is_shipped(const config_key& key);
+
 /// The known word that is most similar to `word`, if it is similar enough for `word` to be a typing
 /// error; else `nullopt`.
 [[nodiscard]] std::optional<std::string> did_you_mean(std::string_view word,

@@ -24,6 +24,15 @@ namespace fs = std::filesystem;
 constexpr std::string_view variable_prefix = "TROUPE__";
 constexpr std::size_t max_problems = 20;
 
+// The shipped file has the default of a built-in key, which says nothing about the program's key of that name.
+bool is_replaced_default(const config_key* key, const std::string& value) {
+  const config_key* replaced = key == nullptr || is_shipped(*key) ? nullptr : find_key(key->name);
+  if (replaced == nullptr) return false;
+  options values;
+  const std::string built_in = text_of(*replaced, values);
+  return !assign(*replaced, value, values) && text_of(*replaced, values) == built_in;
+}
+
 /// Applies one source of the configuration after the other, and collects all problems.
 class builder {
  public:
@@ -57,6 +66,8 @@ class builder {
     if (!text) return add_problem(text.error().text);
     auto settings = read_settings(*text, file.string(), [this](std::string_view written) {
       const auto* key = find(written);
+      if (const config_key* shipped = find_key(written); shipped && shipped->collection)
+        return true;
       return key == nullptr || key->collection != nullptr;  // An unknown key gets its own error.
     });
     if (!settings) return add_problem(settings.error().text);
@@ -74,6 +85,7 @@ class builder {
         continue;
       }
       const auto* key = find(setting.key);
+      if (name == "default.yaml" && is_replaced_default(key, setting.value)) continue;
       const bool is_valid = key != nullptr && !assign(*key, setting.value, scratch_);
       apply(setting.key, setting.value, concat({is_valid ? name : file.string(), ":", line}),
             setting.key);

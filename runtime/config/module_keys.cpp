@@ -3,10 +3,12 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
+#include <set>
 
 #include "runtime/config/keys.hpp"
 #include "runtime/config/objectives.hpp"
 #include "runtime/config/service_keys.hpp"
+#include "runtime/shared/reserved_names.hpp"
 
 namespace troupe {
 namespace {
@@ -41,9 +43,18 @@ bool is_plain_name(std::string_view text) {
 
 result<std::vector<config_key>> config_keys(std::span<const module_declaration* const> modules) {
   std::vector<config_key> all(config_keys().begin(), config_keys().end());
+  std::set<std::string_view> replaced;
+  for (const module_declaration* module : modules) {
+    for (const config_key& key : module->keys) {
+      if (!module->is_built_in && key.module != module->name && !reserved::keys.contains(key.name))
+        replaced.insert(key.name);
+    }
+  }
+  std::erase_if(all, [&](const config_key& key) { return replaced.contains(key.name); });
   for (const module_declaration* module : modules) {
     for (const config_key& key : module->keys) {
       if (key.module == module->name && find_key(key.name) != nullptr) continue;
+      if (module->is_built_in && replaced.contains(key.name)) continue;
       const auto known = std::ranges::find(all, key.name, &config_key::name);
       const std::string defect =
           known == all.end() ? defect_of(key) : owner_of(*known) + " has it already; rename one";
@@ -56,6 +67,11 @@ result<std::vector<config_key>> config_keys(std::span<const module_declaration* 
     }
   }
   return all;
+}
+
+bool is_shipped(const config_key& key) {
+  const config_key* shipped = find_key(key.name);
+  return shipped != nullptr && shipped->meaning == key.meaning && shipped->module == key.module;
 }
 
 std::vector<config_key> detail::keys_of_module(std::string_view module,

@@ -12,6 +12,7 @@
 #include "runtime/http/openapi.hpp"
 #include "runtime/http/path_pattern.hpp"
 #include "runtime/http/responses.hpp"
+#include "runtime/shared/reserved_names.hpp"
 
 namespace troupe::http {
 namespace {
@@ -58,26 +59,42 @@ std::string defect_of(const http_route& route) {
 
 }  // namespace
 
-error route_table::add(http_route route) {
+error route_table::add(http_route route, bool is_built_in) {
   auto defect = defect_of(route);
+  const bool yields =
+      is_built_in && !reserved::routes.contains(concat({route.method, ":", route.path}));
   const std::lock_guard hold(lock_);
-  for (const auto& known : routes_) {
-    if (known->method == route.method && known->path == route.path) defect = "it exists already";
-  }
+  const auto known = std::ranges::find_if(routes_, [&](const entry& each) {
+    return each.route->method == route.method && each.route->path == route.path;
+  });
+  const bool is_taken = known != routes_.end();
+  if (is_taken && (known->is_built_in == is_built_in || !(yields || known->yields)))
+    defect = "it exists already";
   if (!defect.empty()) {
     return {errc::bad_config, concat({"route ", route.method, " ", route.path, ": ", defect})};
   }
-  routes_.push_back(std::make_shared<const http_route>(std::move(route)));
+  if (is_taken && yields) return {};
+  if (is_taken) {
+    replaced_.push_back(known->route);
+    routes_.erase(known);
+  }
+  routes_.push_back({std::make_shared<const http_route>(std::move(route)), is_built_in, yields});
+  ++revision_;
   return {};
 }
 
 route_ptr route_table::find(std::string_view method, std::string_view path) const {
   if (method == "HEAD") method = "GET";
   const std::lock_guard hold(lock_);
-  for (const auto& route : routes_) {
-    if (matches(*route, path) && route->method == method && !is_grpc_route(*route)) return route;
+  route_ptr yielding;
+  for (const auto& [route, is_built_in, yields] : routes_) {
+    if (yielding && is_built_in) continue;
+    if (!matches(*route, path) || route->method != method || is_grpc_route(*route)) continue;
+    // The page needs all of its files, so a pattern such as /{a}/{b} takes none.
+    if (!yields || is_page_asset(*route)) return route;
+    yielding = route;
   }
-  return nullptr;
+  return yielding;
 }
 
 http_response route_table::explain_missing(std::string_view path) const {
@@ -103,7 +120,9 @@ http_response route_table::explain_missing(std::string_view path) const {
 
 std::vector<route_ptr> route_table::all() const {
   const std::lock_guard hold(lock_);
-  return routes_;
+  std::vector<route_ptr> out(routes_.size());
+  std::ranges::transform(routes_, out.begin(), &entry::route);
+  return out;
 }
 
 error check_parameters(const http_route& route, const http_request& request) {

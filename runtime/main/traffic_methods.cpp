@@ -139,7 +139,10 @@ class traffic_methods final : public node_module {
 }  // namespace
 
 module_definition traffic_methods_module() {
-  return define_module<traffic_methods>("traffic_methods").needs("discovery").needs("detection");
+  return define_module<traffic_methods>("traffic_methods")
+      .built_in()
+      .needs("discovery")
+      .needs("detection");
 }
 
 }  // namespace troupe::app

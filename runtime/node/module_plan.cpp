@@ -8,6 +8,7 @@
 
 #include "runtime/config/keys.hpp"
 #include "runtime/config/objectives.hpp"
+#include "runtime/shared/reserved_names.hpp"
 
 namespace troupe::detail {
 namespace {
@@ -20,7 +21,10 @@ error check_names(declaration_list modules) {
   for (const module_declaration* module : modules) {
     std::vector<std::pair<std::string, std::string>> claims{{"the name ", module->name}};
     for (const std::string& table : module->tables) claims.emplace_back("the table ", table);
-    for (const page_tab& tab : module->tabs) claims.emplace_back("the tab ", tab.id);
+    for (const page_tab& tab : module->tabs) {
+      if (!module->is_built_in || reserved::page_files.contains(tab.id + ".html"))
+        claims.emplace_back("the tab ", tab.id);
+    }
     const std::string claimant = "module " + in_quotes(module->name);
     for (const auto& [kind, name] : claims) {
       const std::string claim = kind + in_quotes(name);
@@ -132,7 +136,8 @@ result<module_plan> plan_modules(declaration_list modules) {
 }
 
 result<options> complete_settings(options settings, const module_plan& plan) {
-  for (const config_key& key : std::span(plan.keys).subspan(config_keys().size())) {
+  for (const config_key& key : plan.keys) {
+    if (is_shipped(key)) continue;
     const std::string text = text_of(key, settings);
     if (const auto problem = assign(key, text, settings)) {
       return error{errc::bad_config,

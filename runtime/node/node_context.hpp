@@ -22,7 +22,8 @@ struct node_context {
   // As in `node`. They ask the tree and block, and may be called once all modules are constructed.
   std::function<std::vector<component_health>()> health_report = {};
   std::function<std::vector<breaker_report>()> breakers = {};
-  std::function<bool()> has_started = {};  // whether all modules have added their services
+  std::function<bool()> has_started = {};      // whether all modules have added their services
+  const module_parts* program_parts = &parts;  // for the modules that are not built in
 };
 
 /// A module as `node_core` takes it.
@@ -45,8 +46,10 @@ struct module_factory {
   std::vector<module_factory> out;
   out.reserve(of_program.size() + of_runtime.size());
   for (const auto& module : of_program) {
-    const auto construct = [make = module.make](const node_context& node) {
-      return make({node.parts, node.tree, &node});
+    const bool is_built_in = module.declaration && module.declaration->is_built_in;
+    const auto construct = [make = module.make, is_built_in](const node_context& node) {
+      const module_parts* parts = is_built_in ? &node.parts : node.program_parts;
+      return make({*parts, node.tree, &node});
     };
     out.emplace_back(construct, module.declaration);
   }

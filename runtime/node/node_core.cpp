@@ -110,6 +110,8 @@ node_core::node_core(options settings, const std::vector<module_factory>& module
   });
   if (hooks.simulated && hooks.simulated->prepare_tracer)
     hooks.simulated->prepare_tracer(*parts_.traces);
+  program_parts_ = static_cast<const module_parts&>(parts_);
+  program_parts_.node_metrics = telemetry::metrics_for_program(telemetry_.metrics);
   try {
     construct_modules();
     start(std::move(hooks));
@@ -151,8 +153,12 @@ void node_core::start(tree_hooks hooks) {
   if (parts_.settings.http.enabled) start_http();
   start_tree(std::move(hooks));
   if (auto* services = find_module_if_present<group>(modules_)) {
-    for (std::size_t position = 0; position < by_start_.size(); ++position)
-      add_services_of(*by_start_[position], factories_[plan_.start_order[position]], *services);
+    group& yielding = built_in_services_.emplace(services->for_built_in_modules());
+    for (std::size_t position = 0; position < by_start_.size(); ++position) {
+      const module_factory& factory = factories_[plan_.start_order[position]];
+      const bool is_built_in = factory.declaration && factory.declaration->is_built_in;
+      add_services_of(*by_start_[position], factory, is_built_in ? yielding : *services);
+    }
   }
   renew_routes();
   has_started_ = true;
@@ -183,15 +189,15 @@ void node_core::start_tree(tree_hooks hooks) {
 }
 
 void node_core::start_http() {
-  for (auto& route : page::page_routes(plan_.declarations)) add_route(std::move(route));
-  for (auto& route : node_routes(*this, http_.routes())) add_route(std::move(route));
+  for (auto& route : page::page_routes(plan_.declarations)) http_.add(std::move(route), true);
+  for (auto& route : node_routes(*this, http_.routes())) http_.add(std::move(route), true);
   for (std::size_t position = 0; position < by_start_.size(); ++position) {
     const auto& declaration = factories_[plan_.start_order[position]].declaration;
     for (auto& route : by_start_[position]->routes()) {
       if (route.awaits_services) make_renewable(route, position);
       if (declaration && route.handler) route.handler = once_started(std::move(route.handler));
       try {
-        add_route(std::move(route));
+        http_.add(std::move(route), declaration && declaration->is_built_in);
       } catch (const std::invalid_argument& defect) {
         if (!declaration) throw;
         throw std::runtime_error(concat({"module '", declaration->name, "', ", defect.what()}));

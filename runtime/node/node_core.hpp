@@ -98,7 +98,9 @@ class node_core {
   const module_plan plan_;
   node_telemetry telemetry_;
   tree_parts parts_;
+  module_parts program_parts_;  // `parts_` with the metrics as the program's modules see them
   running_tree tree_;
+  std::optional<group> built_in_services_;  // Modules may keep a reference to it.
   mutable supervision_counters supervision_;
   module_list modules_;                 // in the order of their stop
   std::vector<node_module*> by_start_;  // the same in the order of their start
@@ -110,7 +112,8 @@ class node_core {
                               .declarations = plan_.declarations,
                               .health_report = [this] { return health_report(); },
                               .breakers = [this] { return breakers(); },
-                              .has_started = [this] { return has_started_.load(); }};
+                              .has_started = [this] { return has_started_.load(); },
+                              .program_parts = &program_parts_};
   node_http http_;
   std::mutex reload_lock_;                      // a stop takes it as well
   options current_settings_ = parts_.settings;  // those of `parts_` stay as they were at the start

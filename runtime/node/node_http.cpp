@@ -27,8 +27,9 @@ node_http::node_http(telemetry::metrics& metrics, logger log,
       ids_(simulated ? simulated->boot : std::random_device{}()),
       start_server_(simulated ? simulated->start_server : http::http_server::start) {}
 
-void node_http::add(http_route route) {
-  if (const auto problem = routes_.add(route)) throw std::invalid_argument(problem.text);
+void node_http::add(http_route route, bool is_built_in) {
+  if (const auto problem = routes_.add(route, is_built_in))
+    throw std::invalid_argument(problem.text);
   metrics_.define(route);
 }
 

@@ -20,7 +20,7 @@ class node_http {
             const std::optional<simulated_process>& simulated);
 
   /// Throws std::invalid_argument if the route is invalid or exists already.
-  void add(http_route route);
+  void add(http_route route, bool is_built_in = false);
   [[nodiscard]] const http::route_table& routes() const noexcept { return routes_; }
 
   /// Creates the token file if it is missing, and listens. Throws std::runtime_error if that fails.

@@ -8,7 +8,7 @@ export const mayOrder = () => document.body.classList.contains('may-order');
 /** Never fails. While the node does not answer, the role stays as it was. */
 export async function refreshCaller() {
   const token = sessionStorage.getItem('token');
-  const caller = !token ? { role: 'anybody', projects: [] } : await requestJson('v1/caller')
+  const caller = !token ? { role: 'anybody', projects: [] } : await requestJson('page/caller')
     .catch(error => error.status === 401 ? { role: 'anybody', projects: [] } : undefined);
   if (!caller || token !== sessionStorage.getItem('token')) return;
   const { role, projects } = caller;

@@ -3,9 +3,11 @@
 #include <troupe/support/text.hpp>
 
 #include <nlohmann/json.hpp>
+#include <set>
 #include <stdexcept>
 
 #include "runtime/report/svg_chart.hpp"
+#include "runtime/shared/reserved_names.hpp"
 
 namespace troupe::page {
 
@@ -48,8 +50,50 @@ void add_tab(const std::string& module, const page_tab& tab, file_map& files) {
                                                tab.files.at(id + ".html"), "</div>\n"}));
 }
 
-http_route caller_route() {
-  return {.path = "/v1/caller",
+// The files of the program's tabs to which built-in ones yield.
+std::set<std::string> own_files(std::span<const module_declaration* const> modules) {
+  std::set<std::string> names;
+  for (const module_declaration* module : modules) {
+    if (module->is_built_in) continue;
+    for (const page_tab& tab : module->tabs) {
+      for (const auto& [name, content] : tab.files)
+        if (!reserved::page_files.contains(name)) names.emplace(name);
+    }
+  }
+  return names;
+}
+
+// Gives built-in files another name, also where they refer to each other.
+file_map avoiding(const std::set<std::string>& taken,
+                  const std::map<std::string_view, std::string_view>& built_in) {
+  file_map files;
+  constexpr std::string_view prefix = "troupe-";
+  for (const auto& [name, content] : built_in) {
+    std::string text(content);
+    for (const std::string& renamed : taken) {
+      const std::string reference = concat({"/", renamed});
+      for (std::size_t offset = text.find(reference); offset != std::string::npos;
+           offset = text.find(reference, offset + 1))
+        text.insert(offset + 1, prefix);
+    }
+    files[concat({taken.contains(std::string(name)) ? prefix : "", name})] = std::move(text);
+  }
+  return files;
+}
+
+// A tab is left out if the program has one of the files that are named after it.
+void add_built_in_tab(const std::string& module, page_tab tab, const std::set<std::string>& taken,
+                      file_map& files) {
+  for (const char* ending : {".html", ".css", ".js"}) {
+    if (tab.files.contains(tab.id + ending) && taken.contains(tab.id + ending)) return;
+  }
+  const file_map renamed = avoiding(taken, tab.files);
+  tab.files = {renamed.begin(), renamed.end()};
+  add_tab(module, tab, files);
+}
+
+http_route caller_route(const char* path) {
+  return {.path = path,
           .name = "page",
           .description = "Returns the role and the projects of the request's token.",
           .access = http_access::local,
@@ -73,10 +117,16 @@ http_route caller_route() {
 }  // namespace
 
 std::vector<http_route> page_routes(std::span<const module_declaration* const> modules) {
-  file_map files;
-  for (const auto& [name, content] : page_files()) files.emplace(name, content);
+  const std::set<std::string> taken = own_files(modules);
+  file_map files = avoiding(taken, page_files());
   for (const auto* module : modules) {
-    for (const auto& tab : module->tabs) add_tab(module->name, tab, files);
+    for (const auto& tab : module->tabs) {
+      if (module->is_built_in) {
+        add_built_in_tab(module->name, tab, taken, files);
+      } else {
+        add_tab(module->name, tab, files);
+      }
+    }
   }
   std::vector<http_route> routes;
   for (const auto& [name, content] : files) {
@@ -91,7 +141,8 @@ std::vector<http_route> page_routes(std::span<const module_declaration* const> m
          .handler = [file](const http_request&, const http_responder& respond) { respond(file); },
          .is_traced = false});
   }
-  routes.push_back(caller_route());
+  routes.push_back(caller_route("/v1/caller"));
+  routes.push_back(caller_route("/page/caller"));  // The program may replace the first.
   return routes;
 }
 

@@ -61,5 +61,6 @@ class status_module final : public node_module {
 
 troupe::module_definition troupe::pipelines_module() {
   return define_module<pipelines::status_module>("pipelines")
+      .built_in()
       .tab({"pipelines", "Pipelines", pipelines::page_files()});
 }

@@ -17,10 +17,12 @@ using started_service = result<std::shared_ptr<service_client>>;
 class starting_client final : public hosted_client,
                               public std::enable_shared_from_this<starting_client> {
  public:
-  starting_client(std::shared_ptr<supervised_group> parent, service_definition definition)
+  starting_client(std::shared_ptr<supervised_group> parent, service_definition definition,
+                  bool yields)
       : hosted_client(parent->environment().host, definition.options.deadline,
                       parent->environment().host->parts().log),
         definition_(std::move(definition)),
+        yields_(yields),
         parent_(std::move(parent)) {}
 
   void count_rejection() override {
@@ -56,10 +58,19 @@ class starting_client final : public hosted_client,
     waiting_.push_back({std::move(request), std::move(caller)});
     const std::shared_ptr<supervised_group> parent = std::move(parent_);
     hold.unlock();
-    if (parent)
-      parent->begin_service(definition_,
-                            std::bind_front(&starting_client::finish, shared_from_this()));
+    if (parent) begin(*parent);
     return {};
+  }
+
+  void begin(supervised_group& parent) {
+    const auto add = [&](const std::string& name) {
+      service_definition named = definition_;
+      named.name = name;
+      parent.begin_service(std::move(named),
+                           std::bind_front(&starting_client::finish, shared_from_this()));
+    };
+    if (yields_) return parent.add_yielding(definition_.name, add);
+    add(definition_.name);
   }
 
   void finish(started_service outcome) {
@@ -76,6 +87,7 @@ class starting_client final : public hosted_client,
   }
 
   const service_definition definition_;
+  const bool yields_;
   const std::shared_ptr<watchdog> watch_ = host().watch();
   std::mutex lock_;                           // of all that follows
   std::shared_ptr<supervised_group> parent_;  // until the first call
@@ -144,7 +156,9 @@ std::shared_ptr<service_client> on_demand_client(const group& parent,
     throw std::invalid_argument(concat(
         {"options of the service '", definition.name, "': isolated: not for a service on demand"}));
   }
-  return std::make_shared<starting_client>(owner, std::move(definition));
+  const bool yields = parent.is_for_built_in_modules();
+  if (!yields) owner->claim(definition.name);
+  return std::make_shared<starting_client>(owner, std::move(definition), yields);
 }
 
 }  // namespace troupe::detail

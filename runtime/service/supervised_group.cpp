@@ -15,6 +15,7 @@
 #include "runtime/service/periodic_task_actor.hpp"
 #include "runtime/service/process/process_service.hpp"
 #include "runtime/service/routed_versions.hpp"
+#include "runtime/shared/reserved_names.hpp"
 
 namespace troupe::detail {
 
@@ -73,6 +74,7 @@ supervised_child supervised_group::supervisor() const {
     const std::lock_guard hold(lock_);
     for (const auto& [name, each] : members_) {
       plan.children.push_back(each.group ? each.group->supervisor() : each.child);
+      if (each.group) plan.children.back().spec.id = name;  // It may have yielded its first name.
     }
   }
   auto child = supervisor_child(path_.substr(path_.rfind('/') + 1), std::move(plan));
@@ -101,8 +103,55 @@ void supervised_group::reserve(const std::string& name) {
   }
 }
 
+std::string supervised_group::free_name(std::string name) const {
+  const std::lock_guard hold(lock_);
+  while (members_.contains(name) || claimed_names_.contains(name)) name += "-troupe";
+  return name;
+}
+
+void supervised_group::add_yielding(const std::string& name,
+                                    const std::function<void(const std::string&)>& add) {
+  if (reserved::services.contains(name)) return add(name);
+  const std::string chosen = free_name(name);
+  add(chosen);
+  const std::lock_guard hold(lock_);
+  if (const auto added = members_.find(chosen); added != members_.end())
+    added->second.yields = true;
+}
+
+void supervised_group::claim(const std::string& name) {
+  {
+    const std::lock_guard hold(lock_);
+    claimed_names_.insert(name);
+  }
+  if (!environment_.host->check_blocking()) vacate(name);
+}
+
+// For the clients of the member this is a restart: they learn its new actors as after a crash.
+void supervised_group::vacate(const std::string& name) {
+  member moved;
+  {
+    const std::lock_guard hold(lock_);
+    const auto found = members_.find(name);
+    if (found == members_.end() || !found->second.yields) return;
+    moved = found->second;
+  }
+  if (moved.group) moved.child = moved.group->supervisor();
+  moved.child.spec.id = free_name(name);
+  const auto started = std::make_shared<start_outcome>();
+  moved.child.publish = [publish = moved.child.publish, started](const caf::actor& handle) {
+    if (publish) publish(handle);
+    started->set({});
+  };
+  remove(name);
+  reserve(moved.child.spec.id);
+  environment_.host->parts().log.info("member_renamed",
+                                      {{"from", name}, {"to", moved.child.spec.id}});
+  start(std::move(moved), *started);
+}
+
 void supervised_group::start(member added, const start_outcome& outcome, duration start_time) {
-  const auto child = added.group ? added.group->supervisor() : added.child;
+  const auto child = added.group && !added.yields ? added.group->supervisor() : added.child;
   const auto name = child.spec.id;
   {
     const std::lock_guard hold(lock_);
@@ -132,6 +181,7 @@ std::shared_ptr<service_client> supervised_group::add_service(service_definition
   name_own_command(definition, name_below_root(path), {});
   auto [added, branch] =
       prepare(definition, {definition.name, path, path, environment_.open_requests});
+  vacate(definition.name);
   reserve(definition.name);
   environment_.processes->list(name_below_root(path), {branch.client, definition.codecs});
   start(std::move(added), *branch.started, definition.options.start_time);
@@ -169,6 +219,7 @@ void supervised_group::every(duration period, const std::string& name, std::func
   if (period <= duration{0}) throw std::invalid_argument("the period of a task must be above 0");
   const auto permit = enter_or_throw(*environment_.host);
   const auto& parts = environment_.host->parts();
+  vacate(name);
   reserve(name);
   const auto started = std::make_shared<start_outcome>();
   const auto first_after = options.first_after > duration{0} ? options.first_after : period;
@@ -200,6 +251,7 @@ std::shared_ptr<supervised_group> supervised_group::add_group(const std::string&
     throw std::invalid_argument("the period of a group must be above 0");
   }
   const auto permit = enter_or_throw(*environment_.host);
+  vacate(name);
   reserve(name);
   const supervisor_spec rules{.restart_strategy = strategy_of(options.strategy),
                               .max_restarts = options.max_restarts,
@@ -213,6 +265,7 @@ std::shared_ptr<supervised_group> supervised_group::add_group(const std::string&
 void supervised_group::add_actor(supervised_child child, const std::shared_ptr<actor_slot>& slot) {
   const auto permit = enter_or_throw(*environment_.host);
   const auto name = child.spec.id;
+  vacate(name);
   reserve(name);
   const auto started = std::make_shared<start_outcome>();
   child.publish = [slot](const caf::actor& handle) { slot->set(handle); };

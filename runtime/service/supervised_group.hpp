@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 
 #include "runtime/service/breaker_gate.hpp"
@@ -102,6 +103,11 @@ class supervised_group : public interface, public std::enable_shared_from_this<s
   void begin_service(service_definition definition,
                      const std::function<void(result<std::shared_ptr<service_client>>)>& done);
 
+  /// Calls `add` with `name`, or with another if that is taken. The member that it adds yields its name later, too.
+  void add_yielding(const std::string& name, const std::function<void(const std::string&)>& add);
+  /// Keeps yielding members off the name of a service that starts on demand.
+  void claim(const std::string& name);
+
   /// Calls `visit` for the breaker of each service in this group and those below it. `visit` must
   /// not use a group.
   void visit_breakers(
@@ -122,6 +128,7 @@ class supervised_group : public interface, public std::enable_shared_from_this<s
     std::shared_ptr<service_client> client = {};  // of a service, like `codecs`
     service_codecs codecs = {};
     std::weak_ptr<void> stop_order = {};  // lives while that of `end_branch` has no response
+    bool yields = false;                  // see `add_yielding`
 
     void release(objective_registry* objectives) const;  // as that of the group
   };
@@ -144,6 +151,9 @@ class supervised_group : public interface, public std::enable_shared_from_this<s
   void forget(const std::string& name);
   [[nodiscard]] std::shared_ptr<service_client> fallback_service_of(
       const service_definition& definition) const;
+  [[nodiscard]] std::string free_name(std::string name) const;
+  /// If the member of this name yields, restarts it under another name. Only then does it block.
+  void vacate(const std::string& name);
   void reserve(const std::string& name);
   void start(member added, const start_outcome& outcome, duration start_time = {});
   [[nodiscard]] error stop_member(const std::string& name);
@@ -156,6 +166,7 @@ class supervised_group : public interface, public std::enable_shared_from_this<s
   const std::shared_ptr<start_outcome> started_ = std::make_shared<start_outcome>();
   mutable std::mutex lock_;
   std::map<std::string, member> members_;
+  std::set<std::string> claimed_names_;
 };
 
 /// The outermost group of a node, with the path "services". Its members are started again for as long

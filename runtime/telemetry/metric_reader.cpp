@@ -112,6 +112,10 @@ metric_reader::family_source metric_reader::find_source(const std::string& name,
 }
 
 const metric_reader::family* metric_reader::find_family(const std::string& name, metric_kind kind) {
+  if (auto replacement = metrics_->replacement_of(name)) {
+    if (!replacements_) replacements_ = std::make_shared<metric_reader>(std::move(replacement));
+    return replacements_->find_family(name, kind);
+  }
   const auto key = name + '/' + std::string(to_string(kind));
   const auto source = sources_.find(key);
   if (source != sources_.end()) return source->second();

@@ -33,6 +33,7 @@ class metric_reader {
   [[nodiscard]] family_source find_source(const std::string& name, metric_kind kind);
 
   std::shared_ptr<metrics> metrics_;
+  std::shared_ptr<metric_reader> replacements_;  // see `metrics::replace`; is made on demand
   std::map<std::string, family_source> sources_;
   struct search_backoff {
     std::uint32_t interval = 0;     // reads from one search to the next

@@ -84,6 +84,7 @@ void metrics::add_callback(prometheus::MetricFamily family, value_callback callb
 void metrics::remove_series(std::string_view prefix, const label_values& labels) {
   metric_registry::remove_series(prefix, labels);
   const std::lock_guard lock(mutex_);
+  if (replacements_) replacements_->remove_series(prefix, labels);
   for (auto& [family, callbacks] : callback_families_) {
     for (std::ptrdiff_t index = std::ssize(callbacks); index-- > 0;) {
       if (!fits(family, family.metric.begin()[index], prefix, labels)) continue;
@@ -96,6 +97,19 @@ void metrics::remove_series(std::string_view prefix, const label_values& labels)
 void metrics::remove_callbacks() {
   const std::lock_guard lock(mutex_);
   callback_families_.clear();
+  if (replacements_) replacements_->remove_callbacks();
+}
+
+metrics& metrics::replace(const std::string& name) {
+  const std::lock_guard lock(mutex_);
+  replaced_names_.insert(name);
+  if (!replacements_) replacements_ = std::make_shared<metrics>();
+  return *replacements_;
+}
+
+std::shared_ptr<metrics> metrics::replacement_of(const std::string& name) const {
+  const std::lock_guard lock(mutex_);
+  return replaced_names_.contains(name) ? replacements_ : nullptr;
 }
 
 bool metrics::has_callback(std::string_view name) const {
@@ -127,6 +141,10 @@ std::vector<prometheus::MetricFamily> metrics::collect(const name_filter& wanted
     }
     families.push_back(std::move(sampled));
   }
+  if (!replacements_) return families;
+  std::erase_if(families,
+                [this](const auto& family) { return replaced_names_.contains(family.name); });
+  std::ranges::move(replacements_->collect(wanted), std::back_inserter(families));
   return families;
 }
 

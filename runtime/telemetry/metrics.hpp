@@ -12,6 +12,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -66,6 +67,11 @@ class metrics final : public metric_registry {
 
   [[nodiscard]] prometheus::Registry& registry() noexcept override { return registry_; }
 
+  /// Hides the family of this name, now and later. Returns where the program defines the one in its place.
+  [[nodiscard]] metrics& replace(const std::string& name);
+  /// What `replace` has returned for this name, or null.
+  [[nodiscard]] std::shared_ptr<metrics> replacement_of(const std::string& name) const;
+
  private:
   struct callback_family {
     prometheus::MetricFamily family;        // its samples have labels only
@@ -79,7 +85,12 @@ class metrics final : public metric_registry {
   mutable std::mutex mutex_;
   std::vector<callback_family> callback_families_;
   std::shared_ptr<exemplar_table> exemplars_;
+  std::set<std::string> replaced_names_;
+  std::shared_ptr<metrics> replacements_;  // null while there is none
 };
+
+/// The metrics as the modules of a program see them. What they define replaces a built-in metric that is not reserved.
+[[nodiscard]] std::shared_ptr<metric_registry> metrics_for_program(std::shared_ptr<metrics> all);
 
 /// Returns the upper bounds of the buckets of `latency_histogram`, in seconds.
 [[nodiscard]] std::vector<double> latency_bounds();

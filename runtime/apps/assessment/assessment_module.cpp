@@ -81,6 +81,7 @@ result<chat_sender> start_chat_node(const options& settings) {
 
 troupe::module_definition troupe::assessment_module() {
   return define_module<assessment::assessing_module>("assessment")
+      .built_in()
       .uses("discovery")
       .keeps({{.name = "prompts for summaries",
                .medium = data_medium::unreachable,

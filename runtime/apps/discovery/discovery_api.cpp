@@ -32,6 +32,7 @@ module_definition discovery_module() {
   // Its objectives are among the built-in ones, which `options` has from the beginning.
   return module_builder<detail::discovery_module>(
              "discovery", {.make = make, .serves_built_in_objectives = true})
+      .built_in()
       .settings(detail::discovery_keys())
       .keeps(detail::cache_declarations())
       .uses("cluster")

@@ -125,7 +125,8 @@ group& cluster_module::services() const {
 }
 
 void cluster_module::add_services(group& root) {
-  services_ = &root;
+  // What the program adds through the cluster is its own, and does not yield.
+  services_ = std::make_unique<group>(root.implementation());
   if (!is_enabled_) return;
   const auto hub = hub_;
   const auto metrics = parts_.readable_metrics;
@@ -233,6 +234,7 @@ void cluster_module::close(time_point until) {
 
 troupe::module_definition troupe::cluster_module(when_unconfigured mode) {
   auto module = define_module<cluster::cluster_module>("cluster")
+                    .built_in()
                     .settings(detail::cluster_keys())
                     .needs("store");
   module.alert({.name = "member_down",

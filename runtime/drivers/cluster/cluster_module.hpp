@@ -34,7 +34,7 @@ class cluster_module final : public node_module, public cluster_handle {
  private:
   const detail::tree_parts& parts_;
   const bool is_enabled_;
-  group* services_ = nullptr;
+  std::unique_ptr<group> services_;
   bool has_started_ = false;
   const std::shared_ptr<cluster_hub> hub_;
   std::shared_ptr<listening_socket> socket_;

@@ -45,7 +45,7 @@ cache::redis_options cache::redis_options_of(const cache_section& settings,
 }
 
 module_definition redis_module() {
-  return define_module<redis_connector>("redis").keeps(
+  return define_module<redis_connector>("redis").built_in().keeps(
       {{.name = "responses of services in Redis",
         .medium = data_medium::cache,
         .holds = "whatever the services respond",

@@ -205,7 +205,8 @@ std::vector<component_health> store_module::health_report() const {
 }  // namespace troupe::store
 
 troupe::module_definition troupe::store_module() {
-  auto module = define_module<store::store_module>("store").settings(detail::store_keys());
+  auto module =
+      define_module<store::store_module>("store").built_in().settings(detail::store_keys());
   module.keeps(store::data_declarations());
   module.alert({"store_pool_exhausted",
                 "Calls to the store found no free connection; see store.connections",

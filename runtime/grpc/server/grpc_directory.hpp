@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 #include <unordered_map>
+#include <utility>
 
 #include "runtime/grpc/server/grpc_channel.hpp"
 #include "runtime/grpc/server/http2_session.hpp"
@@ -27,6 +28,8 @@ class grpc_directory {
 
   /// Returns null if there is no such method.
   [[nodiscard]] route_ptr find_method(const std::string& path, const route_table& routes) {
+    const std::size_t revision = routes.revision();
+    if (std::exchange(routes_revision_, revision) != revision) methods_.clear();
     const auto known = methods_.find(path);
     if (known != methods_.end()) return known->second;
     for (const route_ptr& route : routes.all())
@@ -65,6 +68,7 @@ class grpc_directory {
 
   std::unordered_map<std::string, route_ptr> methods_;  // that were found so far, by path
   std::unordered_map<std::string, counts> counts_;      // of the current second, by address
+  std::size_t routes_revision_ = 0;                     // of `methods_`
   time_point counts_until_ = time_point::min();
 };
 

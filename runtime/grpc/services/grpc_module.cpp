@@ -172,5 +172,5 @@ class standard_services final : public node_module {
 }  // namespace troupe::grpc_services
 
 troupe::module_definition troupe::grpc_module() {
-  return define_module<grpc_services::standard_services>("grpc");
+  return define_module<grpc_services::standard_services>("grpc").built_in();
 }

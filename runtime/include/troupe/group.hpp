@@ -180,8 +180,17 @@ class group {
   std::shared_ptr<detail::service_client> add_service(detail::service_definition definition);
   void add_service_version(detail::service_definition definition);
 
+  /// Only for this project: the handle of the built-in modules. What it adds yields its name to the program.
+  [[nodiscard]] group for_built_in_modules() const {
+    group out(implementation_);
+    out.is_for_built_in_modules_ = true;
+    return out;
+  }
+  [[nodiscard]] bool is_for_built_in_modules() const noexcept { return is_for_built_in_modules_; }
+
  private:
   std::shared_ptr<detail::supervised_group> implementation_;
+  bool is_for_built_in_modules_ = false;
 };
 
 }  // namespace troupe

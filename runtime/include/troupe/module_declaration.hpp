@@ -79,6 +79,8 @@ struct module_declaration {
   std::vector<alert_declaration> alerts = {};  // They act in a node with `alerts_module`.
   std::vector<std::shared_ptr<const data_declaration>> data = {};
   std::shared_ptr<const restore_rules> restore = {};  // what `store restore` must not undo
+  // Only for the modules of this project: the names that a release adds to them yield to the program's own.
+  bool is_built_in = false;
 };
 
 /// The declarations of those modules that have one. They are valid while the definitions are.
@@ -164,6 +166,12 @@ class module_builder {
         return interceptor_of<Interceptor>(name, position);
       }
     });
+    return *this;
+  }
+
+  /// Only for this project, see `module_declaration::is_built_in`.
+  module_builder& built_in() {
+    declaration_.is_built_in = true;
     return *this;
   }
 

@@ -147,7 +147,8 @@ class node : public group {
   [[nodiscard]] std::uint16_t http_port() const noexcept;
 
   /// Adds a path to the HTTP server, see <troupe/http.hpp>. Its handler may be called until `stop` has
-  /// returned. Throws std::invalid_argument if the route is invalid or exists already.
+  /// returned. Throws std::invalid_argument if the route is invalid or exists already. It replaces a built-in
+  /// route that is newer than release 0.3.0.
   void add_route(http_route route);
 
   /// Adds a component to `health_report` and `/health`. `check` returns no error if it is healthy; if

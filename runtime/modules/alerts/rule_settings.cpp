@@ -7,6 +7,7 @@
 #include <algorithm>
 
 #include "runtime/modules/alerts/fields.hpp"
+#include "runtime/shared/reserved_names.hpp"
 
 namespace troupe::alerts {
 namespace {
@@ -96,16 +97,19 @@ result<std::map<std::string, field_map>> declared_fields(
     std::span<const module_declaration* const> modules, const alerts_settings& settings) {
   std::map<std::string, field_map> all;
   std::map<std::string, field_map> yielding;
+  std::map<std::string, field_map> built_in;  // These yield to `yielding` as well.
   for (const module_declaration* module : modules) {
     for (const alert_declaration& declared : module->alerts) {
       field_map fields(declared.values.begin(), declared.values.end());
       fields.emplace("summary", declared.meaning);
-      if ((declared.yields ? yielding : all).emplace(declared.name, std::move(fields)).second)
-        continue;
+      const bool is_new = module->is_built_in && !reserved::alerts.contains(declared.name);
+      auto& others = declared.yields ? yielding : all;
+      if ((is_new ? built_in : others).emplace(declared.name, std::move(fields)).second) continue;
       return error{errc::bad_config, concat({"module ", in_quotes(module->name), ": the alert ",
                                              in_quotes(declared.name), " exists; rename one"})};
     }
   }
+  yielding.merge(built_in);
   std::erase_if(yielding, [&](const auto& named) {
     return std::ranges::any_of(source_fields, [&](const char* field) {
       return settings.rules.contains(concat({named.first, ".", field}));

@@ -295,6 +295,7 @@ std::vector<config_key> anomalies_keys() {
 troupe::module_definition troupe::anomalies_module() {
   auto module =
       define_module<anomalies::anomalies_module>("anomalies")
+          .built_in()
           .settings(anomalies::anomalies_keys())
           .tab({"past", "Services", anomalies::page_files()})
           .alert({"anomaly_critical",

@@ -179,5 +179,5 @@ void model_front::infer(const served_model& model, std::string_view version,
 }  // namespace troupe::inference
 
 troupe::module_definition troupe::inference_module() {
-  return define_module<inference::inference_server>("inference").needs("serving");
+  return define_module<inference::inference_server>("inference").built_in().needs("serving");
 }

@@ -177,6 +177,7 @@ void ask_jobs_to_stop(jobs_handle& module) { dynamic_cast<node_module&>(module).
 troupe::module_definition troupe::jobs_module() {
   auto module =
       define_module<jobs::scheduling_module>("jobs")
+          .built_in()
           .settings(jobs::job_keys())
           .uses("cluster")
           .tables({"job_states", "job_history"}, jobs::job_migrations())

@@ -317,6 +317,7 @@ error learning_module::erase_data(const data_subject& subject) {
 
 troupe::module_definition troupe::learning_module() {
   auto module = define_module<learning::learning_module>("learning")
+                    .built_in()
                     .settings(learning::learning_keys())
                     .needs("jobs")
                     .uses("rollouts")

@@ -324,6 +324,7 @@ error models_module::set_lowest_version(const std::string& name, const std::stri
 
 troupe::module_definition troupe::models_module() {
   auto module = define_module<models::models_module>("models")
+                    .built_in()
                     .settings(detail::models_keys())
                     .needs("rollouts")
                     .tables(models::table_names(), models::migrations());

@@ -192,6 +192,7 @@ std::vector<config_key> privacy_keys() {
 
 troupe::module_definition troupe::privacy_module() {
   auto module = define_module<privacy::privacy_node>("privacy")
+                    .built_in()
                     .settings(privacy::privacy_keys())
                     .uses("cluster")
                     .uses("jobs")

@@ -364,6 +364,7 @@ troupe::module_definition troupe::rollouts_module() {
   // It is null without troupe::protobuf. A worker process also passes here.
   detail::schema_writer() = &rollouts::schema_of;
   auto module = define_module<rollouts::rollouts_module>("rollouts")
+                    .built_in()
                     .settings(detail::rollouts_keys())
                     .uses("cluster")
                     .tables(rollouts::table_names(), rollouts::migrations())

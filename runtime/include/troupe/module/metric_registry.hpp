@@ -42,12 +42,12 @@ class metric_registry : public interface {
   virtual void observable_gauge(const std::string& name, const std::string& help,
                                 value_callback callback, const label_values& labels = {}) = 0;
 
-  /// For all other kinds of metrics.
+  /// For all other kinds of metrics. Here, names that begin with "troupe_" or "process_" are the node's.
   [[nodiscard]] virtual prometheus::Registry& registry() noexcept = 0;
 
   /// A histogram in seconds, with the buckets of the node's own latencies.
-  prometheus::Histogram& latency(const std::string& name, const std::string& help,
-                                 const label_values& labels = {});
+  virtual prometheus::Histogram& latency(const std::string& name, const std::string& help,
+                                         const label_values& labels = {});
   /// Removes the counters, gauges and histograms whose names begin like this and that have these labels, among
   /// others. Nobody may use a reference to one of them any more.
   virtual void remove_series(std::string_view prefix, const label_values& labels);

@@ -72,6 +72,7 @@ troupe::module_definition troupe::retraining_module() {
   using settings = retraining_settings;
   auto module =
       define_module<retraining::trainers_module>("retraining")
+          .built_in()
           .needs("learning")
           .needs("jobs")
           .needs("models")
