@@ -36,7 +36,35 @@ std::vector<config_key> kafka_keys() {
                  "records of a partition that wait in memory before it is paused"),
           text("kafka.properties", &kafka_settings::properties,
                "further properties of librdkafka, such as {auto.offset.reset: latest}; secrets, "
-               "and those that commits rest on, are rejected")};
+               "and those that commits rest on, are rejected"),
+          flag("kafka.null_as_empty", &kafka_settings::null_as_empty,
+               "whether a service that takes a string or a Protobuf message is called for a null "
+               "value, as for an empty one")};
+}
+
+// Decides about the null values that the request of a service cannot express.
+void handle_null_values(detail::kafka_target& target, const std::string& topic,
+                        const module_parts& parts) {
+  target.decode = [decode = std::move(target.decode), topic, log = parts.log,
+                   as_empty = parts.settings.of<kafka_settings>().null_as_empty,
+                   has_warned = std::make_shared<std::atomic<bool>>()](const kafka_record& record) {
+    try {
+      return decode(record);
+    } catch (const detail::kafka_deletion&) {
+      if (as_empty) {
+        kafka_record empty = record;
+        empty.is_deletion = false;
+        return decode(empty);
+      }
+      if (has_warned->exchange(true)) throw;
+      log.warn("kafka_null_skipped",
+               {{"topic", topic},
+                {"partition", std::to_string(record.partition)},
+                {"offset", std::to_string(record.offset)},
+                {"advice", "to call the service with an empty value, set kafka.null_as_empty"}});
+      throw;
+    }
+  };
 }
 
 void check_topic(const std::string& name) {
@@ -228,6 +256,7 @@ class feeds_module final : public node_module, public kafka_handle, public parti
           "pass `feed` a function that encodes the responses of this service");
     if (!has_records(options.topic)) return;
     check_feed(options);
+    handle_null_values(target, options.topic, parts_);
     start(service_feed(add_link(options), std::move(target), drain_time(), parts_.traces));
   }
 
@@ -315,7 +344,7 @@ class feeds_module final : public node_module, public kafka_handle, public parti
 };
 
 module_definition kafka_module_on(const std::optional<replaced_topics>& replaced) {
-  return define_module<feeds_module>("kafka", replaced).settings(kafka_keys());
+  return define_module<feeds_module>("kafka", replaced).built_in().settings(kafka_keys());
 }
 
 }  // namespace

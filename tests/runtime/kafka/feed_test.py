@@ -79,6 +79,28 @@ def test_a_deletion_stays_apart_from_an_empty_value(folder):
         assert (unseen.value, unseen.headers['troupe-group'], unseen.headers['troupe-bytes']) == (b'', 'audit', '-1')
 
 
+def test_the_first_null_value_that_skips_its_service_is_a_warning_that_names_the_key(folder):
+    with MockCluster(TOPICS) as cluster, Node(folder, cluster.settings()) as node:
+        cluster.produce('orders', [b'tea', None, None], key=b'ada')
+        eventually(lambda: cluster.committed('orders') == 3)
+        assert [record.value for record in cluster.records('confirmations')] == [b'tea confirmed', None, None]
+        assert node.stop() == 0
+        warning, = [line for line in node.log().splitlines() if 'kafka_null_skipped' in line]
+        assert 'kafka.null_as_empty' in warning and 'orders' in warning
+
+
+def test_with_null_as_empty_a_string_is_empty_and_a_record_is_still_a_deletion(folder):
+    (folder / 'stock').touch()
+    with MockCluster({**TOPICS, 'counts': 1, 'stock': 1}) as cluster:
+        cluster.produce('orders', [None], key=b'ada')
+        cluster.produce('counts', [None], key=b'tea')
+        with Node(folder, {**cluster.settings(), 'kafka.null_as_empty': 'true'}) as node:
+            eventually(lambda: node.metric('troupe_kafka_records_total') == 3)
+            assert [record.value for record in cluster.records('confirmations')] == [b' confirmed']
+            assert [record.value for record in cluster.records('stock')] == [b'unknown']
+            assert node.stop() == 0 and 'kafka_null_skipped' not in node.log()
+
+
 def test_the_trace_of_a_record_reaches_its_service_its_output_and_its_dead_letter(folder):
     trace, parent = 'ab' * 16, 'cd' * 8
     with MockCluster(TOPICS) as cluster, Node(folder, cluster.settings()) as node:
