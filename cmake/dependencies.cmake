@@ -55,7 +55,7 @@ troupe_package(sodium DEBIAN libsodium-dev TARGETS troupe_sodium LIBRARY sodium 
 troupe_package(hiredis DEBIAN libhiredis-dev TARGETS troupe_hiredis LIBRARY hiredis HEADER hiredis/hiredis.h)
 # Topics of Kafka
 troupe_package(rdkafka DEBIAN librdkafka-dev TARGETS troupe_rdkafka LIBRARY rdkafka HEADER librdkafka/rdkafka.h)
-# The registered domain of a name. An installed copy needs only the library, which comes with libcurl.
+# The registered domain of a name. Users need only the library, which comes with libcurl.
 troupe_package(psl DEBIAN libpsl-dev TARGETS troupe_psl LIBRARY psl HEADER libpsl.h)
 # Time zones of calendars
 troupe_package(cctz DEBIAN libcctz-dev TARGETS troupe_cctz LIBRARY cctz HEADER cctz/time_zone.h)

@@ -59,6 +59,25 @@ class Project(unittest.TestCase):
         self.assertNotEqual(process.returncode, 0, process.stdout)
         self.assertIn(text, " ".join(process.stdout.split()))
 
+    def assert_later_packages_are_optional(self, link):
+        """`link` takes a target and the missing packages."""
+        for target, without, linked, left_out in [
+                ("tracing_commands", {"pcap", "xxhash"}, "libtroupe_core_unpacking.a", "no_unpacking"),
+                ("tracing_commands", {"pcap", "xxhash", "zstd", "lzma"}, "libtroupe_no_unpacking.a", "core_unpacking"),
+                ("pseudonyms", set(), "libtroupe_store_core.a", "pcap"),
+                ("pseudonyms", STORE, "libtroupe_pseudonyms.a", "store_core"),
+                ("detection_commands", {"psl"}, "-l:libpsl.so.5", "no_unpacking")]:
+            with self.subTest(target=target, without=without):
+                self.assert_works(link(target, without))
+                command = run("ninja", "-C", self.build, "-t", "commands", "-s", "first_service").stdout
+                self.assertIn(linked, command)
+                self.assertNotIn(left_out, command)
+
+
+def needs_in(file):
+    lines = [line.split() for line in file.read_text().splitlines() if not line.startswith("#")]
+    return {target: set(packages) for target, *packages in lines}
+
 
 class Subproject(Project):
     def link(self, targets, without=()):
@@ -91,6 +110,17 @@ class Subproject(Project):
                 self.assert_works(self.link(components, OPTIONAL - needs))
         self.assert_works(self.link(["runtime"], OPTIONAL | {"CLI11"}))
 
+    def test_no_target_needs_a_package_that_its_release_did_not(self):
+        build = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.assert_works(run("cmake", "-G", "Ninja", "-S", HERE / "needs", "-B", build, f"-DROOT={ROOT}"))
+        present, released = needs_in(build / "needs.txt"), needs_in(HERE / "needs/released.txt")
+        self.assertEqual(set(present), set(released), "each target has a line in needs/released.txt")
+        added = {target: present[target] - allowed for target, allowed in released.items() if present[target] - allowed}
+        self.assertEqual(added, {}, "link these with troupe_optional_link")
+
+    def test_later_packages_are_optional(self):
+        self.assert_later_packages_are_optional(lambda target, without: self.link([target], without))
+
     def test_a_missing_package_is_named(self):
         self.assert_refused(self.link(["store"], {"PostgreSQL", "pcap"}),
                             "troupe::store needs PostgreSQL, which CMake did not find. On Debian: apt-get install libpq-dev")
@@ -122,6 +152,9 @@ class Installed(Project):
 
     def test_detection_needs_no_package_that_its_release_did_not(self):
         self.assert_works(self.find("COMPONENTS detection", "detection", {"psl"}))
+
+    def test_later_packages_are_optional(self):
+        self.assert_later_packages_are_optional(lambda target, without: self.find(f"COMPONENTS {target}", target, without))
 
     def test_naming_one_component_defines_the_others_whose_packages_are_there(self):
         self.assert_works(self.find("COMPONENTS protobuf", "discovery"))

@@ -9,8 +9,12 @@ troupe_core_library(detection
           statistics/logins.cpp statistics/tunnels.cpp statistics/beacons.cpp statistics/malware.cpp
           statistics/anomalies.cpp features/behaviour_history.cpp features/name_shape.cpp
           past_rows.cpp story.cpp story_book.cpp outside/alert_evidence.cpp vote.cpp pipeline.cpp
-  LIBRARIES troupe_core_detection_base troupe_tables spdlog::spdlog
-            $<BUILD_INTERFACE:troupe_psl> $<INSTALL_INTERFACE:-l:libpsl.so.5>)
+  LIBRARIES troupe_core_detection_base troupe_tables spdlog::spdlog)
+if(troupe_psl_MISSING)
+  target_link_libraries(troupe_core_detection PUBLIC -l:libpsl.so.5)
+else()
+  target_link_libraries(troupe_core_detection PUBLIC $<BUILD_INTERFACE:troupe_psl> $<INSTALL_INTERFACE:-l:libpsl.so.5>)
+endif()
 
 add_subdirectory(records)
 add_subdirectory(outside)

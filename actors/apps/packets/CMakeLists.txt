@@ -1,8 +1,11 @@
 # From files and interfaces to the payloads of packets: bytes, captures, link and IP layers, tunnels, reassembly.
 troupe_core_library(address SOURCES address.cpp)
+troupe_core_library(byte_source SOURCES byte_source.cpp LIBRARIES troupe_tables ZLIB::ZLIB)
+troupe_core_library(unpacking SOURCES unpacking.cpp LIBRARIES troupe_core_byte_source troupe_zstd troupe_lzma)
+troupe_library(troupe_no_unpacking SOURCES no_unpacking.cpp LIBRARIES troupe_core_byte_source)
 
 troupe_core_library(packets
-  SOURCES byte_source.cpp unpacking.cpp pcap_file.cpp pcapng_file.cpp btsnoop_file.cpp interface_capture.cpp
+  SOURCES pcap_file.cpp pcapng_file.cpp btsnoop_file.cpp interface_capture.cpp
           link_type.cpp link_layer.cpp ip_layer.cpp tunnels.cpp device_links.cpp bluetooth.cpp duplicate_filter.cpp
           packet_decoder.cpp fragments.cpp tcp_stream.cpp service.cpp
-  LIBRARIES troupe_core_address troupe_tables troupe_pcap ZLIB::ZLIB troupe_zstd troupe_lzma troupe_xxhash)
+  LIBRARIES troupe_core_address troupe_core_unpacking troupe_pcap troupe_xxhash)
