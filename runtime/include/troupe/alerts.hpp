@@ -51,6 +51,7 @@ class alerts_handle : public interface {
  public:
   /// Raising an event again prolongs it and replaces its detail. Returns `bad_input` for an invalid event, and
   /// `overloaded` if 1,000 others of its name and level last. Thread-safe, and waits for no store or channel.
+  /// A node that stops takes events until the modules that use "alerts" have saved, and then returns `stopping`.
   [[nodiscard]] virtual error raise(alert_event event) = 0;
   /// Whether a rule fires on this node, silenced or not. Returns `bad_input` if the node
   /// evaluates no such rule. Thread-safe, and does not block.

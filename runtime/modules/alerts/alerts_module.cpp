@@ -151,6 +151,33 @@ std::vector<component_health> alerts_module::health_report() const {
   return {{"alerts", health::degraded, reason}};
 }
 
+// A receiver may have got a notification whose attempt is cancelled, and would get it again. So attempts get half of
+// the time that is left. A sender responds between its attempts, and logs one that is cancelled.
+void alerts_module::close(time_point until) {
+  const module_context& node = parts_.node;
+  const time_point deadline = until - (until - node.now()) / 2;
+  for (const channel_line& line : parts_.channels) {
+    if (const duration remaining = deadline - node.now(); remaining > duration{0})
+      static_cast<void>(line.sender.call({}, remaining));
+  }
+  parts_.stop.request_stop();
+}
+
+// All modules have drained by now, and those that use this one have saved.
+void alerts_module::save(bool /*was_ready*/) {
+  parts_.events.close();
+  if (!has_keeper_ || !parts_.has_store()) return;
+  // `troupe node` allows 5 s beyond its drain and `node.stop_time`. A write that has begun goes on during the latter.
+  constexpr duration max_wait = std::chrono::seconds(3);
+  const result<success> stored = keeper_.call(ledger_order::store_last_alerts, max_wait);
+  if (stored) return;
+  const auto latest = parts_.view.get();
+  std::set<std::string> rules;
+  for (const auto& [key, fired] : latest->unreported) rules.insert(fired.rule);
+  parts_.node.parts.log.error("last_alerts_not_stored",
+                              {{"rules", join(rules, ", ")}, {"reason", stored.error().text}});
+}
+
 error alerts_module::raise(alert_event event) {
   if (!parts_.settings.enabled) return {};
   for (auto& [name, value] : event.labels) value = parts_.pseudonyms.apply(value);
@@ -207,7 +234,8 @@ error alerts_module::erase_data(const data_subject& subject) {
 // In a simulation no evaluation is under way, and the next one begins with the erasures.
 error alerts_module::await_keeper() const {
   if (!has_keeper_ || parts_.node.parts.is_simulated) return {};
-  const result<success> applied = keeper_.call({}, std::chrono::minutes(1));
+  const result<success> applied =
+      keeper_.call(ledger_order::apply_erasures, std::chrono::minutes(1));
   return applied ? error{} : applied.error();
 }
 
@@ -244,6 +272,7 @@ std::vector<data_declaration> data_declarations() {
 
 troupe::module_definition troupe::alerts_module() {
   auto module = define_module<alerts::alerts_module>("alerts")
+                    .built_in()
                     .settings(alerts::alerts_keys())
                     .uses("cluster")
                     .uses("anomalies")

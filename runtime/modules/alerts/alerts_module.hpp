@@ -16,7 +16,9 @@ class alerts_module final : public node_module, public alerts_handle, public per
   void add_services(group& services) override;
   void reload(const options& settings) override;
   [[nodiscard]] std::vector<component_health> health_report() const override;
-  void prepare_stop(time_point /*until*/) override { parts_.stop.request_stop(); }
+  void prepare_stop(time_point /*until*/) override { parts_.is_stopping = true; }
+  void close(time_point until) override;
+  void save(bool was_ready) override;
   [[nodiscard]] error raise(alert_event event) override;
   [[nodiscard]] result<bool> is_firing(const std::string& rule_name) const override;
   [[nodiscard]] result<std::vector<personal_record>> export_data(
@@ -31,7 +33,7 @@ class alerts_module final : public node_module, public alerts_handle, public per
   [[nodiscard]] error await_keeper() const;
 
   alerts_parts parts_;
-  keeper<apply_erasures> keeper_;
+  keeper<ledger_order> keeper_;
   std::atomic<bool> has_keeper_ = false;
 };
 

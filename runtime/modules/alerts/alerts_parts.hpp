@@ -68,7 +68,8 @@ struct alerts_parts {
   std::atomic<std::uint64_t> draws = 0;
   std::atomic<bool> is_configured;
   std::string node_name;
-  std::stop_source stop;
+  std::atomic<bool> is_stopping = false;  // No tick evaluates, and no attempt to send begins.
+  std::stop_source stop;                  // ends the attempts that are under way
   std::deque<channel_line> channels;
   event_table events;
   published<std::vector<rule>> rules;

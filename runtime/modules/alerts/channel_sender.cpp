@@ -34,7 +34,7 @@ channel_sender::channel_sender(alerts_parts& parts, channel_line& line, worker_c
 }
 
 void channel_sender::tick() {
-  while (!parts_.stop.stop_requested() && !worker_stop_.stop_requested() &&
+  while (!parts_.is_stopping && !worker_stop_.stop_requested() &&
          (send_unstored() || send_stored())) {
   }
 }

@@ -277,6 +277,15 @@ rule_result read_anomalies(const rule& definition, const anomalies_handle* anoma
   return out;
 }
 
+bool is_in_scope(const rule& definition, rule_scope scope) {
+  if (scope == rule_scope::all) return true;
+  if (definition.source != rule_source::metric)
+    return definition.source == rule_source::event || definition.source == rule_source::anomaly;
+  const rule_aggregation aggregation = definition.query.aggregation;
+  return (aggregation == rule_aggregation::increase || aggregation == rule_aggregation::rate) &&
+         (definition.op == comparison::above || definition.op == comparison::at_least);
+}
+
 }  // namespace
 
 rule_status status_of(const rule& definition) {
@@ -336,7 +345,7 @@ void evaluator::explain(watched_rule& watched, finding_map& findings) const {
   if (!watched.explanation.empty()) findings = watched.explanation;
 }
 
-evaluation evaluator::evaluate(time_point now) {
+evaluation evaluator::evaluate(time_point now, rule_scope scope) {
   source_snapshot snapshot(sources_, metric_names_);
   events_.advance(now, std::exchange(has_evaluated_, true));
   const auto read = [&](watched_rule& each) {
@@ -353,6 +362,7 @@ evaluation evaluator::evaluate(time_point now) {
   for (watched_rule& each : rules_) {
     const rule& definition = each.definition;
     rule_status& status = out.rules.emplace_back(status_of(definition));
+    if (!is_in_scope(definition, scope)) continue;
     try {
       rule_result latest = read(each);
       if (!definition.explained_by.empty()) explain(each, latest.findings);
@@ -364,7 +374,9 @@ evaluation evaluator::evaluate(time_point now) {
       status.problem = bounded_text(concat({"its source has thrown: ", defect.what()}));
       status.has_thrown = true;
     }
-    std::ranges::move(each.state.alerts(definition), std::back_inserter(out.alerts));
+  }
+  for (const watched_rule& each : rules_) {
+    std::ranges::move(each.state.alerts(each.definition), std::back_inserter(out.alerts));
     out.explanations.insert(each.explanation.begin(), each.explanation.end());
   }
   std::ranges::stable_sort(out.alerts, std::greater(), [](const alert& each) {

@@ -41,6 +41,10 @@ struct evaluation {
   labelled_details explanations = {};  // the events that rules keep for `explained_by`
 };
 
+/// `occurrences` are the rules on what has happened: events, anomalies, and counters that have risen. The others are
+/// about the state of the node, which its stop changes.
+enum class rule_scope : std::uint8_t { all, occurrences };
+
 /// Evaluates the rules on one node. It reads each source once in a round, and only if a rule needs it.
 class evaluator {
  public:
@@ -54,7 +58,8 @@ class evaluator {
   void set_rules(std::vector<rule> rules, std::optional<time_point> start);
   /// Takes over the alerts of an evaluator that is lost. They stay until their windows are full again.
   void resume(const std::vector<alert>& alerts, time_point now);
-  [[nodiscard]] evaluation evaluate(time_point now);
+  /// Rules outside of `scope` keep their alerts as they are.
+  [[nodiscard]] evaluation evaluate(time_point now, rule_scope scope = rule_scope::all);
   void remove_if(const alert_filter& is_removed);
 
  private:

@@ -20,6 +20,11 @@ error event_table::raise(const alert_event& event) {
   }
   const std::pair kind(event.name, event.level);
   const std::lock_guard hold(lock_);
+  if (is_closed_) {
+    return {errc::stopping,
+            "the node has evaluated its alerts for the last time; raise the event earlier, at the "
+            "latest in `save` of a module that uses \"alerts\""};
+  }
   if (kinds_.size() >= max_kinds && !kinds_.contains(kind))
     return {errc::overloaded, "events of 256 names and levels last already"};
   std::map<label_map, entry>& lasting = kinds_[kind];
@@ -29,6 +34,11 @@ error event_table::raise(const alert_event& event) {
   raised.detail = bounded_text(event.detail);
   raised.lasts = event.lasts;
   return {};
+}
+
+void event_table::close() {
+  const std::lock_guard hold(lock_);
+  is_closed_ = true;
 }
 
 void event_table::advance(time_point now, bool expires) {

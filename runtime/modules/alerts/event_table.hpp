@@ -16,6 +16,8 @@ class event_table {
   static constexpr std::size_t max_of_kind = 1000;
 
   [[nodiscard]] error raise(const alert_event& event);
+  /// No evaluation would see further events, so `raise` rejects them with `stopping`.
+  void close();
   /// Begins an evaluation. The time of new events starts now, so each is seen at least once. After an
   /// evaluation that has not ended, `expires` must be false.
   void advance(time_point now, bool expires = true);
@@ -37,6 +39,7 @@ class event_table {
 
   mutable std::mutex lock_;  // because `raise` says at once, on any thread, whether there is room
   std::map<std::pair<std::string, event_level>, std::map<label_map, entry>> kinds_;
+  bool is_closed_ = false;
 };
 
 }  // namespace troupe::alerts

@@ -36,11 +36,11 @@ ledger_keeper::ledger_keeper(alerts_parts& parts, worker_context& context)
 
 // A node that stops is unhealthy, which is no news. Its last report stays, so a restart resolves nothing.
 void ledger_keeper::tick() {
-  if (parts_.stop.stop_requested()) return;
+  if (parts_.is_stopping) return;
   erase();
   const time_point now = parts_.node.now();
   const bool has_store = parts_.has_store();
-  evaluate(now, has_store);
+  evaluate(now, has_store, rule_scope::all);
   log_rule_problems();
   const result<channel_states> channels = has_store ? exchange(now) : channel_states{};
   const error problem = channels ? error{} : channels.error();
@@ -55,6 +55,27 @@ void ledger_keeper::tick() {
   for (const channel_line& line : parts_.channels) {
     if (channels && channels->contains(line.target.name())) line.sender.send({});
   }
+}
+
+result<success> ledger_keeper::operator()(ledger_order order) {
+  erase();
+  if (order == ledger_order::store_last_alerts) return store_last_alerts();
+  return success{};
+}
+
+// Another node or the next start notifies them. Without a new alert, the stop does not depend on the store.
+result<success> ledger_keeper::store_last_alerts() {
+  std::set<std::string> stored_keys;
+  for (const alert& earlier : view_.latest.alerts) {
+    if (earlier.is_firing && !view_.unreported.contains(earlier.key()))
+      stored_keys.insert(earlier.key());
+  }
+  const time_point now = parts_.node.now();
+  evaluate(now, parts_.has_store(), rule_scope::occurrences);
+  const auto is_stored = [&](const auto& entry) { return stored_keys.contains(entry.first); };
+  if (std::ranges::all_of(view_.unreported, is_stored)) return success{};
+  if (const result<channel_states> channels = exchange(now); !channels) return channels.error();
+  return success{};
 }
 
 void ledger_keeper::erase() {
@@ -72,14 +93,14 @@ void ledger_keeper::erase() {
 }
 
 // It publishes before the store is used, so that a crash there loses no alert that has fired only once.
-void ledger_keeper::evaluate(time_point now, bool has_store) {
+void ledger_keeper::evaluate(time_point now, bool has_store, rule_scope scope) {
   memory_->is_whole = false;
   evaluator& rules = memory_->rules.value();
   if (auto wanted = parts_.rules.get(); wanted != memory_->definitions) {
     rules.set_rules(*wanted, std::nullopt);
     memory_->definitions = std::move(wanted);
   }
-  view_.latest = rules.evaluate(now);
+  view_.latest = rules.evaluate(now, scope);
   for (const alert& current : view_.latest.alerts) {
     if (has_store && current.is_firing && view_.unreported.size() < ledger::max_alerts)
       view_.unreported[current.key()] = current;

@@ -4,8 +4,11 @@
 
 namespace troupe::alerts {
 
-/// The keeper responds when it has applied `alerts_parts::erasures`.
-struct apply_erasures {};
+/// The keeper responds when it has executed the order.
+enum class ledger_order : std::uint8_t {
+  apply_erasures,    // those of `alerts_parts::erasures`
+  store_last_alerts  // The node stops, and no tick follows.
+};
 
 /// The worker "services/alerts". It evaluates the rules, and then updates the `ledger` in the store.
 ///
@@ -16,7 +19,7 @@ class ledger_keeper {
   ledger_keeper(alerts_parts& parts, worker_context& context);
 
   void tick();
-  void operator()(const apply_erasures& /*order*/) { erase(); }
+  [[nodiscard]] result<success> operator()(ledger_order order);
 
  private:
   struct rule_memory {
@@ -27,7 +30,8 @@ class ledger_keeper {
   };
 
   void erase();
-  void evaluate(time_point now, bool has_store);
+  [[nodiscard]] result<success> store_last_alerts();
+  void evaluate(time_point now, bool has_store, rule_scope scope);
   void log_rule_problems();
   void keep_in_memory();
   [[nodiscard]] result<channel_states> exchange(time_point now);

@@ -1,4 +1,4 @@
-troupe_test(alerts_test SOURCES settings_test.cpp operating_test.cpp node_alerts_test.cpp
+troupe_test(alerts_test SOURCES settings_test.cpp operating_test.cpp node_alerts_test.cpp stop_test.cpp
   LIBRARIES troupe_alerts troupe_rollouts troupe_simulation troupe_cluster LABELS chaos)
 
 # Debian's Python has aiosmtpd.

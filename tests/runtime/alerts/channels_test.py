@@ -30,6 +30,14 @@ def eventually(condition):
     return outcome
 
 
+def has_ended_within(process, seconds):
+    try:
+        process.wait(seconds)
+    except subprocess.TimeoutExpired:
+        return False
+    return True
+
+
 class Node:
     """Its rule `backlog` fires when the test says so."""
 
@@ -289,6 +297,21 @@ class Channels(unittest.TestCase):
         node.process.terminate()
         self.assertEqual(node.process.wait(), 0)
         self.assertNotIn("actors_left_behind", node.log())
+
+    def test_a_mail_that_is_under_way_at_a_stop_is_not_sent_again(self):
+        mail, arrived = MailServer(self), threading.Event()
+        node = Node(self, "n1", {"mail": mail.channel}, node={"drain_time": "2m"})
+        # The server is slower than a cancellation, which takes up to a second.
+        mail.before_reply = lambda port: arrived.set() or has_ended_within(node.process, 3)
+        node.set_firing(True)
+        eventually(arrived.is_set)
+        node.process.terminate()
+        self.assertEqual(node.process.wait(), 0)
+        self.assertNotIn("notification_failed", node.log())
+        node.start()
+        events = node.get("/v1/alerts/history?rule=backlog")["events"]
+        self.assertEqual([each["event"] for each in events], ["firing", "sent"])
+        self.assertEqual(len(mail.mails), 1)
 
     def test_a_silence_mutes_until_it_is_ended_and_the_history_has_no_formula(self):
         node = Node(self, "n1", {"journal": {"type": "log"}})
