@@ -42,11 +42,6 @@ bool is_whole_word(std::string_view before, std::string_view after) {
   return !ends_with_letter(before) && !begins_with_letter(after);
 }
 
-bool is_pseudonym(std::string_view text) {
-  return text.size() == pseudonym_bytes && text.starts_with("ip-") &&
-         text.find_first_not_of(hex_letters, 3) == no_offset;
-}
-
 // A pseudonym stands wherever its address stood, also next to a letter.
 void find_word(std::string_view text, std::string_view word, bool is_whole,
                std::vector<mention>& out) {
@@ -157,6 +152,11 @@ result<std::string> canonical_subject(std::string_view text) {
   return std::string(text);
 }
 
+bool is_pseudonym(std::string_view text) {
+  return text.size() == pseudonym_bytes && text.starts_with("ip-") &&
+         text.find_first_not_of(hex_letters, 3) == no_offset;
+}
+
 bool has_pseudonym(std::string_view text) {
   for (std::size_t offset = text.find("ip-"); offset != no_offset;
        offset = text.find("ip-", offset + 1)) {
@@ -165,13 +165,15 @@ bool has_pseudonym(std::string_view text) {
   return false;
 }
 
-subject_matcher::subject_matcher(std::string text, std::string pseudonym, std::int64_t erasure)
+subject_matcher::subject_matcher(std::string text, std::string pseudonym, std::int64_t erasure,
+                                 pseudonym_function pseudonym_of)
     : text_(std::move(text)),
       address_(whole_address(text_)),
       word_(std::move(pseudonym)),
       replacement_(concat({"erased-", std::to_string(erasure)})) {
   if (word_ == text_) word_.clear();
   if (address_.empty() && !is_number()) word_ = text_;
+  if (is_pseudonym(text_)) pseudonym_of_ = std::move(pseudonym_of);
 }
 
 bool subject_matcher::is_address() const noexcept {
@@ -186,8 +188,11 @@ std::vector<mention> subject_matcher::find(std::string_view text) const {
   if (text.empty()) return {};
   if (is_everyone()) return {{0, text.size()}};
   std::vector<mention> found;
-  if (!address_.empty()) found = find_addresses(text);
-  std::erase_if(found, [&](const mention& each) { return each.address != address_; });
+  if (!address_.empty() || pseudonym_of_) found = find_addresses(text);
+  std::erase_if(found, [&](const mention& each) {
+    if (!pseudonym_of_) return each.address != address_;
+    return !equal_ignoring_case(pseudonym_of_(address_text(each.address)), text_);
+  });
   if (!word_.empty()) find_word(text, word_, !is_address(), found);
   std::ranges::sort(found, {}, &mention::offset);
   return found;

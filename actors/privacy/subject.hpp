@@ -12,6 +12,7 @@ namespace troupe::privacy {
 /// because an erasure would find nothing and seem to have worked.
 [[nodiscard]] result<std::string> canonical_subject(std::string_view text);
 
+[[nodiscard]] bool is_pseudonym(std::string_view text);
 /// Whether the text has the pseudonym of any address.
 [[nodiscard]] bool has_pseudonym(std::string_view text);
 
@@ -34,8 +35,12 @@ void visit_candidates_in_bytes(std::string_view bytes, const subject_sizes& size
 /// Finds one address or name in texts and bytes.
 class subject_matcher final : public data_subject {
  public:
+  using pseudonym_function = std::function<std::string(const std::string& address)>;
+
   /// `text` is from `canonical_subject`, or empty for everyone. `pseudonym` is that of an address.
-  explicit subject_matcher(std::string text, std::string pseudonym = {}, std::int64_t erasure = 0);
+  /// With `pseudonym_of`, a subject that is a pseudonym is also found where a text has its real address.
+  explicit subject_matcher(std::string text, std::string pseudonym = {}, std::int64_t erasure = 0,
+                           pseudonym_function pseudonym_of = {});
 
   [[nodiscard]] const std::string& text() const noexcept override { return text_; }
   [[nodiscard]] const std::string& address_bytes() const noexcept override { return address_; }
@@ -60,6 +65,7 @@ class subject_matcher final : public data_subject {
   std::string address_;
   std::string word_;  // the name or the pseudonym; may be empty
   std::string replacement_;
+  pseudonym_function pseudonym_of_;  // empty unless the subject is a pseudonym
 };
 
 }  // namespace troupe::privacy

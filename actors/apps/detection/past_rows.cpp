@@ -58,9 +58,13 @@ past_row row_of_sign(sign kept) {
                .peer = kept.flow.key.target.text(),
                .facts = facts.text(),
                .group = past_group::signs};
-  row.service = fmt::format("{}{:x}", past_row::sign_prefix,
-                            stable_hash(fmt::format("{} {} {}", row.host, row.peer, row.facts)));
+  row.service = sign_name(row);
   return row;
+}
+
+std::string sign_name(const past_row& row) {
+  return fmt::format("{}{:x}", past_row::sign_prefix,
+                     stable_hash(fmt::format("{} {} {}", row.host, row.peer, row.facts)));
 }
 
 std::optional<sign> sign_of_row(const past_row& row) {

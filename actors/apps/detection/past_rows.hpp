@@ -8,6 +8,8 @@ namespace troupe::detection {
 
 /// The row is named by a hash of its content, so a sign that has changed is another row.
 [[nodiscard]] past_row row_of_sign(sign kept);
+/// The `service` of a sign with this host, peer and facts.
+[[nodiscard]] std::string sign_name(const past_row& row);
 /// Returns `nullopt` for a damaged row.
 [[nodiscard]] std::optional<sign> sign_of_row(const past_row& row);
 [[nodiscard]] inline bool is_sign_row(const past_row& row) {

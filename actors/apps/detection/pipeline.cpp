@@ -141,6 +141,8 @@ std::vector<std::string_view> pipeline::roles_of(const address& host) const {
   return state_->history.roles_of(host);
 }
 
+std::vector<address> pipeline::known_hosts() const { return state_->history.known_hosts(); }
+
 bool pipeline::is_home(const address& host) const { return state_->history.home().contains(host); }
 
 // It has all signs, changed or not, so that the caller can tell which are gone.

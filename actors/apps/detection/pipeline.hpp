@@ -65,6 +65,8 @@ class pipeline {
   void forget(const erasure& request);
   /// Sums up what is kept about a host. It is empty for an unknown one.
   [[nodiscard]] std::vector<measurement> describe(const address& host) const;
+  /// The hosts that have a past, some of them more than once.
+  [[nodiscard]] std::vector<address> known_hosts() const;
   /// The roles that a host shows now, such as "resolver", "mail_server", "monitor" and "server".
   [[nodiscard]] std::vector<std::string_view> roles_of(const address& host) const;
   [[nodiscard]] bool is_home(const address& host) const;

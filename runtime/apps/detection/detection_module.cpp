@@ -154,7 +154,9 @@ threats_module::threats_module(const module_context& node, detection_sources rep
   if (!home) throw std::runtime_error(home.error().text);
   home_ = *std::move(home);
   if (store_ != nullptr) {
-    past_ = std::make_shared<stored_past>(*store_, parts_.settings.node.name, parts_.log);
+    const auto key = address_pseudonyms::load(parts_.settings, key_warning_in(parts_.log));
+    if (!key) throw std::runtime_error(key.error().text);
+    past_ = std::make_shared<stored_past>(*store_, parts_.settings.node.name, parts_.log, *key);
     streams_.on_begin = std::bind_front(&stored_past::begin, past_);
     streams_.on_end = std::bind_front(&stored_past::end, past_);
   }
@@ -188,6 +190,9 @@ std::vector<http_route> threats_module::routes() { return detection_routes(*this
 
 void threats_module::add_services(group& services) {
   services_ = services;
+  if (past_ && !parts_.settings.of<pseudonym_settings>().key_file.empty())
+    services.every(std::chrono::seconds(5), "detection_past_migration",
+                   [this] { past_->migrate(stop_.get_token()); });
   if (!is_configured(settings_)) return;
   if (const error problem = start()) throw std::runtime_error(problem.text);
   if (!settings_.netflow.empty()) add_netflow(services);
@@ -354,6 +359,7 @@ troupe::module_definition troupe::detection_module() { return replaced_detection
 
 troupe::module_definition troupe::replaced_detection_module(const detection_sources& sources) {
   auto module = define_module<detection::threats_module>("detection", sources)
+                    .built_in()
                     .settings(detection::detection_keys())
                     .keeps({{.name = detection::own_forests::table},
                             {.name = detection::followed_logs::table},

@@ -1,6 +1,7 @@
 #include "runtime/apps/detection/engine_services.hpp"
 
 #include <fmt/core.h>
+#include <troupe/pseudonyms.hpp>
 #include <troupe/tables/saved_text.hpp>
 
 #include <condition_variable>
@@ -62,7 +63,7 @@ bool suspect_same_flows(const engine_response& active, const engine_response& sh
 
 std::ostream& operator<<(std::ostream& out, const engine_request& request) {
   out << request.flows->size() << " flows";
-  if (request.flows->empty()) return out;
+  if (request.flows->empty() || request.hides_addresses) return out;
   const flow_key& first = request.flows->front().record.key;
   return out << ", first " << first.source.text() << " to " << first.target.text();
 }
@@ -90,7 +91,9 @@ engine_services::engine_services(group& services, const options& settings,
                                  const std::function<rule_set_ptr()>& rules,
                                  model_registry* registry, const rollouts_handle* rollouts,
                                  bool is_simulated)
-    : rollouts_(rollouts), is_simulated_(is_simulated) {
+    : rollouts_(rollouts),
+      is_simulated_(is_simulated),
+      hides_addresses_(!settings.of<pseudonym_settings>().key_file.empty()) {
   const auto add = [&](const std::string& name, const engine_worker& worker) {
     served_.push_back(
         {name, services.add_function(fmt::format("detection_{}", name), worker, {.blocking = true}),
@@ -140,7 +143,8 @@ std::vector<engine> engine_services::engines(const std::stop_token& stop, bool e
   out.reserve(served_.size());
   for (served_engine& each : served_) {
     out.push_back({each.name, [this, &each, stop, explains, own](const batch_ptr& flows) {
-                     engine_request request{flows, explains};
+                     engine_request request{
+                         .flows = flows, .explains = explains, .hides_addresses = hides_addresses_};
                      if (each.name == forest_service) request.forests = own->learn(*flows);
                      return call(each, stop, request);
                    }});

@@ -16,6 +16,7 @@ struct engine_request {
   batch_ptr flows;
   bool explains = false;
   forest_schedule forests = {};  // that the stream has fitted; only for the service `forest`
+  bool hides_addresses = false;  // in its text, which a shadow stores
 };
 struct engine_response {
   findings found;
@@ -57,6 +58,7 @@ class engine_services {
 
   const rollouts_handle* rollouts_;
   bool is_simulated_;
+  bool hides_addresses_;
   // A lock, because the thread of each stream notes the outcome of each batch, and pauses on it.
   mutable std::mutex lock_;
   std::vector<served_engine> served_;

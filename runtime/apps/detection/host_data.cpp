@@ -3,7 +3,10 @@
 #include <fmt/core.h>
 #include <troupe/support/text.hpp>
 
+#include <algorithm>
+
 #include "actors/apps/detection/story_book.hpp"
+#include "actors/privacy/subject.hpp"
 #include "runtime/apps/detection/input/incident_json.hpp"
 #include "runtime/apps/detection/streams/flow_stream.hpp"
 
@@ -14,9 +17,21 @@ constexpr const char* kept_incidents = "incidents of detection";
 constexpr const char* kept_stories = "stories of hosts";
 constexpr const char* kept_pasts = "past of hosts";
 
-host_filter hosts_of(const data_subject& subject) {
-  if (subject.address_bytes().empty()) return {.is_everyone = subject.is_everyone()};
-  return {.host = address::from_bytes(as_bytes(subject.address_bytes()))};
+// A pseudonym costs a keyed hash for each known host, so the workers only list them. A host without a past may still
+// be in an incident or a story.
+result<host_filter> hosts_of(const stream_parts& streams, const data_subject& subject) {
+  if (!subject.address_bytes().empty())
+    return host_filter{.host = address::from_bytes(as_bytes(subject.address_bytes()))};
+  if (!privacy::is_pseudonym(subject.text()))
+    return host_filter{.is_everyone = subject.is_everyone()};
+  const auto matches = [&subject](const address& host) { return subject.occurs_in(host.text()); };
+  const result<std::vector<std::vector<address>>> lists = collect_from(
+      *streams.running, [](const flow_stream& stream) { return stream.flows().known_hosts(); });
+  if (!lists) return lists.error();
+  std::set<address> known;
+  for (const std::vector<address>& list : *lists) known.insert(list.begin(), list.end());
+  const auto found = std::ranges::find_if(known, matches);
+  return found == known.end() ? host_filter{.matches = matches} : host_filter{.host = *found};
 }
 
 // The first example has the incident's own source and target.
@@ -26,8 +41,8 @@ bool involves(const incident& alert, const host_filter& hosts) {
   });
 }
 
-hunt_result stories_about(const data_subject& subject, const story_book& stories) {
-  const host_filter hosts = hosts_of(subject);
+hunt_result stories_about(const data_subject& subject, const host_filter& hosts,
+                          const story_book& stories) {
   const auto is_about_others = [&](const sign& each) {
     return !hosts.has_either(each.host(), each.peer()) && !subject.occurs_in(each.reason.summary);
   };
@@ -53,12 +68,13 @@ struct stream_export {
   std::vector<personal_record> records = {};
 };
 
-stream_export export_of(const data_subject& subject, const flow_stream& stream) {
+stream_export export_of(const data_subject& subject, const host_filter& hosts,
+                        const flow_stream& stream) {
   const pipeline& flows = stream.flows();
   stream_export out{stream.input(), flows.open_incidents()};
-  const hunt_result ranking = stories_about(subject, flows.stories());
+  const hunt_result ranking = stories_about(subject, hosts, flows.stories());
   if (!ranking.hosts.empty()) out.records.push_back({kept_stories, hunt_line(ranking, out.input)});
-  const std::optional<address> host = hosts_of(subject).host;
+  const std::optional<address> host = hosts.host;
   const std::vector<measurement> past = host ? flows.describe(*host) : std::vector<measurement>();
   if (!past.empty()) out.records.push_back({kept_pasts, past_text(out.input, past)});
   return out;
@@ -87,17 +103,19 @@ std::vector<data_declaration> host_data_declarations() {
 
 result<std::vector<personal_record>> export_host_data(const stream_parts& streams,
                                                       const data_subject& subject) {
-  const host_filter hosts = hosts_of(subject);
+  const result<host_filter> hosts = hosts_of(streams, subject);
+  if (!hosts) return hosts.error();
   std::vector<personal_record> out;
   std::set<std::string> exported;
   const auto is_named = [&](const evidence& reason) { return subject.occurs_in(reason.summary); };
   const auto add = [&](const incident& alert, const std::string& input) {
-    if ((involves(alert, hosts) || std::ranges::any_of(alert.reasons, is_named)) &&
+    if ((involves(alert, *hosts) || std::ranges::any_of(alert.reasons, is_named)) &&
         exported.insert(input + alert.id).second)
       out.push_back({kept_incidents, to_json_line(alert, input)});
   };
-  const result<std::vector<stream_export>> exports = collect_from(
-      *streams.running, [&](const flow_stream& stream) { return export_of(subject, stream); });
+  const result<std::vector<stream_export>> exports =
+      collect_from(*streams.running,
+                   [&](const flow_stream& stream) { return export_of(subject, *hosts, stream); });
   if (!exports) return exports.error();
   for (const stream_export& each : *exports) {
     for (const incident& alert : each.incidents) add(alert, each.input);
@@ -108,12 +126,13 @@ result<std::vector<personal_record>> export_host_data(const stream_parts& stream
 }
 
 error erase_host_data(const stream_parts& streams, const data_subject& subject) {
-  const host_filter hosts = hosts_of(subject);
+  const result<host_filter> hosts = hosts_of(streams, subject);
+  if (!hosts) return hosts.error();
   const auto removes = [&](incident& alert) {
     for (evidence& reason : alert.reasons) reason.summary = subject.redact(reason.summary);
-    return involves(alert, hosts);
+    return involves(alert, *hosts);
   };
-  const erasure request{hosts, removes};
+  const erasure request{*hosts, removes};
   error problem = visit_streams(*streams.running->get(),
                                 [&](std::size_t, flow_stream& stream) { stream.forget(request); });
   streams.board->forget(request);

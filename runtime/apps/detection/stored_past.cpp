@@ -5,6 +5,7 @@
 #include <ranges>
 
 #include "actors/apps/detection/past_rows.hpp"
+#include "runtime/apps/detection/past_migration.hpp"
 #include "runtime/apps/detection/streams/flow_stream.hpp"
 
 namespace troupe::detection {
@@ -70,13 +71,14 @@ error in_short_transactions(const durable_store& database, std::span<Item> rest,
   return {};
 }
 
-error write_group(const durable_store& database, const std::string& input, past_group group,
-                  std::span<const past_row> rows) {
+error write_group(const durable_store& database, const address_pseudonyms& pseudonyms,
+                  const std::string& input, past_group group, std::span<const past_row> rows) {
   const std::string name = name_of_group(input, group);
   const std::size_t max_rows = limit_of(group).max_rows;
   return in_short_transactions(
       database, rows.last(std::min(rows.size(), max_rows)),
       [&](store::sql_connection& connection, std::span<const past_row> part, bool is_last) {
+        pseudonyms.record_key(connection);
         write_past_rows(connection, name, part);
         if (is_last) drop_oldest_rows(connection, name, max_rows);
       });
@@ -115,6 +117,11 @@ data_declaration stored_past::declaration() {
 result<network_past> stored_past::read(const std::string& input) const {
   const std::string stored_name = stored_name_of(input, node_);
   const auto name = std::bind_front(name_of_group, stored_name);
+  for (const past_limit& group : past_limits) {
+    if (error problem =
+            encrypt_plain_rows(store_, cipher_, stored_name + std::string(group.suffix)))
+      return problem;
+  }
   auto rows = store_.query(
       "SELECT host, peer, service, facts, format FROM detection_past WHERE input IN ($1, $2, $3, "
       "$4, $5) ORDER BY time_ms",
@@ -131,12 +138,14 @@ result<network_past> stored_past::read(const std::string& input) const {
                          .facts = std::move(row.at(3)),
                          .format = read_whole_number(row.at(4), format) ? format : 0});
   }
+  for (past_row& row : past.rows) row = cipher_.decrypt(std::move(row));
   const std::size_t skipped = drop_unreadable(past);
   if (skipped > 0) {
     log_.warn("past_partly_restored",
               {{"input", input},
-               {"reason", fmt::format("{} of {} rows are damaged or of a later format; their hosts "
-                                      "are learned anew",
+               {"reason", fmt::format("{} of {} rows are damaged or of a later format, or need "
+                                      "another privacy.pseudonym_key_file; their hosts are learned "
+                                      "anew",
                                       skipped, rows->size())}});
   }
   return past;
@@ -161,6 +170,7 @@ error stored_past::write(stream_state& state, network_past past) const {
   std::map<past_group, std::vector<past_row>> changed;
   std::set<std::string> signs;
   for (past_row& row : past.rows) {
+    row = cipher_.encrypt(std::move(row));
     if (is_sign_row(row) &&
         (!signs.insert(row.service).second || state.saved_signs.contains(row.service)))
       continue;
@@ -169,14 +179,18 @@ error stored_past::write(stream_state& state, network_past past) const {
   std::vector<std::string> gone;
   std::ranges::set_difference(state.saved_signs, signs, std::back_inserter(gone));
   const auto drop = [&](store::sql_connection& connection, std::span<std::string> part, bool) {
+    // An erasure takes held signs from memory too. It deletes the rows of the others itself.
+    if (state.follows_erasure && has_legal_hold(connection)) return;
     drop_sign_rows(connection, name_of_group(input, past_group::signs), part);
   };
   // These go first, or they would count against the limit and displace signs that are not written again.
   if (error problem = in_short_transactions(store_, std::span(gone), drop)) return problem;
   // The signs are the last group. Writing them next leaves the least time for a kill to lose one.
   for (const auto& [group, rows] : changed | std::views::reverse)
-    if (error problem = write_group(store_, input, group, rows)) return problem;
+    if (error problem = write_group(store_, cipher_.pseudonyms(), input, group, rows))
+      return problem;
   state.saved_signs = std::move(signs);
+  state.follows_erasure = false;
   state.saved_records = past.records;
   return {};
 }
@@ -238,10 +252,22 @@ void stored_past::end(flow_stream& stream) {
   report(*state, problem);
 }
 
+void stored_past::migrate(const std::stop_token& stop) {
+  if (is_migrated_) return;
+  if (const error problem = encrypt_all_plain_rows(store_, cipher_, stop)) {
+    throw std::runtime_error(fmt::format(
+        "detection_past may have real addresses until the store works again: {}", problem.text));
+  }
+  is_migrated_ = !stop.stop_requested();
+}
+
 void stored_past::outdate_copies() {
   const std::lock_guard hold(write_lock_);
   const auto streams = streams_.get();
-  for (const auto& [stream, state] : *streams) ++state->revision;
+  for (const auto& [stream, state] : *streams) {
+    ++state->revision;
+    state->follows_erasure = true;
+  }
 }
 
 error stored_past::outdating_copies(const std::function<error()>& erase) {

@@ -7,13 +7,16 @@
 #include <atomic>
 #include <mutex>
 #include <set>
+#include <stop_token>
 
+#include "runtime/apps/detection/past_cipher.hpp"
 #include "runtime/apps/detection/streams/stream_parts.hpp"
 
 namespace troupe::detection {
 
 /// Keeps what each input has learned about hosts in the store, so that a restart or a partition's next owner
 /// goes on from it. Each host, path, domain and sign is a row, which `troupe privacy` exports, erases and expires.
+/// With a key of pseudonyms the rows show no address.
 /// All functions but `problems` block. Thread-safe.
 class stored_past {
  public:
@@ -21,8 +24,11 @@ class stored_past {
   [[nodiscard]] static migration table_step();
   [[nodiscard]] static data_declaration declaration();
 
-  stored_past(durable_store store, std::string node, logger log)
-      : store_(std::move(store)), node_(std::move(node)), log_(std::move(log)) {}
+  stored_past(durable_store store, std::string node, logger log, address_pseudonyms pseudonyms = {})
+      : store_(std::move(store)),
+        node_(std::move(node)),
+        log_(std::move(log)),
+        cipher_(std::move(pseudonyms)) {}
 
   // These two are for the worker of the stream. It takes no message meanwhile, so an erasure comes after them.
   void begin(flow_stream& stream);
@@ -32,6 +38,8 @@ class stored_past {
   /// Writes what has changed in all streams, whose workers only make the copies. What the store does not take, or an
   /// erasure outdates, waits for the next call.
   void save();
+  /// Encrypts the plain rows of all inputs, unless it has done so. Throws std::runtime_error if the store fails.
+  void migrate(const std::stop_token& stop);
   /// Calls `erase`. No copy from before its end is written after the return, and no row from before it is restored.
   [[nodiscard]] error outdating_copies(const std::function<error()>& erase);
   [[nodiscard]] std::vector<std::string> problems() const;
@@ -44,6 +52,7 @@ class stored_past {
     std::atomic<std::uint64_t> revision = 0;
     std::atomic<std::uint64_t> saved_records = 0;
     std::set<std::string> saved_signs = {};  // the column `service` of their rows
+    bool follows_erasure = false;            // One came after the last write. Under `write_lock_`.
     published<std::string> problem = {};
   };
   using stream_states = std::map<const flow_stream*, std::shared_ptr<stream_state>>;
@@ -61,6 +70,8 @@ class stored_past {
   durable_store store_;
   std::string node_;
   logger log_;
+  past_cipher cipher_;
+  std::atomic<bool> is_migrated_ = false;
   published<stream_states> streams_;
   // A lock, because a stream's last write and an erasure must wait for a write of the periodic task, also while the
   // node stops or is simulated, when no worker can be asked. Who holds it waits only for the store.

@@ -38,6 +38,9 @@ class address_pseudonyms {
   /// reach. Call it in each transaction that stores pseudonyms, before it does so, also without a key.
   /// If other keys have written to the store, it warns, and appends a record to the audit log.
   void record_key(store::sql_connection& connection) const;
+  /// Returns 32 secret bytes, for a module that encrypts addresses because it must read them again. They depend only
+  /// on the key and on `purpose`, such as a table and its version, and reveal neither. Empty without a key.
+  [[nodiscard]] std::string derive_key(std::string_view purpose) const;
 
  private:
   struct warning;

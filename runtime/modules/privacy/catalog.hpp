@@ -55,7 +55,8 @@ class catalog {
   [[nodiscard]] std::string kept_text(const data_declaration& data) const;
   [[nodiscard]] subject_matcher matcher(const std::string& subject,
                                         std::int64_t erasure = 0) const {
-    return subject_matcher(subject, pseudonyms_.apply(subject), erasure);
+    return subject_matcher(subject, pseudonyms_.apply(subject), erasure,
+                           std::bind_front(&address_pseudonyms::apply, pseudonyms_));
   }
 
   [[nodiscard]] std::vector<std::string> cache_files() const;

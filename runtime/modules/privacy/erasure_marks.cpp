@@ -64,6 +64,8 @@ class mark_search {
       salts_.insert(mark.salt);
       open_.emplace(mark.digest, index);
       uses_key_ = uses_key_ || mark.fingerprint == own_key;
+      if (pseudonyms.is_enabled() && mark.name_bytes == 0 && mark.address_bytes == 0)
+        resolves_pseudonyms_ = true;
       if (mark.name_bytes > 0) sizes_.names.insert(static_cast<std::size_t>(mark.name_bytes));
       if (mark.address_bytes > 0 && (mark.fingerprint.empty() || mark.fingerprint == own_key))
         sizes_.addresses.insert(static_cast<std::size_t>(mark.address_bytes));
@@ -73,6 +75,10 @@ class mark_search {
   void search(data_form form, const std::string& value) {
     if (open_.empty()) return;
     const candidate_visitor visit = std::bind_front(&mark_search::try_candidate, this);
+    if (resolves_pseudonyms_) {
+      for (const mention& found : find_addresses(value))
+        visit(subject_kind::pseudonym, pseudonyms_.apply(address_text(found.address)));
+    }
     if (form == data_form::bytes) return visit_candidates_in_bytes(value, sizes_, visit);
     visit_candidates(value, sizes_, visit);
     if (form != data_form::json || value.find('\\') == std::string::npos) return;
@@ -116,6 +122,8 @@ class mark_search {
   std::set<std::string> salts_;
   subject_sizes sizes_;
   bool uses_key_ = false;
+  // A pseudonym was erased, and the backup may have only its real address.
+  bool resolves_pseudonyms_ = false;
   std::unordered_multimap<std::string, std::size_t> open_;  // the indices of marks, by digest
   std::unordered_set<std::string> tried_;
 };

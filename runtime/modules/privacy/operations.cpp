@@ -81,6 +81,10 @@ json new_report(const privacy_request& request, const std::string& subject) {
     if (data->medium == data_medium::unreachable)
       add_unreached(report, data->name, data->holds, data->kept);
   }
+  if (is_pseudonym(subject) && !request.data.pseudonyms().is_enabled()) {
+    add_unreached(report, "rows with the real address", "those from before the key of pseudonyms",
+                  "run it again with privacy.pseudonym_key_file");
+  }
   if (request.data.matcher(subject).is_number()) {
     add_unreached(report, "texts, tenants of gates and memory",
                   "a name that is a number is searched only in columns of users",

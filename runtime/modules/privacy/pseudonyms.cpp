@@ -13,6 +13,18 @@
 #include "runtime/modules/privacy/key_fingerprints.hpp"
 
 namespace troupe {
+namespace {
+
+std::string keyed_digest(const std::string& key, const std::string& message) {
+  std::array<std::uint8_t, EVP_MAX_MD_SIZE> digest{};
+  unsigned size = 0;
+  if (HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()), as_bytes(message).data(),
+           message.size(), digest.data(), &size) == nullptr)
+    throw std::runtime_error("OpenSSL cannot compute HMAC-SHA-256");
+  return std::string(as_text(std::span(digest).first(size)));
+}
+
+}  // namespace
 
 result<address_pseudonyms> address_pseudonyms::load(const options& settings) {
   return load(settings, {});
@@ -39,13 +51,13 @@ result<address_pseudonyms> address_pseudonyms::load(const options& settings,
 std::string address_pseudonyms::apply(std::string_view text) const {
   if (!is_enabled()) return std::string(text);
   return replace_mentions(text, privacy::find_addresses(text), [&](const privacy::mention& found) {
-    const std::string message = concat({"troupe address 1:", found.address});
-    std::array<std::uint8_t, EVP_MAX_MD_SIZE> digest{};
-    if (HMAC(EVP_sha256(), key_.data(), static_cast<int>(key_.size()), as_bytes(message).data(),
-             message.size(), digest.data(), nullptr) == nullptr)
-      throw std::runtime_error("OpenSSL cannot compute HMAC-SHA-256");
-    return concat({"ip-", to_hex(std::span<const std::uint8_t>(digest).first(8))});
+    const std::string digest = keyed_digest(key_, concat({"troupe address 1:", found.address}));
+    return concat({"ip-", to_hex(digest.substr(0, 8))});
   });
+}
+
+std::string address_pseudonyms::derive_key(std::string_view purpose) const {
+  return is_enabled() ? keyed_digest(key_, concat({"troupe derived key 1:", purpose})) : "";
 }
 
 }  // namespace troupe

@@ -49,6 +49,7 @@ changed_rows change_rows(const durable_store& database, const catalog& data,
       if (table.after_change) table.after_change(connection);
     });
     if (!problem && count > 0) out.counts[table.name] += count;
+    if (!problem && count < batch.size()) out.has_missed_rows = true;
     return problem;
   };
   for (const auto& [name, selected] : rows) {
@@ -105,17 +106,17 @@ std::size_t erase_batch(const subject_matcher& subject, sql_connection& connecti
 }
 
 // A node may copy a row between the search and its change, as when an alert ends and enters the history.
-// A cascade may change its key.
+// A cascade may change its key, and so does a node that encrypts it.
 changed_rows in_passes(const catalog& data, const std::function<changed_rows()>& erase_once) {
   constexpr int max_passes = 4;
   changed_rows total = erase_once();
-  bool has_changed = !total.counts.empty();
+  bool has_changed = !total.counts.empty() || total.has_missed_rows;
   for (int pass = 1; pass < max_passes && has_changed; ++pass) {
     changed_rows next = erase_once();
     // A module that erases by itself may rightly leave a row that the search finds again.
     std::erase_if(next.counts,
                   [&](const auto& each) { return data.find(each.first)->erase != nullptr; });
-    has_changed = !next.counts.empty();
+    has_changed = !next.counts.empty() || next.has_missed_rows;
     for (const auto& [table, count] : total.counts) next.counts[table] += count;
     total = std::move(next);
   }

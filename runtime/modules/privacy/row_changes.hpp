@@ -14,6 +14,7 @@ struct changed_rows {
   std::map<std::string, std::size_t> counts;  // by table, without those that a cascade has removed
   selection held;
   std::vector<std::string> problems;  // One table that fails does not stop the others.
+  bool has_missed_rows = false;       // They were gone or different by their turn.
 };
 
 [[nodiscard]] changed_rows erase_rows(const durable_store& database, const catalog& data,

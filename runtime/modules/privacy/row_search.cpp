@@ -74,7 +74,8 @@ bool row_names(const data_declaration& table, const row_key& row, const subject_
   return false;
 }
 
-bool stores_pseudonyms(sql_connection& connection, const catalog& data) {
+bool stores_pseudonyms(sql_connection& connection, const catalog& data,
+                       const std::function<bool(std::string_view)>& is_match = has_pseudonym) {
   bool found = false;
   for (const data_declaration* table : data.all()) {
     if (found || table->columns.empty()) continue;
@@ -82,7 +83,7 @@ bool stores_pseudonyms(sql_connection& connection, const catalog& data) {
         join(table->columns, ", ", [](const personal_column& each) { return each.name; });
     connection.for_each_row(
         concat({"SELECT ", columns, " FROM ", table->name}), {},
-        [&](const row_key& row) { found = found || std::ranges::any_of(row, has_pseudonym); });
+        [&](const row_key& row) { found = found || std::ranges::any_of(row, is_match); });
   }
   return found;
 }
@@ -138,8 +139,10 @@ key_coverage require_pseudonym_key(sql_connection& connection, const catalog& da
   }
   // A node of an earlier release, or a program's own module, writes without recording its key.
   coverage.needs_record = !is_recorded && !keys.fingerprints.empty();
-  if (coverage.needs_record &&
-      rows_naming(connection, data, {data.pseudonyms().apply(subject)}).empty()) {
+  // A real address fits its pseudonym under any key, so only the pseudonym itself is proof.
+  const subject_matcher proof(data.pseudonyms().apply(subject));
+  const auto is_proof = [&](std::string_view value) { return proof.occurs_in(value); };
+  if (coverage.needs_record && !stores_pseudonyms(connection, data, is_proof)) {
     throw_if({errc::bad_input,
               fmt::format("the store was written with another key of pseudonyms, so the rows of an "
                           "address cannot be found; privacy.pseudonym_key_file has the fingerprint "
@@ -162,15 +165,23 @@ store::sql_rows execute_on_row(sql_connection& connection, std::string statement
 
 selection rows_naming(sql_connection& connection, const catalog& data,
                       const std::vector<std::string>& subjects) {
+  // Each of a hundred holds asks for the pseudonyms of the same row.
+  std::map<std::string, std::string> row_pseudonyms;
+  const auto pseudonym_of = [&](const std::string& address) {
+    std::string& pseudonym = row_pseudonyms[address];
+    if (pseudonym.empty()) pseudonym = data.pseudonyms().apply(address);
+    return pseudonym;
+  };
   std::deque<subject_matcher> matchers;
   for (const std::string& subject : subjects)
-    matchers.emplace_back(subject, data.pseudonyms().apply(subject));
+    matchers.emplace_back(subject, data.pseudonyms().apply(subject), 0, pseudonym_of);
   selection found;
   for (const data_declaration* table : data.all()) {
     if (table->columns.empty()) continue;
     std::vector<std::string> columns = table->key;
     std::ranges::transform(table->columns, std::back_inserter(columns), &personal_column::name);
     const auto check = [&](const row_key& row) {
+      row_pseudonyms.clear();
       if (std::ranges::any_of(matchers,
                               [&](const auto& each) { return row_names(*table, row, each); }))
         found[table->name].emplace(row.begin(), row.begin() + std::ssize(table->key));

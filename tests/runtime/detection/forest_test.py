@@ -1,18 +1,15 @@
 """The isolation forest: fitted by a command or by a node, stored, shadowed and rolled out."""
 
 import contextlib
-import glob
 import json
-import os
 import random
 import re
-import shutil
 import sqlite3
-import subprocess
 import urllib.request
 
 from made_up_traffic import connection, scan
 from netflow_exporter import send_netflow
+from own_postgresql import own_postgresql
 from running_node import Node, eventually, main, run
 
 
@@ -73,6 +70,20 @@ def test_a_forest_from_the_registry_is_shadowed_promoted_kept_and_rolled_back(fo
         assert incident() == with_forest
         assert order('rollout', 'rollback', 'forest').returncode == 0
         eventually(lambda: incident() == without)
+
+
+def test_with_a_key_of_pseudonyms_the_examples_of_a_shadow_name_no_host(folder):
+    def order(*words):
+        return run(folder, *words, '--node', node.url).stdout
+
+    train(folder, office(3000))
+    (folder / 'key').touch(0o600)
+    (folder / 'key').write_text('key' * 8)
+    with Node(folder, {'detection.enabled': 'true', 'privacy.pseudonym_key_file': 'key'}) as node:
+        order('models', 'add', 'forest', 'office.forest', '--version', '1')
+        order('rollout', 'start', 'forest', '1', '--shadow')
+        eventually(lambda: node.json('/v1/detect', SCAN) and 'suspects' in order('rollout', 'examples', 'forest'))
+        assert '10.1.0.1' not in order('rollout', 'examples', 'forest')
 
 
 def test_a_damaged_file_is_named_and_detection_goes_on(folder):
@@ -171,22 +182,8 @@ def test_a_beacon_and_its_story_go_on_after_a_restart_until_they_are_erased(fold
 
 
 def test_on_postgresql_the_past_keeps_its_newest_rows_until_they_expire(folder):
-    tools, options = max(glob.glob('/usr/lib/postgresql/*/bin')), {'cwd': folder, 'text': True}
-    if os.getuid() == 0:  # PostgreSQL does not run as root.
-        shutil.chown(folder, 'nobody')
-        options['user'] = 'nobody'
-
-    def call(tool, *words):
-        return subprocess.check_output([f'{tools}/{tool}', *words], **options).strip()
-
-    def execute(statement):
-        return call('psql', '-XAt', '-d', settings['store.postgresql'], '-c', statement)
-
-    settings = {'detection.netflow': 0, 'store.postgresql': f'user=troupe dbname=postgres host={folder}',
-                'store.timeout': '60s'}
-    call('initdb', '--no-sync', '--no-locale', '-E', 'UTF8', '--auth=trust', '-U', 'troupe', 'data')
-    call('pg_ctl', '-D', 'data', '-l', 'log', '-o', f"-F -h '' -k {folder}", 'start')
-    try:
+    with own_postgresql(folder) as (store, execute):
+        settings = {'detection.netflow': 0, **store}
         with Node(folder, settings) as node:
             send_netflow(node, [(f'10.5.0.{client}', '10.6.0.25', 25) for client in (1, 2, 3)])
             assert node.stop() == 0
@@ -202,8 +199,6 @@ def test_on_postgresql_the_past_keeps_its_newest_rows_until_they_expire(folder):
         with Node(folder, settings) as node:
             assert run(folder, 'jobs', 'run', 'retention', '--node', node.url).returncode == 0
             eventually(lambda: execute('SELECT DISTINCT host FROM detection_past') == '10.5.0.1')
-    finally:
-        call('pg_ctl', '-D', 'data', '-m', 'immediate', 'stop')
 
 
 if __name__ == '__main__':

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string_view>
 
@@ -24,8 +25,11 @@ struct network {
 struct host_filter {
   std::optional<address> host = {};
   bool is_everyone = false;
+  /// Recognizes a host whose address is not known. A `host_table` has no addresses to ask it about.
+  std::function<bool(const address&)> matches = {};
 
   [[nodiscard]] bool has_either(const address& first, const address& second) const {
+    if (matches) return matches(first) || matches(second);
     return is_everyone || host == first || host == second;
   }
 };

@@ -1,13 +1,13 @@
 #include "actors/apps/detection/features/domain_history.hpp"
 
 #include <fmt/core.h>
-#include <libpsl.h>
 #include <troupe/tables/saved_text.hpp>
 
 #include <cmath>
 #include <unordered_map>
 
 #include "actors/apps/detection/base/direction.hpp"
+#include "actors/apps/detection/base/public_suffixes.hpp"
 #include "actors/apps/detection/features/flow_features.hpp"
 #include "actors/apps/detection/features/name_shape.hpp"
 
@@ -19,7 +19,7 @@ namespace {
 bool is_public_suffix(std::string_view labels) {
   if (labels.find('\0') != std::string_view::npos) return false;
   const std::string name = tables::lower_case(labels);
-  return psl_is_public_suffix2(psl_builtin(), name.c_str(), PSL_TYPE_ICANN) != 0;
+  return psl_is_public_suffix2(psl_builtin(), name.c_str(), psl_type_icann) != 0;
 }
 
 // Returns what follows an address at the beginning of a name, or nothing. Block lists are asked so (RFC 5782).
@@ -205,6 +205,15 @@ bool domain_history::restore(const address& client, const past_row& row, past_fa
 
 void domain_history::mark_suspect() {
   if (latest_ != nullptr) latest_->hour.is_suspect = true;
+}
+
+std::vector<address> domain_history::known_hosts() const {
+  std::vector<address> out;
+  domains_.for_each([&](const domain_state& state) {
+    out.push_back(state.id.client);
+    if (state.id.resolver) out.push_back(*state.id.resolver);
+  });
+  return out;
 }
 
 void domain_history::forget(const host_filter& hosts) {

@@ -25,6 +25,7 @@ class domain_history {
   void keep(const address& client, past_facts& facts);
   /// Keeps the hour of the record that was just measured out of what is usual.
   void mark_suspect();
+  [[nodiscard]] std::vector<address> known_hosts() const;
   void forget(const host_filter& hosts);
   [[nodiscard]] float domains_of(const address& host) const { return domains_.count(host); }
   [[nodiscard]] std::uint64_t evicted() const {

@@ -244,10 +244,14 @@ traffic_history::flow_context traffic_history::context_of(const flow_record& rec
   const std::uint64_t source = table_key(key.source);
   const std::uint64_t target = table_key(key.target);
   const std::uint64_t contact = table_key(key.source, key.target);
+  source_state& sender = sources_.touch(source, source);
+  target_state& receiver = targets_.touch(target, target);
+  sender.host = key.source;
+  receiver.host = key.target;
   return {.record = record,
           .row = row,
-          .source = sources_.touch(source, source),
-          .target = targets_.touch(target, target),
+          .source = sender,
+          .target = receiver,
           .contact = contacts_.touch(contact, source, target),
           .sweep = sweeps_.touch(fold_key(source, service), source),
           .pair = pairs_.touch(fold_key(contact, service), source, target)};
@@ -317,6 +321,15 @@ std::vector<measurement> traffic_history::describe(const address& host) {
   }
   for (const std::string_view role : roles_of(host)) out.push_back({std::string(role), 1});
   std::erase_if(out, [](const measurement& each) { return !(each.value > 0); });
+  return out;
+}
+
+std::vector<address> traffic_history::known_hosts() const {
+  std::vector<address> out = domains_.known_hosts();
+  const auto add = [&](const auto& state) { out.push_back(state.host); };
+  sources_.for_each(add);
+  targets_.for_each(add);
+  resolvers_.for_each(add);
   return out;
 }
 

@@ -35,6 +35,8 @@ class traffic_history {
   void measure(measured_flow& measured);
   /// Sums up what is kept about a host. It is empty for an unknown one.
   [[nodiscard]] std::vector<measurement> describe(const address& host);
+  /// The hosts that have a past, some of them more than once.
+  [[nodiscard]] std::vector<address> known_hosts() const;
   void forget(const host_filter& hosts);
   [[nodiscard]] std::vector<std::string_view> roles_of(const address& host) {
     return roles_.names_of(host, now_);
@@ -68,12 +70,14 @@ class traffic_history {
     float past_hours = 0;
     float calm_hours = 0;       // since its last steady connection
     bool is_one_sided = false;  // Its connections work, but their responses are not recorded.
+    address host;
   };
   struct target_state {
     count_window<load, 10> window;
     usual_count usual_flows, usual_packets, usual_idle_flows, usual_idle_packets,
         usual_probe_packets;
     float clients = 0;
+    address host;
   };
   struct contact_state {  // of a source with a target
     count_window<attempts, 3600> ports;

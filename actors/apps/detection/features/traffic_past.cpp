@@ -13,6 +13,7 @@ void traffic_history::keep(const address& host, past_facts& facts) {
   behaviours_.keep(host, facts);
   if (source_state* source =
           facts.has("past_hours", false) ? &sources_.touch(key, key) : sources_.find(key)) {
+    source->host = host;
     facts("past_hours", source->past_hours);
     facts("calm_hours", source->calm_hours);
     facts("one_sided", source->is_one_sided);
@@ -22,6 +23,7 @@ void traffic_history::keep(const address& host, past_facts& facts) {
                       hour.failures, hour.new_peers, hour.scattered_peers);
   }
   if (target_state* target = facts.is_reading() ? &targets_.touch(key, key) : targets_.find(key)) {
+    target->host = host;
     target->usual_flows.keep(facts, "target_usual_flows");
     target->usual_packets.keep(facts, "target_usual_packets");
     target->usual_idle_flows.keep(facts, "target_usual_idle_flows");
