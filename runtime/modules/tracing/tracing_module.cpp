@@ -294,6 +294,9 @@ std::vector<config_key> tracing_keys() {
            "the collector, such as http://127.0.0.1:4318; empty: the variables decide"),
       text("tracing.protocol", &settings::protocol, "the encoding of OTLP",
            {"auto", "http/protobuf", "http/json", "grpc"}),
+      keys::flag("tracing.keep_system_cas", &settings::keep_system_cas,
+                 "whether OTLP over HTTP trusts the system's CAs in addition to those in "
+                 "OTEL_EXPORTER_OTLP_CERTIFICATE"),
       text("tracing.service_name", &settings::service_name,
            "service.name of the spans; empty: OTEL_SERVICE_NAME, or else node.name")};
 }
@@ -305,6 +308,7 @@ troupe::module_definition troupe::tracing_module() { return detail::tracing_modu
 
 troupe::module_definition troupe::detail::tracing_module_with(grpc_connector connect) {
   auto module = define_module<troupe::tracing::tracing_module>("tracing", connect)
+                    .built_in()
                     .settings(tracing::tracing_keys())
                     .uses("cluster")
                     .keeps({{.name = "traces",
