@@ -26,8 +26,7 @@ project_guard::project_guard(const module_context& node, declaration declared)
       store_(node.find<durable_store>()),
       setting_("troupe.serving.owner." + declared_.model.name),
       is_enabled_(!node.parts.is_simulated && node.parts.settings.store.file.empty() &&
-                  node.parts.settings.store.postgresql.empty()),
-      joins_cluster_(!node.parts.settings.cluster.join.empty()) {}
+                  node.parts.settings.store.postgresql.empty()) {}
 
 void project_guard::check_start() const {
   if (!is_enabled_) return;
@@ -87,7 +86,7 @@ void project_guard::check_owner(const project_identity& owner, const project_ide
   if (intersect(owner.fingerprints, own.fingerprints)) return;
   // The members of a cluster answer each other's calls, so they are one project.
   const std::optional<cluster_view> cluster = node_.cluster();
-  if (joins_cluster_ || (cluster && cluster->members.size() > 1)) return;
+  if (cluster && cluster->members.size() > 1) return;
   throw std::runtime_error(concat(
       {"the versions of '", declared_.model.name,
        "' in the default store belong to another project, in ", owner.folder, ". Give the one in ",

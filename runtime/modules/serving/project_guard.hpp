@@ -37,7 +37,6 @@ class project_guard {
   durable_store store_;
   std::string setting_;  // the name of the owner's record in the store
   bool is_enabled_;
-  bool joins_cluster_;
 };
 
 }  // namespace troupe::serving

@@ -130,6 +130,7 @@ class Projects(unittest.TestCase):
         self.assertEqual(self.weights("churn", *seed), "churn 2")
         self.write_project("third")
         self.assertIn("another project", self.rejection("third", *seed))
+        self.assertIn("another project", self.rejection("third", *PYTHON, "--join", address))
 
     def test_a_module_without_data_is_known_by_its_code(self):
         with self.serve("churn", "model:Model") as url:
