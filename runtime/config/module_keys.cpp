@@ -32,6 +32,17 @@ std::string owner_of(const config_key& key) {
   return key.module.empty() ? "the node" : "the module " + in_quotes(key.module);
 }
 
+std::set<std::string_view> replacing_keys(std::span<const module_declaration* const> modules) {
+  std::set<std::string_view> names;
+  for (const module_declaration* module : modules) {
+    for (const config_key& key : module->keys) {
+      if (!module->is_built_in && key.module != module->name && !reserved::keys.contains(key.name))
+        names.insert(key.name);
+    }
+  }
+  return names;
+}
+
 }  // namespace
 
 bool is_plain_name(std::string_view text) {
@@ -43,18 +54,12 @@ bool is_plain_name(std::string_view text) {
 
 result<std::vector<config_key>> config_keys(std::span<const module_declaration* const> modules) {
   std::vector<config_key> all(config_keys().begin(), config_keys().end());
-  std::set<std::string_view> replaced;
-  for (const module_declaration* module : modules) {
-    for (const config_key& key : module->keys) {
-      if (!module->is_built_in && key.module != module->name && !reserved::keys.contains(key.name))
-        replaced.insert(key.name);
-    }
-  }
+  const std::set<std::string_view> replaced = replacing_keys(modules);
   std::erase_if(all, [&](const config_key& key) { return replaced.contains(key.name); });
   for (const module_declaration* module : modules) {
     for (const config_key& key : module->keys) {
-      if (key.module == module->name && find_key(key.name) != nullptr) continue;
-      if (module->is_built_in && replaced.contains(key.name)) continue;
+      const bool is_listed = key.module == module->name && find_key(key.name) != nullptr;
+      if (is_listed || (module->is_built_in && replaced.contains(key.name))) continue;
       const auto known = std::ranges::find(all, key.name, &config_key::name);
       const std::string defect =
           known == all.end() ? defect_of(key) : owner_of(*known) + " has it already; rename one";

@@ -57,6 +57,12 @@ std::string defect_of(const http_route& route) {
   return check_schemas(route).text;
 }
 
+// The page needs all of its files, and a served model is there because the user has asked for it.
+bool precedes_patterns(const http_route& route) {
+  return is_page_asset(route) || route.path.starts_with("/v1/services") ||
+         route.path.starts_with("/v2");
+}
+
 }  // namespace
 
 error route_table::add(http_route route, bool is_built_in) {
@@ -90,8 +96,7 @@ route_ptr route_table::find(std::string_view method, std::string_view path) cons
   for (const auto& [route, is_built_in, yields] : routes_) {
     if (yielding && is_built_in) continue;
     if (!matches(*route, path) || route->method != method || is_grpc_route(*route)) continue;
-    // The page needs all of its files, so a pattern such as /{a}/{b} takes none.
-    if (!yields || is_page_asset(*route)) return route;
+    if (!yields || precedes_patterns(*route)) return route;
     yielding = route;
   }
   return yielding;

@@ -15,18 +15,22 @@ namespace {
 
 using declaration_list = std::span<const module_declaration* const>;
 
+std::vector<std::pair<std::string, std::string>> claims_of(const module_declaration& module) {
+  std::vector<std::pair<std::string, std::string>> claims{{"the name ", module.name}};
+  for (const std::string& table : module.tables) claims.emplace_back("the table ", table);
+  for (const page_tab& tab : module.tabs) {
+    if (!module.is_built_in || reserved::page_files.contains(tab.id + ".html"))
+      claims.emplace_back("the tab ", tab.id);
+  }
+  return claims;
+}
+
 error check_names(declaration_list modules) {
   // The page has the tab "status" itself.
   std::map<std::string, std::string> owners{{"the tab 'status'", "the node"}};
   for (const module_declaration* module : modules) {
-    std::vector<std::pair<std::string, std::string>> claims{{"the name ", module->name}};
-    for (const std::string& table : module->tables) claims.emplace_back("the table ", table);
-    for (const page_tab& tab : module->tabs) {
-      if (!module->is_built_in || reserved::page_files.contains(tab.id + ".html"))
-        claims.emplace_back("the tab ", tab.id);
-    }
     const std::string claimant = "module " + in_quotes(module->name);
-    for (const auto& [kind, name] : claims) {
+    for (const auto& [kind, name] : claims_of(*module)) {
       const std::string claim = kind + in_quotes(name);
       if (!is_plain_name(name))
         return {errc::bad_config,

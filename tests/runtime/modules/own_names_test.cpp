@@ -92,6 +92,13 @@ TEST_P(a_new_name, of_a_route_yields_to_the_same_path_and_to_a_pattern) {
   EXPECT_EQ(body_of(running, "/c"), "later");
 }
 
+TEST(a_served_model, keeps_its_route_beside_a_later_pattern_of_the_program) {
+  node running(quiet(), {later({{route("/v1/services/model", "model")}})});
+  running.add_route(route("/v1/services/{name}", "fallback"));
+  EXPECT_EQ(body_of(running, "/v1/services/model"), "model");
+  EXPECT_EQ(body_of(running, "/v1/services/other"), "fallback");
+}
+
 TEST(a_route_of_the_program, replaces_a_new_one_of_the_running_node_once_and_no_reserved_one) {
   node running(quiet());
   const std::string caller = body_of(running, "/v1/caller");
