@@ -14,7 +14,8 @@ std::string plain_rows_query(std::size_t max_rows) {
       past_cipher::host_pattern, past_row::latest_format, max_rows);
 }
 
-// Of a row that is there in both forms, the later one holds.
+// Of a row that is there in both forms, the encrypted one holds. The other is from a node that could not read
+// it, and so has begun anew.
 void encrypt_some_rows(store::sql_connection& connection, const past_cipher& cipher,
                        const std::string& input) {
   constexpr std::size_t transaction_rows = 500;
@@ -42,10 +43,7 @@ void encrypt_some_rows(store::sql_connection& connection, const past_cipher& cip
   cipher.pseudonyms().record_key(connection);
   connection.execute_list(
       fmt::format("INSERT INTO detection_past (input, host, peer, service, facts, format, time_ms) "
-                  "VALUES {} ON CONFLICT (input, host, peer, service) DO UPDATE SET facts = "
-                  "excluded.facts, format = excluded.format, time_ms = excluded.time_ms WHERE "
-                  "detection_past.format <= excluded.format AND detection_past.time_ms < "
-                  "excluded.time_ms",
+                  "VALUES {} ON CONFLICT (input, host, peer, service) DO NOTHING",
                   tuples),
       values);
 }

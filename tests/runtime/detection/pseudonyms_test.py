@@ -159,7 +159,7 @@ def test_released_rows_are_encrypted_at_the_start_and_keep_their_age_and_hold(fo
     assert str(past(folder)).count(pseudonym(folder, SERVER)) == 1
 
 
-def test_rows_that_no_input_reads_are_encrypted_too_and_the_later_of_two_forms_holds(folder):
+def test_rows_that_no_input_reads_are_encrypted_too_and_replace_no_longer_past(folder):
     learn(folder)
     count = len(past(folder))
     execute(folder, RELEASED_ROWS.read_text())
@@ -172,8 +172,9 @@ def test_rows_that_no_input_reads_are_encrypted_too_and_the_later_of_two_forms_h
         eventually(lambda: execute(folder, PLAIN_ROWS) == [(1,)])
         assert node.stop() == 0
     assert execute(folder, 'SELECT format, count(*) FROM detection_past GROUP BY 1') == [(1, 502), (2, count), (3, 1)]
+    assert '_plain=1' not in str(past(folder))
     # This is version 1 of the stored form, as `openssl dgst` and `openssl enc` compute it.
-    assert execute(folder, "SELECT host FROM detection_past WHERE facts = '_plain=1'") == [
+    assert execute(folder, "SELECT peer FROM detection_past WHERE input = 'gone' AND service = '6/1'") == [
         ('v1-9c4ba0de47e7c6927d72a00d1084c840/ip-b691660740997eb7',)]
     assert stored_addresses(folder) == []
 
