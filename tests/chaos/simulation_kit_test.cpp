@@ -340,7 +340,8 @@ int run_main(std::vector<const char*> arguments) {
 
 TEST(chaos_main, plays_scenario_files_and_random_faults_with_the_services_of_a_program) {
   testing::internal::CaptureStdout();
-  EXPECT_EQ(run_main({"simulate", source_path("chaos/scenarios/one_worker_crash.yaml")}), 0);
+  EXPECT_EQ(run_main({"simulate", source_path("chaos/scenarios/one_worker_crash.yaml").c_str()}),
+            0);
   EXPECT_EQ(run_main({"swarm", "--seeds", "20"}), 0);
   EXPECT_EQ(run_main({"explain", "crash"}), 0);
   const auto text = testing::internal::GetCapturedStdout();
@@ -352,10 +353,10 @@ TEST(chaos_main, plays_scenario_files_and_random_faults_with_the_services_of_a_p
 TEST(chaos_main, explains_wrong_usage) {
   testing::internal::CaptureStderr();
   EXPECT_EQ(run_main({"explain", "crush"}), 2);
-  EXPECT_EQ(
-      run_main({"simulate", source_path("chaos/scenarios/one_worker_crash.yaml"), "--seed", "-1"}),
-      2);
-  EXPECT_EQ(run_main({"simulate", source_path("README.md")}), 2);
+  EXPECT_EQ(run_main({"simulate", source_path("chaos/scenarios/one_worker_crash.yaml").c_str(),
+                      "--seed", "-1"}),
+            2);
+  EXPECT_EQ(run_main({"simulate", source_path("README.md").c_str()}), 2);
   EXPECT_NE(testing::internal::GetCapturedStderr().find("crush"), std::string::npos);
 }
 

@@ -10,7 +10,7 @@ MAX_IDLE_SECONDS = 30 * 24 * 3600
 
 
 class CleanFiles:
-    """An entry is an empty file. Its name is a hash of the settings, of a file, and of all that it includes from the tree."""
+    """An entry is an empty file, named by a hash of the settings, of a file, and of all that it includes from the tree."""
 
     def __init__(self, tree: Path, flags: list[str], settings: str, files: list[str]):
         self.folder = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "troupe-lint/1"
@@ -32,7 +32,8 @@ class CleanFiles:
             path = self.tree / file
             candidates = [folder / name.decode() for name in INCLUDE.findall(path.read_bytes())
                           for folder in (path.parent, *self.include_folders)]
-            self.scans[file] = self.hash_of(file), {os.path.relpath(path, self.tree) for path in candidates if path.is_file()}
+            included = {os.path.relpath(candidate, self.tree) for candidate in candidates if candidate.is_file()}
+            self.scans[file] = self.hash_of(file), included
         return self.scans[file]
 
     def inputs_of(self, file: str) -> set[str]:

@@ -49,7 +49,8 @@ class Repository(unittest.TestCase):
 
     def lint(self, base="base"):
         return subprocess.run([sys.executable, "-B", HERE / "lint.py", "--tree", self.tree, "--base", base], text=True,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env=os.environ | {"XDG_CACHE_HOME": self.cache})
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                              env=os.environ | {"XDG_CACHE_HOME": self.cache})
 
 
 class Linters(Repository):
@@ -95,7 +96,7 @@ class Memory(Repository):
     def setUp(self):
         super().setUp()
         self.write("runtime/a.hpp", "#include <runtime/old.hpp>\n")
-        self.write("runtime/a.cpp", f'#include "runtime/a.hpp"\n#ifdef PLANTED\n{BADLY_NAMED.replace("Badly", "Ill")}#endif\n')
+        self.write("runtime/a.cpp", '#include "runtime/a.hpp"\n#ifdef PLANTED\nint IllNamed();\n#endif\n')
         self.write("runtime/b.cpp", "int two() { return 2; }\n")
         self.expect(status=0, known=0)
 
