@@ -19,7 +19,7 @@
 #include "tests/support/paths.hpp"
 #include "tests/support/temporary_folder.hpp"
 
-std::string shop_program() { return binary_path("bin/isolated_shop"); }
+std::string shop_program() { return troupe::binary_path("bin/isolated_shop"); }
 
 namespace troupe::test::isolated {
 namespace {
