@@ -290,14 +290,17 @@ void key_table::run_timer(const std::string& name) {
   if (!is_known && !make_room()) return timers_.set(name, now + timer_pause);
   const entry_ptr key = use(name);
   if (std::exchange(key->awaits_timer, true)) return;
-  const auto done = [this, key](const wire::Reply& reply) {
-    key->awaits_timer = false;
+  // The key owns this request, so a strong pointer would leak both if the table ends first.
+  const auto done = [this, weak_key = std::weak_ptr(key)](const wire::Reply& reply) {
+    const entry_ptr timed = weak_key.lock();
+    if (!timed) return;
+    timed->awaits_timer = false;
     const error problem = error_in(reply);
-    if (!problem) return schedule_timers(*key);
+    if (!problem) return schedule_timers(*timed);
     if (!reply.misrouted())
       parts_.context.log.warn("key_timer_failed",
                               {{"service", service_}, {"reason", problem.text}});
-    timers_.set(key->name, parts_.context.now + timer_pause);
+    timers_.set(timed->name, parts_.context.now + timer_pause);
   };
   wire::Call call;
   call.set_service(service_);
