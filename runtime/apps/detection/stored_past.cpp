@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <ranges>
 
 #include "actors/apps/detection/past_rows.hpp"
@@ -72,11 +73,15 @@ error in_short_transactions(const durable_store& database, std::span<Item> rest,
 }
 
 error write_group(const durable_store& database, const address_pseudonyms& pseudonyms,
-                  const std::string& input, past_group group, std::span<const past_row> rows) {
+                  const std::string& input, past_group group, std::span<past_row> rows) {
   const std::string name = name_of_group(input, group);
   const std::size_t max_rows = limit_of(group).max_rows;
+  rows = rows.last(std::min(rows.size(), max_rows));
+  // Ciphertexts come in random order, in which each row would rewrite another page of the index.
+  if (pseudonyms.is_enabled() && group != past_group::signs)
+    std::ranges::sort(rows, {}, [](const past_row& row) { return std::tie(row.host, row.peer); });
   return in_short_transactions(
-      database, rows.last(std::min(rows.size(), max_rows)),
+      database, rows,
       [&](store::sql_connection& connection, std::span<const past_row> part, bool is_last) {
         pseudonyms.record_key(connection);
         write_past_rows(connection, name, part);
@@ -186,7 +191,7 @@ error stored_past::write(stream_state& state, network_past past) const {
   // These go first, or they would count against the limit and displace signs that are not written again.
   if (error problem = in_short_transactions(store_, std::span(gone), drop)) return problem;
   // The signs are the last group. Writing them next leaves the least time for a kill to lose one.
-  for (const auto& [group, rows] : changed | std::views::reverse)
+  for (auto& [group, rows] : changed | std::views::reverse)
     if (error problem = write_group(store_, cipher_.pseudonyms(), input, group, rows))
       return problem;
   state.saved_signs = std::move(signs);
