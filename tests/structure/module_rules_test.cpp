@@ -15,6 +15,10 @@ constexpr auto real_waits = std::to_array<allowance>({
     {"kafka/client.cpp", "std::thread", "The end of a client may hang, and is then abandoned."},
 });
 
+constexpr allowance names_of_the_user{
+    "serving/serving_module.cpp", "implementation()",
+    "It takes the handle that a user's module gets, since the user names the models."};
+
 // These files are older than the rule, so the reasons for their mutexes stand here.
 constexpr auto older_mutexes = std::to_array<allowance>({
     {"discovery/cluster_forwarding.cpp", "mutex", "Members answer one order on several threads."},
@@ -40,6 +44,7 @@ source_tree module_with(std::string_view text, const char* path = "runtime/modul
 TEST(module_rules, hold_in_this_tree) {
   std::vector<allowance> allowances(real_waits.begin(), real_waits.end());
   allowances.insert(allowances.end(), older_mutexes.begin(), older_mutexes.end());
+  allowances.push_back(names_of_the_user);
   const std::string problems = problems_in(read_tree(source_path()), allowances);
   EXPECT_TRUE(problems.empty()) << problems;
 }

@@ -71,8 +71,8 @@ project_identity identify_project(const declaration& declared, const logger& log
   const bool is_module = !declared.code.empty() && !declared.is_code_a_file();
   const fs::path data_folder = folder_of(declared.data.empty() ? declared.code : declared.data);
   fs::path source = declared.code.empty() ? data_folder : folder_of(declared.code);
-  if (is_module) source = declared.code;
   project_identity out{clean_text(source.native())};
+  if (!declared.code.empty()) source = fs::path(declared.code).lexically_normal();
   if (!data_folder.empty()) out.fingerprints.push_back(fingerprint_of_paths(source, data_folder));
   try {
     const fs::path working_folder = fs::current_path();

@@ -94,6 +94,9 @@ class Projects(unittest.TestCase):
         with self.serve("prices", *PYTHON, "--name", "prices") as url:
             self.assertIn("http://", url)
         self.assertEqual(self.weights("churn"), "churn 2")
+        (self.home / "churn/other.py").write_text(CODE)
+        (self.home / "churn/other.txt").write_text("other")
+        self.assertIn("another project", self.rejection("churn", "other.py:Model", "--model", "other.txt", "--name=model"))
 
     def test_a_project_keeps_its_version_when_it_is_released_moved_or_edited(self):
         for folder in ("releases/41", "releases/42", "releases/prices"):
