@@ -21,8 +21,12 @@ troupe_test(simulation_kit_test
   LIBRARIES troupe_simulation troupe_store LABELS chaos)
 
 troupe_test(simulated_cluster_test SOURCES simulated_cluster_test.cpp operated_cluster_test.cpp troubled_keys_test.cpp
-  drawn_services_test.cpp
+  drawn_services_test.cpp key_history_test.cpp
   LIBRARIES troupe_simulation troupe_cluster troupe_rollouts nlohmann_json::nlohmann_json LABELS chaos)
+
+troupe_test(linearizability_test SOURCES linearizability_test.cpp LIBRARIES troupe_linearizability)
+# For `./dev check porcupine`.
+troupe_executable(drawn_histories SOURCES ../engines/porcupine/drawn_histories.cpp LIBRARIES troupe_linearizability)
 
 troupe_test(confinement_test SOURCES confinement_test.cpp detection_inputs_test.cpp
   LIBRARIES troupe_simulation troupe_alerts troupe_assessment troupe_detection troupe_pipelines troupe_privacy troupe_tracing LABELS chaos)
