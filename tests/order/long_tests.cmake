@@ -8,7 +8,7 @@ set_tests_properties(
   cluster.faults operations.on_call tracing.nodes
   format_diff.the_diff_is_empty_exactly_if_the_identities_are_equal inference.floors learning.findings learning.loop_test
   operations.cluster_port operations.tools packaging.installed packaging.subproject privacy.erasure_test released.files
-  released.state
+  released.state released.state_0_4
   PROPERTIES COST 30)
 
 # These train or score models on whole collections. `./dev test --label-exclude long` leaves them out.

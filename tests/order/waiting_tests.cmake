@@ -9,6 +9,6 @@ endif()
 
 # These wait for servers and timers, and use at most about a third of a core.
 set_tests_properties(
-  jobs.commands operations.demo alerts.channels cluster.faults kafka.feed_test operations.cluster_port
-  chaos.a_program_plays_its_scenarios_on_real_processes
+  jobs.commands operations.demo alerts.channels cluster.faults kafka.feed_test operations.cluster_port operations.on_call released.state
+  chaos.a_program_plays_its_scenarios_on_real_processes detection.topic_test pipeline.the_example_scores_a_topic
   PROPERTIES PROCESSORS 1)

@@ -13,7 +13,8 @@ check_fuzz_seeds() { # It links the libraries of the sanitized tests, so little 
   build_fuzzers asan
   for target in "${targets[@]}"; do
     choose_seeds "$target"
-    mapfile -t inputs < <(find "$root/LICENSE" "${seeds[@]}" -type f -size -17k) # Without any file it would fuzz.
+    # The licence is for targets without seeds, which would fuzz if they got no file.
+    mapfile -t inputs < <(find "$root/LICENSE" "${seeds[@]}" -type f -printf '%s %p\n' | sort -n | sed -n '1,5s/^[0-9]* //p')
     "$root/build/asan/bin/$target" -timeout=120 "${inputs[@]}" >"$log" 2>&1 || fail "$target: $(tail -n 40 "$log")"
   done
   say "${#targets[@]} fuzz targets have read their seeds"

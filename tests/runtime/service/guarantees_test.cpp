@@ -107,6 +107,8 @@ TEST(workers_that_borrow_threads, get_an_execution_unit_that_belongs_to_no_threa
     caf::execution_unit* unit = nullptr;
   };
   caf::actor_system_config config;
+  // ThreadSanitizer cannot follow the queues of CAF's own threads, and this test needs none.
+  config.set("scheduler.policy", caf::atom("testing"));
   caf::actor_system system(config);
   std::latch begun(2);
   std::array<noting_job, 2> jobs;

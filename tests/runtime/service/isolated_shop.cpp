@@ -208,6 +208,9 @@ int main(int argc, char** argv) {
   std::signal(SIGSEGV, SIG_DFL);  // A sanitizer would turn it into an exit.
   const std::string descriptors = descriptor_targets();
   const bool is_right = run_shop({argv + 1, argv + argc});
+#ifdef __SANITIZE_THREAD__  // To match its suppressions, it keeps a symbolizer as a child with two pipes.
+  return is_right ? 0 : 1;
+#endif
   const bool has_children = ::waitpid(-1, nullptr, WNOHANG) >= 0;
   const bool has_descriptors = descriptor_targets() != descriptors;
   if (has_children || has_descriptors)
