@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <sstream>
 
+#include "chaos/linearizability/history_report.hpp"
 #include "runtime/report/svg_chart.hpp"
 
 namespace troupe::chaos {
@@ -110,6 +111,10 @@ std::string to_html(const scenario& scenario, const run_options& options, const 
         << " times</td></tr>";
   }
   out << "</table>\n";
+  if (report.violating_history) {
+    out << "<h2>The smallest history that is not linearizable</h2>"
+        << detail::excerpt_html(*report.violating_history);
+  }
   const run_charts charts(scenario, result, control);
   std::string title = scenario.name;
   title += ": ";

@@ -58,6 +58,9 @@ std::string to_json(const scenario& scenario, const run_options& options, const 
                      {"steady_after_ms", in_milliseconds(report.steady_after)},
                      {"violations", violations},
                      {"seconds", seconds}};
+  if (!scenario.callers.invariants.empty()) out["undecided"] = report.undecided;
+  if (report.items > 0)
+    out["items"] = {{"accepted", report.items}, {"with_one_effect", report.items_once}};
   if (control != nullptr) {
     out["control"] = {{"accepted", control->report.accepted},
                       {"good", control->report.good},

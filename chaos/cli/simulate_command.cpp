@@ -6,6 +6,7 @@
 #include <iomanip>
 #include <optional>
 #include <ostream>
+#include <sstream>
 
 #include <troupe/tables/saved_text.hpp>
 #include "chaos/cli/commands.hpp"
@@ -18,6 +19,7 @@
 #include "chaos/discovery/world/discovery_core.hpp"
 #include "chaos/engine/runner/simulate.hpp"
 #include "chaos/engine/scenario/scenario_reader.hpp"
+#include "chaos/mixed/known_failures.hpp"
 #include "runtime/apps/discovery/models.hpp"
 
 namespace troupe::chaos {
@@ -129,7 +131,14 @@ exit_status validate_command(const std::vector<std::string>& files, terminal& te
 exit_status list_command(terminal& terminal) {
   const auto files = shipped_scenarios(terminal);
   if (files.empty()) return usage_error(terminal, "no scenarios in " + terminal.scenarios.string());
-  list_scenarios(files, terminal.workloads, terminal.out);
+  for (const auto& file : files) {
+    std::ostringstream line;
+    list_scenarios({file}, terminal.workloads, line);
+    const std::set<std::string> known = known_failures_of(file.stem().string());
+    terminal.out << line.view().substr(0, line.view().size() - 1);
+    if (!known.empty()) terminal.out << " (known failure: " << join(known, ", ") << ')';
+    terminal.out << '\n';
+  }
   return 0;
 }
 

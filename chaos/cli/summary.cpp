@@ -57,6 +57,8 @@ void summarize(const scenario& scenario, const run_options& options, const run_r
       << ", after the deadline " << report.late << '\n'
       << "  outcomes  ";
   for (const auto& [name, times] : report.outcomes) out << ' ' << name << ' ' << times;
+  if (report.items > 0)
+    out << "\n  items      " << report.items << ", exactly one effect " << report.items_once;
   out << "\n  good       " << 100 * report.good_during << " % while disturbed";
   if (control != nullptr) out << ", " << 100 * control->report.good_during << " % without faults";
   out << "\n  faults    ";

@@ -15,6 +15,7 @@
 #include "chaos/engine/scenario/scenario_writer.hpp"
 #include "chaos/engine/swarm/coverage.hpp"
 #include "chaos/engine/swarm/swarm.hpp"
+#include "chaos/mixed/known_failures.hpp"
 #include "chaos/selftest/random_group.hpp"
 #include "chaos/selftest/random_histories.hpp"
 #include "chaos/selftest/random_service.hpp"
@@ -37,6 +38,19 @@ std::string reason_of(const run_report& report) {
     if (!reason.starts_with("the fault '")) return reason;
   }
   return report.reasons.empty() ? "" : report.reasons.front();
+}
+
+// A new failure must not shrink to a known one.
+scenario without_known_failures(scenario drawn) {
+  workload filtered = *drawn.workload;
+  filtered.simulate = [play = filtered.simulate](const scenario& played,
+                                                 const run_options& options) {
+    run_result result = play(played, options);
+    remove_known_failures(known_failures(), played, result.report);
+    return result;
+  };
+  drawn.workload = std::make_shared<const workload>(std::move(filtered));
+  return drawn;
 }
 
 struct planned_run {
@@ -63,6 +77,12 @@ class swarm {
     terminal_.out << finished_ << " scenarios, " << events_ << " events, " << requests_
                   << " requests, " << faults_ << " faults fired, " << restarts_
                   << " restarts: " << failures_ << " failed\n";
+    for (const auto& [name, seeds] : known_seeds_) {
+      terminal_.out << "  like the known failure " << name << ": " << seeds.size()
+                    << ", such as seed " << seeds.front() << '\n';
+    }
+    for (const auto& [name, times] : undecided_)
+      terminal_.out << "  " << name << " was undecided: " << times << '\n';
     print_coverage();
     return failures_ == 0 && written_ ? 0 : 1;
   }
@@ -74,8 +94,11 @@ class swarm {
       if (index >= request_.seeds || stopped_) return;
       const auto seed = request_.first + index;
       const auto next = next_run(seed);
-      const auto result = simulate(next.played, next.options);
+      auto result = simulate(next.played, next.options);
       const std::lock_guard hold(lock_);
+      for (const auto& name : remove_known_failures(known_failures(), next.played, result.report))
+        known_seeds_[name].push_back(seed);
+      for (const auto& name : result.report.undecided) ++undecided_[name];
       count(result);
       if (coverage_.add(next.played, result) > 0)
         interesting_.push_back({next.played, next.options, result.report.restarts > 0});
@@ -139,7 +162,8 @@ class swarm {
       return;
     }
     if (failures_ > max_saved_failures) return;
-    auto shrunk = shrink(scenario, options, shrinking_runs, [](const std::string&) {});
+    auto shrunk = shrink(without_known_failures(scenario), options, shrinking_runs,
+                         [](const std::string&) {});
     shrunk.reproducer.replay = replay_info{options.seed, shrunk.last_request, options.interleaving};
     std::error_code error;
     std::filesystem::create_directories(request_.folder, error);
@@ -161,7 +185,9 @@ class swarm {
   terminal& terminal_;
   const workload_ptr workload_;
   coverage coverage_;
-  std::vector<planned_run> interesting_;  // that reached something new
+  std::map<std::string, std::vector<std::uint64_t>> known_seeds_;  // by shipped scenario
+  std::map<std::string, std::uint64_t> undecided_;                 // runs, by invariant
+  std::vector<planned_run> interesting_;                           // that reached something new
   std::atomic<std::uint64_t> next_ = 0;
   std::atomic<bool> stopped_ = false;
   std::mutex lock_;

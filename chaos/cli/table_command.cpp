@@ -7,6 +7,7 @@
 #include "chaos/cli/commands.hpp"
 #include "chaos/engine/runner/simulate.hpp"
 #include "chaos/engine/scenario/scenario_reader.hpp"
+#include "chaos/mixed/known_failures.hpp"
 
 #include <troupe/support/clean_text.hpp>
 
@@ -16,7 +17,8 @@ namespace {
 
 constexpr const char* page_start =
     "# What clients see in each scenario\n\n"
-    "Each [scenario](../guides/chaos.md) is simulated with seed 1. The columns count its requests by their\n"
+    "Each [scenario](../guides/chaos.md) is simulated with seed 1. The columns count its requests "
+    "by their\n"
     "answers: complete, partial or cached, or an error. The latencies are those while the faults\n"
     "last. The run is the same on every machine, so a difference means that the behaviour of "
     "Troupe\n"
@@ -83,7 +85,7 @@ exit_status table_command(const table_request& request, terminal& terminal) {
     const auto loaded = load_scenario(file, terminal.workloads);
     if (!loaded) return usage_error(terminal, loaded.error().text);
     const auto result = simulate(*loaded, {.seed = 1});
-    if (result.report.verdict != run_verdict::pass) {
+    if (!surprises(known_failures(), loaded->name, result.report).empty()) {
       terminal.out << "FAIL " << loaded->name
                    << ": its results are not worth a row; see `troupe-chaos simulate "
                    << loaded->name << "`\n";

@@ -34,6 +34,7 @@ class defined_run final : public workload_run {
   void start_load() override {
     detail::world_of(world_).begin_load(plan_.time, run_.last_request);
     clients_.start(plan_.time, run_.last_request);
+    clients_.watch_readiness(played_);
   }
   void stop_load() override {
     clients_.stop();
@@ -67,7 +68,7 @@ class defined_run final : public workload_run {
   troupe::simulation& world_;
   const scenario& played_;
   const run_options& run_;
-  const workload_plan plan_ = plan_of(played_);
+  const workload_plan plan_ = plan_of(played_, detail::world_of(world_));
   http_clients clients_{detail::world_of(world_), run_.seed,
                         [this](const std::string& node, const http_request& sent, auto done) {
                           world_.request(node, sent, std::move(done));
@@ -82,9 +83,13 @@ scenario with_config(const workload_definition& definition, scenario played) {
 
 run_result simulate_definition(const workload_definition& definition, const scenario& written,
                                const run_options& run) {
-  const scenario played = with_config(definition, written);
+  scenario played = with_config(definition, written);
+  const auto url_of = [](const std::string& key) { return "http://outside.invalid/" + key; };
+  for (const auto& [key, server] : definition.servers)
+    played.overrides.emplace_back(key, url_of(key));
   const auto settings = simulated_node_options(played);
   troupe::simulation world({.seed = run.seed, .settings = settings});
+  for (const auto& [key, server] : definition.servers) world.serve(url_of(key), server);
   defined_run load(definition, world, played, run);
   auto& implementation = detail::world_of(world);
   return simulate_in(implementation, settings, load, played, run);

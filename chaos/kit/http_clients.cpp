@@ -4,12 +4,20 @@
 #include <troupe/module/actor_base.hpp>
 #include <troupe/support/text.hpp>
 
+#include <fmt/format.h>
 #include <nlohmann/json.hpp>
+
+#include <charconv>
+
+#include "chaos/kit/history_ledger.hpp"
+#include "runtime/service/worker_seam.hpp"
 
 namespace troupe::chaos {
 namespace {
 
 constexpr duration max_response_time = std::chrono::minutes(1);
+constexpr duration readiness_period = std::chrono::milliseconds(500);
+constexpr duration readiness_timeout = std::chrono::seconds(1);
 
 errc code_of(const result<http_response>& response) {
   if (!response) return response.error().code;
@@ -22,6 +30,30 @@ errc code_of(const result<http_response>& response) {
   return response->status < 500 ? errc::bad_input : errc::unavailable;
 }
 
+// 0 for a node that the workload has named itself.
+std::uint32_t number_of_node(const std::string& name) {
+  std::uint32_t number = 0;
+  if (name.starts_with('n')) std::from_chars(name.data() + 1, name.data() + name.size(), number);
+  return number;
+}
+
+void replace_field(http_fields& fields, const std::string& name, std::string value) {
+  std::erase_if(fields, [&](const auto& field) { return field.first == name; });
+  fields.emplace_back(name, std::move(value));
+}
+
+void apply_faults(http_request& sent, const planned_request& planned, std::uint64_t number) {
+  if (planned.is_impatient) {
+    const auto milliseconds =
+        std::max<duration::rep>(1, planned.deadline / std::chrono::milliseconds(1));
+    replace_field(sent.parameters, "deadline_ms", std::to_string(milliseconds));
+  }
+  if (planned.is_poisoned) {
+    replace_field(sent.headers, "traceparent",
+                  fmt::format("00-{0:016x}{1:016x}-{1:016x}-00", detail::poisoned_trace, number));
+  }
+}
+
 }  // namespace
 
 workload_plan plan_of(const scenario& played) {
@@ -31,6 +63,13 @@ workload_plan plan_of(const scenario& played) {
                      .time = played.before + played.during + played.after};
   for (std::uint32_t number = 1; number <= played.nodes; ++number)
     plan.nodes.push_back(concat({"n", std::to_string(number)}));
+  for (const auto& [key, value] : played.overrides) plan.config[key] = value;
+  return plan;
+}
+
+workload_plan plan_of(const scenario& played, world& target) {
+  workload_plan plan = plan_of(played);
+  plan.ledger = std::make_shared<history_ledger>(target.history());
   return plan;
 }
 
@@ -130,37 +169,66 @@ void http_clients::start(duration time, std::uint64_t last_request) {
       if (due < end_) call_program(false, planned);
     });
   }
-  for (running_load& source : loads_) send_after(source, now);
+  for (running_load& source : loads_) send_after(source, now, 1);
+}
+
+void http_clients::watch_readiness(const scenario& played) {
+  if (played.callers.invariants.empty()) return;
+  for (std::uint32_t node = 1; node <= played.nodes; ++node) ask_readiness(node);
+}
+
+void http_clients::ask_readiness(std::uint32_t node) {
+  const time_point now = world_.clock().now();
+  if (now >= end_) return;
+  const std::size_t index = world_.history().readiness.size();
+  world_.history().readiness.push_back({node, now});
+  request(concat({"n", std::to_string(node)}), {.path = "/health/ready"},
+          [this, index, now](const result<http_response>& response) {
+            if (index >= world_.history().readiness.size()) return;  // The run has been evaluated.
+            world_.history().readiness[index].ready =
+                response && response->status == 200 &&
+                world_.clock().now() - now <= readiness_timeout;
+          });
+  world_.clock().call_at(now + readiness_period, [this, node] { ask_readiness(node); });
 }
 
 // The times do not depend on when the previous request was really sent.
-void http_clients::send_after(running_load& source, time_point previous) {
-  const duration mean{static_cast<duration::rep>(1e9 / source.plan.rate)};
+void http_clients::send_after(running_load& source, time_point previous, double rate_factor) {
+  const duration mean{static_cast<duration::rep>(1e9 / (source.plan.rate * rate_factor))};
   const time_point next = previous + source.random.exponential(mean);
   if (next >= end_) return;
   world_.clock().call_at(next, [this, &source, next] {
     if (next >= end_ || (last_request_ > 0 && world_.history().requests.size() >= last_request_))
       return;
-    call_program(false, [&] { send(source, next); });
-    send_after(source, next);
+    const planned_request planned =
+        world_.faults().plan_request(number_of_node(source.node), source.plan.deadline);
+    call_program(false, [&] { send(source, next, planned); });
+    send_after(source, next, planned.rate_factor);
   });
 }
 
-void http_clients::send(running_load& source, time_point intended) {
-  const http_request sent = source.plan.request(source.random);
+void http_clients::send(running_load& source, time_point intended, const planned_request& planned) {
+  http_request sent = source.plan.request(source.random);
   const std::size_t index = world_.history().requests.size();
   request_record& record = world_.history().requests.emplace_back();
   record.number = index + 1;
   record.intended = intended;
   record.sent = world_.clock().now();
-  record.deadline = intended + source.plan.deadline;
+  record.deadline = intended + planned.deadline;
+  record.node = record.served_by = planned.node.node;
+  record.impatient = planned.is_impatient;
+  record.poisoned = planned.is_poisoned;
+  apply_faults(sent, planned, record.number);
   request(source.node, sent, [this, &source, sent, index](const result<http_response>& response) {
     if (index >= world_.history().requests.size()) return;  // The run has been evaluated.
     request_record& ended = world_.history().requests[index];
     ++ended.answer_count;
     ended.answered = world_.clock().now();
     ended.code = code_of(response);
-    if (source.plan.on_response) source.plan.on_response(sent, response);
+    if (!source.plan.on_response) return;
+    world_.history().current_request = ended.number;
+    call_program(false, [&] { source.plan.on_response(sent, response); });
+    world_.history().current_request = 0;
   });
 }
 

@@ -7,6 +7,8 @@
 
 namespace troupe::chaos {
 
+/// Its ledger writes into the history of this world.
+[[nodiscard]] workload_plan plan_of(const scenario& played, world& target);
 [[nodiscard]] workload_plan plan_of(const scenario& played);
 [[nodiscard]] const std::string& drilled_node(const workload_plan& plan, std::uint64_t seed);
 
@@ -32,6 +34,8 @@ class http_clients final : public scenario_clients {
   void await_members(const workload_definition& definition, const workload_plan& plan);
   /// The loads also end after `last_request`, unless that is 0.
   void start(duration time, std::uint64_t last_request);
+  /// After `start`: asks the nodes for their readiness while the loads run, if the scenario has invariants on callers.
+  void watch_readiness(const scenario& played);
   /// Waits for the open requests, for a minute at most.
   void stop();
   void check_rules();
@@ -47,8 +51,9 @@ class http_clients final : public scenario_clients {
   };
 
   void check_not_started() const;
-  void send_after(running_load& source, time_point previous);
-  void send(running_load& source, time_point intended);
+  void send_after(running_load& source, time_point previous, double rate_factor);
+  void send(running_load& source, time_point intended, const planned_request& planned);
+  void ask_readiness(std::uint32_t node);
   /// An exception of the program is a violation.
   void call_program(bool may_wait, const std::function<void()>& call);
 

@@ -7,6 +7,7 @@
 #include <set>
 #include <span>
 
+#include "chaos/linearizability/history_report.hpp"
 #include "runtime/report/svg_chart.hpp"
 
 namespace troupe {
@@ -61,15 +62,17 @@ std::string timeline(std::span<const recorded_call> calls) {
 
 }  // namespace
 
+std::string detail::excerpt_html(const history_report& checked) {
+  if (checked.excerpt.empty()) return {};
+  return fmt::format(
+      "<p>{} A call with a dark bar must take effect within it; one with a light bar need "
+      "not. The red one has the response that no order explains.</p>{}",
+      report::html_escaped(introduction(checked)), timeline(shown_calls(checked)));
+}
+
 std::string history_report::html() const {
-  std::string body = fmt::format("<h1>{}</h1>", report::html_escaped(summary));
-  if (!excerpt.empty()) {
-    body += fmt::format(
-        "<p>{} A call with a dark bar must take effect within it; one with a light bar need "
-        "not. The red one has the response that no order explains.</p>{}",
-        report::html_escaped(introduction(*this)), timeline(shown_calls(*this)));
-  }
-  return report::html_page(summary, body);
+  return report::html_page(summary, fmt::format("<h1>{}</h1>{}", report::html_escaped(summary),
+                                                detail::excerpt_html(*this)));
 }
 
 std::ostream& operator<<(std::ostream& out, const history_report& report) {

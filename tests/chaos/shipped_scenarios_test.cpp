@@ -6,6 +6,7 @@
 #include "chaos/cli/workloads.hpp"
 #include "chaos/engine/runner/simulate.hpp"
 #include "chaos/engine/scenario/scenario_reader.hpp"
+#include "chaos/mixed/known_failures.hpp"
 #include "tests/support/paths.hpp"
 #include "tests/support/sample_size.hpp"
 
@@ -32,10 +33,15 @@ TEST_P(a_shipped_scenario, passes) {
   EXPECT_FALSE(shipped_scenario.about.empty());
   for (std::uint64_t seed = 1; seed <= sample_size(1, 3); ++seed) {
     const auto result = simulate(shipped_scenario, {.seed = seed});
-    std::string reasons;
-    for (const auto& reason : result.report.reasons) reasons += "\n  " + reason;
-    EXPECT_EQ(result.report.verdict, run_verdict::pass) << "seed " << seed << reasons;
+    EXPECT_EQ(join(surprises(known_failures(), GetParam(), result.report), "\n"), "")
+        << "seed " << seed;
+    EXPECT_EQ(result.report.verdict_without_violations, run_verdict::pass) << "seed " << seed;
   }
+}
+
+TEST(known_failures, each_names_a_shipped_scenario) {
+  for (const known_failure& failure : known_failures())
+    EXPECT_EQ(std::ranges::count(shipped(), failure.scenario_name), 1) << failure.scenario_name;
 }
 
 INSTANTIATE_TEST_SUITE_P(all, a_shipped_scenario, ::testing::ValuesIn(shipped()),

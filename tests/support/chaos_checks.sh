@@ -23,6 +23,25 @@ check_pipelines() { # the example with drawn faults, and the workload with those
     "$root/build/release/bin/troupe-chaos" swarm --workload pipelines --seeds 300 --jobs "$jobs" --output "$root/build/swarm"
 }
 
+check_callers() { # no alarm without faults, and with them only the known failures
+  configure release
+  build release troupe-chaos
+  local swarm=("$root/build/release/bin/troupe-chaos" swarm --workload mixed --jobs "$jobs" --output "$root/build/swarm")
+  "${swarm[@]}" --seeds 300 --without-faults && "${swarm[@]}" --seeds 100
+}
+
+check_fidelity() {
+  configure release
+  build release troupe-chaos
+  python3 -B "$root/tests/chaos/callers/fidelity.py" "$root/build/release/bin/troupe-chaos"
+}
+
+check_resilience() { # `troupe-chaos check` with all its standard faults
+  configure release
+  build release troupe troupe-chaos checked_program
+  python3 -B "$root/tests/chaos/check/standard_faults.py" "$root/build/release/bin"
+}
+
 check_planted() { # each bug of the list is planted into a copy of the tree, and has to be found
   python3 "$root/tests/chaos/planted_bugs.py" --tree "$root" --work "$root/build/planted" --jobs "$jobs"
 }
@@ -37,6 +56,15 @@ check_mutants() { # a fixed sample of small changes by rule, all in one build
       --finders tests,cluster --minimum 0.6
 }
 
+has_only_known_failures() { # SCENARIO LOG: whether each reason in the log is an invariant that is listed for it
+  local reasons reason
+  mapfile -t reasons < <(sed -n 's/^  ! \([^: ]*\).*/\1/p' "$2")
+  for reason in "${reasons[@]}"; do
+    grep -qE "^simulate +$1 +$reason( |\$)" "$root/chaos/known_failures.txt" || return 1
+  done
+  [[ ${#reasons[@]} -gt 0 ]]
+}
+
 check_live() { # every shipped scenario that can be: about half an hour, for it plays in real time
   configure release
   build release troupe-chaos troupe
@@ -46,6 +74,10 @@ check_live() { # every shipped scenario that can be: about half an hour, for it 
     if grep -qx 'workload: modules' "$file"; then continue; fi # check_modules gives it a database.
     name=$(basename "$file" .yaml) status=0
     "$root/build/release/bin/troupe-chaos" run "$file" >"$root/build/live.log" 2>&1 || status=$?
+    if [[ $status == 1 ]] && has_only_known_failures "$name" "$root/build/live.log"; then
+      say "$name: known failure"
+      continue
+    fi
     say "$name: ${meaning[$status]:-exit code $status}"
     case $status in 0 | 2) ;; *) cat "$root/build/live.log" >&2 && ok=no ;; esac
   done

@@ -2,9 +2,11 @@
 
 #include <troupe/error.hpp>
 #include <troupe/ids.hpp>
+#include <troupe/linearizability.hpp>
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -22,6 +24,9 @@ struct request_record {
   time_point answered;
   std::uint32_t answer_count = 0;
   errc code = errc::none;
+  bool impatient = false;       // a fault has shortened its deadline
+  bool poisoned = false;        // a fault has marked it, see `request_poison`
+  bool excused = false;         // the workload says that it may fail
   bool fresh = false;           // accepts no cached answer
   bool strict = false;          // accepts no fallback
   bool claims_in_time = false;  // the answer says that it is in time
@@ -95,6 +100,26 @@ struct trace_record {
   std::string kind;    // kind of message
 };
 
+/// What became of one item, see `workload_ledger`.
+struct item_record {
+  bool accepted = false;
+  bool excused = false;
+  std::uint32_t effects = 0;
+  std::optional<std::string> dead_letter = {};  // its reason
+};
+
+/// One request for /health/ready.
+struct readiness_record {
+  std::uint32_t node = 0;
+  time_point time;     // when it was sent
+  bool ready = false;  // The status 200 came within a second.
+};
+
+struct modelled_history {
+  sequential_model model;
+  std::shared_ptr<call_history> calls;
+};
+
 /// Everything that a run records for its evaluation.
 struct run_history {
   std::vector<request_record> requests;
@@ -107,6 +132,11 @@ struct run_history {
   std::uint64_t dropped_events = 0;          // fault events beyond `max_events`, only counted
   // How often something has happened that an invariant of the workload forbids, by its name.
   std::map<std::string, std::uint64_t> breaches;
+  std::map<std::string, item_record> items;
+  std::vector<readiness_record> readiness;   // in the order of their times
+  std::map<std::string, duration> lateness;  // by work: from its deadline to its latest beginning
+  std::vector<modelled_history> call_histories;
+  std::uint64_t current_request = 0;  // whose response the workload is looking at; 0 means none
 
   /// Message faults may fire hundreds of thousands of times. All other events are always kept.
   static constexpr std::size_t max_events = 200'000;

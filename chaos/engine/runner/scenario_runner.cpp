@@ -15,7 +15,7 @@ scenario_runner::scenario_runner(world& world, const scenario& scenario, const r
       load_(load),
       schedule_(world.clock(), world.faults(), scenario),
       watcher_(world, scenario) {
-  measurements_.messages_falsified = scenario.has_fault({"byzantine", "corruption"});
+  measurements_.messages_falsified = scenario.has_fault({"byzantine", "corruption", "sick_worker"});
   measurements_.messages_duplicated = scenario.has_fault({"duplication"});
   measurements_.messages_late =
       scenario.has_fault({"hang", "latency", "loss", "partition", "pause", "reordering"});

@@ -3,6 +3,7 @@
 #include <troupe/result.hpp>
 
 #include <algorithm>
+#include <array>
 #include <initializer_list>
 #include <optional>
 #include <string>
@@ -50,6 +51,20 @@ struct steady_state {
   duration p99 = std::chrono::milliseconds(100);  // of the latencies
 };
 
+inline constexpr std::array<std::string_view, 8> caller_invariant_names = {
+    "goodput",       "innocents_succeed", "one_effect",   "ready_can_serve",
+    "full_recovery", "linearizable",      "no_late_work", "poison_contained"};
+
+/// What callers must get. docs/guides/caller-invariants.md has the rules.
+struct caller_expectations {
+  std::vector<std::string> invariants;  // of `caller_invariant_names`
+  double capacity = 0;  // requests a second that all nodes serve without faults; 0 means unknown
+  double capacity_left = 1;  // the fraction of it that the faults leave
+  double goodput = 0.8;      // the fraction of the possible successes that must be reached
+  double tolerance = 0;      // the fraction of innocent requests that may fail
+  duration grace{0};         // to adapt, whenever a fault or a node begins or ends
+};
+
 /// Makes a scenario file a replay of one particular run.
 struct replay_info {
   // Version of the meaning of seeds. With another version, the same seed gives another run.
@@ -73,6 +88,7 @@ struct scenario {
   // In this phase all faults are over, and the system must become steady again.
   duration after = std::chrono::seconds(10);
   steady_state steady;
+  caller_expectations callers;
   // Limits the blast radius: the minimum fraction of good answers in the disturbed phase.
   double good_during = 0;
   // Whether each answer must be exactly as the workload predicts. Only for load that the nodes can

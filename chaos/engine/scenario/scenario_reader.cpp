@@ -32,8 +32,34 @@ void read_phases(const YAML::Node& node, scenario& scenario, problems& problems)
   fields.finish();
 }
 
+void read_invariants(const YAML::Node& node, scenario& scenario, problems& problems) {
+  if (!node.IsSequence())
+    return problems.add(node, "this must be a list of names: [goodput, full_recovery]");
+  std::vector<std::string>& chosen = scenario.callers.invariants;
+  for (const auto& entry : node) {
+    const std::string& name = entry.Scalar();
+    if (std::ranges::count(caller_invariant_names, name) == 0) {
+      problems.add(entry, concat({"there is no invariant '", name, "'; there are ",
+                                  join(caller_invariant_names, ", ")}));
+    }
+    if (name == "goodput" && scenario.callers.capacity == 0)
+      problems.add(entry,
+                   "goodput needs expect.capacity: the requests a second that all nodes can serve");
+    if (std::ranges::count(chosen, name) == 0) chosen.push_back(name);
+  }
+  // They replace the check of each second, unless the file asks for that too.
+  if (!chosen.empty()) scenario.steady = {.good = 0, .p99 = std::chrono::hours(1)};
+}
+
 void read_expectations(const YAML::Node& node, scenario& scenario, problems& problems) {
   yaml_fields fields(node, "expect", problems);
+  fields.rate("capacity", scenario.callers.capacity);
+  fields.fraction("capacity_left", scenario.callers.capacity_left);
+  fields.fraction("goodput", scenario.callers.goodput);
+  fields.fraction("tolerance", scenario.callers.tolerance);
+  fields.time("grace", scenario.callers.grace);
+  fields.section("invariants",
+                 [&](const YAML::Node& list) { read_invariants(list, scenario, problems); });
   fields.fraction("good", scenario.steady.good);
   fields.time("p99", scenario.steady.p99);
   fields.fraction("good_during", scenario.good_during);

@@ -26,6 +26,15 @@ std::string format_parameter(const parameter& parameter, const fault_settings& s
   return out.str();
 }
 
+void write_callers(const caller_expectations& callers, std::ostream& out) {
+  if (callers.invariants.empty()) return;
+  out << "  invariants: [" << join(callers.invariants, ", ")
+      << "]\n  capacity_left: " << callers.capacity_left << "\n  goodput: " << callers.goodput
+      << "\n  tolerance: " << callers.tolerance << "\n  grace: " << format_duration(callers.grace)
+      << '\n';
+  if (callers.capacity > 0) out << "  capacity: " << callers.capacity << '\n';
+}
+
 }  // namespace
 
 std::string to_yaml(const scenario& scenario) {
@@ -48,6 +57,7 @@ std::string to_yaml(const scenario& scenario) {
       << "\n  abort_below: " << scenario.abort_below
       << "\n  recovery: " << format_duration(scenario.recovery)
       << "\n  predictable: " << (scenario.predictable ? "true" : "false") << '\n';
+  write_callers(scenario.callers, out);
   if (scenario.replay) {
     out << "replay:\n  version: " << scenario.replay->saved_version
         << "\n  seed: " << scenario.replay->seed

@@ -108,6 +108,7 @@ scenario varied(scenario base, std::uint64_t seed) {
   const auto& paths = base.workload->fault_targets;
   base.never.clear();  // these are promises about certain faults only
   base.good_during = 0;
+  std::erase_if(base.callers.invariants, [](const auto& name) { return name != "full_recovery"; });
   const auto chosen = rng.below(base.faults.size());
   auto& fault = base.faults[chosen];
   switch (rng.below(6)) {

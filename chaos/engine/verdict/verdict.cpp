@@ -1,11 +1,13 @@
 #include "chaos/engine/verdict/verdict.hpp"
 
+#include <troupe/support/clean_text.hpp>
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
 
 #include "chaos/engine/history/sometimes.hpp"
+#include "chaos/engine/verdict/caller_invariants.hpp"
 
 namespace troupe::chaos {
 
@@ -190,6 +192,23 @@ class steady_state_check {
   run_report& report_;
 };
 
+void check_callers(const scenario& scenario, const run_history& history, run_report& report,
+                   violation_list& violations) {
+  for (const auto& [name, item] : history.items) {
+    report.items += item.accepted ? 1U : 0U;
+    report.items_once += item.accepted && item.effects == 1 ? 1U : 0U;
+  }
+  for (const std::string& name : scenario.callers.invariants) {
+    caller_verdict verdict = check_caller_invariant(name, scenario, history, report.phases);
+    for (const std::string& text : verdict.violations) violations.add(name, clean_text(text));
+    if (verdict.violating_history) report.violating_history = std::move(verdict.violating_history);
+    if (verdict.missing_data.empty()) continue;
+    if (report.verdict == run_verdict::pass) report.verdict = run_verdict::inconclusive;
+    report.undecided.push_back(name);
+    report.reasons.push_back(concat({name, " is undecided: ", clean_text(verdict.missing_data)}));
+  }
+}
+
 }  // namespace
 
 std::string_view to_string(run_verdict verdict) noexcept {
@@ -250,6 +269,8 @@ run_report evaluate(const scenario& scenario, const run_history& history,
   check_invariants(history, measurements, violations);
   if (scenario.workload && scenario.workload->invariants)
     scenario.workload->invariants(history, measurements, violations);
+  check_callers(scenario, history, report, violations);
+  report.verdict_without_violations = report.verdict;
   report.violations = violations.take();
   if (!report.violations.empty()) {
     report.verdict = run_verdict::fail;

@@ -58,6 +58,11 @@ struct run_report {
   std::vector<second_stats> seconds;
   double good_during = 1;
   run_phases phases;
+  std::uint64_t items = 0;       // that were accepted, see `workload_ledger`
+  std::uint64_t items_once = 0;  // of these, with exactly one effect
+  run_verdict verdict_without_violations = run_verdict::inconclusive;
+  std::vector<std::string> undecided;  // of `expect.invariants`: those that lacked data
+  std::optional<history_report> violating_history;  // if `linearizable` is violated
 };
 
 /// A run passes if the system was steady before the faults, every fault fired, all invariants held,

@@ -254,12 +254,38 @@ std::ostream& operator<<(std::ostream& out, const exploration& found);
 [[nodiscard]] int chaos_main(int count, const char* const* arguments,
                              const std::function<void(simulation&)>& install);
 
+class call_history;       // <troupe/linearizability.hpp>
+struct sequential_model;  // the same
+
+/// Where a workload records what the `expect.invariants` of a scenario cannot see in responses
+/// (docs/guides/caller-invariants.md). An item is work that outlasts its request, and has a name that is unique in the
+/// run. Call it from the callbacks and rules of the run, or from simulated handlers; it is not thread-safe.
+class workload_ledger : public interface {
+ public:
+  /// The application has promised to handle the item. Within the `on_response` of a load, the item of a poisoned or
+  /// excused request is excused too.
+  virtual void accept(const std::string& item) = 0;
+  /// Call it once for each time that the item has taken effect.
+  virtual void effect(const std::string& item) = 0;
+  virtual void dead_letter(const std::string& item, const std::string& reason) = 0;
+  /// The item may fail or be lost, for example because it is a bad one. It still must not have two effects.
+  virtual void excuse(const std::string& item) = 0;
+  /// The request may fail. Throws std::logic_error outside of the `on_response` of a load.
+  virtual void excuse_request() = 0;
+  /// A handler began this work so long after its caller's deadline; 0 or less if in time.
+  virtual void began(const std::string& work, duration after_deadline) = 0;
+  /// Adds a history that must be linearizable by this model. It is valid until the run ends.
+  [[nodiscard]] virtual call_history& add_history(const sequential_model& model) = 0;
+};
+
 /// What a scenario asks of its workload.
 struct workload_plan {
   std::vector<std::string> nodes;  // "n1", "n2", ...; they run already
   double rate = 0;                 // requests per second, over all nodes
   duration deadline{0};
-  duration time{0};  // of the whole load
+  duration time{0};                                // of the whole load
+  std::map<std::string, std::string> config = {};  // the keys that workload and scenario set
+  std::shared_ptr<workload_ledger> ledger = {};    // never null in a scenario
 };
 
 /// The clients and operators of a workload. They reach its nodes over HTTP alone, so the same code plays in a
@@ -295,6 +321,8 @@ struct workload_definition {
   std::map<std::string, std::function<void(scenario_clients&, const std::string& node)>>
       client_drills = {};
   std::map<std::string, std::string> config = {};  // keys of its nodes, unless a scenario sets them
+  // Outside HTTP servers, by the key of the nodes that gets their URL. In a live run they listen on loopback.
+  std::map<std::string, simulated_server> servers = {};
 };
 
 /// The same main function for workloads, of which the first is the default. It plays whole scenarios,

@@ -1,0 +1,41 @@
+#pragma once
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "chaos/engine/verdict/verdict.hpp"
+
+namespace troupe::chaos {
+
+/// A line `simulate ...` of chaos/known_failures.txt, which describes its format.
+struct known_failure {
+  std::string scenario_name;
+  std::string invariant;
+  std::string text = {};                   // that its violations contain
+  std::vector<std::string> families = {};  // of the faults that cause it in a random scenario
+
+  [[nodiscard]] bool matches(const violation& found) const {
+    return found.invariant == invariant && found.text.find(text) != std::string::npos;
+  }
+};
+
+using known_failure_list = std::vector<known_failure>;
+
+/// Throws std::invalid_argument with the number of a wrong line.
+[[nodiscard]] known_failure_list read_known_failures(std::string_view text);
+/// Those of the file, which is compiled in.
+[[nodiscard]] const known_failure_list& known_failures();
+/// The invariants that this shipped scenario is known to violate.
+[[nodiscard]] std::set<std::string> known_failures_of(const std::string& scenario_name);
+
+/// How the run of a shipped scenario differs from a pass with exactly its known failures. Empty if it does not.
+[[nodiscard]] std::vector<std::string> surprises(const known_failure_list& known,
+                                                 const std::string& scenario_name,
+                                                 run_report report);
+/// Takes the violations out of the report of a random scenario that look like a known failure. Returns the names of the
+/// shipped scenarios that show these.
+std::set<std::string> remove_known_failures(const known_failure_list& known, const scenario& drawn,
+                                            run_report& report);
+
+}  // namespace troupe::chaos
