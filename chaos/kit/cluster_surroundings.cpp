@@ -51,9 +51,10 @@ class cluster_surroundings::node_links final : public detail::simulated_links,
 
 class cluster_surroundings::node_store final : public detail::simulated_store {
  public:
-  node_store(const cluster_surroundings& owner, duration timeout,
+  node_store(const cluster_surroundings& owner, std::uint32_t node, duration timeout,
              std::function<void(duration)> spend, std::function<bool()> is_cut_off)
       : owner_(owner.alive_),
+        node_(node),
         timeout_(timeout),
         spend_(std::move(spend)),
         is_cut_off_(std::move(is_cut_off)) {}
@@ -67,11 +68,8 @@ class cluster_surroundings::node_store final : public detail::simulated_store {
     if (*owner_ == nullptr) return {errc::unavailable, "the simulation has ended"};
     if (is_cut_off_()) return {errc::unavailable, "the node has crashed"};
     cluster_surroundings& owner = **owner_;
-    duration time = owner.call_time_ ? owner.call_time_() : duration{0};
-    if (owner.on_stalled_call_) {
-      owner.on_stalled_call_();
-      time = timeout_;
-    }
+    const duration time =
+        owner.world_.faults().delay_of(dependency::store, node_).value_or(timeout_);
     spend_(std::min(time, timeout_));
     if (time < timeout_ || owner.random_.chance(0.5)) call();
     if (time < timeout_) return {};
@@ -80,6 +78,7 @@ class cluster_surroundings::node_store final : public detail::simulated_store {
 
  private:
   const std::shared_ptr<cluster_surroundings*> owner_;
+  const std::uint32_t node_;
   const duration timeout_;
   const std::function<void(duration)> spend_;
   const std::function<bool()> is_cut_off_;
@@ -101,8 +100,10 @@ std::shared_ptr<detail::simulated_links> cluster_surroundings::links_of(std::uin
 }
 
 std::shared_ptr<detail::simulated_store> cluster_surroundings::store_of(
-    duration timeout, std::function<void(duration)> spend, std::function<bool()> is_cut_off) {
-  return std::make_shared<node_store>(*this, timeout, std::move(spend), std::move(is_cut_off));
+    std::uint32_t node, duration timeout, std::function<void(duration)> spend,
+    std::function<bool()> is_cut_off) {
+  return std::make_shared<node_store>(*this, node, timeout, std::move(spend),
+                                      std::move(is_cut_off));
 }
 
 std::string cluster_surroundings::shared_file() {
@@ -114,11 +115,16 @@ void cluster_surroundings::serve(const std::string& url, simulated_server server
   servers_[url.substr(0, url.find_last_not_of('/') + 1)] = std::move(server);
 }
 
-simulated_response cluster_surroundings::answer(http_request request, rng& random) const {
+simulated_response cluster_surroundings::answer(std::uint32_t node, http_request request,
+                                                rng& random) const {
   for (const auto& [url, server] : servers_) {
     if (request.path != url && !request.path.starts_with(url + '/')) continue;
     request.path.erase(0, url.size());
-    return server(request, random);
+    const std::optional<duration> delay = world_.faults().delay_of(dependency::server, node);
+    if (!delay) return {error{errc::unavailable, "the server is frozen"}, std::chrono::years(1)};
+    simulated_response response = server(request, random);
+    response.delay += *delay;
+    return response;
   }
   return {
       error{errc::unavailable, "nobody answers there in this simulation; see simulation::serve"}};

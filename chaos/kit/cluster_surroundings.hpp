@@ -15,7 +15,7 @@
 namespace troupe::chaos {
 
 /// The network, the databases and the servers around the nodes of a program, with the faults of their world.
-class cluster_surroundings final : public store_controls, private timeline {
+class cluster_surroundings final : private timeline {
  public:
   cluster_surroundings(simulation& clock, faulty_world& world, std::uint64_t seed);
   ~cluster_surroundings() override { *alive_ = nullptr; }
@@ -25,17 +25,16 @@ class cluster_surroundings final : public store_controls, private timeline {
                                                                   const std::string& name);
   /// `spend` lets time pass for the handler that calls the store.
   [[nodiscard]] std::shared_ptr<detail::simulated_store> store_of(
-      duration timeout, std::function<void(duration)> spend, std::function<bool()> is_cut_off);
+      std::uint32_t node, duration timeout, std::function<void(duration)> spend,
+      std::function<bool()> is_cut_off);
   /// The database that the members share.
   [[nodiscard]] std::string shared_file();
   [[nodiscard]] bool has_members() const noexcept { return !addresses_.empty(); }
 
   void serve(const std::string& url, simulated_server server);
   /// The path of the request is a whole URL.
-  [[nodiscard]] simulated_response answer(http_request request, rng& random) const;
-
-  void stall(std::function<void()> on_call) override { on_stalled_call_ = std::move(on_call); }
-  void slow(std::function<duration()> call_time) override { call_time_ = std::move(call_time); }
+  [[nodiscard]] simulated_response answer(std::uint32_t node, http_request request,
+                                          rng& random) const;
 
  private:
   class node_links;
@@ -53,8 +52,6 @@ class cluster_surroundings final : public store_controls, private timeline {
   std::map<std::string, simulated_server, std::greater<>>
       servers_;  // A URL comes before its prefixes.
   std::optional<temporary_folder> folder_;
-  std::function<void()> on_stalled_call_;
-  std::function<duration()> call_time_;
   // The program may keep its store after the simulation.
   const std::shared_ptr<cluster_surroundings*> alive_ =
       std::make_shared<cluster_surroundings*>(this);

@@ -17,14 +17,14 @@ program_node::program_node(std::uint32_t number, const simulated_environment& en
       host_(std::make_shared<lasting_host>(number, environment.sim.system())),
       members_(std::make_shared<lasting_group>(host_)),
       services_(members_) {
-  surroundings_.outside = std::bind_front(&cluster_surroundings::answer, &surroundings);
+  surroundings_.outside = std::bind_front(&cluster_surroundings::answer, &surroundings, number);
   if (!modules_.empty()) {
     const bool is_member = has_module(modules_, "cluster");
     store_file_ = folder_.emplace().path + "/store.sqlite";
     if (is_member) store_file_ = surroundings.shared_file();
     if (is_member) surroundings_.links = surroundings.links_of(number, name);
     surroundings_.store = surroundings.store_of(
-        settings.store.timeout, std::bind_front(&service_work::simulate_cost, work()),
+        number, settings.store.timeout, std::bind_front(&service_work::simulate_cost, work()),
         [this] { return has_crashed() && simulated_thread::is_on_a_node(); });
   }
   replace_settings(confined(std::move(settings)));
@@ -79,6 +79,24 @@ const detail::module_list& program_node::modules() const {
   if (exists()) return core().modules();
   if (ended_core_) return ended_core_->modules();
   throw std::runtime_error("the node has no modules now: it is starting, or its start has failed");
+}
+
+bool program_node::order_breakers(breaker_order order) {
+  const std::uint64_t number = ++breaker_orders_;
+  if (!is_up()) return false;
+  std::vector<detail::breaker_gate::confirmation> pending;
+  core().find_module<detail::service_module>().root()->visit_breakers(
+      [&](const std::string&, detail::breaker_gate& gate) {
+        pending.push_back(gate.apply(order));
+      });
+  environment().sim.call_after(std::chrono::seconds(1), [this, order, number, pending] {
+    const auto is_executed = [](const auto& reply) {
+      return reply && reply->wait_until({}).value_or(false);
+    };
+    if (number == breaker_orders_ && !std::ranges::all_of(pending, is_executed))
+      order_breakers(order);
+  });
+  return !pending.empty();
 }
 
 result<reload_report> program_node::reload(options wanted) {

@@ -27,6 +27,9 @@ class program_node final : public simulated_node {
   /// For the thread of the node. See `simulation::reload`.
   [[nodiscard]] result<reload_report> reload(options wanted);
 
+  /// Repeats the order each second until all breakers of services have confirmed it.
+  bool order_breakers(breaker_order order) override;
+
  private:
   [[nodiscard]] std::unique_ptr<detail::node_core> make_core(detail::tree_hooks hooks) override;
   void on_started() override;
@@ -38,6 +41,7 @@ class program_node final : public simulated_node {
   std::optional<temporary_folder> folder_;  // for the store; only modules can have one
   detail::simulated_services surroundings_;
   std::string store_file_;
+  std::uint64_t breaker_orders_ = 0;
   const std::shared_ptr<lasting_host> host_;
   const std::shared_ptr<lasting_group> members_;
   group services_;

@@ -8,8 +8,10 @@
 #include <utility>
 
 #include "chaos/engine/scenario/scenario_reader.hpp"
+#include "chaos/engine/system/message_controls.hpp"
 #include "chaos/kit/simulated_client.hpp"
 #include "runtime/http/http_rules.hpp"
+#include "runtime/service/worker_seam.hpp"
 #include "runtime/telemetry/tracer.hpp"
 
 namespace troupe::detail {
@@ -29,7 +31,21 @@ chaos::fault_plan read_fault(const std::string& fault, const std::string& settin
   return std::move(read->faults.front());
 }
 
+class service_messages final : public chaos::message_controls {
+ public:
+  [[nodiscard]] std::optional<chaos::empty_response> emptied(
+      const caf::mailbox_element& response) const override {
+    if (!response.content().match_elements<service_response>()) return std::nullopt;
+    return chaos::empty_response{"service", caf::make_message(service_response{to_any(0), {}})};
+  }
+};
+
 }  // namespace
+
+const chaos::message_controls& service_world::messages() const {
+  static const service_messages known;
+  return known;
+}
 
 service_world::service_world(const simulation_options& options)
     : simulated_world(options.seed),
@@ -141,30 +157,37 @@ void service_world::violate(const std::string& rule) {
     report_.trace = spans_.waterfall_of(answered_trace_);
 }
 
-trace_id service_world::trace_of(std::uint64_t request_number) const {
-  return {mix(options_.seed, request_number), mix(~options_.seed, request_number)};
+trace_id service_world::trace_of(std::uint64_t request_number) {
+  const bool is_marked = history().requests.at(request_number - 1).poisoned;
+  return {is_marked ? poisoned_trace : mix(options_.seed, request_number),
+          mix(~options_.seed, request_number)};
 }
 
-void service_world::send_next(const any_load& load, rng& random) {
-  const auto mean = duration{static_cast<duration::rep>(1e9 / load.rate)};
+void service_world::send_next(const any_load& load, rng& random, double rate_factor) {
+  const auto mean = duration{static_cast<duration::rep>(1e9 / (load.rate * rate_factor))};
   const auto time = clock().now() + random.exponential(mean);
   if (time >= load_end_) return;
   clock().call_at(time, [this, &load, &random, time] {
     if (time >= load_end_ || (last_request_ > 0 && history().requests.size() >= last_request_))
       return;
-    send(load, load.request(random));
-    send_next(load, random);
+    const auto* client = dynamic_cast<const chaos::lasting_client*>(load.client.get());
+    const chaos::planned_request planned =
+        faults().plan_request(client == nullptr ? 0 : client->node(), load.deadline);
+    send(load, load.request(random), planned);
+    send_next(load, random, planned.rate_factor);
   });
 }
 
-void service_world::send(const any_load& load, any_value request) {
+void service_world::send(const any_load& load, any_value request,
+                         const chaos::planned_request& planned) {
   const auto index = history().requests.size();
   auto& sent = history().requests.emplace_back();
   sent.number = index + 1;
-  if (const auto* client = dynamic_cast<const chaos::lasting_client*>(load.client.get()))
-    sent.node = sent.served_by = client->node();
+  sent.node = sent.served_by = planned.node.node;
+  sent.impatient = planned.is_impatient;
+  sent.poisoned = planned.is_poisoned;
   sent.intended = sent.sent = clock().now();
-  sent.deadline = sent.sent + load.deadline;
+  sent.deadline = sent.sent + planned.deadline;
   const auto on_response = [this, &load, index, request](any_result response) {
     if (index >= history().requests.size()) return;  // the run has been judged
     auto& record = history().requests[index];
@@ -177,15 +200,17 @@ void service_world::send(const any_load& load, any_value request) {
     }
     if (!load.on_response) return;
     const trace_id outer = std::exchange(answered_trace_, trace_of(index + 1));
+    const std::uint64_t outer_request = std::exchange(history().current_request, index + 1);
     try {
       load.on_response(request, response);
     } catch (const std::exception& thrown) {
       violate(std::string("on_response threw: ") + thrown.what());
     }
+    history().current_request = outer_request;
     answered_trace_ = outer;
   };
   load.client->send({.content = request,
-                     .deadline = load.client->now() + load.deadline,
+                     .deadline = load.client->now() + planned.deadline,
                      .trace = trace_of(index + 1),
                      .attributes = load.attributes},
                     on_response);

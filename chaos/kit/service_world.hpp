@@ -60,7 +60,7 @@ class service_world final : public chaos::simulated_world {
 
   /// Each node starts when the program first names it.
   void start() override {}
-  [[nodiscard]] chaos::store_controls& store() override { return surroundings_; }
+  [[nodiscard]] const chaos::message_controls& messages() const override;
   [[nodiscard]] chaos::cluster_surroundings& surroundings() noexcept { return surroundings_; }
 
  private:
@@ -68,13 +68,13 @@ class service_world final : public chaos::simulated_world {
   void check_not_started() const {
     if (planned_faults_) throw std::logic_error("loads, faults and actions are added before `run`");
   }
-  void send_next(const any_load& load, rng& random);
-  void send(const any_load& load, any_value request);
+  void send_next(const any_load& load, rng& random, double rate_factor = 1);
+  void send(const any_load& load, any_value request, const chaos::planned_request& planned);
   template <class Value>
   [[nodiscard]] result<Value> await(
       const std::function<void(std::function<void(result<Value>)>)>& begin);
   void count_events();
-  [[nodiscard]] trace_id trace_of(std::uint64_t request_number) const;
+  [[nodiscard]] trace_id trace_of(std::uint64_t request_number);
 
   const simulation_options options_;
   const std::size_t actors_before_;

@@ -1,2 +1,2 @@
 troupe_actor_library(troupe_chaos_services SOURCES workload.cpp isolated_workload.cpp pipeline_workload.cpp
-  LIBRARIES troupe_simulation troupe_pipelines troupe_protobuf)
+  LIBRARIES troupe_simulation troupe_chaos_mixed troupe_pipelines troupe_protobuf)

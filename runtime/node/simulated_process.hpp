@@ -16,10 +16,13 @@
 
 namespace troupe::detail {
 
+class worker_seam;
+
 /// What a simulation learns from the workers of services, and does to them. See `service_host`.
 class simulated_work : public interface {
  public:
-  virtual void begin_request() = 0;
+  [[nodiscard]] virtual std::shared_ptr<worker_seam> seam_of(const std::string& path,
+                                                             const caf::actor_addr& worker) = 0;
   virtual void simulate_cost(duration cost) = 0;
   [[nodiscard]] virtual error check_blocking() const = 0;
   /// What workers have leaked since the node started. A simulation knows no other memory.

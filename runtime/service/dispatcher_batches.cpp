@@ -29,6 +29,7 @@ void dispatcher::transport::send_batch(std::vector<routing::dispatch> members, t
   batch_job contents;
   contents.members.reserve(members.size());
   auto whole = std::make_shared<service_job>();
+  whole->is_batch = true;
   routing::dispatch leader;
   for (const routing::dispatch& sent : members) {
     const service_job& job =

@@ -21,8 +21,9 @@ namespace {
 // ends the request itself.
 constexpr duration router_grace = std::chrono::milliseconds(500);
 
-any_result response_in(caf::type_erased_tuple* content) {
-  if (content != nullptr && content->match_elements<service_response>()) {
+any_result response_in(caf::type_erased_tuple* content, const void* request) {
+  if (content != nullptr && content->match_elements<service_response>() &&
+      content->get_as<service_response>(0).request.get() == request) {
     return std::move(content->get_mutable_as<service_response>(0).value);
   }
   if (content != nullptr && content->match_elements<caf::error>()) {
@@ -278,10 +279,10 @@ error routed_service_client::send_to_router(outgoing_request& request,
     deps_.calls->submit(std::move(call));
     return {};
   }
-  send_request(
-      host.system(), *receiver,
-      [call](caf::type_erased_tuple* content) { call->respond(response_in(content)); },
-      std::move(call->job));
+  auto respond = [call, sent = call->job.request.get()](caf::type_erased_tuple* content) {
+    call->respond(response_in(content, sent));
+  };
+  send_request(host.system(), *receiver, std::move(respond), std::move(call->job));
   return {};
 }
 

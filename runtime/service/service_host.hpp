@@ -15,6 +15,8 @@
 
 namespace troupe::detail {
 
+class worker_seam;
+
 /// The node in which services run. Services know it only by this interface, because the handles of a
 /// simulation outlast the crashes of their node. Thread-safe.
 class service_host : public interface {
@@ -37,8 +39,11 @@ class service_host : public interface {
   virtual void simulate_cost(duration /*cost*/) {}
   /// Makes the random numbers of workers differ between processes and between simulated starts.
   [[nodiscard]] virtual std::uint64_t entropy() const { return 0; }
-  /// A worker begins to handle a request. A simulation may throw an exception here.
-  virtual void begin_request() {}
+  /// Null outside of chaos tests.
+  [[nodiscard]] virtual std::shared_ptr<worker_seam> seam_of(const std::string& /*path*/,
+                                                             const caf::actor_addr& /*worker*/) {
+    return nullptr;
+  }
   /// A branch gets workers with these options. Only simulations need to know.
   virtual void note_workers(const std::string& /*branch*/, const service_options& /*options*/) {}
   /// Generates the ids that are missing.

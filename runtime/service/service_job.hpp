@@ -17,6 +17,7 @@ struct service_job {
   duration cost{0};
   content_hash content = {};  // of the work, see `work_id_of`; empty if it is not known
   bool hedge = false;         // may run on a second worker too if the first one is slow
+  bool is_batch = false;      // `request` is a `batch_job`
   any_value request;
   shared_attributes attributes = {};
   time_point sent = {};

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "runtime/service/keyed_work.hpp"
+#include "runtime/service/worker_seam.hpp"
 
 namespace troupe::detail {
 
@@ -119,6 +120,7 @@ class response_message final : public late_response {
 service_worker_state::service_worker_state(handle::pointer self, dependencies deps)
     : self_(self),
       host_(std::move(deps.host)),
+      seam_(host_->seam_of(deps.context.path, self->address())),
       site_(std::move(deps.site)),
       supervisor_stop_(deps.context.stop, [this] { stop_.request_stop(); }),
       scope_(std::make_shared<scope>(*this, deps.context, host_)),
@@ -221,7 +223,7 @@ void service_worker_state::fail(std::uint64_t key, request_id request, bool is_o
 
 bool service_worker_state::end_if_due() {
   if (!crash_ || (!open_.empty() && time_.now(self_) < drain_end_)) return false;
-  self_->quit(*crash_);
+  if (!seam_ || !pauses_for_cost()) self_->quit(*crash_);
   return true;
 }
 
@@ -249,12 +251,17 @@ std::optional<any_result> service_worker_state::handle_request(const service_job
   };
   bool has_begun = false;
   try {
-    host_->begin_request();
-    has_begun = true;
     // The notice that makes or destroys a singleton may wait for long, but not work for long.
     const running_handler running(*this, now,
                                   job.request ? job.deadline : now + std::chrono::minutes(1));
-    return worker_->handle(job.request, context, std::cref(later));
+    if (seam_) {
+      if (error injected = seam_->before_handler(job, now)) return injected;
+    }
+    has_begun = true;
+    if (!seam_) return worker_->handle(job.request, context, std::cref(later));
+    std::optional<any_result> response = worker_->handle(job.request, context, std::cref(later));
+    seam_->after_handler();
+    return response;
   } catch (...) {
     fail(key != 0 ? key : open_.add(target_of(job, ticket), job.deadline), job.id, has_begun);
     return std::nullopt;

@@ -83,6 +83,8 @@ class service_worker_state {
   [[nodiscard]] static caf::error failure(error reason);
   void take_turn();
   void hand_in();
+  /// Returns true if simulated work has to pass first. The worker then goes on with its next turn.
+  bool pauses_for_cost();
   [[nodiscard]] duration run_attempt(const service_job& job, const attempt_ticket& ticket);
   caf::result<service_response> handle_message(const service_job& job);
   /// `ticket` is null for a message. Returns `nullopt` if the request gets its response in another way.
@@ -99,6 +101,8 @@ class service_worker_state {
 
   handle::pointer self_;
   std::shared_ptr<service_host> host_;
+  const std::shared_ptr<worker_seam> seam_;  // may be null
+  bool is_pausing_ = false;                  // see `pauses_for_cost`
   const code_site site_;
   // The supervisor and the watchdog can tell the worker to stop.
   std::stop_source stop_;

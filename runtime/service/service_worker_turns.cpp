@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "runtime/service/service_worker_actor.hpp"
+#include "runtime/service/worker_seam.hpp"
 
 namespace troupe::detail {
 
@@ -40,10 +41,24 @@ service_worker_state::response_target service_worker_state::target_of(
   return {.promise = self_->make_response_promise(), .request = job.request};
 }
 
+// The message is urgent, so that the worker responds before it looks at what has come meanwhile.
+bool service_worker_state::pauses_for_cost() {
+  if (!seam_->owes_time()) return false;
+  queue_->is_free = false;
+  if (!std::exchange(is_pausing_, true))
+    self_->send<caf::message_priority::high>(self_, wake_atom::value);
+  return true;
+}
+
 void service_worker_state::take_turn() {
   // A worker with a thread of its own must see the order to end before its next request.
   int requests_left = queue_->shares_thread ? max_turn_requests : 1;
+  if (std::exchange(is_pausing_, false)) {  // It ends the turn in which the work began.
+    queue_->is_free = true;
+    requests_left = 0;
+  }
   for (duration elapsed{0}; !end_if_due() && calls_; --requests_left) {
+    if (seam_ && pauses_for_cost()) return;
     calls_->exchange(*queue_, !batch_.empty());
     if (batch_.empty() && !queue_->taken.empty()) {
       batch_.swap(queue_->taken);
@@ -94,6 +109,7 @@ caf::result<service_response> service_worker_state::handle_message(const service
 
 void service_worker_state::hand_in() {
   queue_->suspended.store(open_.size(), std::memory_order_relaxed);
+  if (seam_ && pauses_for_cost()) return;
   if (!end_if_due() && !queue_->reports.empty()) take_turn();
 }
 

@@ -18,11 +18,12 @@ troupe_test(live_integration_test
 # It links no more than a program that tests its services and modules.
 troupe_test(simulation_kit_test
   SOURCES simulation_kit_test.cpp process_faults_test.cpp simulated_modules_test.cpp keeper_test.cpp simulated_batches_test.cpp
+          simulated_worker_test.cpp
   LIBRARIES troupe_simulation troupe_store LABELS chaos)
 
 troupe_test(simulated_cluster_test SOURCES simulated_cluster_test.cpp operated_cluster_test.cpp troubled_keys_test.cpp
-  drawn_services_test.cpp key_history_test.cpp
-  LIBRARIES troupe_simulation troupe_cluster troupe_rollouts nlohmann_json::nlohmann_json LABELS chaos)
+  drawn_services_test.cpp key_history_test.cpp partial_failures_test.cpp
+  LIBRARIES troupe_simulation troupe_http_client troupe_cluster troupe_rollouts nlohmann_json::nlohmann_json LABELS chaos)
 
 troupe_test(linearizability_test SOURCES linearizability_test.cpp LIBRARIES troupe_linearizability)
 # For `./dev check porcupine`.
@@ -44,13 +45,10 @@ add_test(NAME chaos.random_services_and_groups_behave_as_their_models_say COMMAN
 set_tests_properties(chaos.twenty_random_scenarios_keep_all_rules chaos.random_services_and_groups_behave_as_their_models_say
   chaos.random_scenarios_of_plain_services_keep_all_rules PROPERTIES LABELS chaos)
 
-add_test(NAME chaos.random_scenarios_keep_all_rules_with_the_production_loop
-  COMMAND troupe-chaos swarm --workload services --seeds 40 --stop-at-failure)
-add_test(NAME chaos.drawn_services_keep_the_guarantees_with_the_production_loop
-  COMMAND simulated_cluster_test --gtest_filter=drawn_services.*:troubled_keys.*)
-set_tests_properties(chaos.random_scenarios_keep_all_rules_with_the_production_loop
-  chaos.drawn_services_keep_the_guarantees_with_the_production_loop
-  PROPERTIES LABELS chaos ENVIRONMENT TROUPE_PRODUCTION_LOOP=1)
+add_test(NAME chaos.random_scenarios_keep_all_rules_if_all_calls_are_messages
+  COMMAND troupe-chaos swarm --workload services --seeds 20 --stop-at-failure)
+set_tests_properties(chaos.random_scenarios_keep_all_rules_if_all_calls_are_messages
+  PROPERTIES LABELS chaos ENVIRONMENT TROUPE_PRODUCTION_LOOP=0)
 
 add_test(NAME chaos.all_modules_give_one_hash_for_a_seed
   COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/all_modules.py $<TARGET_FILE:troupe-chaos> --first 30 --seeds 2 --jobs 1 --minutes 0)
@@ -60,3 +58,6 @@ troupe_executable(live_program SOURCES live_program.cpp LIBRARIES troupe_simulat
 add_test(NAME chaos.a_program_plays_its_scenarios_on_real_processes
   COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/live_program_test.py $<TARGET_FILE:live_program>)
 set_tests_properties(chaos.a_program_plays_its_scenarios_on_real_processes PROPERTIES LABELS integration TIMEOUT 600 COST 80)
+
+add_subdirectory(callers)
+add_subdirectory(check)

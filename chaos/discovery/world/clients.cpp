@@ -60,15 +60,20 @@ void clients::start_load() {
   schedule_next();
 }
 
-void clients::schedule_next() {
-  const duration mean{static_cast<duration::rep>(1e9 / scenario_.load.rate)};
+void clients::schedule_next(double rate_factor) {
+  const duration mean{static_cast<duration::rep>(1e9 / (scenario_.load.rate * rate_factor))};
   next_request_ += rng_.exponential(mean);
   world_.clock().call_at(next_request_, [this] {
     if (stopped_) return;
     if (options_.last_request > 0 && world_.history().requests.size() >= options_.last_request)
       return;
-    send_request();
-    schedule_next();
+    request_record next = random_request();
+    const planned_request planned =
+        world_.faults().plan_request(next.node, scenario_.load.deadline);
+    next.deadline = next.intended + planned.deadline;
+    next.impatient = planned.is_impatient;
+    send_request(std::move(next));
+    schedule_next(planned.rate_factor);
   });
 }
 
@@ -87,7 +92,6 @@ request_record clients::random_request() {
   out.content_index =
       static_cast<std::size_t>(popularity * popularity * static_cast<double>(contents_.size()));
   out.intended = next_request_;  // even if this function is called late
-  out.deadline = out.intended + scenario_.load.deadline;
   out.mode = rng_.chance(load_.other_modes) ? static_cast<std::uint8_t>(rng_.below(3))
                                             : static_cast<std::uint8_t>(load_.mode);
   out.fresh = rng_.chance(load_.fresh);
@@ -109,9 +113,9 @@ void clients::vary(discovery_request& request, bool is_strict) {
   request.fallbacks[rng.below(3)] = fallback::none;
 }
 
-void clients::send_request() {
+void clients::send_request(request_record next) {
   auto& records = world_.history().requests;
-  auto& sent = records.emplace_back(random_request());
+  auto& sent = records.emplace_back(std::move(next));
   sent.sent = world_.clock().now();
   answer_check_.note_sent(sent, sent.sent);
   discovery_request request;

@@ -39,8 +39,8 @@ class clients : public workload_run {
   void measure(run_measurements& measurements) override;
 
  private:
-  void schedule_next();
-  void send_request();
+  void schedule_next(double rate_factor = 1);
+  void send_request(request_record next);
   [[nodiscard]] request_record random_request();
   void vary(discovery_request& request, bool is_strict);
   void on_outcome(std::size_t index, const discovery_request& request,

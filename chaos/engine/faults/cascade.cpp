@@ -10,6 +10,7 @@ class cascade final : public fault {
   explicit cascade(const fault_settings& settings)
       : depth_(settings.number("depth")), gap_(settings.time("gap")) {}
 
+  [[nodiscard]] bool needs_messages() const override { return false; }
   void begin(fault_context& context, std::span<const fault_target> targets) override {
     const std::vector<fault_target> all(targets.begin(), targets.end());
     kill_next(context, all, depth_, ++round_);

@@ -41,6 +41,7 @@ class kill final : public fault {
  public:
   explicit kill(const fault_settings& settings) : count_(settings.number("count")) {}
 
+  [[nodiscard]] bool needs_messages() const override { return false; }
   void begin(fault_context& context, std::span<const fault_target> targets) override {
     std::vector<fault_target> candidates(targets.begin(), targets.end());
     for (double n = 0; n < count_ && !candidates.empty(); ++n) {
@@ -60,6 +61,7 @@ class crash_while_starting final : public fault {
   explicit crash_while_starting(const fault_settings& settings)
       : count_(settings.number("count")), failures_left_(count_) {}
 
+  [[nodiscard]] bool needs_messages() const override { return false; }
   void begin(fault_context& context, std::span<const fault_target> targets) override {
     failures_left_ = count_;
     if (targets.empty()) return;
@@ -81,6 +83,7 @@ class crash_while_starting final : public fault {
 // Kills an actor while its node is being stopped in an orderly way.
 class crash_while_stopping final : public fault {
  public:
+  [[nodiscard]] bool needs_messages() const override { return false; }
   void begin(fault_context& context, std::span<const fault_target> targets) override {
     if (targets.empty()) return;
     const auto victim = targets[context.rng().below(targets.size())];

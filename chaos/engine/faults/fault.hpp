@@ -23,6 +23,8 @@ class fault_context : public interface {
   [[nodiscard]] virtual seeded_rng& rng() noexcept = 0;
   [[nodiscard]] virtual system_under_test& system() noexcept = 0;
 
+  /// Also for targets that did not exist when the fault began.
+  [[nodiscard]] virtual bool may_affect(const fault_target& target) const = 0;
   /// Must be called whenever the fault has an effect on `target`.
   virtual void fire(const fault_target& target) = 0;
   /// Calls `action` later, unless the fault has been switched off by then.
@@ -51,6 +53,25 @@ struct message_delivery {
   std::uint32_t copies = 1;
   message_changes changes;
   message_changes response_changes;
+};
+
+/// What a node calls outside of its cluster.
+enum class dependency : std::uint8_t { store, server };
+
+/// One call to a dependency, with what the faults decide about it.
+struct outside_call {
+  dependency callee = dependency::store;
+  fault_target node;
+  std::optional<duration> delay = duration{0};  // `nullopt` if it gets no response
+};
+
+/// One request that a client is about to send, with what the faults decide about it.
+struct planned_request {
+  fault_target node;
+  duration deadline{0};
+  double rate_factor = 1;     // The client's next request follows so many times as soon.
+  bool is_impatient = false;  // Its deadline was shortened.
+  bool is_poisoned = false;   // It gets a trace id with `detail::poisoned_trace`.
 };
 
 /// The unit of a parameter, which also defines how a scenario writes its value.
@@ -102,6 +123,12 @@ class fault : public interface {
 
   /// Called for each message to one of its targets.
   virtual void on_message(message_delivery&, fault_context&) {}
+  /// Whether the calls of its targets must travel as messages while it is on, see `detail::fault_seam`.
+  [[nodiscard]] virtual bool needs_messages() const { return true; }
+  /// Called for each call of any node to a dependency.
+  virtual void on_call(outside_call&, fault_context&) {}
+  /// Called for each request of any client.
+  virtual void on_request(planned_request&, fault_context&) {}
   /// Called when one of its targets computes for `cost`. Returns how long the computation really
   /// takes.
   virtual duration stretch(const fault_target&, duration cost, fault_context&) { return cost; }

@@ -4,45 +4,68 @@ namespace troupe::chaos {
 
 namespace {
 
-class store_stall final : public fault {
+class stalled_dependency final : public fault {
  public:
-  explicit store_stall(const fault_settings& settings) : delay_(settings.time("delay")) {}
+  stalled_dependency(dependency callee, const fault_settings& settings)
+      : callee_(callee), delay_(settings.time("delay")) {}
 
   void begin(fault_context& context, std::span<const fault_target> targets) override {
-    if (targets.empty()) return;
-    const auto fire = [&context, target = targets.front()] { context.fire(target); };
-    if (delay_ == duration{0}) return context.system().store().stall(fire);
-    context.system().store().slow([fire, &context, delay = delay_] {
-      fire();
-      return context.rng().between(delay / 2, delay);
-    });
+    if (targets.empty() || !stalls_cache()) return;
+    context.system().store().stall([&context, target = targets.front()] { context.fire(target); });
   }
+
   void end(fault_context& context) override {
-    if (delay_ == duration{0}) return context.system().store().stall({});
-    context.system().store().slow({});
+    if (stalls_cache()) context.system().store().stall({});
+  }
+
+  void on_call(outside_call& call, fault_context& context) override {
+    if (call.callee != callee_ || !context.may_affect(call.node)) return;
+    context.fire(call.node);
+    if (delay_ == duration{0}) call.delay.reset();
+    if (call.delay) *call.delay += context.rng().between(delay_ / 2, delay_);
   }
 
  private:
+  [[nodiscard]] bool stalls_cache() const {
+    return callee_ == dependency::store && delay_ == duration{0};
+  }
+
+  dependency callee_;
   duration delay_;
 };
 
-}  // namespace
-
-fault_family store_stall_family() {
-  return {.name = "store_stall",
-          .about = "The cache or the database of the nodes answers no call, or slowly.",
+fault_family stall_family(std::string_view name, std::string_view about, dependency callee) {
+  return {.name = name,
+          .about = about,
           .scope = fault_scope::nodes,
           .parameters = {{"delay",
                           parameter_unit::time,
                           0,
                           0,
                           3600,
-                          "the longest time of a call to a database; 0: no call is answered",
+                          "each call takes half of this to all of it; 0: no call is answered",
                           {},
                           false}},
-          .make = [](const fault_settings& settings) {
-            return std::make_unique<store_stall>(settings);
-          }};
+          .make =
+              [callee](const fault_settings& settings) {
+                return std::make_unique<stalled_dependency>(callee, settings);
+              },
+          .is_drawn = callee == dependency::store};
+}
+
+}  // namespace
+
+fault_family server_stall_family() {
+  return stall_family("server_stall",
+                      "The outside servers answer no call of these nodes, or slowly.",
+                      dependency::server);
+}
+
+fault_family store_stall_family() {
+  return stall_family(
+      "store_stall",
+      "The database answers no call of these nodes, or slowly. A cache stalls for all nodes.",
+      dependency::store);
 }
 
 }  // namespace troupe::chaos

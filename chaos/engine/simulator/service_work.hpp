@@ -9,39 +9,41 @@
 
 namespace troupe::chaos {
 
-/// Connects the workers of the services of one node with their gates.
+/// Gives the workers of the services of one node their `simulated_worker` and their gate.
 class service_work final : public detail::simulated_work {
  public:
-  explicit service_work(simulation& simulation) : simulation_(&simulation) {}
+  service_work(simulation& simulation, node_controls& node)
+      : simulation_(&simulation), node_(node) {}
 
   [[nodiscard]] std::shared_ptr<service_gate> add_gate(const std::string& path,
                                                        const caf::actor& worker) {
-    std::erase_if(gates_, [](const auto& entry) { return entry.second.expired(); });
-    auto gate = std::make_shared<service_gate>(*simulation_, worker,
-                                               limits_[path.substr(0, path.rfind("/workers/"))]);
-    gates_[worker.id()] = gate;
-    return gate;
+    return std::make_shared<service_gate>(*simulation_, worker, work_of(path, worker.address()));
   }
+  [[nodiscard]] std::shared_ptr<detail::worker_seam> seam_of(
+      const std::string& path, const caf::actor_addr& worker) override {
+    return work_of(path, worker);
+  }
+  /// The node has ended.
+  void abandon_workers() {
+    for (const auto& [actor, weak] : workers_) {
+      if (const auto worker = weak.lock()) worker->abandon();
+    }
+  }
+
   /// Handles of services may outlive the simulation. No worker does.
   void leave_simulation() noexcept { simulation_ = nullptr; }
 
   void note_workers(const std::string& branch, const service_options& options) override {
-    limits_[branch].reset();
-    if (!options.isolated) return;
-    limits_[branch] = {options.isolation.max_memory_bytes, options.isolation.max_run_time,
-                       options.hang_time};
+    limits_[branch] = worker_limits::of(options);
   }
-  void begin_request() override {
-    if (simulation_->take_scheduled_crash()) throw std::runtime_error("injected crash");
-  }
+
   void simulate_cost(duration cost) override {
     if (simulation_ == nullptr) return;
-    const auto gate = gates_.find(simulation_->running_actor());
-    const auto worker = gate == gates_.end() ? nullptr : gate->second.lock();
-    if (worker) cost = worker->with_faults(cost);
-    simulation_->compute(cost);
-    if (worker) worker->simulate_cost(cost);
+    const auto found = workers_.find(simulation_->running_actor());
+    const auto worker = found == workers_.end() ? nullptr : found->second.lock();
+    worker ? worker->spend(cost) : simulation_->compute(cost);
   }
+
   [[nodiscard]] error check_blocking() const override {
     if (simulation_ == nullptr || simulation_->running_actor() == 0) return {};
     return {errc::bad_input,
@@ -52,10 +54,20 @@ class service_work final : public detail::simulated_work {
   void free_all() noexcept { leaked_bytes_ = 0; }
 
  private:
+  std::shared_ptr<simulated_worker> work_of(const std::string& path, const caf::actor_addr& actor) {
+    if (auto known = workers_[actor.id()].lock()) return known;
+    std::erase_if(workers_, [](const auto& entry) { return entry.second.expired(); });
+    auto added = std::make_shared<simulated_worker>(
+        *simulation_, node_, actor, limits_[path.substr(0, path.rfind("/workers/"))]);
+    workers_[actor.id()] = added;
+    return added;
+  }
+
   std::uint64_t leaked_bytes_ = 0;
   simulation* simulation_;
-  std::map<std::string, std::optional<service_gate::process_limits>> limits_;  // by branch
-  std::map<caf::actor_id, std::weak_ptr<service_gate>> gates_;  // of the running workers
+  node_controls& node_;
+  std::map<std::string, worker_limits> limits_;  // by branch
+  std::map<caf::actor_id, std::weak_ptr<simulated_worker>> workers_;
 };
 
 }  // namespace troupe::chaos

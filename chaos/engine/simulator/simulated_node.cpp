@@ -22,7 +22,7 @@ simulated_node::simulated_node(std::uint32_t number, const simulated_environment
       disk_(std::make_shared<modelled_disk>(environment.sim, setup_.settings.log.waiting_lines)),
       thread_(
           std::make_shared<simulated_thread>(environment.sim, number, clock_, setup_.caller_waits)),
-      work_(std::make_shared<service_work>(environment.sim)),
+      work_(std::make_shared<service_work>(environment.sim, *this)),
       port_(environment.sim, thread_) {
   disk_->on_line = std::bind_front(&simulated_node::on_log_line, this);
 }
@@ -85,6 +85,7 @@ void simulated_node::post_end() {
 void simulated_node::end_core() {
   if (!core_) return;
   core_->stop();
+  work_->abandon_workers();
   on_ended(std::move(core_));
   thread_->skip_waits(false);
   plan_next_start();
@@ -111,6 +112,7 @@ void simulated_node::on_ready(std::uint64_t start_number) {
 void simulated_node::on_end(std::uint64_t start_number, const caf::error& reason) {
   if (observed_.start_number != start_number) return;
   is_up_ = false;
+  work_->abandon_workers();
   record({.kind = event_kind::node_down,
           .text = to_error(reason).text,
           .incarnation = start_number,
@@ -149,6 +151,7 @@ bool simulated_node::crash(duration downtime) {
 }
 
 void simulated_node::kill() {
+  work_->abandon_workers();
   if (const auto& root = core_->tree().root()) caf::anon_send_exit(root, caf::exit_reason::kill);
 }
 

@@ -31,6 +31,7 @@ simulation::simulation(std::uint64_t seed)
 simulation::~simulation() {
   calls_.clear();
   while (!paused_.empty()) resume(paused_.begin()->first);
+  for (const auto& [actor, job] : held_) release(actor);
   clock_->cancel_all();
   settle();
 }
@@ -74,6 +75,10 @@ bool simulation::run_next() {
       return true;
     }
   }
+  if (const auto held = held_.find(id_of(job)); held != held_.end()) {
+    held->second = job;
+    return true;
+  }
   running_actor_ = id_of(job);
   log_.add(running_actor_, now());
   computed_ = duration{0};
@@ -81,6 +86,15 @@ bool simulation::run_next() {
   running_actor_ = 0;
   computed_ = duration{0};
   return true;
+}
+
+bool simulation::continue_released() {
+  for (const caf::actor_id actor : released_) {
+    const auto held = held_.extract(actor);
+    if (held && held.mapped() != nullptr) scheduler_->jobs.push_back(held.mapped());
+  }
+  released_.clear();
+  return !scheduler_->jobs.empty();
 }
 
 // A waiter that goes on may change the list, so the search ends with it.
@@ -91,7 +105,7 @@ void simulation::settle() {
   // compiles it out), but while it is attached, CAF looks up each running actor in the logger's
   // table twice.
   if (caf::logger::current_logger() != nullptr) caf::logger::set_current_actor_system(nullptr);
-  while (run_next() || continue_waiter()) {
+  while (run_next() || continue_released() || continue_waiter()) {
   }
 }
 

@@ -77,6 +77,12 @@ class simulation final : public run_clock {
   /// Whether the running handler shall fail. Returns true only once.
   [[nodiscard]] bool take_scheduled_crash() { return scheduled_crashes_.erase(running_actor_) > 0; }
 
+  /// The actor does not run until `release`. Its messages wait.
+  void hold(caf::actor_id actor) { held_.try_emplace(actor, nullptr); }
+  [[nodiscard]] bool is_held(caf::actor_id actor) const { return held_.contains(actor); }
+  /// Takes effect when no other actor has anything to do.
+  void release(caf::actor_id actor) { released_.push_back(actor); }
+
   // ---- nodes
 
   void assign(caf::actor_id actor, domain node) { domains_[actor] = node; }
@@ -112,6 +118,7 @@ class simulation final : public run_clock {
   };
 
   bool run_next();
+  bool continue_released();
   bool continue_waiter();
   void run(caf::resumable* job);
   bool advance(time_point end);
@@ -126,6 +133,8 @@ class simulation final : public run_clock {
   planned_calls calls_;
   std::unordered_map<caf::actor_id, domain> domains_;
   std::map<domain, std::vector<caf::resumable*>> paused_;  // with their waiting jobs
+  std::map<caf::actor_id, caf::resumable*> held_;          // null until it has a message
+  std::vector<caf::actor_id> released_;
   std::vector<waiter*> waiters_;
   duration computed_{0};
   caf::actor_id running_actor_ = 0;

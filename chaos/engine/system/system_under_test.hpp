@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -20,6 +21,21 @@ namespace troupe::chaos {
 /// The base of everything in this file. It is used by reference only.
 class controls : public interface {
  public:
+};
+
+/// What is wrong with each request of a sick worker.
+struct worker_sickness {
+  duration delay{0};  // before its handler; 0: the request fails with `internal` in place of that
+  std::function<void()> on_effect = {};
+};
+
+/// What marked requests do to the workers that begin them, see `detail::poisoned_trace`.
+struct request_poison {
+  process_defect defect = process_defect::segfault;  // or hang
+  // In place of marked requests: all timers of the first key whose timer reaches one of the workers.
+  bool of_timer = false;
+  std::function<bool(const fault_target& worker)> affects = {};
+  std::function<void(const fault_target& worker)> on_effect = {};
 };
 
 class actor_controls : public controls {
@@ -38,6 +54,15 @@ class actor_controls : public controls {
   }
   /// Takes back a defect that no request has met.
   virtual void unplant(const fault_target& /*worker*/) {}
+  /// Makes the running incarnation of a worker sick; `nullopt` cures it. Returns false if it is known at once that
+  /// this is not possible.
+  virtual bool sicken(const fault_target& /*worker*/,
+                      const std::optional<worker_sickness>& /*sickness*/) {
+    return false;
+  }
+  /// Holds for all nodes, also after their restarts, until `nullopt` ends it. A worker that is not isolated ends
+  /// with its node, which is started again after a second.
+  virtual void poison(const std::optional<request_poison>& /*poison*/) {}
 };
 
 class clock_controls : public controls {
@@ -76,14 +101,12 @@ class node_controls : public controls {
   [[nodiscard]] virtual disk_controls& disk();
 };
 
-/// The store that the nodes share: a cache, or the database of a program.
+/// The cache that the nodes share. For databases, see `fault_injector::delay_of`.
 class store_controls : public controls {
  public:
   /// Makes the store accept calls without replying. `on_call` is called for each. An empty function
   /// ends this, and all waiting calls get their replies.
   virtual void stall(std::function<void()> /*on_call*/) {}
-  /// Makes each call take the time that `call_time` returns. An empty function ends this.
-  virtual void slow(std::function<duration()> /*call_time*/) {}
   /// Changes the values that the store returns. An empty function ends this.
   virtual void corrupt(std::function<std::string(std::string)> /*transform*/) {}
 };

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "chaos/engine/world/faulty_channel.hpp"
+#include "runtime/service/worker_seam.hpp"
 
 namespace troupe::chaos {
 
@@ -40,6 +41,7 @@ caf::actor decorated_actors::decorate(fault_target target, const caf::actor& spa
   if (is_running(entry.address)) replaced_.push_back(entry.address);
   entry = {target, caf::actor_cast<caf::actor_addr>(spawned), gate};
   if (target.kind == actor_kind::supervisor) return spawned;
+  expose_to_poison(entry);
   if (gate) {
     gate->filter_costs([&faults = world_.faults(), target](duration cost) {
       return faults.any_on() ? faults.stretched(target, faults.faults_at(target), cost) : cost;
@@ -103,6 +105,36 @@ void decorated_actors::unplant(const fault_target& worker) {
   const std::lock_guard hold(world_.lock());
   const auto found = actors_.find(worker.text());
   if (found != actors_.end() && found->second.gate) found->second.gate->unplant();
+}
+
+bool decorated_actors::sicken(const fault_target& worker,
+                              const std::optional<worker_sickness>& sickness) {
+  const std::lock_guard hold(world_.lock());
+  const auto found = actors_.find(worker.text());
+  return found != actors_.end() && found->second.gate && found->second.gate->sicken(sickness);
+}
+
+void decorated_actors::poison(const std::optional<request_poison>& added) {
+  const std::lock_guard hold(world_.lock());
+  poison_ = added;
+  poisoned_key_.reset();
+  for (const auto& [name, entry] : actors_) expose_to_poison(entry);
+}
+
+void decorated_actors::expose_to_poison(const decorated_actor& actor) {
+  if (!actor.gate) return;
+  if (!poison_ || !poison_->affects(actor.target)) return actor.gate->test_for_poison({});
+  actor.gate->test_for_poison([this, target = actor.target](
+                                  const detail::service_job& job) -> std::optional<process_defect> {
+    if (!poison_) return std::nullopt;
+    const std::string* const key = detail::timed_key(job);
+    if (key != nullptr && !poisoned_key_) poisoned_key_ = *key;
+    const bool is_poisoned =
+        poison_->of_timer ? key != nullptr && poisoned_key_ == *key : detail::is_poisoned(job);
+    if (!is_poisoned) return std::nullopt;
+    poison_->on_effect(target);
+    return poison_->defect;
+  });
 }
 
 void decorated_actors::end_hangs() {

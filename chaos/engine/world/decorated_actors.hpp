@@ -35,6 +35,8 @@ class decorated_actors : public actor_controls {
   bool plant(const fault_target& worker, process_defect defect,
              const std::function<void()>& on_effect) override;
   void unplant(const fault_target& worker) override;
+  bool sicken(const fault_target& worker, const std::optional<worker_sickness>& sickness) override;
+  void poison(const std::optional<request_poison>& added) override;
 
  protected:
   [[nodiscard]] faulty_world& run() noexcept { return world_; }
@@ -46,7 +48,11 @@ class decorated_actors : public actor_controls {
     std::shared_ptr<job_gate> gate;
   };
 
+  void expose_to_poison(const decorated_actor& actor);
+
   faulty_world& world_;
+  std::optional<request_poison> poison_;
+  std::optional<std::string> poisoned_key_;
   std::map<std::string, decorated_actor> actors_;  // by fault_target::text()
   std::vector<caf::actor_addr> replaced_;  // earlier incarnations; they may have ended meanwhile
 };

@@ -56,6 +56,26 @@ std::optional<duration> fault_injector::transit(const fault_target& link) {
   return delivery.delay;
 }
 
+std::optional<duration> fault_injector::delay_of(dependency callee, std::uint32_t node) {
+  const std::lock_guard hold(environment_.lock);
+  outside_call call{.callee = callee, .node = {node, ""}};
+  for (const auto& fault : faults_) fault->decide(call);
+  return call.delay;
+}
+
+planned_request fault_injector::plan_request(std::uint32_t node, duration deadline) {
+  const std::lock_guard hold(environment_.lock);
+  planned_request request{.node = {node, ""}, .deadline = deadline};
+  for (const auto& fault : faults_) fault->decide(request);
+  return request;
+}
+
+bool fault_injector::needs_messages(const fault_target& target) const {
+  return any_on() && std::ranges::any_of(faults_, [&](const auto& fault) {
+           return fault->needs_messages() && fault->may_affect(target);
+         });
+}
+
 caf::mailbox_element_ptr fault_injector::apply(const message_changes& changes,
                                                caf::mailbox_element_ptr message) {
   const std::lock_guard hold(environment_.lock);

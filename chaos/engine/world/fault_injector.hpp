@@ -42,6 +42,12 @@ class fault_injector {
   void decide(message_delivery& delivery, const target_faults& faults);
   /// How long a segment of TCP takes on this link; `nullopt` if it is lost.
   [[nodiscard]] std::optional<duration> transit(const fault_target& link);
+  /// How much longer a call of this node takes; `nullopt` if it gets no response.
+  [[nodiscard]] std::optional<duration> delay_of(dependency callee, std::uint32_t node);
+  /// What becomes of the next request of a client to this node.
+  [[nodiscard]] planned_request plan_request(std::uint32_t node, duration deadline);
+  /// Whether a fault that is on acts on the messages to this target.
+  [[nodiscard]] bool needs_messages(const fault_target& target) const;
   /// Applies the changes that faults have decided about a message. Returns null if it is dropped.
   [[nodiscard]] caf::mailbox_element_ptr apply(const message_changes& changes,
                                                caf::mailbox_element_ptr message);

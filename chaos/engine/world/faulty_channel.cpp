@@ -83,11 +83,11 @@ void faulty_channel::pass(const caf::strong_actor_ptr& receiver, caf::mailbox_el
   apply_faults(receiver, std::move(message), context);
 }
 
+// A live run would need its lock here, under that of the dispatcher.
 bool faulty_channel::needs_messages() const {
   static const char* const setting = std::getenv("TROUPE_PRODUCTION_LOOP");
-  const bool has_production_loop = setting != nullptr && *setting == '1';
-  return !has_production_loop || (gate_ && gate_->takes_time()) ||
-         (world_.faults().any_on() && !world_.faults().faults_at(target_).empty());
+  if ((setting != nullptr && *setting == '0') || !world_.clock().is_virtual()) return true;
+  return (gate_ && gate_->needs_messages()) || world_.faults().needs_messages(target_);
 }
 
 void faulty_channel::apply_faults(const caf::strong_actor_ptr& receiver,

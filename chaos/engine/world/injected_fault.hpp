@@ -40,7 +40,10 @@ class injected_fault final : public fault_context {
   [[nodiscard]] bool is_on() const noexcept { return is_on_; }
   /// How often the fault has had an effect.
   [[nodiscard]] std::uint64_t fired() const noexcept { return fired_; }
-  [[nodiscard]] bool may_affect(const fault_target& target) const;
+  [[nodiscard]] bool may_affect(const fault_target& target) const override;
+  [[nodiscard]] bool needs_messages() const {
+    return is_on_ && family_.scope != fault_scope::workers && fault_->needs_messages();
+  }
 
   /// Sets the fraction of messages that the fault looks at. It is below 1 while the fault ramps up.
   void set_intensity(double fraction) noexcept { intensity_ = fraction; }
@@ -50,6 +53,12 @@ class injected_fault final : public fault_context {
   void end();
 
   void decide(message_delivery& delivery);
+  void decide(outside_call& call) {
+    if (is_on_) fault_->on_call(call, *this);
+  }
+  void decide(planned_request& request) {
+    if (is_on_) fault_->on_request(request, *this);
+  }
   [[nodiscard]] duration stretch(const fault_target& target, duration cost) {
     return fault_->stretch(target, cost, *this);
   }

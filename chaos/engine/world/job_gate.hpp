@@ -6,7 +6,11 @@
 
 #include <functional>
 
-#include "chaos/engine/system/fault_target.hpp"
+#include "chaos/engine/system/system_under_test.hpp"
+
+namespace troupe::detail {
+struct service_job;
+}
 
 namespace troupe::chaos {
 
@@ -24,9 +28,14 @@ class job_gate : public interface {
     return false;
   }
   virtual void unplant() {}
-  /// Whether work has taken virtual time here.
-  [[nodiscard]] virtual bool takes_time() const { return true; }
+  virtual bool sicken(const std::optional<worker_sickness>& /*sickness*/) { return false; }
+  /// Whether the next job must pass `accept`, also if no fault acts on it.
+  [[nodiscard]] virtual bool needs_messages() const { return true; }
 
+  /// Returns what a job does to this worker, if it is poisoned.
+  using poison_test = std::function<std::optional<process_defect>(const detail::service_job&)>;
+  /// An empty function also ends the hang of a poisoned job.
+  virtual void test_for_poison(const poison_test& /*test*/) {}
   /// Shows a computation to the faults, and returns how long it then takes.
   using cost_filter = std::function<duration(duration cost)>;
   /// For gates that do not know their faults themselves.

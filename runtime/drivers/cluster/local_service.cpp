@@ -97,6 +97,7 @@ void local_service::execute(wire::Call call, time_point deadline, key_state stat
     auto job = std::make_shared<keyed_request>();
     job->key = std::move(*call.mutable_key());
     job->service = std::move(*call.mutable_service());
+    job->is_timer = call.request_id() == 0;  // Each caller gives its request an id.
     job->hold = control.hold;
     job->request = *content;
     job->state = std::move(state);

@@ -38,7 +38,6 @@ class virtual_host final : public detail::service_host {
   [[nodiscard]] std::uint64_t entropy() const override { return process_entropy; }
   [[nodiscard]] error check_blocking() const override { return blocking_error; }
   void simulate_cost(duration cost) override { total_cost += cost; }
-  void begin_request() override { ++begun_requests; }
   void assign_ids(request_id& id, trace_id& trace) override { ids_.assign(id, trace); }
   [[nodiscard]] time_point prepare_wait(const std::function<bool()>& is_done,
                                         time_point until) override {
@@ -62,7 +61,6 @@ class virtual_host final : public detail::service_host {
   error blocking_error;
   std::uint64_t process_entropy = 0;
   duration total_cost{0};
-  int begun_requests = 0;
 
  private:
   caf::scheduler::test_coordinator& scheduler_;
