@@ -9,8 +9,8 @@
 #include <troupe/process.hpp>
 #include <troupe/support/number_text.hpp>
 
+#include <condition_variable>
 #include <mutex>
-#include <thread>
 
 #include "chaos/mixed/account.hpp"
 
@@ -27,7 +27,11 @@ constexpr duration quota_deadline = 5s;        // for the items of its other key
 struct costly_work {
   document operator()(const document& request, call_context& context) const {
     context.simulated_cost(cost);
-    if (!is_simulated) std::this_thread::sleep_for(cost);
+    if (is_simulated) return request;
+    // The worker is `blocking` or isolated. It stands for work that ends when it is told to stop.
+    std::mutex unshared;
+    std::unique_lock hold(unshared);
+    std::condition_variable_any().wait_for(hold, context.stop(), cost, [] { return false; });
     return request;
   }
 

@@ -2,7 +2,7 @@ about: A node wakes from a pause in which its stored keys have moved.
 workload: mixed
 nodes: 3
 load: {rate: 15/s, deadline: 1s}
-time: {before: 2s, during: 97s, after: 10s}
+time: {before: 2s, during: 197s, after: 10s}
 expect:
   invariants: [linearizable, one_effect, full_recovery]
   recovery: 8s
