@@ -4,10 +4,11 @@
 #include <iomanip>
 #include <ostream>
 
-#include <troupe/support/clean_lines.hpp>
-#include <troupe/tables/saved_text.hpp>
 #include "chaos/engine/history/sometimes.hpp"
 #include "chaos/engine/scenario/scenario_reader.hpp"
+#include "chaos/kit/live_run.hpp"
+#include <troupe/support/clean_lines.hpp>
+#include <troupe/tables/saved_text.hpp>
 
 namespace troupe::chaos {
 
@@ -61,8 +62,12 @@ void explain_parameters(const std::vector<parameter>& parameters, std::ostream& 
 }
 
 void explain_fault(const fault_family& family, std::ostream& out) {
+  const std::string_view effect = effect_on_processes(family.name);
+  const bool needs_clients = family.live == live_mode::unsupported && !effect.empty();
   out << family.name << ": " << family.about << "\n  touches: " << name_of(family.scope)
-      << "\n  happens: " << name_of(family.live) << '\n';
+      << "\n  happens: " << (needs_clients ? "in a simulation" : name_of(family.live))
+      << "\n  live, in `check` and in workloads with clients: " << (effect.empty() ? "never" : effect)
+      << '\n';
   explain_parameters(family.parameters, out);
 }
 
@@ -108,7 +113,7 @@ bool explain(const std::string& topic, const std::vector<std::filesystem::path>&
   }
   if (topic == "faults") {
     for (const auto& family : fault_families()) {
-      out << std::left << std::setw(16) << family.name << family.about << '\n';
+      out << std::left << std::setw(18) << family.name << family.about << '\n';
     }
     out << '\n';
     explain_schedule(out);

@@ -8,6 +8,8 @@
 #include <string>
 
 #include <troupe/support/clean_lines.hpp>
+#include "chaos/check/standard_faults.hpp"
+#include "chaos/cli/check_command.hpp"
 #include "chaos/cli/cluster_command.hpp"
 #include "chaos/cli/commands.hpp"
 #include "chaos/cli/workloads.hpp"
@@ -18,6 +20,7 @@ namespace {
 
 constexpr const char* examples =
     "Examples:\n"
+    "  troupe-chaos check --requests samples.jsonl -- troupe serve model.py:Scorer --workers 4\n"
     "  troupe-chaos list\n"
     "  troupe-chaos simulate one_worker_crash --seed 7 --report crash.html\n"
     "  troupe-chaos run node_gone\n"
@@ -71,6 +74,51 @@ CLI::App& add_cluster_subcommand(CLI::App& program, cluster_request& request) {
   return command;
 }
 
+CLI::App& add_check_subcommand(CLI::App& program, check_request& request) {
+  auto& command = *program.add_subcommand(
+      "check", "Test your service with standard faults: check OPTIONS -- PROGRAM ARGUMENTS");
+  command.add_option("--requests", request.samples_file, "A file with a JSON request in each line")
+      ->required();
+  command.add_option("--route", request.route, "Where to POST them (the only /v1/services/NAME)");
+  command.add_option("--nodes", request.nodes, "Run it as a cluster, and break nodes too (1)")
+      ->check(CLI::Range(1, 32));
+  auto* const file =
+      command.add_option("--scenario", request.scenario_file, "Play this file instead");
+  for (auto* names : {command.add_option("--only", request.only, "Only these faults, with commas"),
+                      command.add_option("--skip", request.skipped, "All faults but these")}) {
+    names->delimiter(',')->allow_extra_args(false)->excludes(file);
+    names->check(CLI::IsMember(standard_fault_names(true)).description(""));
+  }
+  command.add_option("--deadline", request.deadline, "Of the callers (20 latencies, at least 2s)")
+      ->excludes(file);
+  command.add_option("--set", request.settings, "KEY=VALUE for all nodes")->allow_extra_args(false);
+  command.add_option("--start-time", request.start_time, "For the program to get ready (90s)");
+  command.add_option("--seed", request.seed, "Of the random load (1)")->check(seed_validator());
+  command.add_flag_callback(
+      "--quick", [&request] { request.tries_remedies = false; },
+      "Do not play a failed fault again with the setting that may help");
+  command.add_option("--report", request.html_file, "The HTML page (troupe-check.html)");
+  command.add_option("--junit", request.junit_file, "The JUnit XML (troupe-check.xml)");
+  command.footer(
+      "The program runs on loopback with a temporary store, and sends no notification.\n"
+      "Faults: " + join(standard_fault_names(true), ", ") + ".\n\n"
+      "Examples:\n"
+      "  troupe-chaos check --requests samples.jsonl -- troupe serve model.py:Scorer --workers 4\n"
+      "  troupe-chaos check --requests samples.jsonl --nodes 3 --only killed_node -- ./shop\n\n"
+      "Exit codes: 0 PASS, 1 FAIL, 2 usage, a rejected sample or no start, 3 INCONCLUSIVE (a fault\n"
+      "could not apply), 128 + N after the signal N.");
+  return command;
+}
+
+// Returns how many arguments are left. CLI11 would split one such as [1,2] of the checked program.
+int take_checked_command(std::span<const char* const> arguments, check_request& request) {
+  const auto dashes = std::ranges::find(arguments, std::string_view("--"));
+  if (dashes == arguments.end() || std::string_view(arguments[1]) != "check")
+    return static_cast<int>(arguments.size());
+  request.command.assign(dashes + 1, arguments.end());
+  return static_cast<int>(dashes - arguments.begin());
+}
+
 int run(int count, char** values) {
   const std::span<const char* const> arguments(values, static_cast<std::size_t>(count));
   if (is_live_node(arguments)) return serve_live_node(arguments, shipped_workloads());
@@ -83,6 +131,9 @@ int run(int count, char** values) {
                     .progress = isatty(STDERR_FILENO) == 1,
                     .scenarios = find_scenarios(),
                     .workloads = shipped_workloads()};
+
+  check_request check_args;
+  const auto& check_subcommand = add_check_subcommand(program, check_args);
 
   simulate_request simulate_args;
   auto& simulate_subcommand =
@@ -196,7 +247,7 @@ int run(int count, char** values) {
   explain_subcommand.add_option("name", topic)->required();
 
   try {
-    program.parse(count, values);
+    program.parse(take_checked_command(arguments, check_args), values);
   } catch (const CLI::ParseError& error) {
     std::ostringstream complaint;
     const int status = program.exit(error, std::cout, complaint);
@@ -206,6 +257,7 @@ int run(int count, char** values) {
   simulate_args.seed_given = seed_option->count() > 0;
   live_args.seed_given = live_seed_option->count() > 0;
   simulate_args.real_stages = stages == "real";
+  if (check_subcommand.parsed()) return check_command(check_args, terminal);
   if (simulate_subcommand.parsed()) return simulate_command(simulate_args, terminal);
   if (run_subcommand.parsed()) return run_command(live_args, terminal);
   if (swarm_subcommand.parsed()) return swarm_command(swarm_args, terminal);

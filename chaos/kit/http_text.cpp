@@ -5,6 +5,7 @@
 #include <troupe/support/text.hpp>
 
 #include <cctype>
+#include <sstream>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -22,6 +23,23 @@ std::string percent_encoded(std::string_view text) {
     out += std::isalnum(byte) != 0 ? std::string(1, letter) : concat({"%", hex_number(byte, 2)});
   }
   return out;
+}
+
+std::string percent_decoded(std::string_view text) {
+  std::string out;
+  while (!text.empty()) {
+    const auto byte = text.size() >= 3 && text[0] == '%'
+                          ? parse_number<std::uint8_t>(text.substr(1, 2), 16)
+                          : std::nullopt;
+    out += byte ? static_cast<char>(*byte) : text[0];
+    text.remove_prefix(byte ? 3 : 1);
+  }
+  return out;
+}
+
+std::pair<std::string, std::string> split_at(const std::string& text, char sign) {
+  const std::size_t offset = text.find(sign);
+  return {text.substr(0, offset), offset == std::string::npos ? "" : text.substr(offset + 1)};
 }
 
 }  // namespace
@@ -62,6 +80,44 @@ http_response response_in(std::string_view bytes) {
   }
   out.body = bytes;
   return out;
+}
+
+std::optional<http_request> take_request(std::string& bytes) {
+  const std::size_t head_end = bytes.find("\r\n\r\n");
+  if (head_end == std::string::npos) return std::nullopt;
+  http_request out;
+  std::istringstream head(bytes.substr(0, head_end));
+  std::string line;
+  std::getline(head >> out.method >> out.path, line);
+  while (std::getline(head, line)) {
+    if (line.ends_with('\r')) line.pop_back();
+    const auto [name, value] = split_at(line, ':');
+    out.headers.emplace_back(name, trimmed(value));
+  }
+  const std::size_t begin = head_end + 2 * line_end.size();
+  const std::size_t size =
+      parse_number<std::size_t>(out.header("Content-Length").value_or("")).value_or(0);
+  if (bytes.size() - begin < size) return std::nullopt;
+  out.body = bytes.substr(begin, size);
+  bytes.erase(0, begin + size);
+  std::tie(out.path, line) = split_at(out.path, '?');
+  for (std::istringstream query(line); std::getline(query, line, '&');) {
+    const auto [name, value] = split_at(line, '=');
+    out.parameters.emplace_back(percent_decoded(name), percent_decoded(value));
+  }
+  return out;
+}
+
+std::string bytes_of(const http_response& sent) {
+  http_fields headers = sent.headers;
+  headers.emplace_back("Content-Type", sent.content_type);
+  headers.emplace_back("Content-Length", std::to_string(sent.body.size()));
+  if (const auto pause = std::chrono::ceil<std::chrono::seconds>(sent.retry_after).count();
+      pause > 0)
+    headers.emplace_back("Retry-After", std::to_string(pause));
+  std::string out = concat({"HTTP/1.1 ", std::to_string(sent.status), " ", line_end});
+  for (const auto& [name, value] : headers) out += concat({name, ": ", value, line_end});
+  return concat({out, line_end, sent.body});
 }
 
 bool is_whole_response(std::string_view bytes) {

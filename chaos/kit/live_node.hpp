@@ -8,9 +8,6 @@ namespace troupe::chaos {
 
 /// A live run starts its own program as `PROGRAM live-node WORKLOAD LOG_FILE KEY=VALUE...`.
 inline constexpr const char* live_node_command = "live-node";
-/// GET gives a line for each actor: its path, the number of its starts, and 1 for an isolated worker or else 0.
-/// DELETE kills that of `path`, and PUT gives its next request the `process_fault` named by `fault`.
-inline constexpr const char* live_actors_path = "/v1/chaos/actors";
 
 [[nodiscard]] inline bool is_live_node(std::span<const char* const> arguments) {
   return arguments.size() >= 4 && std::string_view(arguments[1]) == live_node_command;

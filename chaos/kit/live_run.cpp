@@ -27,6 +27,7 @@ class live_clients final : public workload_run {
   void start_load() override {
     if (observer_.before_load) observer_.before_load(world_);
     clients_.start(plan_.time, run_.last_request);
+    clients_.watch_readiness(played_);
   }
   void stop_load() override { clients_.stop(); }
   void measure(run_measurements& /*measurements*/) override {
@@ -42,11 +43,53 @@ class live_clients final : public workload_run {
   const scenario& played_;
   const run_options& run_;
   const live_observer& observer_;
-  const workload_plan plan_ = plan_of(played_);
+  const workload_plan plan_ = plan_of(played_, world_);
   http_clients clients_{world_, run_.seed, std::bind_front(&process_world::request, &world_)};
 };
 
 }  // namespace
+
+std::string_view effect_on_processes(std::string_view family) {
+  static const std::map<std::string_view, std::string_view> effects{
+      {"cpu_spike", "by other processes"},
+      {"crash", "only with `how: kill`"},
+      {"hang", "only to isolated workers"},
+      {"impatient_caller",
+       "if its deadline is below that of the load, by the parameter deadline_ms"},
+      {"latency", "only on the links of a cluster"},
+      {"leak", "only to isolated workers with isolation.max_memory_bytes"},
+      {"loss", "only on the links of a cluster"},
+      {"memory_leak", "by another process"},
+      {"node_crash", "by SIGKILL or SIGTERM"},
+      {"overload", "by the clients"},
+      {"partition", "only on the links of a cluster"},
+      {"pause", "by SIGSTOP"},
+      {"poison_request", "if a request with its trace, or a timer, reaches one of these workers"},
+      {"segfault", "only to isolated workers"},
+      {"server_stall", "if the node calls one of the `servers` of the workload"},
+      {"sick_worker", "if the worker gets a request"},
+      {"store_stall", "if the node calls its database, SQLite or PostgreSQL"}};
+  return effects.contains(family) ? effects.at(family) : "";
+}
+
+void explain_idle_faults(const scenario& played, run_report& report) {
+  std::vector<std::string_view> possible;
+  for (const fault_family& family : fault_families()) {
+    if (!effect_on_processes(family.name).empty()) possible.push_back(family.name);
+  }
+  for (const fault_plan& plan : played.faults) {
+    if (!report.faults.contains(plan.name)) continue;
+    // The faults of clocks count an effect even where no clock can be changed.
+    const std::string_view effect = effect_on_processes(plan.family->name);
+    if (report.faults.at(plan.name) > 0 && !effect.empty()) continue;
+    if (report.verdict == run_verdict::pass) report.verdict = run_verdict::inconclusive;
+    report.reasons.push_back(
+        effect.empty()
+            ? concat({plan.family->name, " needs a simulation; live, only these have an effect: ",
+                      join(possible, ", ")})
+            : concat({"live, ", plan.family->name, " happens ", effect}));
+  }
+}
 
 run_result run_on_processes(const workload_definition& definition, scenario played,
                             const run_options& run, const std::string& folder,
@@ -64,7 +107,8 @@ run_result run_on_processes(const workload_definition& definition, scenario play
 
   const temporary_folder temporary;
   process_world processes(played, run.seed,
-                          std::filesystem::absolute(folder.empty() ? temporary.path : folder));
+                          std::filesystem::absolute(folder.empty() ? temporary.path : folder),
+                          {.servers = definition.servers});
   processes.remove_on_exit(temporary.path);
   live_clients clients(definition, processes, played, run, observer);
   scenario_runner runner(processes, played, run, clients);
@@ -75,12 +119,7 @@ run_result run_on_processes(const workload_definition& definition, scenario play
   outcome.played = "child";
   outcome.events = outcome.history.events.size();
   outcome.simulated_seconds = outcome.real_seconds = seconds_of(processes.clock().now() - begin);
-  if (outcome.report.verdict == run_verdict::inconclusive) {
-    outcome.report.reasons.emplace_back(
-        "live, only these have an effect: node_crash, pause, cpu_spike, memory_leak, crash with "
-        "`how: "
-        "kill`, partition, loss and latency of links, and store_stall with store.postgresql");
-  }
+  explain_idle_faults(played, outcome.report);
   if (observer.after_verdict) {
     observer.after_verdict(processes, outcome.report);
     processes.stop();

@@ -21,6 +21,11 @@ struct live_observer {
                                           const run_options& run, const std::string& folder,
                                           const live_observer& observer = {});
 
+/// Completes "on processes, this kind of fault happens ...". Empty if it needs a simulation.
+[[nodiscard]] std::string_view effect_on_processes(std::string_view family);
+/// Adds a reason for each fault that has had no effect on processes. Such a run does not pass.
+void explain_idle_faults(const scenario& played, run_report& report);
+
 /// Adds arguments such as "store.timeout=1s" to the `config` of a scenario. Throws std::runtime_error for another form.
 void add_overrides(scenario& played, const std::vector<std::string>& arguments);
 

@@ -4,7 +4,7 @@
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
 
-#include <array>
+#include <random>
 #include <sstream>
 
 #include "chaos/engine/runner/node_options.hpp"
@@ -15,8 +15,6 @@
 
 namespace troupe::chaos {
 namespace {
-
-using key_values = std::vector<std::pair<std::string, std::string>>;
 
 std::string node_name(std::uint32_t number) { return concat({"n", std::to_string(number)}); }
 
@@ -51,58 +49,140 @@ loopback::address postgresql_address(const std::string& connection) {
       "port=5432 dbname=chaos\"");
 }
 
+std::string database_of(const scenario& played) {
+  std::string connection;
+  for (const auto& [key, value] : played.overrides) {
+    if (key == "store.postgresql") connection = value;
+  }
+  return connection;
+}
+
+// A program without a fault agent does not confine itself. These keep it from the user's data unless its flags or
+// its code name that.
+std::map<std::string, std::string> confining_variables(const std::string& folder) {
+  std::filesystem::create_directories(folder);
+  return {{"TMPDIR", folder},
+          {"XDG_STATE_HOME", folder},
+          {"PYTHONDONTWRITEBYTECODE", "1"},
+          {"TROUPE__STORE__FILE", folder + "/store.sqlite"},
+          {"TROUPE__STORE__OUTBOX_FILE", ""},
+          {"TROUPE__STORE__POSTGRESQL", ""},
+          {"TROUPE__CLUSTER__LISTEN", ""},
+          {"TROUPE__CLUSTER__JOIN", ""},
+          {"TROUPE__CACHE__TIER", "memory"},
+          {"TROUPE__LOG__FILE", "stderr"},
+          {"TROUPE__HTTP__TOKEN_FILE", folder + "/token"},
+          {"TROUPE__HTTP__ADDRESS", "127.0.0.1"},
+          {"TROUPE__HTTP__PORT", "0"}};
+}
+
 }  // namespace
 
 // The port of a relay is free on other addresses, and stays so while its node is down.
 process_world::process_world(const scenario& played, std::uint64_t seed,
-                             const std::filesystem::path& folder)
+                             std::filesystem::path folder, live_program program)
     : live_world(seed, played.nodes),
-      environment_{*this, fault_watchdog(), std::filesystem::read_symlink("/proc/self/exe")},
-      tokens_(issue_tokens(folder / "token")),
-      has_links_(has_module(played.workload->modules, "cluster")) {
+      folder_(std::move(folder)),
+      program_(std::move(program)),
+      environment_{*this, fault_watchdog(),
+                   program_.command.empty()
+                       ? std::filesystem::read_symlink("/proc/self/exe").string()
+                       : program_.command.front()},
+      tokens_(issue_tokens(folder_ / "token")),
+      has_links_(program_.command.empty() ? has_module(played.workload->modules, "cluster")
+                                          : played.nodes > 1),
+      server_random_(seeded_rng(seed, "servers")()) {
+  if (program_.command.empty())
+    static_cast<void>(live_node_options(played));  // Rejects a wrong key.
   std::vector<std::string> ports;
   for (std::uint32_t number = 1; has_links_ && number <= played.nodes; ++number) {
     ports.push_back(std::to_string(
         network_.relay({"127.0.0.2"}, std::bind_front(&process_world::link_to, this, number))));
   }
-  key_values common = played.overrides;
-  common.insert(
-      common.end(),
-      {{"http.address", "127.0.0.1"}, {"http.port", "0"}, {"http.token_file", folder / "token"}});
-  if (const std::string database = live_node_options(played).store.postgresql; !database.empty())
-    common.emplace_back("store.postgresql", relay_postgresql(database));
+  for (std::uint32_t number = 1; number <= played.nodes; ++number)
+    add_node(played, number, place_node(number, ports));
+}
+
+process_world::key_values process_world::place_node(std::uint32_t number,
+                                                    const std::vector<std::string>& link_ports) {
+  const std::string files = folder_ / node_name(number);
+  key_values keys{{"node.name", node_name(number)},
+                  {"http.address", "127.0.0.1"},
+                  {"http.port", "0"},
+                  {"http.token_file", folder_ / "token"},
+                  {"store.file", has_links_ ? shared_store_file() : files + ".sqlite"},
+                  {"store.outbox_file", files + ".outbox"}};
+  for (const auto& [key, server] : program_.servers) keys.emplace_back(key, serve(number, server));
+  if (!has_links_) return keys;
   const auto relay_of = [](const std::string& port) { return concat({"127.0.0.1:", port}); };
-  for (std::uint32_t number = 1; number <= played.nodes; ++number) {
-    const std::string name = node_name(number);
-    const std::string files = folder / name;
-    key_values keys = common;
-    keys.emplace_back("node.name", name);
-    if (has_module(played.workload->modules, "store")) {
-      keys.emplace_back("store.file",
-                        has_links_ ? (folder / "store.sqlite").string() : files + ".sqlite");
-      keys.emplace_back("store.outbox_file", files + ".outbox");
-    }
-    if (has_links_) {
-      keys.emplace_back("cluster.listen", concat({"127.0.0.2:", ports[number - 1]}));
-      keys.emplace_back("cluster.advertise", relay_of(ports[number - 1]));
-      keys.emplace_back("cluster.join", join(ports, ",", relay_of));
-    }
-    std::vector<std::string> arguments{live_node_command, played.workload->name, files + ".log"};
-    for (const auto& [key, value] : keys) arguments.push_back(concat({key, "=", value}));
-    nodes_.try_emplace(number, number, std::move(arguments), environment_);
+  keys.emplace_back("cluster.listen", concat({"127.0.0.2:", link_ports[number - 1]}));
+  keys.emplace_back("cluster.advertise", relay_of(link_ports[number - 1]));
+  keys.emplace_back("cluster.join", join(link_ports, ",", relay_of));
+  return keys;
+}
+
+void process_world::add_node(const scenario& played, std::uint32_t number, key_values placement) {
+  const std::string database = database_of(played);
+  if (!database.empty())
+    placement.emplace_back("store.postgresql", relay_postgresql(number, database));
+  std::random_device random;
+  detail::agent_setup setup{
+      .socket = concat({"troupe-chaos-", std::to_string(random()), std::to_string(random())}),
+      .intercepts_store = database.empty() && played.has_fault({"store_stall"}),
+      .intercepts_timers = played.has_fault({"poison_request"}),
+      .confines = !program_.command.empty()};
+  std::vector<std::string> arguments;
+  process_surroundings surroundings;
+  if (setup.confines) {
+    setup.overrides = played.overrides;
+    setup.placement = std::move(placement);
+    arguments.assign(program_.command.begin() + 1, program_.command.end());
+    surroundings = {confining_variables(folder_ / node_name(number)), log_file(number)};
+  } else {
+    // A program without that module may have keys of its own with these names.
+    if (!has_module(played.workload->modules, "store"))
+      std::erase_if(placement, [](const auto& key) {
+        return key.first == "store.file" || key.first == "store.outbox_file";
+      });
+    arguments = {live_node_command, played.workload->name, log_file(number)};
+    placement.insert(placement.begin(), played.overrides.begin(), played.overrides.end());
+    for (const auto& [key, value] : placement) arguments.push_back(concat({key, "=", value}));
   }
+  surroundings.variables[detail::agent_setup::variable] = setup.text();
+  nodes_.try_emplace(number, number, std::move(arguments), environment_, std::move(surroundings));
+  agents_.try_emplace(number, number, *this, nodes_.at(number), poison_);
+  network_.listen(setup.socket, std::bind_front(&node_agent::receive, &agents_.at(number)));
+}
+
+std::string process_world::log_file(std::uint32_t number) const {
+  return folder_ / (node_name(number) + ".log");
 }
 
 // Of two values for a keyword, libpq takes the last.
-std::string process_world::relay_postgresql(const std::string& connection) {
-  const auto transit = [this](bool is_reply) -> std::optional<duration> {
-    if (!on_stalled_call_) return call_time_ && !is_reply ? call_time_() : duration{0};
-    on_stalled_call_();
-    return std::nullopt;
+std::string process_world::relay_postgresql(std::uint32_t number, const std::string& connection) {
+  const auto transit = [this, number](bool is_reply) -> std::optional<duration> {
+    const std::optional<duration> delay = faults().delay_of(dependency::store, number);
+    return delay && is_reply ? duration{0} : delay;
   };
   const std::uint16_t port =
       network_.relay(postgresql_address(connection), [transit](std::uint32_t) { return transit; });
   return concat({connection, " host=127.0.0.1 port=", std::to_string(port)});
+}
+
+// Each node has a port of its own, so that a server can freeze for one of them.
+std::string process_world::serve(std::uint32_t number, const simulated_server& server) {
+  const auto respond = [this, number, server](const std::shared_ptr<loopback::connection>& client,
+                                              std::string& unread) {
+    const std::optional<http_request> received = take_request(unread);
+    if (!received) return;
+    const std::optional<duration> delay = faults().delay_of(dependency::server, number);
+    if (!delay) return;
+    const simulated_response planned = server(*received, server_random_);
+    network_.call_after(*delay + planned.delay, [client, response = planned.response] {
+      response ? client->send(bytes_of(*response)) : client->close();
+    });
+  };
+  return concat({"http://127.0.0.1:", std::to_string(network_.listen(respond))});
 }
 
 loopback::transit process_world::link_to(std::uint32_t to, std::uint32_t client_inode) {
@@ -141,7 +221,7 @@ std::string process_world::page_address(std::uint32_t number) const {
 }
 
 bool process_world::wait_until_ready() {
-  const time_point end = network_.now() + std::chrono::minutes(1);
+  const time_point end = network_.now() + program_.start_time;
   const std::size_t ends = history().unexpected_ends.size();
   for (const auto& [number, child] : nodes_) {
     for (const auto is_ready = std::make_shared<bool>(); !*is_ready;) {
@@ -156,12 +236,17 @@ bool process_world::wait_until_ready() {
   return true;
 }
 
-void process_world::start() {
+bool process_world::try_start() {
+  if (actors_running() > 0) return true;
   for (auto& [number, child] : nodes_) child.start();
-  if (!wait_until_ready())
+  list_actors();
+  return wait_until_ready();
+}
+
+void process_world::start() {
+  if (!try_start())
     throw std::runtime_error(
         "a node did not get ready; see its message above, or its log with --keep");
-  read_actors();
 }
 
 void process_world::stop() {
@@ -176,34 +261,9 @@ std::size_t process_world::actors_running() {
       std::ranges::count_if(nodes_, [](const auto& entry) { return entry.second.is_running(); }));
 }
 
-void process_world::read_actors() {
-  for (const auto& entry : nodes_) {
-    if (std::exchange(seen_[entry.first].is_reading, true)) continue;
-    request(node_name(entry.first), {.path = live_actors_path},
-            [this, number = entry.first](const result<http_response>& response) {
-              seen_[number].is_reading = false;
-              if (response && response->status == 200) note_actors(number, response->body);
-            });
-  }
-  network_.call_after(std::chrono::milliseconds(500), [this] { read_actors(); });
-}
-
-void process_world::note_actors(std::uint32_t number, const std::string& lines) {
-  seen_actors earlier = std::exchange(seen_[number], {nodes_.at(number).process()});
-  if (earlier.process != nodes_.at(number).process()) earlier.starts.clear();
-  std::istringstream words(lines);
-  std::uint64_t starts = 0;
-  bool is_isolated = false;
-  for (std::string path; words >> path >> starts >> is_isolated;) {
-    if (is_isolated) seen_[number].isolated.insert(path);
-    seen_[number].starts[path] = starts;
-    if (starts <= 1 || starts == earlier.starts[path]) continue;
-    recorder().add({.kind = event_record::event_kind::started,
-                    .time = network_.now(),
-                    .node = number,
-                    .path = path,
-                    .incarnation = starts});
-  }
+void process_world::list_actors() {
+  for (auto& [number, agent] : agents_) agent.list_actors();
+  network_.call_after(std::chrono::milliseconds(500), [this] { list_actors(); });
 }
 
 std::vector<fault_target> process_world::existing_targets() const {
@@ -214,38 +274,16 @@ std::vector<fault_target> process_world::existing_targets() const {
     }
     if (child.url().empty()) continue;
     targets.push_back({number, "", actor_kind::supervisor});
-    if (!seen_.contains(number)) continue;
-    for (const auto& [path, starts] : seen_.at(number).starts)
+    for (const auto& [path, actor] : agents_.at(number).actors())
       targets.push_back({number, path, kind_of(path)});
   }
   return targets;
 }
 
-bool process_world::kill(const fault_target& target) {
-  if (!seen_[target.node].starts.contains(target.path)) return false;
-  request(node_name(target.node),
-          {.method = "DELETE", .path = live_actors_path, .parameters = {{"path", target.path}}},
-          [](const result<http_response>& /*shown_by_its_restart*/) {});
-  return true;
-}
-
-bool process_world::plant(const fault_target& worker, process_defect defect,
-                          const std::function<void()>& on_effect) {
-  if (!seen_[worker.node].isolated.contains(worker.path)) return false;
-  constexpr std::array names{"segfault", "hang", "leak"};
-  order_fault(worker, names.at(static_cast<std::size_t>(defect)), on_effect);
-  return true;
-}
-
-void process_world::order_fault(const fault_target& worker, const std::string& fault,
-                                const std::function<void()>& on_effect) {
-  request(node_name(worker.node),
-          {.method = "PUT",
-           .path = live_actors_path,
-           .parameters = {{"path", worker.path}, {"fault", fault}}},
-          [on_effect](const result<http_response>& response) {
-            if (response && response->status == 204) on_effect();
-          });
+void process_world::poison(const std::optional<request_poison>& added) {
+  poison_ = {added};
+  if (added) return;
+  for (auto& [number, agent] : agents_) agent.end_hangs();
 }
 
 }  // namespace troupe::chaos

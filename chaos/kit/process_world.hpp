@@ -1,21 +1,29 @@
 #pragma once
 
-#include <set>
-
 #include "chaos/engine/scenario/scenario.hpp"
 #include "chaos/kit/http_clients.hpp"
-#include "chaos/live/child_node.hpp"
+#include "chaos/kit/node_agent.hpp"
 #include "chaos/live/live_world.hpp"
 #include "chaos/live/loopback.hpp"
+#include "runtime/node/agent_setup.hpp"
 
 namespace troupe::chaos {
 
-/// Nodes that are further processes of this program, see `serve_live_node`. Their links to each other and to
-/// PostgreSQL pass relays here, which hold bytes back for the faults. One thread does all.
-class process_world final : public live_world, private actor_controls, private store_controls {
+/// What the nodes of a live run execute, and what they call.
+struct live_program {
+  std::map<std::string, simulated_server> servers = {};  // see `workload_definition`
+  // Any Troupe program with its arguments, whose nodes are then confined. Empty: this one, see `serve_live_node`.
+  std::vector<std::string> command = {};
+  duration start_time = std::chrono::minutes(1);
+};
+
+/// Nodes that are child processes with a `detail::fault_agent`. Their links to each other and to PostgreSQL pass
+/// relays here, which hold bytes back for the faults. One thread does all.
+class process_world final : public live_world, private actor_controls {
  public:
   /// The nodes keep their stores, logs and tokens in the folder.
-  process_world(const scenario& played, std::uint64_t seed, const std::filesystem::path& folder);
+  process_world(const scenario& played, std::uint64_t seed, std::filesystem::path folder,
+                live_program program);
   ~process_world() override { faults().switch_all_off(); }
 
   /// See `simulation::request`.
@@ -26,9 +34,19 @@ class process_world final : public live_world, private actor_controls, private s
   void remove_on_exit(const std::filesystem::path& folder) {
     fault_watchdog().remove_on_exit(folder);
   }
-  /// Returns false if a node is not ready after a minute.
+  /// Returns false if a node is not ready after the `start_time`.
   [[nodiscard]] bool wait_until_ready();
 
+  [[nodiscard]] const node_agent& agent(std::uint32_t number) const { return agents_.at(number); }
+  [[nodiscard]] const std::optional<marked_arrival>& first_marked_arrival() const {
+    return poison_.first_arrival;
+  }
+  [[nodiscard]] std::string shared_store_file() const { return folder_ / "store.sqlite"; }
+  [[nodiscard]] std::string log_file(std::uint32_t number) const;
+
+  /// Like `start`, but returns false if a node does not get ready.
+  [[nodiscard]] bool try_start();
+  /// Does nothing if they run already.
   void start() override;
   void stop() override;
   [[nodiscard]] std::size_t actors_running() override;
@@ -37,39 +55,42 @@ class process_world final : public live_world, private actor_controls, private s
   [[nodiscard]] run_clock& clock() noexcept override { return network_; }
   [[nodiscard]] node_controls& node(std::uint32_t number) override { return nodes_.at(number); }
   [[nodiscard]] actor_controls& actors() override { return *this; }
-  [[nodiscard]] store_controls& store() override { return *this; }
 
  private:
-  struct seen_actors {
-    pid_t process = 0;
-    std::map<std::string, std::uint64_t> starts = {};  // by path
-    bool is_reading = false;
-    std::set<std::string> isolated = {};  // the paths of these workers
-  };
+  using key_values = detail::agent_setup::key_values;
 
-  bool kill(const fault_target& target) override;
-  bool plant(const fault_target& worker, process_defect defect,
-             const std::function<void()>& on_effect) override;
-  void unplant(const fault_target& worker) override {
-    order_fault(worker, "none", [] {});
+  bool kill(const fault_target& target) override {
+    return agents_.at(target.node).kill(target.path);
   }
-  void stall(std::function<void()> on_call) override { on_stalled_call_ = std::move(on_call); }
-  void slow(std::function<duration()> call_time) override { call_time_ = std::move(call_time); }
+  bool plant(const fault_target& worker, process_defect defect,
+             const std::function<void()>& on_effect) override {
+    return agents_.at(worker.node).plant(worker.path, defect, on_effect);
+  }
+  void unplant(const fault_target& worker) override {
+    agents_.at(worker.node).plant(worker.path, std::nullopt, {});
+  }
+  bool sicken(const fault_target& worker, const std::optional<worker_sickness>& sickness) override {
+    return agents_.at(worker.node).sicken(worker.path, sickness);
+  }
+  void poison(const std::optional<request_poison>& added) override;
 
-  [[nodiscard]] std::string relay_postgresql(const std::string& connection);
+  [[nodiscard]] key_values place_node(std::uint32_t number,
+                                      const std::vector<std::string>& link_ports);
+  void add_node(const scenario& played, std::uint32_t number, key_values placement);
+  [[nodiscard]] std::string relay_postgresql(std::uint32_t number, const std::string& connection);
+  [[nodiscard]] std::string serve(std::uint32_t number, const simulated_server& server);
   [[nodiscard]] loopback::transit link_to(std::uint32_t to, std::uint32_t client_inode);
-  void order_fault(const fault_target& worker, const std::string& fault,
-                   const std::function<void()>& on_effect);
-  void read_actors();
-  void note_actors(std::uint32_t number, const std::string& lines);
+  void list_actors();
 
   loopback network_{loop()};
+  const std::filesystem::path folder_;
+  const live_program program_;
   child_environment environment_;
   std::map<std::string, std::string> tokens_;  // by the header that stands for it in a simulation
   bool has_links_ = false;
-  std::function<void()> on_stalled_call_;
-  std::function<duration()> call_time_;
-  std::map<std::uint32_t, seen_actors> seen_;
+  rng server_random_;
+  live_poison poison_;
+  std::map<std::uint32_t, node_agent> agents_;
   std::map<std::uint32_t, child_node> nodes_;
 };
 

@@ -24,7 +24,7 @@ void child_node::start() {
   // The process reports from a thread of its own.
   auto& loop = environment_.run.clock();
   process_ = std::make_unique<node_process>(
-      environment_.cleanup, environment_.troupe, arguments_,
+      environment_.cleanup, environment_.troupe, arguments_, surroundings_,
       node_process::callbacks{
           [this, &loop, start_number = start_number_](const std::string& url) {
             loop.call_after(duration{0},
@@ -66,8 +66,7 @@ void child_node::stop() {
 
 bool child_node::crash(duration downtime) {
   if (!process_ || url_.empty()) return false;
-  downtime_ = downtime;
-  is_restarting_ = false;
+  expect_end(downtime);
   process_->signal(SIGKILL);
   return true;
 }

@@ -26,12 +26,27 @@ class child_node final : public node_controls {
  public:
   /// `arguments` are those of the program.
   child_node(std::uint32_t number, std::vector<std::string> arguments,
-             child_environment& environment)
-      : number_(number), arguments_(std::move(arguments)), environment_(environment) {}
+             child_environment& environment, process_surroundings surroundings = {})
+      : number_(number),
+        arguments_(std::move(arguments)),
+        surroundings_(std::move(surroundings)),
+        environment_(environment) {}
 
   void start();
   /// Ends the process in an orderly way and for good.
   void stop();
+
+  /// See `node_process::adopt`.
+  void adopt(pid_t node) {
+    if (process_) process_->adopt(node);
+  }
+  /// For a node that does not print where it listens.
+  void note_url(const std::string& url) { on_ready(start_number_, url); }
+  /// A fault is about to end the process from within.
+  void expect_end(duration downtime) {
+    downtime_ = downtime;
+    is_restarting_ = false;
+  }
 
   /// Whether there is a process, ready or not.
   [[nodiscard]] bool is_running() const noexcept { return process_ != nullptr; }
@@ -57,6 +72,7 @@ class child_node final : public node_controls {
 
   const std::uint32_t number_;
   const std::vector<std::string> arguments_;
+  const process_surroundings surroundings_;
   child_environment& environment_;
   std::unique_ptr<node_process> process_;  // null while the node is down
   std::string url_;

@@ -131,6 +131,61 @@ struct relay_port : std::enable_shared_from_this<relay_port> {
   std::function<loopback::transit(std::uint32_t)> on_accept;
 };
 
+ucred peer_of(int socket) {
+  ucred peer{.pid = 0, .uid = ~0U, .gid = ~0U};
+  socklen_t size = sizeof peer;
+  ::getsockopt(socket, SOL_SOCKET, SO_PEERCRED, &peer, &size);
+  return peer;
+}
+
+class served_connection final : public loopback::connection,
+                                public std::enable_shared_from_this<served_connection> {
+ public:
+  served_connection(stream::socket socket, loopback::receiver receive)
+      : socket_(std::move(socket)), receive_(std::move(receive)) {}
+
+  void read() {
+    asio::async_read(socket_, asio::dynamic_buffer(unread_), asio::transfer_at_least(1),
+                     [self = shared_from_this()](const socket_error& problem, std::size_t) {
+                       if (problem) return self->close();
+                       self->receive_(self, self->unread_);
+                       self->read();
+                     });
+  }
+
+  void send(const std::string& bytes) override {
+    unsent_ += bytes;
+    if (!sending_.empty() || unsent_.empty()) return;
+    sending_.swap(unsent_);
+    asio::async_write(socket_, asio::buffer(sending_),
+                      [self = shared_from_this()](const socket_error&, std::size_t) {
+                        self->sending_.clear();
+                        self->send({});
+                      });
+  }
+  void close() override { socket_.close(); }
+  [[nodiscard]] pid_t process() override { return peer_of(socket_.native_handle()).pid; }
+
+ private:
+  stream::socket socket_;
+  const loopback::receiver receive_;
+  std::string unread_;
+  std::string unsent_;
+  std::string sending_;
+};
+
+template <class Acceptor>
+void serve_connections(const std::shared_ptr<Acceptor>& listener, loopback::receiver receive) {
+  using socket = typename Acceptor::protocol_type::socket;
+  listener->async_accept(
+      [listener, receive = std::move(receive)](const socket_error& problem, socket accepted) {
+        if (!problem && (std::is_same_v<socket, tcp::socket> ||
+                         peer_of(accepted.native_handle()).uid == ::geteuid()))
+          std::make_shared<served_connection>(std::move(accepted), receive)->read();
+        serve_connections(listener, receive);
+      });
+}
+
 struct open_exchange {
   tcp::socket socket;
   std::string sent;
@@ -161,7 +216,9 @@ loopback::~loopback() { loop_.clear(); }  // Its actions hold sockets.
 void loopback::run_until(time_point end) {
   do {
     loop_.run_until(now());
-    if (sockets_->io.run_one_for(std::chrono::milliseconds(1)) > 0) sockets_->io.poll();
+    // Callbacks that keep sending must not keep the actions of the loop from their turn.
+    std::size_t count = sockets_->io.run_one_for(std::chrono::milliseconds(1));
+    while (count > 0 && count < 256 && sockets_->io.poll_one() > 0) ++count;
   } while (now() < end);
 }
 
@@ -187,6 +244,20 @@ std::uint16_t loopback::relay(const address& target,
   opened->on_accept = std::move(on_accept);
   opened->accept();
   return port;
+}
+
+std::uint16_t loopback::listen(receiver receive) {
+  const auto listener = std::make_shared<tcp::acceptor>(
+      sockets_->io, tcp::endpoint(asio::ip::address_v4::loopback(), 0));
+  serve_connections(listener, std::move(receive));
+  return listener->local_endpoint().port();
+}
+
+void loopback::listen(const std::string& name, receiver receive) {
+  using local = asio::local::stream_protocol;
+  serve_connections(std::make_shared<local::acceptor>(
+                        sockets_->io, local::endpoint(std::string(1, '\0').append(name))),
+                    std::move(receive));
 }
 
 bool owns_socket(pid_t process, std::uint32_t inode) {

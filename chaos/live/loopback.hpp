@@ -23,6 +23,17 @@ class loopback final : public run_clock {
     std::uint16_t port = 0;  // 0: that of the relay
   };
 
+  /// One that `listen` has accepted. It lasts until its client closes it.
+  class connection : public interface {
+   public:
+    virtual void send(const std::string& bytes) = 0;
+    virtual void close() = 0;
+    /// The client of a Unix socket.
+    [[nodiscard]] virtual pid_t process() = 0;
+  };
+  /// Is called when bytes have come, and erases those that it has used.
+  using receiver = std::function<void(const std::shared_ptr<connection>&, std::string& unread)>;
+
   explicit loopback(event_loop& loop);
   ~loopback() override;
 
@@ -38,6 +49,10 @@ class loopback final : public run_clock {
   /// Listens on a free port of 127.0.0.1, which it returns, and passes each connection on to the target.
   [[nodiscard]] std::uint16_t relay(const address& target,
                                     std::function<transit(std::uint32_t client_inode)> on_accept);
+  /// Listens on a free port of 127.0.0.1, which it returns.
+  [[nodiscard]] std::uint16_t listen(receiver receive);
+  /// Listens on a Unix socket with this abstract name, for processes of the same user.
+  void listen(const std::string& name, receiver receive);
 
  private:
   struct sockets;

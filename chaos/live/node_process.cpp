@@ -1,15 +1,21 @@
 #include "chaos/live/node_process.hpp"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
+
+#include <troupe/support/text.hpp>
 
 #include <cerrno>
 #include <csignal>
 #include <cstring>
 #include <stdexcept>
 #include <system_error>
+#include <utility>
 
 namespace troupe::chaos {
 
@@ -22,14 +28,29 @@ node_process::ending ending_of(const siginfo_t& info) {
   return {exited && info.si_status == 0, std::move(reason)};
 }
 
-// TROUPE_ variables that the user has set for other nodes must not affect these nodes.
-std::vector<char*> environment_without_troupe() {
-  std::vector<char*> out;
+// TROUPE_ variables that the user has set for other nodes must not affect those of a workload. OTEL_ variables would
+// make an older program export spans.
+std::vector<std::string> environment_in(const process_surroundings& surroundings) {
+  const char* const left_out = surroundings.output_file.empty() ? "TROUPE_" : "OTEL_";
+  std::vector<std::string> out;
   for (char** variable = environ; *variable != nullptr; ++variable) {
-    if (std::strncmp(*variable, "TROUPE_", 7) != 0) out.push_back(*variable);
+    const std::string name(*variable, std::strcspn(*variable, "="));
+    if (!name.starts_with(left_out) && !surroundings.variables.contains(name))
+      out.emplace_back(*variable);
   }
-  out.push_back(nullptr);
+  for (const auto& [name, value] : surroundings.variables) out.push_back(concat({name, "=", value}));
   return out;
+}
+
+// It runs between fork and exec.
+void leave_terminal(const char* output_file) {
+  setsid();
+  const rlimit no_core_file{};
+  setrlimit(RLIMIT_CORE, &no_core_file);
+  const int output = open(output_file, O_WRONLY | O_CREAT | O_APPEND, 0600);
+  if (output < 0 || dup2(open("/dev/null", O_RDONLY), STDIN_FILENO) < 0) _exit(127);
+  for (const int standard : {STDOUT_FILENO, STDERR_FILENO}) dup2(output, standard);
+  std::signal(SIGPIPE, SIG_DFL);
 }
 
 // The first line of a node is "troupe node n1 listens on http://127.0.0.1:34567".
@@ -44,7 +65,8 @@ std::string url_in(const std::string& text) {
 }  // namespace
 
 node_process::node_process(watchdog& watchdog, const std::filesystem::path& troupe,
-                           const std::vector<std::string>& arguments, callbacks notify)
+                           const std::vector<std::string>& arguments,
+                           const process_surroundings& surroundings, callbacks notify)
     : watchdog_(watchdog) {
   int pipe_ends[2];
   if (pipe2(pipe_ends, O_CLOEXEC) != 0)
@@ -54,20 +76,33 @@ node_process::node_process(watchdog& watchdog, const std::filesystem::path& trou
   for (const auto& argument : arguments)
     argument_list.push_back(const_cast<char*>(argument.c_str()));
   argument_list.push_back(nullptr);
-  const auto variables = environment_without_troupe();
+  std::vector<std::string> environment = environment_in(surroundings);
+  std::vector<char*> variables(environment.size() + 1);
+  for (std::size_t index = 0; index < environment.size(); ++index)
+    variables[index] = environment[index].data();
+  const bool is_command = !surroundings.output_file.empty();
   child_ = fork_watched(watchdog_, [&] {
     dup2(pipe_ends[1], STDOUT_FILENO);
+    if (is_command) leave_terminal(surroundings.output_file.c_str());
     close_range(3, ~0U, 0);  // Inherited connections would stay open.
-    execve(program.c_str(), argument_list.data(), variables.data());
+    execvpe(program.c_str(), argument_list.data(), variables.data());
     _exit(127);
   });
   close(pipe_ends[1]);
+  if (is_command) group_ticket_ = watchdog_.kill_group_on_exit(child_.process);
   monitor_thread_ = std::thread(
       [this, output = pipe_ends[0], notify = std::move(notify)] { monitor(output, notify); });
 }
 
 node_process::~node_process() {
-  static_cast<void>(signal(SIGKILL));
+  kill(child_.process, SIGKILL);
+  if (group_ticket_ != 0) {
+    killpg(child_.process, SIGKILL);
+    watchdog_.forget(group_ticket_);
+  }
+  pollfd end{adopted_handle_, POLLIN, 0};  // Until then it may write files.
+  if (adopted_handle_ >= 0 && signal(SIGKILL)) poll(&end, 1, 5000);
+  release_adopted();
   monitor_thread_.join();
   waitpid(child_.process, nullptr, 0);
   watchdog_.forget(child_.ticket);
@@ -75,7 +110,22 @@ node_process::~node_process() {
 
 // Only the destructor waits for the process. Until then the process id cannot be used again, even
 // if the process has ended.
-bool node_process::signal(int number) const { return kill(child_.process, number) == 0; }
+bool node_process::signal(int number) const {
+  if (adopted_handle_ < 0) return kill(child_.process, number) == 0;
+  return syscall(SYS_pidfd_send_signal, adopted_handle_, number, nullptr, 0) == 0;
+}
+
+void node_process::adopt(pid_t node) {
+  release_adopted();
+  if (node != child_.process) adopted_handle_ = static_cast<int>(syscall(SYS_pidfd_open, node, 0));
+  if (adopted_handle_ >= 0) adopted_ = {node, watchdog_.kill_on_exit(node)};
+}
+
+void node_process::release_adopted() {
+  if (adopted_handle_ < 0) return;
+  close(std::exchange(adopted_handle_, -1));
+  watchdog_.forget(adopted_.ticket);
+}
 
 void node_process::monitor(int output, const callbacks& notify) {
   std::string text;

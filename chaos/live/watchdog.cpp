@@ -63,6 +63,8 @@ class cleanup_list {
       // Until it has ended, it may create files in a folder that is removed next.
       pollfd end{cleanup.process_handle, POLLIN, 0};
       if (cleanup.process_handle >= 0) poll(&end, 1, 5000);
+    } else if (cleanup.action == "end_group") {
+      killpg(std::stoi(cleanup.argument), SIGKILL);
     } else if (cleanup.action == "continue") {
       syscall(SYS_pidfd_send_signal, cleanup.process_handle, SIGCONT, nullptr, 0);
     } else {

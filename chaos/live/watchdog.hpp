@@ -25,6 +25,9 @@ class watchdog {
   std::uint64_t kill_on_exit(pid_t process) {
     return register_cleanup("end", std::to_string(process));
   }
+  std::uint64_t kill_group_on_exit(pid_t leader) {
+    return register_cleanup("end_group", std::to_string(leader));
+  }
   std::uint64_t continue_on_exit(pid_t process) {
     return register_cleanup("continue", std::to_string(process));
   }

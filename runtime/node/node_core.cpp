@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "runtime/config/reload.hpp"
+#include "runtime/node/agent_setup.hpp"
 #include "runtime/node/health.hpp"
 #include "runtime/node/node_metrics.hpp"
 #include "runtime/node/node_routes.hpp"
@@ -16,8 +17,8 @@
 #include "runtime/node/watchdog.hpp"
 #include "runtime/node/worker_process.hpp"
 #include "runtime/page/page_routes.hpp"
-#include "runtime/telemetry/tracer.hpp"
 #include "runtime/telemetry/open_metrics.hpp"
+#include "runtime/telemetry/tracer.hpp"
 
 namespace troupe::detail {
 
@@ -266,7 +267,8 @@ std::uint64_t node_core::open_requests() const {
 
 result<reload_report> node_core::reload(const result<options>& wanted) {
   const std::lock_guard hold(reload_lock_);
-  const auto complete = wanted ? complete_settings(*wanted, plan_) : wanted;
+  const auto complete =
+      wanted ? complete_settings(confined_for_harness(*wanted, plan_.declarations), plan_) : wanted;
   auto report = complete ? apply(*complete) : complete.error();
   const auto& log = telemetry_.log;
   last_reload_gauge(*telemetry_.metrics).Set(report ? 1 : 0);

@@ -4,7 +4,7 @@ troupe_actor_library(troupe_runtime
           service_client.cpp dispatcher.cpp dispatcher_transport.cpp breaker_gate.cpp service_worker_actor.cpp
           policy_branch.cpp service_worker_turns.cpp blocking_pool.cpp keeper.cpp on_demand.cpp
           service_policies.cpp service_metrics.cpp service_fallback.cpp task_frame.cpp worker_api.cpp group_services.cpp
-          routed_versions.cpp hosted_service.cpp batch_job.cpp dispatcher_batches.cpp
+          routed_versions.cpp hosted_service.cpp batch_job.cpp dispatcher_batches.cpp fault_agent.cpp harness_link.cpp
           process/process_api.cpp process/process_service.cpp process/process_relay.cpp process/process_requests.cpp
           process/process_worker_actor.cpp process/process_child.cpp process/inert_group.cpp
   LIBRARIES troupe_isolation troupe_node troupe_actors_breaker)

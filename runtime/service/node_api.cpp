@@ -8,7 +8,9 @@
 #include <memory>
 #include <utility>
 
+#include "runtime/node/agent_setup.hpp"
 #include "runtime/node/node_core.hpp"
+#include "runtime/service/fault_agent.hpp"
 #include "runtime/service/service_module.hpp"
 
 namespace troupe {
@@ -17,15 +19,26 @@ namespace {
 
 std::unique_ptr<detail::node_core> make_service_core(
     options settings, const std::vector<module_definition>& modules) {
+  detail::fault_agent* const agent = detail::fault_agent::of_this_process();
+  settings = detail::confined_for_harness(std::move(settings), declarations_of(modules));
   if (settings.cluster.enabled() && !has_module(modules, "cluster")) {
     throw std::runtime_error(
         "cluster.listen or cluster.join is set, but a troupe::node stays alone: use "
         "troupe::cluster_node or cluster_module() of <troupe/cluster.hpp>");
   }
-  return std::make_unique<detail::node_core>(
+  detail::tree_hooks hooks;
+  if (agent != nullptr) {
+    hooks.decorate = [agent](const std::string& path, caf::actor spawned) {
+      agent->note_actor(path, spawned.address());
+      return spawned;
+    };
+  }
+  auto core = std::make_unique<detail::node_core>(
       detail::with_served_objectives(std::move(settings),
                                      detail::serve_built_in_objectives(modules)),
-      detail::module_factories(modules, {detail::make_service_module}));
+      detail::module_factories(modules, {detail::make_service_module}), std::move(hooks));
+  if (agent != nullptr) agent->note_listening(core->http_port());
+  return core;
 }
 
 }  // namespace

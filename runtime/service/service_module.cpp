@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "runtime/node/scheduler.hpp"
+#include "runtime/service/fault_agent.hpp"
 #include "runtime/service/process/process_service.hpp"
 
 namespace troupe::detail {
@@ -42,11 +43,14 @@ class threaded_host final : public service_host {
   [[nodiscard]] time_point now() const override { return clock_->now(); }
   [[nodiscard]] std::uint64_t entropy() const override { return entropy_; }
   void assign_ids(request_id& id, trace_id& trace) override { ids_.assign(id, trace); }
-  void begin_request() override {
-    if (work_) work_->begin_request();
+  [[nodiscard]] std::shared_ptr<worker_seam> seam_of(const std::string& path,
+                                                     const caf::actor_addr& worker) override {
+    if (work_) return work_->seam_of(path, worker);
+    return agent_ != nullptr ? agent_->seam_of(path, {}) : nullptr;
   }
   void note_workers(const std::string& branch, const service_options& options) override {
     if (work_) work_->note_workers(branch, options);
+    if (agent_ != nullptr) agent_->note_service(branch, options);
   }
   void simulate_cost(duration cost) override {
     if (work_) work_->simulate_cost(cost);
@@ -71,6 +75,7 @@ class threaded_host final : public service_host {
   std::shared_ptr<const node_lifecycle> lifecycle_;
   std::shared_ptr<const thread_clock> clock_;
   const std::shared_ptr<simulated_work> work_;  // null outside of simulations
+  fault_agent* const agent_ = fault_agent::of_this_process();
   const std::shared_ptr<watchdog> watch_;
   request_id_generator ids_;
   const std::uint64_t entropy_;

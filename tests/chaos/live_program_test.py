@@ -51,9 +51,10 @@ sometimes: [restart]
                     self.assertRegex(output, r"restarts\n  ! [^\n]*no member is ever missed\n(?!  !)")
 
     def test_is_inconclusive_live_if_a_fault_needs_the_simulator(self):
-        code, output, _ = play("run", "time: {before: 1s, during: 1s, after: 2s}\nfaults: [{fault: hang}]")
+        code, output, _ = play("run", "time: {before: 1s, during: 1s, after: 2s}\nfaults: [{fault: hang}, {fault: clock_jump}]")
         self.assertEqual(code, 3, output)
         self.assertIn("live, only these have an effect", output)
+        self.assertIn("live, hang happens only to isolated workers", output)
 
     def test_is_rejected_with_a_wrong_key_or_a_database_on_another_machine(self):
         for setting, words in (("no.such=1", "no.such"), ("store.postgresql=host=db.invalid", "on this machine")):

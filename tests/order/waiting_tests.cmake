@@ -11,4 +11,5 @@ endif()
 set_tests_properties(
   jobs.commands operations.demo alerts.channels cluster.faults kafka.feed_test operations.cluster_port operations.on_call released.state
   chaos.a_program_plays_its_scenarios_on_real_processes detection.topic_test pipeline.the_example_scores_a_topic
+  chaos.check_tests_the_programs_of_users
   PROPERTIES PROCESSORS 1)

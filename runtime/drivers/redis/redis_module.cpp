@@ -8,6 +8,8 @@
 #include <stdexcept>
 #include <utility>
 
+#include "runtime/shared/confinement.hpp"
+
 namespace troupe {
 
 namespace {
@@ -16,11 +18,11 @@ class redis_connector final : public node_module {
  public:
   explicit redis_connector(const module_context& node) {
     node.parts.interceptors->connect_cache =
-        [is_simulated = node.parts.is_simulated,
+        [is_under_test = is_confined(node.parts),
          server = cache::redis_options_of(node.parts.settings.cache,
                                           node.settings<cache::redis_settings>())](
             const std::string& key_prefix) -> std::unique_ptr<store_io> {
-      if (is_simulated) return nullptr;
+      if (is_under_test) return nullptr;
       cache::redis_options connection = server;
       connection.key_prefix = key_prefix;
       return cache::make_redis_io(std::move(connection));

@@ -12,6 +12,7 @@
 #include "runtime/drivers/store/shared_state.hpp"
 #include "runtime/drivers/store/store_data.hpp"
 #include "runtime/node/node_context.hpp"
+#include "runtime/service/fault_agent.hpp"
 
 namespace troupe::store {
 namespace {
@@ -101,6 +102,9 @@ store_module::store_module(const module_context& node)
                  std::chrono::milliseconds(1);
         },
         [simulated](const std::function<void()>& call) { return simulated->use(call); }};
+  } else if (detail::fault_agent* const agent = detail::fault_agent::of_this_process()) {
+    implementation()->simulated.use =
+        std::bind_front(&detail::fault_agent::use_store, agent, settings().timeout);
   }
   if (!node.parts.is_simulated && !is_worker_process()) {
     crash_note_ =

@@ -7,6 +7,7 @@
 #include "runtime/modules/alerts/channel_sender.hpp"
 #include "runtime/modules/alerts/node_rules.hpp"
 #include "runtime/modules/alerts/rule_settings.hpp"
+#include "runtime/shared/confinement.hpp"
 
 namespace troupe::alerts {
 
@@ -80,7 +81,7 @@ alerts_parts::alerts_parts(const module_context& context)
       seed(node.seed()),
       is_configured(settings.enabled && !(settings.rules.empty() && settings.channels.empty())) {
   if (settings.enabled) {
-    for (channel& target : valid_or_throw(channels_in(settings, node.parts.is_simulated))) {
+    for (channel& target : valid_or_throw(channels_in(settings, is_confined(node.parts)))) {
       target.route.cluster = node.parts.settings.cluster.name;
       channels.emplace_back(std::move(target));
     }

@@ -7,6 +7,7 @@
 #include "runtime/modules/kafka/feeds.hpp"
 #include "runtime/modules/kafka/group_member.hpp"
 #include "runtime/modules/kafka/publisher.hpp"
+#include "runtime/shared/confinement.hpp"
 
 namespace troupe::kafka {
 namespace {
@@ -155,7 +156,7 @@ class feeds_module final : public node_module, public kafka_handle, public parti
     check_topic(options.dead_letter_topic);
     if (options.topic == options.dead_letter_topic)
       throw std::invalid_argument("a sink and its dead letters need two different topics");
-    if (parts_.is_simulated && !replaced_) {
+    if (is_confined(parts_) && !replaced_) {
       return sink_function<std::string>([](const std::string&) {
         return error{errc::bad_config, "a simulation has no brokers: use replaced_kafka_module"};
       });
@@ -167,7 +168,7 @@ class feeds_module final : public node_module, public kafka_handle, public parti
   }
 
   void add_services(group& services) override {
-    if (parts_.is_simulated && !replaced_) return;
+    if (is_confined(parts_) && !replaced_) return;
     const auto starter =
         add_on_demand(services, "kafka_starter",
                       [this](const named_feed& feed) {
@@ -261,7 +262,7 @@ class feeds_module final : public node_module, public kafka_handle, public parti
   }
 
   [[nodiscard]] bool has_records(const std::string& topic) const {
-    return replaced_ ? replaced_->sources.contains(topic) : !parts_.is_simulated;
+    return replaced_ ? replaced_->sources.contains(topic) : !is_confined(parts_);
   }
   // The rest of the node's time is left to its other requests.
   [[nodiscard]] duration drain_time() const {
@@ -269,7 +270,7 @@ class feeds_module final : public node_module, public kafka_handle, public parti
   }
 
   void connect(topic_link& link) const {
-    if (!replaced_ && !parts_.is_simulated) {
+    if (!replaced_ && !is_confined(parts_)) {
       link.connection = properties_of(parts_.settings.of<kafka_settings>());
       check_client(RD_KAFKA_PRODUCER, publisher::layers_of(link));
       if (!is_sink(link)) check_client(RD_KAFKA_CONSUMER, group_member::layers_of(link));

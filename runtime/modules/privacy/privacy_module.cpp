@@ -10,6 +10,7 @@
 #include "runtime/modules/privacy/operations.hpp"
 #include "runtime/modules/privacy/order_follower.hpp"
 #include "runtime/modules/privacy/row_changes.hpp"
+#include "runtime/shared/confinement.hpp"
 
 namespace troupe::privacy {
 namespace {
@@ -23,7 +24,7 @@ class privacy_node final : public node_module, public personal_data_holder {
   explicit privacy_node(const module_context& node)
       : node_(node),
         database_(node.find<durable_store>()),
-        data_(node.parts.settings, node.declarations(), node.parts.is_simulated,
+        data_(node.parts.settings, node.declarations(), is_confined(node.parts),
               key_warning_in(node.parts.log)),
         settings_(node.parts.settings) {
     // The node of `jobs run` has only the declarations of most modules, and keeps nothing.

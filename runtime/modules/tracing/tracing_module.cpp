@@ -12,6 +12,7 @@
 #include "runtime/modules/tracing/cluster_events.hpp"
 #include "runtime/modules/tracing/trace_keepers.hpp"
 #include "runtime/modules/tracing/trace_routes.hpp"
+#include "runtime/shared/confinement.hpp"
 
 namespace troupe::tracing {
 
@@ -167,9 +168,9 @@ class tracing_module final : public node_module,
 
  private:
   [[nodiscard]] tracing_setup setup_of(tracing_settings settings) const {
-    if (parts_.is_simulated) settings.endpoint.clear();
+    if (is_confined(parts_)) settings.endpoint.clear();
     const auto variable = [this](const std::string& name) -> std::string {
-      const char* const value = parts_.is_simulated ? nullptr : secure_getenv(name.c_str());
+      const char* const value = is_confined(parts_) ? nullptr : secure_getenv(name.c_str());
       return value != nullptr ? value : "";
     };
     return make_setup(settings, variable, connect_by_grpc_);

@@ -26,6 +26,16 @@ any_result outcome_in(const isolation::frame& arrived, const codec& type) {
 
 }  // namespace
 
+std::shared_ptr<live_seam> process_requests::make_seam() const {
+  fault_agent* const agent = fault_agent::of_this_process();
+  if (agent == nullptr) return nullptr;
+  return agent->seam_of(queue_.path, [slot = fault_](process_fault defect) {
+    if (defect == process_fault::leak && !slot->has_memory_limit) return false;
+    slot->next = defect;
+    return true;
+  });
+}
+
 bool process_requests::take() {
   const bool has_any = !queue_.taken.empty();
   std::ranges::move(queue_.taken, std::back_inserter(waiting_));
@@ -34,7 +44,7 @@ bool process_requests::take() {
 }
 
 void process_requests::write(time_point now) {
-  for (; !waiting_.empty() && unsent_.size() < max_unsent_bytes; waiting_.pop_front()) {
+  for (; has_waiting() && unsent_.size() < max_unsent_bytes; waiting_.pop_front()) {
     const std::uint64_t first = last_number_ + 1;
     open_attempt added{std::move(waiting_.front())};
     error problem;
@@ -81,6 +91,13 @@ error process_requests::write_request(const service_job& job, open_attempt& adde
       .context = isolation::context_of(job.deadline, job.id, job.trace, attributes),
       .payload = *payload,
       .is_cancellable = attributes.cancel.stop_possible()};
+  if (seam_) {
+    const live_seam::request_fault injected = seam_->next_fault(job);
+    if (injected.failure) return injected.failure;
+    message.fault = injected.defect;
+    pause_ = std::max(pause_, injected.delay);
+    is_paused_ = is_paused_ || pause_ > duration{0};
+  }
   if (fault_->next != process_fault::none)
     message.fault = fault_->next.exchange(process_fault::none);
   isolation::append_frame(unsent_, ++last_number_, message);
@@ -140,6 +157,7 @@ void process_requests::expire(const isolation::child_status& status, time_point 
 
 isolation::child_watch::sample process_requests::sample(isolation::child_status status) const {
   if (status == isolation::child_status{}) status.running = oldest();  // It does not use its page.
+  if (is_paused_) status.running = oldest();
   isolation::child_watch::sample out{
       .status = status,
       .has_unbegun_request = !open_.empty() && open_.rbegin()->first > status.begun};

@@ -10,6 +10,7 @@
 
 #include "runtime/isolation/child_watch.hpp"
 #include "runtime/service/dispatcher.hpp"
+#include "runtime/service/fault_agent.hpp"
 #include "runtime/service/process/process_relay.hpp"
 
 namespace troupe::detail {
@@ -27,6 +28,10 @@ class process_requests {
   bool take();
   /// Writes waiting attempts while little is unsent.
   void write(time_point now);
+  /// A chaos test makes a request slow by a pause of the process. Returns the time for which it must stand still,
+  /// once, and before it gets what was written. Until `note_resumed` it counts as running that request.
+  [[nodiscard]] duration take_pause() noexcept { return std::exchange(pause_, {}); }
+  void note_resumed() noexcept { is_paused_ = false; }
   /// Takes a response or an error. Throws isolation::protocol_error.
   void answer(const isolation::frame& arrived);
   /// Ends the requests that the process has begun, has left open, and has not answered by their deadline.
@@ -42,7 +47,10 @@ class process_requests {
   [[nodiscard]] log_context ids_of(std::uint64_t number) const;
   [[nodiscard]] std::uint64_t oldest() const { return open_.empty() ? 0 : open_.begin()->first; }
   [[nodiscard]] std::size_t size() const noexcept { return open_.size() + waiting_.size(); }
-  [[nodiscard]] bool has_waiting() const noexcept { return !waiting_.empty(); }
+  /// Those of a slow process count only when it is free, so that each gets a pause of its own.
+  [[nodiscard]] bool has_waiting() const {
+    return !waiting_.empty() && !(seam_ && seam_->is_slow() && !open_.empty());
+  }
   [[nodiscard]] bool has_sent_any() const noexcept { return last_number_ > 0; }
 
  private:
@@ -55,6 +63,7 @@ class process_requests {
   };
   using open_table = std::map<std::uint64_t, open_attempt>;  // by the first id
 
+  [[nodiscard]] std::shared_ptr<live_seam> make_seam() const;
   void write_batch(open_attempt& added, time_point now);
   [[nodiscard]] error write_request(const service_job& job, open_attempt& added, time_point now);
   /// Also finds a batch by any of its open ids.
@@ -67,6 +76,9 @@ class process_requests {
   std::string& unsent_;
   const std::shared_ptr<process_hub::fault_slot> fault_ = service_.node.processes->faults_of(
       queue_.path, service_.options.isolation.max_memory_bytes > 0);
+  const std::shared_ptr<live_seam> seam_ = make_seam();  // null in production
+  duration pause_{0};
+  bool is_paused_ = false;
   std::deque<assigned_attempt> waiting_;
   open_table open_;
   std::uint64_t last_number_ = 0;

@@ -5,6 +5,8 @@
 #include <troupe/resilience/retry_backoff.hpp>
 #include <troupe/support/text.hpp>
 
+#include <csignal>
+
 namespace troupe::detail {
 namespace {
 
@@ -77,6 +79,15 @@ void process_worker_state::start_process() {
   }
 }
 
+void process_worker_state::pause_process(duration time) {
+  ::kill(process_->pid(), SIGSTOP);
+  const auto resume = [this] {
+    if (process_) ::kill(process_->pid(), SIGCONT);
+    requests_.note_resumed();
+  };
+  self_->delayed_send(self_, time, posted_function{resume});
+}
+
 void process_worker_state::take_turn(const std::function<void()>& step) {
   try {
     if (step) step();
@@ -106,6 +117,7 @@ void process_worker_state::exchange() {
 bool process_worker_state::write_socket() {
   const bool serves = phase_ == phase::serving;
   if (serves) requests_.write(steady_now());
+  if (const duration time = requests_.take_pause(); time > duration{0}) pause_process(time);
   if (process_ && !unsent_.empty()) {
     sent_bytes_ += process_->write(std::string_view(unsent_).substr(sent_bytes_));
     last_write_ = steady_now();

@@ -47,6 +47,7 @@ class process_worker_state {
   enum class phase : std::uint8_t { pausing, starting, serving, ending, ended };
 
   void start_process();
+  void pause_process(duration time);
   /// Runs `step`, and then passes on whatever is ready.
   void take_turn(const std::function<void()>& step);
   void exchange();
