@@ -31,9 +31,8 @@ known_failure_list read_known_failures(std::string_view text) {
     if (!(words >> command) || command == "check") continue;
     known_failure& failure = known.emplace_back();
     words >> failure.scenario_name >> failure.invariant >> std::quoted(failure.text);
-    for (std::string family; words >> family;) failure.families.push_back(family);
-    if (command != "simulate" || failure.invariant.empty() ||
-        !std::ranges::all_of(failure.families, find_family)) {
+    for (std::string name; words >> name;) failure.faults.push_back(name);
+    if (command != "simulate" || failure.invariant.empty()) {
       throw std::invalid_argument(
           concat({"known_failures.txt:", std::to_string(number),
                   ": expected `simulate SCENARIO INVARIANT [\"TEXT\" [FAULT...]]`"}));
@@ -72,9 +71,11 @@ std::set<std::string> remove_known_failures(const known_failure_list& known, con
   std::set<std::string> names;
   if (drawn.callers.invariants.empty()) return names;  // Other workloads have no known failure.
   for (const known_failure& failure : known) {
-    const bool has_cause = std::ranges::any_of(drawn.faults, [&](const fault_plan& plan) {
-      return std::ranges::count(failure.families, plan.family->name) > 0 &&
-             report.faults.contains(plan.name) && report.faults.at(plan.name) > 0;
+    const bool has_cause = std::ranges::any_of(report.faults, [&](const auto& fired) {
+      // The swarm numbers its short faults: "pause_2".
+      const std::string name =
+          fired.first.substr(0, fired.first.find_last_not_of("_0123456789") + 1);
+      return fired.second > 0 && std::ranges::count(failure.faults, name) > 0;
     });
     if (has_cause && remove_matches(failure, report)) names.insert(failure.scenario_name);
   }

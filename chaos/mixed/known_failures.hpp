@@ -12,8 +12,8 @@ namespace troupe::chaos {
 struct known_failure {
   std::string scenario_name;
   std::string invariant;
-  std::string text = {};                   // that its violations contain
-  std::vector<std::string> families = {};  // of the faults that cause it in a random scenario
+  std::string text = {};                 // that its violations contain
+  std::vector<std::string> faults = {};  // the names of those that cause it in a random scenario
 
   [[nodiscard]] bool matches(const violation& found) const {
     return found.invariant == invariant && found.text.find(text) != std::string::npos;

@@ -26,7 +26,8 @@ struct lasting_fault {
 
 constexpr auto lasting_faults = std::to_array<lasting_fault>({
     {"sick_worker, target: '*/service/workers/*'", "service", 1, 0.75},
-    {"sick_worker, delay: 2s, target: '*/service/workers/*'", "service", 1, 0.75},
+    {"sick_worker, name: slow_worker, delay: 2s, target: '*/service/workers/*'", "service", 1,
+     0.75},
     {"poison_request, how: hang, target: '*/service/workers/*'", "service", 1, 0.75},
     {"poison_request, target: '*/batches/workers/*'", "batches", 1, 1},
     {"poison_request, target: '*/booking/workers/*'", "booking", 3, 0},

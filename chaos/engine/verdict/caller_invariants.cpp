@@ -78,25 +78,28 @@ caller_verdict check_goodput(const caller_view& run) {
               requests.size(), as_seconds(span.end - span.begin), possible, expected)}};
 }
 
+// The calm phases are counted apart, so that they do not dilute the failures under a fault.
 caller_verdict check_innocents(const caller_view& run) {
-  const bool lacks_capacity = run.lacks_capacity();
-  const auto meets_faults = [&](const request_record* request) {
-    return run.fault_span().overlaps(*request);
-  };
-  request_list requests = run.innocents();
-  std::erase_if(requests, [&](const request_record* request) {
-    return run.is_in_grace(*request) || (lacks_capacity && meets_faults(request));
-  });
+  request_list disturbed;
+  request_list calm;
+  for (const request_record* request : run.innocents()) {
+    if (!run.is_in_grace(*request))
+      (run.fault_span().overlaps(*request) ? disturbed : calm).push_back(request);
+  }
   caller_verdict verdict;
-  report_failures(run, requests, "innocent requests", verdict);
+  if (!run.lacks_capacity()) {
+    report_failures(run, disturbed, "innocent requests", verdict);
+    if (disturbed.empty() || disturbed.size() + calm.size() < min_evaluated)
+      verdict.missing_data =
+          "too few innocent requests came outside of the grace time; let the faults last longer";
+  } else if (!has_owed_items(run) &&
+             std::ranges::count(run.played.callers.invariants, "goodput") == 0) {
+    verdict.missing_data = "any request may fail beyond the capacity that is left; add goodput";
+  }
+  report_failures(run, calm, "innocent requests before or after the faults", verdict);
   report_items(
       run, "are dead letters through no fault of their own",
       [](const item_record& item) { return is_owed(item) && item.dead_letter; }, verdict);
-  if (has_owed_items(run)) return verdict;
-  if (requests.size() < min_evaluated ||
-      (!lacks_capacity && std::ranges::none_of(requests, meets_faults)))
-    verdict.missing_data =
-        "too few innocent requests came outside of the grace time; let the faults last longer";
   return verdict;
 }
 

@@ -4,6 +4,22 @@
 #include <span>
 
 namespace troupe::chaos {
+namespace {
+
+constexpr duration probe_margin = std::chrono::seconds(1);
+
+// What clients do is no reason for a node to become unready.
+bool harms_node(const scenario& played, const event_record& event) {
+  using kind = event_record::event_kind;
+  if (event.kind != kind::fault)
+    return event.kind == kind::node_down || event.kind == kind::node_stopping;
+  return std::ranges::none_of(played.faults, [&](const fault_plan& plan) {
+    return plan.name == event.text &&
+           (plan.family->name == "overload" || plan.family->name == "impatient_caller");
+  });
+}
+
+}  // namespace
 
 caller_view::caller_view(const scenario& run, const run_history& recorded, const run_phases& times)
     : played(run), history(recorded), phases(times) {
@@ -12,6 +28,7 @@ caller_view::caller_view(const scenario& run, const run_history& recorded, const
   std::set<std::string> without_effect;
   for (const event_record& event : history.events) {
     if (event.time < phases.disturbed || event.time > phases.end) continue;
+    if (harms_node(played, event)) first_harm_.try_emplace(event.node, event.time);
     switch (event.kind) {
       case kind::fault_on:
         without_effect.insert(event.text);
@@ -40,19 +57,20 @@ request_list caller_view::innocents(time_span span) const {
 }
 
 bool caller_view::is_misdirected(const request_record& request) const {
+  const auto harm = first_harm_.find(request.node);
+  if (harm == first_harm_.end() || harm->second > request.deadline + probe_margin) return false;
   return probes_.contains(request.node) && !was_ready(request.node, request) &&
          std::ranges::any_of(probes_,
                              [&](const auto& other) { return was_ready(other.first, request); });
 }
 
 bool caller_view::was_ready(std::uint32_t node, const request_record& request) const {
-  constexpr duration margin = std::chrono::seconds(1);
   if (!probes_.contains(node)) return false;
   const std::vector<readiness_record>& probes = probes_.at(node);
-  const auto first =
-      std::ranges::lower_bound(probes, request.intended - margin, {}, &readiness_record::time);
-  const auto last =
-      std::ranges::upper_bound(probes, request.deadline + margin, {}, &readiness_record::time);
+  const auto first = std::ranges::lower_bound(probes, request.intended - probe_margin, {},
+                                              &readiness_record::time);
+  const auto last = std::ranges::upper_bound(probes, request.deadline + probe_margin, {},
+                                             &readiness_record::time);
   return first != last && std::ranges::all_of(first, last, &readiness_record::ready);
 }
 

@@ -24,7 +24,7 @@ class caller_view {
   caller_view(const scenario& run, const run_history& recorded, const run_phases& times);
 
   /// Those that began in this span and are not at fault themselves, and that a load balancer would not have sent to
-  /// another node.
+  /// another node because theirs was harmed and not ready.
   [[nodiscard]] request_list innocents(time_span span = {time_point::min(),
                                                          time_point::max()}) const;
   /// Whether the node said so at each probe from a second before the request to a second after its deadline.
@@ -51,6 +51,7 @@ class caller_view {
 
   std::map<std::uint32_t, std::vector<readiness_record>> probes_;  // by node
   std::vector<time_point> changes_;                                // sorted
+  std::map<std::uint32_t, time_point> first_harm_;  // by node: the effect of a fault, or its end
   std::optional<time_span> faults_;
 };
 

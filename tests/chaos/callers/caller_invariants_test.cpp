@@ -85,9 +85,9 @@ TEST_F(caller_invariants,
 
 TEST_F(caller_invariants, only_requests_that_are_at_fault_may_fail_beyond_the_tolerance) {
   fail(150, 3);
-  played.callers.tolerance = 0.01;
+  played.callers.tolerance = 0.03;  // of the 101 that meet the fault
   EXPECT_EQ(check("innocents_succeed"), "holds");
-  played.callers.tolerance = 0.0099;
+  played.callers.tolerance = 0.029;
   EXPECT_EQ(check("innocents_succeed"), "violated");
   played.callers.tolerance = 0;
   history.requests[150].impatient = history.requests[151].poisoned = true;
@@ -107,6 +107,7 @@ TEST_F(caller_invariants, the_grace_time_follows_the_first_effect_of_a_fault_and
   fail(130);
   EXPECT_EQ(check("innocents_succeed"), "violated");
   played.callers.grace = 10s;
+  ledger.accept("order 1");
   EXPECT_EQ(check("innocents_succeed"), "undecided");
 }
 
@@ -115,6 +116,8 @@ TEST_F(caller_invariants, requests_beyond_the_capacity_may_fail_but_no_item) {
   played.callers.capacity = 10;
   EXPECT_EQ(check("innocents_succeed"), "violated");
   played.callers.capacity = 9.9;
+  EXPECT_EQ(check("innocents_succeed"), "undecided");
+  played.callers.invariants = {"goodput"};
   EXPECT_EQ(check("innocents_succeed"), "holds");
   ledger.accept("order 1");
   ledger.dead_letter("order 1", "too late");
@@ -125,7 +128,7 @@ TEST_F(caller_invariants, requests_beyond_the_capacity_may_fail_but_no_item) {
   EXPECT_EQ(check("innocents_succeed"), "holds");
 }
 
-TEST_F(caller_invariants, an_unready_node_may_fail_requests_only_while_another_is_ready) {
+TEST_F(caller_invariants, an_unready_node_may_fail_requests_only_if_harmed_and_another_is_ready) {
   fail(100, 100);
   probe(1, 10s, 20s);
   EXPECT_EQ(check("innocents_succeed"), "violated");
@@ -133,6 +136,14 @@ TEST_F(caller_invariants, an_unready_node_may_fail_requests_only_while_another_i
   probe(2);
   history.requests[150].node = 2;
   history.requests[150].code = errc::none;
+  EXPECT_EQ(check("innocents_succeed"), "violated");
+  record(kind::fault, 10s);
+  EXPECT_EQ(check("innocents_succeed"), "holds");
+  fault_plan& clients = played.faults.emplace_back();
+  clients.name = "fault";
+  clients.family = find_family("impatient_caller");
+  EXPECT_EQ(check("innocents_succeed"), "violated");
+  record(kind::node_down, 10s);
   EXPECT_EQ(check("innocents_succeed"), "holds");
 }
 
