@@ -26,7 +26,8 @@ constexpr duration quota_deadline = 5s;        // for the items of its other key
 
 struct costly_work {
   document operator()(const document& request, call_context& context) const {
-    context.simulated_cost(cost);
+    context.simulated_cost(cost +
+                           context.random().between(100us, 500us));  // A real sleep ends that late.
     if (is_simulated) return request;
     // The worker is `blocking` or isolated. It stands for work that ends when it is told to stop.
     std::mutex unshared;

@@ -6,14 +6,17 @@ import json
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from statistics import mean
 
 MAX_DIFFERENCE = 10  # percentage points
+SEEDS = (1, 2, 3)  # Single runs of the slow stage differ by several points in either world.
 SCENARIOS = {"mixed_slow_stage": "items", "mixed_overload": "requests", "mixed_sick_worker": "requests"}
 
 
-def successes(program: str, command: str, scenario: str) -> float:
+def successes(program: str, command: str, scenario: str, seed: int) -> float:
     """The percentage of the accepted items with one effect, or of the good requests while the faults last."""
-    run = subprocess.run([program, command, scenario, "--json"], capture_output=True, text=True, timeout=600, check=False)
+    run = subprocess.run([program, command, scenario, "--json", "--seed", str(seed)],
+                         capture_output=True, text=True, timeout=600, check=False)
     if run.returncode not in (0, 1):  # A violation does not matter here.
         sys.exit(f"{command} {scenario} ended with {run.returncode}:\n{run.stdout}{run.stderr}")
     report = json.loads(run.stdout)
@@ -25,11 +28,12 @@ def successes(program: str, command: str, scenario: str) -> float:
 
 
 def main(program: str) -> int:
-    with ThreadPoolExecutor() as pool:  # The workers sleep, so the runs hardly compete.
-        live = list(pool.map(lambda scenario: successes(program, "run", scenario), SCENARIOS))
+    with ThreadPoolExecutor(4) as pool:  # The workers sleep, so the runs hardly compete.
+        live = {name: [pool.submit(successes, program, "run", name, seed) for seed in SEEDS] for name in SCENARIOS}
     failed = False
-    for scenario, real in zip(SCENARIOS, live):
-        simulated = successes(program, "simulate", scenario)
+    for scenario, runs in live.items():
+        real = mean(run.result() for run in runs)
+        simulated = mean(successes(program, "simulate", scenario, seed) for seed in SEEDS)
         differs = abs(simulated - real) > MAX_DIFFERENCE
         failed |= differs
         print("FAIL" if differs else "PASS",
