@@ -63,8 +63,8 @@ void flow::advance(time_point now) {
     counts.held_seconds += seconds * static_cast<double>(counts.open);
     stages_[culprit].counts.held_seconds += seconds * static_cast<double>(counts.waiting);
   }
-  for (; !pauses_.empty() && pauses_.top().first <= now; pauses_.pop()) {
-    const std::uint32_t index = pauses_.top().second;
+  for (; !pauses_.empty() && pauses_.top().time <= now; pauses_.pop()) {
+    const std::uint32_t index = pauses_.top().piece;
     push(stages_[pieces_[index].stage].ready, index);
   }
 }
@@ -86,7 +86,7 @@ void flow::fail_overdue() {
 
 time_point flow::next_due() const {
   if (under_way_ == 0) return time_point::max();
-  return pauses_.empty() ? next_overdue_ : std::min(next_overdue_, pauses_.top().first);
+  return pauses_.empty() ? next_overdue_ : std::min(next_overdue_, pauses_.top().time);
 }
 
 std::optional<flow_call> flow::next_call() {
@@ -178,7 +178,7 @@ void flow::discard_waiting(const std::function<bool(std::uint32_t item)>& is_unw
   for (auto& [key, state] : keys_) std::ranges::for_each(state.lanes, sift_lane);
   for (stage_state& stage : stages_) sift(stage.ready, true);
   for (auto rest = std::exchange(pauses_, {}); !rest.empty(); rest.pop()) {
-    if (!discards(rest.top().second, true)) pauses_.push(rest.top());
+    if (!discards(rest.top().piece, true)) pauses_.push(rest.top());
   }
 }
 
@@ -203,7 +203,8 @@ void flow::pause(std::uint32_t index, duration min_pause) {
   failed.pause = std::min(std::max(2 * failed.pause, rules.pause), rules.max_pause);
   const time_point end =
       now() + std::max(failed.pause, std::min<duration>(min_pause, std::chrono::minutes(1)));
-  pauses_.emplace(failed.failure ? end : std::min(end, items_[failed.item].deadline), index);
+  pauses_.push(
+      {failed.failure ? end : std::min(end, items_[failed.item].deadline), ++pause_count_, index});
   --counts.open;
   ++counts.waiting;
   ++counts.retries;

@@ -158,7 +158,13 @@ class flow {
     piece_queue ready = {};
     stage_counts counts = {};
   };
-  using pause_end = std::pair<time_point, std::uint32_t>;
+  struct pause_end {
+    time_point time;
+    // Pauses that end together keep their order. So virtual time, in which many do, retries as real time does.
+    std::uint64_t number = 0;
+    std::uint32_t piece = 0;
+    auto operator<=>(const pause_end&) const = default;
+  };
 
   [[nodiscard]] time_point now() const { return now_.value_or(time_point()); }
   [[nodiscard]] std::optional<std::uint32_t> open_next();
@@ -186,6 +192,7 @@ class flow {
   piece_queue free_pieces_;
   std::unordered_map<std::string, key_state> keys_;
   std::priority_queue<pause_end, std::vector<pause_end>, std::greater<>> pauses_;
+  std::uint64_t pause_count_ = 0;
   time_point next_overdue_ = time_point::max();  // No open call is overdue earlier.
   std::uint32_t calls_ = 0;
   std::optional<time_point> now_;

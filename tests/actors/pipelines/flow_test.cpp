@@ -44,6 +44,17 @@ TEST(flow, keeps_a_key_waiting_through_a_pause_and_lets_other_keys_pass) {
   EXPECT_EQ(items.next_call().value().item, 1U);
 }
 
+TEST(flow, retries_in_the_order_of_the_failures_if_pauses_end_together) {
+  flow items(9, {{.is_ordered = true}});
+  items.advance({});
+  for (const char* key : {"a", "b"}) static_cast<void>(items.admit(nullptr, key));
+  const flow_call first = items.next_call().value();
+  items.fail(items.next_call().value().ticket, {errc::unavailable, "", 1s});
+  items.fail(first.ticket, {errc::unavailable, "", 1s});
+  items.advance(time_point(1s));
+  EXPECT_EQ(items.next_call().value().item, 1U);
+}
+
 TEST(flow, makes_a_dead_letter_at_the_last_attempt_and_counts_no_rejection) {
   flow items(9, {{.attempts = 2, .max_pause = 30ms}});
   time_point now;
