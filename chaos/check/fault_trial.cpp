@@ -127,7 +127,11 @@ std::string doubt_about(const scenario& played, const run_history& history,
     return fmt::format(
         "{} calls failed before any fault: the service is unsteady, or its deadline too short",
         early);
-  if (played.has_fault({"overload"}) &&
+  const auto exceeds_capacity = [&](const fault_plan& plan) {
+    return plan.family->name == "overload" &&
+           plan.settings.number("factor") * played.load.rate > played.callers.capacity;
+  };
+  if (std::ranges::any_of(played.faults, exceeds_capacity) &&
       std::ranges::count(played.callers.invariants, "goodput") > 0 &&
       std::ranges::all_of(history.requests, &request_record::good))
     return "each call succeeded, so the harness has not overloaded the service; try fewer workers "
@@ -156,7 +160,8 @@ fault_outcome play_on_program(const checked_program& program, const service_prof
   }
   if (const std::string doubt = doubt_about(played, run.history, run.report.phases);
       !doubt.empty()) {
-    outcome.report.verdict = run_verdict::inconclusive;
+    // No slow machine explains a node that has ended by itself.
+    if (run.history.unexpected_ends.empty()) outcome.report.verdict = run_verdict::inconclusive;
     outcome.report.reasons.insert(outcome.report.reasons.begin(), doubt);
   }
   return outcome;

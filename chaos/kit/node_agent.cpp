@@ -5,6 +5,9 @@
 
 #include <nlohmann/json.hpp>
 
+#include <csignal>
+#include <stdexcept>
+
 namespace troupe::chaos {
 namespace {
 
@@ -39,8 +42,7 @@ void node_agent::accept(const nlohmann::json& message) {
   const std::string type = message.at("type");
   const std::string path = message.value("path", "");
   if (type == "actors") return note_actors(message.at("actors"));
-  if (type == "listening")
-    return node_.note_url(concat({"http://127.0.0.1:", message.at("port").dump()}));
+  if (type == "listening") return note_listening(message.at("port"));
   if (type == "sick") return on_sick_request_.at(path)();
   if (type == "planted" && message.at("defect").get<process_fault>() != process_fault::none)
     return on_planted_.at(path)();
@@ -53,6 +55,15 @@ void node_agent::accept(const nlohmann::json& message) {
       response["delay"] = delay->count();
     send(response);
   }
+}
+
+// Each node below the program finds the same harness. One that has ended was only a step of a script.
+void node_agent::note_listening(std::uint16_t port) {
+  const pid_t earlier = std::exchange(listening_process_, link_->process());
+  if (earlier > 0 && !node_.url().empty() && ::kill(earlier, 0) == 0)
+    throw std::runtime_error(
+        "the program starts more than one node; let it start one, and use --nodes");
+  node_.note_url(concat({"http://127.0.0.1:", std::to_string(port)}));
 }
 
 void node_agent::note_actors(const nlohmann::json& running) {

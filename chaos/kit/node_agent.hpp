@@ -65,6 +65,7 @@ class node_agent {
  private:
   void send(const nlohmann::json& message);
   void accept(const nlohmann::json& message);
+  void note_listening(std::uint16_t port);
   void note_actors(const nlohmann::json& running);
   [[nodiscard]] std::optional<process_defect> decide_poison(const nlohmann::json& question);
 
@@ -73,6 +74,7 @@ class node_agent {
   child_node& node_;
   live_poison& poison_;
   std::shared_ptr<loopback::connection> link_;
+  pid_t listening_process_ = 0;
   std::map<std::string, running_actor> actors_;
   std::map<std::string, reported_service> services_;
   std::map<std::string, std::function<void()>> on_planted_;  // by path

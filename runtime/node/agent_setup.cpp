@@ -61,9 +61,10 @@ void cut_off_from_production(const std::vector<config_key>& keys, options& setti
         &settings.chaos.key_file}) {
     text->clear();
   }
-  for (const char* name : {"llm.url", "detection.netflow"}) {
+  for (const auto& [name, off] : agent_setup::key_values{
+           {"llm.url", ""}, {"detection.netflow", ""}, {"detection.logs", "[]"}}) {
     if (std::ranges::count(keys, name, &config_key::name) > 0)
-      override_keys(keys, {{name, ""}}, settings);
+      override_keys(keys, {{name, off}}, settings);
   }
   settings.chaos.allowed = false;
   settings.cache.tier = cache_section().tier;

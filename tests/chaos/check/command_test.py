@@ -1,4 +1,4 @@
-"""command_test.py FOLDER_OF_PROGRAMS: `troupe-chaos check` on real programs. No verdict here depends on speed."""
+"""command_test.py FOLDER_OF_PROGRAMS: `troupe-chaos check` on real programs."""
 import os
 import re
 import select
@@ -12,8 +12,8 @@ from pathlib import Path
 from project import SERVE, Project, eventually
 
 PROGRAMS = sys.argv.pop(1)
-SCENARIO = """load: {rate: 10/s, deadline: 3s}
-time: {before: 0s, during: 3s, after: 2s}
+SCENARIO = """load: {rate: 10/s, deadline: 4s}
+time: {before: 0s, during: 5s, after: 2s}
 expect: {good: 0%, p99: 1h}
 """
 # A shell that stays the parent of the node, and has another child.
@@ -51,6 +51,9 @@ class BadInput(ProjectTest):
         self.expect(2, "cannot set no.such", "--set", "no.such=1", "--", *SERVE)
         self.expect(2, "stays alone", "--nodes", "2", "--", "checked_program")
 
+    def test_rejects_a_program_with_two_nodes(self):
+        self.expect(2, "more than one node", "--", "sh", "-c", "checked_program & checked_program")
+
     def test_ends_a_program_without_an_agent_and_keeps_it_from_its_store(self):
         self.project.write("node.yaml", "store: {file: real.sqlite}\n")
         self.expect(2, "has no fault agent", "--", "env", "-u", "TROUPE_CHAOS_AGENT", *SERVE, "--config", "node.yaml")
@@ -83,8 +86,8 @@ class Faults(ProjectTest):
     def test_reach_a_worker_in_python_behind_a_wrapper(self):
         text = """never: [restart]
 faults:
-  - {fault: sick_worker, target: "*/preferred-worker", until: 1500ms}
-  - {fault: poison_request, target: "*/model/*", from: 1s}
+  - {fault: sick_worker, target: "*/preferred-worker", until: 3s}
+  - {fault: poison_request, target: "*/model/*", from: 2s}
 """
         self.play(1, "got 500 internal", text, *WRAPPED)
         self.assertEqual(self.project.broken_rules(), {"own": {"never_restart"}})

@@ -3,7 +3,6 @@
 Exactly the lines `check ...` of chaos/known_failures.txt must fail, and each setting that is advised must help.
 """
 import sys
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from project import SERVE, Project
@@ -26,8 +25,7 @@ def failures_of(arguments):
 
 def main():
     known = {tuple(line.split()[1:3]) for line in KNOWN_FAILURES.read_text().splitlines() if line.startswith("check ")}
-    with ThreadPoolExecutor() as pool:
-        found = set().union(*pool.map(failures_of, CHECKS))
+    found = set().union(*map(failures_of, CHECKS))
     for name, rule in sorted(found - known):
         print(f"{name} breaks {rule}, which is no known failure")
     for name, rule in sorted(known - found):
