@@ -110,6 +110,24 @@ void find_service(const process_world& world, service_profile& profile) {
   }
 }
 
+// A node accepts settings for a service that it may get later.
+void check_service_names(const process_world& world, const scenario& played) {
+  std::set<std::string> names;
+  for (const auto& [branch, options] : world.agent(1).services()) {
+    const std::string name = branch.substr(branch.rfind('/') + 1);
+    names.insert(name.substr(0, name.find('@')));
+  }
+  for (const auto& setting : played.overrides) {
+    const std::string& key = setting.first;
+    const auto is_named = [&](const std::string& name) {
+      return key.starts_with(concat({"services.", name, "."}));
+    };
+    if (key.starts_with("services.") && std::ranges::none_of(names, is_named))
+      throw std::runtime_error(
+          fmt::format("{}: the program has no such service; it has {}", key, join(names, ", ")));
+  }
+}
+
 // More callers than workers help a service with batches or coroutines.
 void measure_capacity(started_program& running, double time_of_samples, service_profile& profile) {
   const std::chrono::seconds time(
@@ -156,6 +174,7 @@ service_profile calibrate(const checked_program& program, const scenario& played
   const std::vector<double> latencies = try_samples(running, program.samples);
   profile.samples = latencies.size();
   find_service(running.world(), profile);
+  check_service_names(running.world(), played);
   warm_up(running, profile);
   measure_capacity(running, std::accumulate(latencies.begin(), latencies.end(), 0.0), profile);
   // A queue needs more than a deadline to fill, so a long one makes each fault last long.

@@ -41,7 +41,12 @@ class sample_load final : public workload_run {
     running_.clients().watch_readiness(played_);
   }
   void stop_load() override { running_.clients().stop(); }
-  void measure(run_measurements& /*measurements*/) override { running_.clients().check_rules(); }
+  void measure(run_measurements& /*measurements*/) override {
+    running_.clients().check_rules();
+    if (!profile_.branch.empty() &&
+        std::ranges::count(played_.callers.invariants, "full_recovery") > 0)
+      await_workers();
+  }
 
   /// The requests of the faults themselves are left out.
   [[nodiscard]] std::string callers_saw(const run_result& run) const {
@@ -60,7 +65,9 @@ class sample_load final : public workload_run {
         ++counts[failures_.contains(request.number) ? failures_.at(request.number) : "no response"];
       }
     }
-    std::string text = fmt::format("{} of {} calls succeeded", latencies.size(), calls);
+    std::string text =
+        fmt::format("{} of {} {}calls succeeded", latencies.size(), calls,
+                    played_.has_fault({"impatient_caller", "poison_request"}) ? "other " : "");
     if (!latencies.empty())
       text +=
           fmt::format(" (p50 {:.0f} ms, p99 {:.0f} ms)", in_milliseconds(quantile(latencies, 0.5)),
@@ -76,6 +83,29 @@ class sample_load final : public workload_run {
   }
 
  private:
+  [[nodiscard]] std::size_t count_workers() const {
+    std::size_t count = 0;
+    for (std::uint32_t node = 1; node <= played_.nodes; ++node) {
+      for (const auto& [path, actor] : running_.world().agent(node).actors())
+        count += path.starts_with(profile_.branch + "/workers/") && !actor.is_starting ? 1U : 0U;
+    }
+    return count;
+  }
+
+  // Under a light load, callers do not notice a worker that never comes back.
+  void await_workers() {
+    run_clock& clock = running_.world().clock();
+    const time_point end =
+        clock.now() + std::chrono::seconds(5 + std::lround(2 * profile_.start_time));
+    while (count_workers() < profile_.all_workers() && clock.now() < end)
+      clock.run_until(clock.now() + std::chrono::milliseconds(100));
+    if (count_workers() >= profile_.all_workers()) return;
+    running_.world().history().violations.push_back(
+        {"full_recovery", fmt::format("only {} of {} workers run in the end; a worker must be able "
+                                      "to start with whatever a crashed one has left behind",
+                                      count_workers(), profile_.all_workers())});
+  }
+
   [[nodiscard]] http_request make_request(rng& random) const {
     const std::size_t index = random.below(profile_.samples);
     http_request sent = running_.request_of(index, random());

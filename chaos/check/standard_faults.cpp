@@ -44,7 +44,9 @@ class fault_planner {
         profile_.options.workers, profile_.capacity / profile_.nodes * profile_.deadline / 2);
     if (!profile_.branch.empty())
       out_.remedy = {setting("bulkhead.concurrent", fmt::format("{:.0f}", open))};
-    out_.advice = "Limit the rate in front of the service.";
+    out_.advice =
+        "Keep a bulkhead if more calls succeed with it, and check again on an idle machine. "
+        "Otherwise limit the rate in front of the service.";
     invariants_ = "goodput";
     grace_ = 1.5 * deadline_;
     add_fault(fmt::format("overload, factor: {:.2f}", offered / rate_), "*");
@@ -74,7 +76,7 @@ class fault_planner {
   // The samples may all be quick, so one call is made long: beyond hang_time, if the service allows such calls.
   standard_fault impatient_caller() {
     need_workers(1);
-    if (!profile_.takes_deadline) out_.obstacle = "the route has no parameter deadline_ms";
+    if (!profile_.takes_deadline) out_.obstacle = "the route has no parameter deadline_ms; add it";
     deadline_ = profile_.max_deadline;
     const double patience = std::min(0.25, deadline_ / 10);
     const bool may_block = profile_.options.is_isolated || profile_.options.is_blocking;
@@ -117,6 +119,13 @@ class fault_planner {
       out_.remedy = {setting("blocking", "true")};
     }
     out_.advice = "Add a worker, and give whatever the handler waits for a timeout.";
+    if (profile_.options.batch_size > 1) {
+      out_.remedy = {setting("isolation.max_run_time",
+                             time_text(std::max(deadline_ / 8, 2 * profile_.latency)))};
+      if (!profile_.options.is_isolated) out_.remedy.clear();
+      out_.advice =
+          "The calls in its batch wait with it. Give whatever the handler waits for a timeout.";
+    }
     add_fault("poison_request, how: hang", concat({"*/", profile_.branch, "/workers/*"}));
     return finish("One call hangs its worker. No other call may fail.",
                   time_for(20, 1.25 * deadline_ + std::min(hang_time(), 10.0) + 1));
@@ -170,7 +179,8 @@ class fault_planner {
     if (profile_.all_workers() < count)
       out_.obstacle = "the service has one worker, so no other can take its calls; give it two";
     if (profile_.branch.empty())
-      out_.obstacle = "no request to this route was seen at a worker of a service";
+      out_.obstacle =
+          "no request to this route was seen at a worker of a service; choose another --route";
   }
 
   /// Returns how long the fault lasts.

@@ -31,8 +31,8 @@ T valid_input(result<T> input) {
 duration time_option(std::string_view name, const std::string& text, duration max_time) {
   const std::optional<duration> time = parse_duration(text);
   if (time && *time >= std::chrono::milliseconds(10) && *time <= max_time) return *time;
-  throw std::runtime_error(fmt::format("{}: {} is no time from 10ms to {}", name, in_quotes(text),
-                                       duration_text(max_time)));
+  throw std::runtime_error(fmt::format("{}: {} is no time from 10ms to {}, with its unit", name,
+                                       in_quotes(text), duration_text(max_time)));
 }
 
 // Each open call has a socket.
@@ -74,8 +74,15 @@ class check_session {
   }
 
   void play_file() {
-    const scenario played =
+    scenario played =
         with_options(valid_input(load_scenario(request_.scenario_file, {program_workload()})));
+    // The defaults of a scenario would pass a total outage.
+    if (const steady_state unset; played.callers.invariants.empty() && played.good_during == 0 &&
+                                  played.steady.good == unset.good &&
+                                  played.steady.p99 == unset.p99) {
+      played.callers.invariants = {"innocents_succeed", "full_recovery"};
+      played.steady = {.good = 0, .p99 = std::chrono::hours(1)};
+    }
     if (played.load.rate > max_offered_rate)
       throw std::runtime_error(fmt::format("{}: load.rate is {:.0f}/s at most",
                                            request_.scenario_file, max_offered_rate));
@@ -130,6 +137,10 @@ class check_session {
 
   std::string find_advice(const standard_fault& planned, scenario played, fault_outcome& outcome) {
     if (planned.remedy.empty()) return "No setting helps. " + planned.advice;
+    const auto is_set = [this](const std::string& text) {
+      return std::ranges::count(request_.settings, text) > 0;
+    };
+    if (std::ranges::all_of(planned.remedy, is_set)) return planned.advice;
     const std::string flags = concat({"--set ", join(planned.remedy, " --set ")});
     if (!request_.tries_remedies) return flags + " may help; it was not tried.";
     add_overrides(played, planned.remedy);

@@ -133,7 +133,9 @@ int run(int count, char** values) {
                     .workloads = shipped_workloads()};
 
   check_request check_args;
-  const auto& check_subcommand = add_check_subcommand(program, check_args);
+  auto& check_subcommand = add_check_subcommand(program, check_args);
+  // The command then says that the dashes are missing.
+  check_subcommand.allow_extras(std::ranges::count(arguments, std::string_view("--")) == 0);
 
   simulate_request simulate_args;
   auto& simulate_subcommand =

@@ -69,7 +69,8 @@ void node_agent::note_listening(std::uint16_t port) {
 void node_agent::note_actors(const nlohmann::json& running) {
   std::map<std::string, running_actor> earlier = std::exchange(actors_, {});
   for (const auto& [path, fields] : running.items()) {
-    const running_actor& actor = actors_[path] = {fields.at("starts"), fields.at("isolated")};
+    const running_actor& actor =
+        actors_[path] = {fields.at("starts"), fields.at("isolated"), fields.at("starting")};
     if (actor.starts <= 1 || actor.starts == earlier[path].starts) continue;
     run_.recorder().add({.kind = event_record::event_kind::started,
                          .time = run_.clock().now(),

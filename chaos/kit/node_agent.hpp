@@ -38,6 +38,7 @@ class node_agent {
   struct running_actor {
     std::uint64_t starts = 0;
     bool is_isolated = false;
+    bool is_starting = false;  // Its process has sent no hello.
   };
 
   node_agent(std::uint32_t number, world& run, child_node& node, live_poison& poison)

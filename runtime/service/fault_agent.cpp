@@ -32,6 +32,7 @@ class watched_worker final : public live_seam {
   watched_worker(agent_parts& agent, std::string path, fault_agent::planter planter)
       : plant(std::move(planter)), agent_(agent), path_(std::move(path)) {}
 
+  void note_hello() override { is_starting = false; }
   [[nodiscard]] bool is_slow() const override { return sickness.load() > duration{0}; }
 
   [[nodiscard]] request_fault next_fault(const service_job& job) override {
@@ -57,6 +58,7 @@ class watched_worker final : public live_seam {
   }
 
   const fault_agent::planter plant;
+  std::atomic<bool> is_starting = plant != nullptr;
   std::atomic<duration> sickness = healthy;  // the delay of each request; 0: each fails
 
  private:
@@ -160,7 +162,9 @@ class connected_agent final : public fault_agent {
     for (const auto& [path, actor] : *all) {
       if (!caf::actor_cast<caf::actor>(actor.address)) continue;
       const std::shared_ptr<watched_worker> worker = actor.worker.lock();
-      running[path] = {{"starts", actor.starts}, {"isolated", worker && worker->plant}};
+      running[path] = {{"starts", actor.starts},
+                       {"isolated", worker && worker->plant},
+                       {"starting", worker && worker->is_starting}};
     }
     parts_.harness.send({{"type", "actors"}, {"actors", running}});
   }

@@ -19,6 +19,8 @@ class live_seam : public worker_seam {
   /// Counts as an effect. It waits for the harness if the job may be poisoned.
   [[nodiscard]] virtual request_fault next_fault(const service_job& job) = 0;
   [[nodiscard]] virtual bool is_slow() const = 0;
+  /// The process of an isolated worker has started.
+  virtual void note_hello() = 0;
 };
 
 /// Injects the faults that a chaos harness orders. It exists only in a process that the harness has started with an

@@ -51,7 +51,8 @@ sometimes: [restart]
                     self.assertRegex(output, r"restarts\n  ! [^\n]*no member is ever missed\n(?!  !)")
 
     def test_is_inconclusive_live_if_a_fault_needs_the_simulator(self):
-        code, output, _ = play("run", "time: {before: 1s, during: 1s, after: 2s}\nfaults: [{fault: hang}, {fault: clock_jump}]")
+        code, output, _ = play("run",
+                               "time: {before: 1s, during: 1s, after: 2s}\nfaults: [{fault: hang}, {fault: clock_jump}]")
         self.assertEqual(code, 3, output)
         self.assertIn("live, only these have an effect", output)
         self.assertIn("live, hang happens only to isolated workers", output)

@@ -32,6 +32,9 @@ class process_requests {
   /// once, and before it gets what was written. Until `note_resumed` it counts as running that request.
   [[nodiscard]] duration take_pause() noexcept { return std::exchange(pause_, {}); }
   void note_resumed() noexcept { is_paused_ = false; }
+  void note_hello() const {
+    if (seam_) seam_->note_hello();
+  }
   /// Takes a response or an error. Throws isolation::protocol_error.
   void answer(const isolation::frame& arrived);
   /// Ends the requests that the process has begun, has left open, and has not answered by their deadline.

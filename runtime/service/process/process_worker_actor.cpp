@@ -202,6 +202,7 @@ void process_worker_state::accept_hello(const isolation::frame& arrived) {
   if (!objection.empty()) throw isolation::protocol_error(objection);
   if (phase_ != phase::starting) return;
   has_said_hello_ = true;
+  requests_.note_hello();
   phase_ = phase::serving;
   hello_time_ = steady_now();
   service_.calls->announce(*queue_,

@@ -49,6 +49,7 @@ class BadInput(ProjectTest):
         self.expect(2, "not ready within 200ms", "--start-time", "200ms", "--", "sleep", "600")
         self.expect(2, "(?s)ended before it was ready.*other.py", "--", "troupe", "serve", "other.py:score")
         self.expect(2, "cannot set no.such", "--set", "no.such=1", "--", *SERVE)
+        self.expect(2, "no such service; it has .*model", "--set", "services.other.workers=1", "--", *SERVE)
         self.expect(2, "stays alone", "--nodes", "2", "--", "checked_program")
 
     def test_rejects_a_program_with_two_nodes(self):
@@ -59,7 +60,7 @@ class BadInput(ProjectTest):
         self.expect(2, "has no fault agent", "--", "env", "-u", "TROUPE_CHAOS_AGENT", *SERVE, "--config", "node.yaml")
 
     def test_rejects_wrong_options(self):
-        self.expect(2, "name the program")
+        self.expect(2, "name the program", *SERVE)
         self.expect(2, "overload", "--only", "overlord", "--", *SERVE)
         self.expect(2, "leaves no fault", "--only", "overload", "--skip", "overload", "--", *SERVE)
         self.expect(2, "no time from", "--deadline", "5", "--", *SERVE)
@@ -97,6 +98,18 @@ faults:
         self.project.write("samples.jsonl", "50\n")
         text = "sometimes: [node_restart]\nfaults: [{fault: poison_request}]"
         self.play(0, "(?s)/v1/services/prices: 4 workers.*got no response", text, "checked_program")
+
+    def test_fail_a_file_without_expectations_if_a_worker_never_comes_back(self):
+        self.project.write("model.py", """import os, tempfile, time
+used = os.path.join(tempfile.gettempdir(), "used")
+assert not os.path.exists(used)
+def score(request):
+    open(used, "w").close()
+    time.sleep(0.05)
+""")
+        fault = "faults: [{fault: segfault, target: '*/preferred-worker'}]"
+        self.project.write("own.yaml", SCENARIO.split("expect")[0] + fault)
+        self.expect(1, "full_recovery: only 1 of 2 workers", "--scenario", "own.yaml", "--", *SERVE, "--workers", "2")
 
     def test_take_the_store_from_keys(self):
         self.project.write("samples.jsonl", "1\n")
