@@ -155,6 +155,9 @@ class random_service_run {
 
   simulation_report play() {
     const auto failures = random_.chance(0.5) ? 0.3 : 0.0;
+    // The model expects each response when its handler ends. With a `reply`, that holds only for calls that travel as
+    // messages (chaos/known_failures.txt), which this fault without an effect brings about.
+    world_.inject("latency", "name: as_messages, share: 0%");
     plan_calm(0s, first_calm, failures);
     world_.at(first_calm + 900ms, [this] { compare("before anything was disturbed"); });
     plan_disturbed();

@@ -97,8 +97,10 @@ TEST(a_scenario, plays_discovery_unless_it_names_another_workload) {
 }
 
 TEST(a_scenario, with_an_unknown_workload_is_rejected_with_the_known_ones_and_nothing_else) {
-  EXPECT_EQ(error_of("about: x\nworkload: shop\nload: {carts: 3}\ndrills: [sale]\n"),
-            "s.yaml:2: workload: 'shop' is none of discovery, services, modules, isolated, pipelines");
+  EXPECT_EQ(
+      error_of("about: x\nworkload: shop\nload: {carts: 3}\ndrills: [sale]\n"),
+      "s.yaml:2: workload: 'shop' is none of discovery, services, modules, isolated, pipelines, "
+      "mixed");
 }
 
 TEST(a_scenario, has_only_the_load_and_the_drills_of_its_workload) {
