@@ -49,9 +49,11 @@ std::string paths_of(const std::map<std::string, bool>& routes) {
 
 [[noreturn]] void reject_route(const std::string& wanted,
                                const std::map<std::string, bool>& routes) {
+  const std::map<std::string, bool> services = routes_matching(routes, {});
   throw std::runtime_error(fmt::format(
       "the program has no route POST {}; name one with --route, or raise --start-time. It has {}",
-      wanted.empty() ? "/v1/services/NAME" : wanted, paths_of(routes)));
+      wanted.empty() ? "/v1/services/NAME" : wanted,
+      paths_of(services.empty() ? routes : services)));
 }
 
 }  // namespace
@@ -122,7 +124,7 @@ void started_program::await_route(const std::string& node, time_point end) {
     }
     const std::map<std::string, bool> services = routes_matching(all, {});
     if (!services.empty()) end = std::min(end, clock.now() + program_.start_time / 10);
-    if (clock.now() >= end) reject_route(route_, services.empty() ? all : services);
+    if (clock.now() >= end) reject_route(route_, all);
   }
 }
 

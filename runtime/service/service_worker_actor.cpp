@@ -223,7 +223,7 @@ void service_worker_state::fail(std::uint64_t key, request_id request, bool is_o
 
 bool service_worker_state::end_if_due() {
   if (!crash_ || (!open_.empty() && time_.now(self_) < drain_end_)) return false;
-  if (!seam_ || !pauses_for_cost()) self_->quit(*crash_);
+  if (!pauses_for_cost()) self_->quit(*crash_);
   return true;
 }
 

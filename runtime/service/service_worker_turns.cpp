@@ -16,6 +16,14 @@ constexpr duration max_turn_time = std::chrono::microseconds(200);
 // After this many quick responses in a row, a worker keeps the calls that it routes.
 constexpr std::uint32_t min_quick_requests = 32;
 
+// Returns how many requests the worker may begin. After a pause it only ends the turn in which that work began.
+int begin_turn(worker_queue& queue, bool has_paused) {
+  // A worker with a thread of its own must see the order to end before its next request.
+  if (!has_paused) return queue.shares_thread ? max_turn_requests : 1;
+  queue.is_free = true;
+  return 0;
+}
+
 }  // namespace
 
 // CAF would take an error without a code for a success without a value.
@@ -43,7 +51,7 @@ service_worker_state::response_target service_worker_state::target_of(
 
 // The message is urgent, so that the worker responds before it looks at what has come meanwhile.
 bool service_worker_state::pauses_for_cost() {
-  if (!seam_->owes_time()) return false;
+  if (!seam_ || !seam_->owes_time()) return false;
   queue_->is_free = false;
   if (!std::exchange(is_pausing_, true))
     self_->send<caf::message_priority::high>(self_, wake_atom::value);
@@ -51,14 +59,8 @@ bool service_worker_state::pauses_for_cost() {
 }
 
 void service_worker_state::take_turn() {
-  // A worker with a thread of its own must see the order to end before its next request.
-  int requests_left = queue_->shares_thread ? max_turn_requests : 1;
-  if (std::exchange(is_pausing_, false)) {  // It ends the turn in which the work began.
-    queue_->is_free = true;
-    requests_left = 0;
-  }
-  for (duration elapsed{0}; !end_if_due() && calls_; --requests_left) {
-    if (seam_ && pauses_for_cost()) return;
+  int requests_left = begin_turn(*queue_, std::exchange(is_pausing_, false));
+  for (duration elapsed{0}; !end_if_due() && calls_ && !pauses_for_cost(); --requests_left) {
     calls_->exchange(*queue_, !batch_.empty());
     if (batch_.empty() && !queue_->taken.empty()) {
       batch_.swap(queue_->taken);
@@ -109,7 +111,7 @@ caf::result<service_response> service_worker_state::handle_message(const service
 
 void service_worker_state::hand_in() {
   queue_->suspended.store(open_.size(), std::memory_order_relaxed);
-  if (seam_ && pauses_for_cost()) return;
+  if (pauses_for_cost()) return;
   if (!end_if_due() && !queue_->reports.empty()) take_turn();
 }
 
