@@ -184,7 +184,7 @@ class random_service_run {
       world_.at(disturbed_from, [this] { record_->starts_fail = true; });
       world_.at(disturbed_until, [this] { record_->starts_fail = false; });
     }
-    auto report = world_.run(end);
+    auto report = world_.run(end + 5s);  // The last requests wait in the queue, under `as_messages`.
     std::erase_if(report.faults, [](const auto& fault) { return fault.second == 0; });
     return report;
   }
