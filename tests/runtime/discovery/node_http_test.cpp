@@ -130,7 +130,14 @@ TEST(node_http, a_client_over_its_rate_limit_gets_429_with_retry_after) {
   detail::discovery_core runtime(settings, real_stages());
   const auto port = runtime.http_port();
   EXPECT_EQ(post(port, "", "X-Client: a\r\n").status, 200);
-  const auto refused = post(port, "", "X-Client: a\r\n");
+  // One discovery may take longer than the second in which the client regains its token.
+  const auto again = [port] { return post(port, "", "X-Client: a\r\n"); };
+  auto refused = again();
+  for (int round = 0; round < 10 && refused.status == 200; ++round) {
+    auto beside = std::async(std::launch::async, again);
+    refused = again();
+    if (refused.status == 200) refused = beside.get();
+  }
   EXPECT_EQ(refused.status, 429);
   EXPECT_EQ(refused.header("Retry-After"), "1");
   EXPECT_EQ(post(port, "", "X-Client: b\r\n").status, 200);
