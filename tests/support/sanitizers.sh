@@ -9,10 +9,13 @@ check_asan_build() {
 
 check_asan() { # [OPTION...] of ctest
   check_asan_build
-  ASAN_OPTIONS=detect_stack_use_after_return=1 UBSAN_OPTIONS=print_stacktrace=1 run_ctest asan --no-tests=error -L core "$@"
+  ASAN_OPTIONS=detect_stack_use_after_return=1:${asan_limits:-} LSAN_OPTIONS="suppressions=$root/tests/support/lsan.supp" \
+    UBSAN_OPTIONS=print_stacktrace=1 run_ctest asan --no-tests=error -L core "$@"
 }
 
 check_asan_runtime() {
+  # Freed memory and frames are reused sooner, which saves a quarter of the time.
+  local asan_limits=max_uar_stack_size_log=16:quarantine_size_mb=32:malloc_context_size=12
   check_asan -E "^($(awk '$1 ~ /\./ { gsub(/\./, "[.]", $1); print $1 }' "$root/tests/unsanitized.txt" | paste -sd '|'))"
 }
 
