@@ -8,7 +8,6 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
-#include <vector>
 
 namespace troupe::http {
 namespace {
@@ -22,24 +21,23 @@ int close_and_forget(void* sockets, curl_socket_t socket) {
   return ::close(socket);
 }
 
-bool has_local_port(curl_socket_t socket, int port) {
+int local_port_of(curl_socket_t socket) {
   static_assert(offsetof(sockaddr_in, sin_port) == offsetof(sockaddr_in6, sin6_port));
   sockaddr_in6 address{};
   socklen_t size = sizeof address;
-  return ::getsockname(socket, reinterpret_cast<sockaddr*>(&address), &size) == 0 &&
-         ntohs(address.sin6_port) == port;
+  if (::getsockname(socket, reinterpret_cast<sockaddr*>(&address), &size) != 0) return 0;
+  return ntohs(address.sin6_port);
 }
 
 // Between requests, a server of HTTP/1.1 writes only to end the connection. libcurl names the chosen
 // connection by its port alone. A wrong "yes" costs no more than that connection.
-bool is_stale_connection(const socket_set& sockets, int local_port) {
-  std::vector<pollfd> polled;
-  polled.reserve(sockets.size());
-  for (const curl_socket_t socket : sockets) polled.push_back({socket, POLLIN, 0});
-  if (::poll(polled.data(), polled.size(), 0) < 0) return true;
-  return std::ranges::any_of(polled, [&](const pollfd& entry) {
-    return entry.revents != 0 && has_local_port(entry.fd, local_port);
-  });
+bool is_stale_connection(socket_set& sockets, int local_port) {
+  for (auto& [socket, port] : sockets) {
+    if (port == 0) port = local_port_of(socket);
+    pollfd polled{socket, POLLIN, 0};
+    if (port == local_port && ::poll(&polled, 1, 0) != 0) return true;
+  }
+  return false;
 }
 
 }  // namespace
@@ -87,7 +85,7 @@ bool resend_guard::rejects_attempt() {
 int resend_guard::on_socket(void* self, curl_socket_t socket, curlsocktype) {
   auto& guard = *static_cast<resend_guard*>(self);
   if (guard.rejects_attempt()) return CURL_SOCKOPT_ERROR;
-  guard.sockets_.insert(socket);
+  guard.sockets_[socket] = 0;
   guard.has_new_connection_ = true;
   return CURL_SOCKOPT_OK;
 }

@@ -2,13 +2,14 @@
 
 #include <curl/curl.h>
 
-#include <set>
+#include <map>
 #include <string_view>
 
 namespace troupe::http {
 
-/// The sockets of one connection cache of libcurl. It must outlive that cache.
-using socket_set = std::set<curl_socket_t>;
+/// The sockets of one connection cache of libcurl, with their local ports, or 0 until these are known.
+/// It must outlive that cache.
+using socket_set = std::map<curl_socket_t, int>;
 
 /// Lets a request that is not idempotent leave at most once.
 ///
