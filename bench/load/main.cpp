@@ -10,7 +10,6 @@
 #include <troupe/load_options.hpp>
 #include "bench/load/load_report.hpp"
 #include "chaos/discovery/live/node_protocol.hpp"
-#include "chaos/live/http_client.hpp"
 #include "runtime/apps/discovery/wire/discover_body.hpp"
 #include "runtime/config/units.hpp"
 
@@ -71,15 +70,13 @@ load_target target_of(discovery_node& runtime) {
   };
 }
 
-load_target target_of(chaos::http_client& client, const std::string& url) {
-  return [&client, url](discovery_request request, answer_callback done) {
-    auto body = chaos::body_of(request);
-    const auto timeout = request.budget + std::chrono::seconds(20);
-    client.send(url + "/v1/discover", std::move(body), timeout,
-                [request = std::move(request),
-                 done = std::move(done)](const chaos::client_response& response) {
-                  done(chaos::outcome_of(response, request), response.received);
-                });
+load_target target_of(http::transfer_loop& client, const std::string& url) {
+  return [&client, url](const discovery_request& request, answer_callback done) {
+    chaos::send_discovery(client, {url}, request, request.budget + std::chrono::seconds(20),
+                          [request, done = std::move(done)](const result<http_response>& response,
+                                                            time_point received) {
+                            done(chaos::outcome_of(response, request), received);
+                          });
   };
 }
 
@@ -140,7 +137,8 @@ int load_node(const load_arguments& arguments) {
     runtime.stop();
     return report_run(arguments, plan, result);
   }
-  chaos::http_client client;
+  chaos::bypass_proxy();
+  http::transfer_loop client;
   return report_run(arguments, plan, run_load(plan, target_of(client, arguments.url), progress));
 }
 

@@ -1,6 +1,6 @@
 # The workload "discovery", in simulated and in live worlds.
 troupe_actor_library(troupe_chaos
-  SOURCES live/attached_world.cpp live/child_process_world.cpp live/live_actors.cpp
+  SOURCES live/attached_world.cpp live/live_actors.cpp
           live/live_jobs.cpp live/node_protocol.cpp live/own_process_node.cpp live/own_process_world.cpp
           live/run_live.cpp model/answer_check.cpp model/answer_model.cpp model/contents.cpp model/prediction.cpp
           random_scenarios.cpp simulator/attempt_counts.cpp simulator/compute_gate.cpp simulator/cost_table.cpp
@@ -9,6 +9,7 @@ troupe_actor_library(troupe_chaos
           simulator/simulated_stages.cpp workload.cpp world/clients.cpp world/discovery_invariants.cpp
           world/discovery_messages.cpp world/lasting_damage.cpp
   LIBRARIES troupe_chaos_live troupe_discovery troupe_wire troupe_proto nlohmann_json::nlohmann_json)
+target_link_libraries(troupe_chaos PRIVATE troupe_http_client)
 troupe_own_units(live/own_process_node.cpp simulator/cost_table.cpp)
 
 # The operator and the HTTP clients of simulations.

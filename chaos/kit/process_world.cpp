@@ -81,13 +81,11 @@ std::map<std::string, std::string> confining_variables(const std::string& folder
 // The port of a relay is free on other addresses, and stays so while its node is down.
 process_world::process_world(const scenario& played, std::uint64_t seed,
                              std::filesystem::path folder, live_program program)
-    : live_world(seed, played.nodes),
+    : child_world(seed, played.nodes,
+                  program.command.empty() ? std::filesystem::read_symlink("/proc/self/exe").string()
+                                          : program.command.front()),
       folder_(std::move(folder)),
       program_(std::move(program)),
-      environment_{*this, fault_watchdog(),
-                   program_.command.empty()
-                       ? std::filesystem::read_symlink("/proc/self/exe").string()
-                       : program_.command.front()},
       tokens_(issue_tokens(folder_ / "token")),
       has_links_(program_.command.empty() ? has_module(played.workload->modules, "cluster")
                                           : played.nodes > 1),
@@ -247,18 +245,6 @@ void process_world::start() {
   if (!try_start())
     throw std::runtime_error(
         "a node did not get ready; see its message above, or its log with --keep");
-}
-
-void process_world::stop() {
-  for (auto& [number, child] : nodes_) child.stop();
-  const time_point end = network_.now() + std::chrono::minutes(1);
-  while (actors_running() > 0 && network_.now() < end)
-    network_.run_until(network_.now() + std::chrono::milliseconds(10));
-}
-
-std::size_t process_world::actors_running() {
-  return static_cast<std::size_t>(
-      std::ranges::count_if(nodes_, [](const auto& entry) { return entry.second.is_running(); }));
 }
 
 void process_world::list_actors() {

@@ -3,7 +3,7 @@
 #include "chaos/engine/scenario/scenario.hpp"
 #include "chaos/kit/http_clients.hpp"
 #include "chaos/kit/node_agent.hpp"
-#include "chaos/live/live_world.hpp"
+#include "chaos/live/child_world.hpp"
 #include "chaos/live/loopback.hpp"
 #include "runtime/node/agent_setup.hpp"
 
@@ -19,12 +19,12 @@ struct live_program {
 
 /// Nodes that are child processes with a `detail::fault_agent`. Their links to each other and to PostgreSQL pass
 /// relays here, which hold bytes back for the faults. One thread does all.
-class process_world final : public live_world, private actor_controls {
+class process_world final : public child_world, private actor_controls {
  public:
   /// The nodes keep their stores, logs and tokens in the folder.
   process_world(const scenario& played, std::uint64_t seed, std::filesystem::path folder,
                 live_program program);
-  ~process_world() override { faults().switch_all_off(); }
+  ~process_world() override { destroy_nodes(); }
 
   /// See `simulation::request`.
   void request(const std::string& name, http_request sent, http_clients::callback done);
@@ -48,12 +48,9 @@ class process_world final : public live_world, private actor_controls {
   [[nodiscard]] bool try_start();
   /// Does nothing if they run already.
   void start() override;
-  void stop() override;
-  [[nodiscard]] std::size_t actors_running() override;
   [[nodiscard]] open_jobs count_jobs() override { return {}; }
   [[nodiscard]] std::vector<fault_target> existing_targets() const override;
   [[nodiscard]] run_clock& clock() noexcept override { return network_; }
-  [[nodiscard]] node_controls& node(std::uint32_t number) override { return nodes_.at(number); }
   [[nodiscard]] actor_controls& actors() override { return *this; }
 
  private:
@@ -85,13 +82,11 @@ class process_world final : public live_world, private actor_controls {
   loopback network_{loop()};
   const std::filesystem::path folder_;
   const live_program program_;
-  child_environment environment_;
   std::map<std::string, std::string> tokens_;  // by the header that stands for it in a simulation
   bool has_links_ = false;
   rng server_random_;
   live_poison poison_;
   std::map<std::uint32_t, node_agent> agents_;
-  std::map<std::uint32_t, child_node> nodes_;
 };
 
 }  // namespace troupe::chaos

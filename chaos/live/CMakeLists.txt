@@ -4,6 +4,6 @@ troupe_actor_library(troupe_chaos_processes
   LIBRARIES troupe_chaos_engine)
 
 if(TARGET troupe_discovery)
-  troupe_library(troupe_chaos_live SOURCES http_client.cpp LIBRARIES troupe_chaos_processes CURL::libcurl)
+  add_library(troupe_chaos_live INTERFACE)
+  target_link_libraries(troupe_chaos_live INTERFACE troupe_chaos_processes CURL::libcurl)
 endif()
-troupe_own_units(http_client.cpp)

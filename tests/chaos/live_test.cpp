@@ -174,7 +174,7 @@ traffic_group_ptr small_group() {
   return group;
 }
 
-error error_in(const client_response& response) {
+error error_in(const result<http_response>& response) {
   discovery_request request;
   request.input = small_group();
   const auto outcome = outcome_of(response, request);
@@ -182,14 +182,18 @@ error error_in(const client_response& response) {
 }
 
 TEST(an_answer_over_http, is_decoded_into_the_error_of_the_request) {
-  EXPECT_EQ(error_in({.status = 0, .error = "Connection refused"}).code, errc::unavailable);
-  EXPECT_EQ(error_in({.status = 503, .body = R"({"error":{"code":"overloaded","what":"x"}})"}).code,
+  EXPECT_EQ(error_in(error{errc::unavailable, "Connection refused"}).code, errc::unavailable);
+  EXPECT_EQ(error_in(error{errc::deadline_exceeded, "Timeout"}).code, errc::unavailable);
+  EXPECT_EQ(error_in(http_response{.status = 503,
+                                   .body = R"({"error":{"code":"overloaded","what":"x"}})"})
+                .code,
             errc::overloaded);
-  EXPECT_EQ(error_in({.status = 503, .body = R"({"error":1})"}).code, errc::internal);
-  EXPECT_EQ(error_in({.status = 503, .body = "{"}).code, errc::internal);
-  EXPECT_EQ(error_in({.status = 503, .body = R"({"error":{"code":1}})"}).code, errc::internal);
-  EXPECT_EQ(error_in({.status = 200, .body = "\x0fgarbage"}).code, errc::internal);
-  EXPECT_EQ(error_in({.status = 500, .body = ""}).code, errc::internal);
+  EXPECT_EQ(error_in(http_response{.status = 503, .body = R"({"error":1})"}).code, errc::internal);
+  EXPECT_EQ(error_in(http_response{.status = 503, .body = "{"}).code, errc::internal);
+  EXPECT_EQ(error_in(http_response{.status = 503, .body = R"({"error":{"code":1}})"}).code,
+            errc::internal);
+  EXPECT_EQ(error_in(http_response{.status = 200, .body = "\x0fgarbage"}).code, errc::internal);
+  EXPECT_EQ(error_in(http_response{.status = 500, .body = ""}).code, errc::internal);
 }
 
 TEST(a_metrics_page, contains_the_jobs_in_the_routers) {

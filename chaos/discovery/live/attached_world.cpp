@@ -11,7 +11,6 @@
 #include <stdexcept>
 #include <utility>
 
-#include "chaos/discovery/live/node_protocol.hpp"
 #include "runtime/node/process_identity.hpp"
 
 namespace troupe::chaos {
@@ -45,18 +44,21 @@ void attached_node::resume() {
 }
 
 void attached_world::start() {
-  const auto response = client_.get(url_ + "/v1/chaos", query_timeout, "X-Chaos-Key: " + key_);
+  node_endpoint with_key = endpoint_;
+  with_key.headers.emplace_back("X-Chaos-Key", key_);
+  const result<http_response> page = get_page(with_key, "/v1/chaos", query_timeout);
+  if (!page) throw std::runtime_error(concat({endpoint_.url, ": ", page.error().text}));
+  const http_response& response = *page;
   const auto body = check_json_limits(response.body, report_limits)
                         ? nlohmann::json()
                         : nlohmann::json::parse(response.body, nullptr, false);
   const auto reject = [&](std::string_view reason) {
-    throw std::runtime_error(concat({url_, ": ", reason}));
+    throw std::runtime_error(concat({endpoint_.url, ": ", reason}));
   };
   const auto text = [](const nlohmann::json& object, const char* name) -> std::string {
     const bool has_text = object.is_object() && object.contains(name) && object[name].is_string();
     return has_text ? object[name].get<std::string>() : std::string();
   };
-  if (response.status == 0) reject(response.error);
   if (response.status != 200) {
     const auto reason =
         body.is_object() && body.contains("error") ? text(body["error"], "what") : "";
@@ -73,16 +75,13 @@ void attached_world::start() {
 
 open_jobs attached_world::count_jobs() {
   open_jobs out;
-  if (node_.is_paused()) return out;
-  const auto page = client_.get(url_ + "/metrics", query_timeout);
-  out.known = page.status == 200;
-  if (out.known) count_jobs_in_page(page.body, out);
+  if (!node_.is_paused()) count_jobs_at(endpoint_, query_timeout, out);
   return out;
 }
 
 void attached_world::submit(std::uint32_t, std::uint32_t, discovery_request request,
                             outcome_callback done) {
-  post_discovery(client_, loop(), url_, request, std::move(done));
+  post_discovery(client_, loop(), endpoint_, request, std::move(done));
 }
 
 }  // namespace troupe::chaos

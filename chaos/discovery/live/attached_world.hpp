@@ -5,8 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "chaos/discovery/world/discovery_nodes.hpp"
-#include "chaos/live/http_client.hpp"
+#include "chaos/discovery/live/node_protocol.hpp"
 #include "chaos/live/live_world.hpp"
 
 namespace troupe::chaos {
@@ -38,11 +37,10 @@ class attached_world final : public live_world, public discovery_nodes {
  public:
   /// `url` has the form "http://127.0.0.1:8080". `key` is the node's chaos key. `token` is the
   /// bearer token from its http.token_file, or empty.
-  attached_world(std::uint64_t seed, std::string url, std::string key, std::string token)
-      : live_world(seed, 1),
-        url_(std::move(url)),
-        key_(std::move(key)),
-        client_(std::move(token)) {}
+  attached_world(std::uint64_t seed, std::string url, std::string key, const std::string& token)
+      : live_world(seed, 1), endpoint_{std::move(url)}, key_(std::move(key)) {
+    if (!token.empty()) endpoint_.headers.emplace_back("Authorization", "Bearer " + token);
+  }
   ~attached_world() override { faults().switch_all_off(); }
 
   [[nodiscard]] std::vector<fault_target> existing_targets() const override {
@@ -60,11 +58,11 @@ class attached_world final : public live_world, public discovery_nodes {
   [[nodiscard]] open_jobs count_jobs() override;
 
  private:
-  const std::string url_;
+  node_endpoint endpoint_;
   const std::string key_;
   attached_node node_{fault_watchdog()};
   // Declared last to be destroyed first, because its callbacks use the other members.
-  http_client client_;
+  http::transfer_loop client_;
 };
 
 }  // namespace troupe::chaos

@@ -3,6 +3,7 @@
 #include <troupe/support/json_limits.hpp>
 
 #include <algorithm>
+#include <cstdlib>
 #include <nlohmann/json.hpp>
 #include <sstream>
 
@@ -12,6 +13,8 @@
 namespace troupe::chaos {
 
 namespace {
+
+constexpr std::uint64_t max_node_response_bytes = 256U << 20U;
 
 wire::discover_body to_discover_body(const discovery_request& request) {
   wire::discover_body out;
@@ -41,7 +44,7 @@ error error_of(const wire::Error& wire_error) {
   return {code_named(wire_error.code()), wire_error.what()};
 }
 
-error rejection_of(const client_response& response) {
+error rejection_of(const http_response& response) {
   const auto body = check_json_limits(response.body, report_limits)
                         ? nlohmann::json()
                         : nlohmann::json::parse(response.body, nullptr, false);
@@ -54,7 +57,7 @@ error rejection_of(const client_response& response) {
   return {code_named(text("code")), text("what")};
 }
 
-error error_of(const client_response& response, const wire::DiscoverResponse& decoded) {
+error error_of(const http_response& response, const wire::DiscoverResponse& decoded) {
   if (decoded.has_error()) return error_of(decoded.error());
   return {errc::internal, "HTTP status " + std::to_string(response.status) + " without a reason"};
 }
@@ -76,34 +79,71 @@ discovery_result_ptr result_of(const wire::Result& wire_result, const discovery_
 
 }  // namespace
 
-std::string body_of(const discovery_request& request) {
-  return wire::encode_body(to_discover_body(request));
+void bypass_proxy() { ::setenv("no_proxy", "*", 1); }
+
+result<http_response> get_page(const node_endpoint& node, const std::string& path,
+                               duration timeout) {
+  return http::blocking_client().send({.method = "GET",
+                                       .url = node.url + path,
+                                       .headers = node.headers,
+                                       .timeout = timeout,
+                                       .max_response_bytes = max_node_response_bytes});
 }
 
-discovery_outcome outcome_of(const client_response& response, const discovery_request& request) {
-  if (response.status == 0) return error{errc::unavailable, response.error};
+void send_discovery(http::transfer_loop& client, const node_endpoint& node,
+                    const discovery_request& request, duration timeout,
+                    std::function<void(const result<http_response>&, time_point received)> done) {
+  const std::string body = wire::encode_body(to_discover_body(request));
+  http_fields headers = node.headers;
+  for (const char* name : {"Content-Type", "Accept"})
+    headers.emplace_back(name, "application/x-protobuf");
+  headers.emplace_back("Accept-Encoding", "identity");
+  client.start({.url = node.url + "/v1/discover",
+                .headers = std::move(headers),
+                .body = body,
+                .timeout = timeout,
+                .max_response_bytes = max_node_response_bytes},
+               [done = std::move(done)](CURLcode code, http_response response) {
+                 const time_point now = std::chrono::steady_clock::now();
+                 if (code == CURLE_OK) return done(std::move(response), now);
+                 const errc reason =
+                     code == CURLE_OPERATION_TIMEDOUT ? errc::deadline_exceeded : errc::unavailable;
+                 done(error{reason, curl_easy_strerror(code)}, now);
+               });
+}
+
+discovery_outcome outcome_of(const result<http_response>& response,
+                             const discovery_request& request) {
+  if (!response) return error{errc::unavailable, response.error().text};
   // A JSON body is a rejection that was sent before the request was read.
-  if (response.body.starts_with("{")) return rejection_of(response);
+  if (response->body.starts_with("{")) return rejection_of(*response);
   wire::DiscoverResponse decoded;
-  if (!decoded.ParseFromString(response.body)) {
+  if (!decoded.ParseFromString(response->body)) {
     return error{errc::internal, "the answer is no DiscoverResponse"};
   }
-  if (decoded.results_size() != 1) return error_of(response, decoded);
+  if (decoded.results_size() != 1) return error_of(*response, decoded);
   const auto& outcome = decoded.results(0);
   if (!outcome.has_result()) return error_of(outcome.error());
   return result_of(outcome.result(), request);
 }
 
-void post_discovery(http_client& client, event_loop& loop, const std::string& url,
+void post_discovery(http::transfer_loop& client, event_loop& loop, const node_endpoint& node,
                     const discovery_request& request, outcome_callback done) {
   constexpr auto answer_limit = std::chrono::minutes(1);
-  client.send(url + "/v1/discover", body_of(request), request.budget + answer_limit,
-              [&loop, request, done = std::move(done)](const client_response& response) {
-                if (response.timed_out) return;  // the request stays without an answer
-                loop.post([done, request, response] {
-                  done(outcome_of(response, request), response.received);
-                });
-              });
+  send_discovery(client, node, request, request.budget + answer_limit,
+                 [&loop, request, done = std::move(done)](const result<http_response>& response,
+                                                          time_point received) {
+                   if (!response && response.error().code == errc::deadline_exceeded) return;
+                   loop.post([done, request, response, received] {
+                     done(outcome_of(response, request), received);
+                   });
+                 });
+}
+
+void count_jobs_at(const node_endpoint& node, duration timeout, open_jobs& jobs) {
+  const result<http_response> page = get_page(node, "/metrics", timeout);
+  if (page && page->status == 200) return count_jobs_in_page(page->body, jobs);
+  jobs.known = false;
 }
 
 // A line looks like this: troupe_router_waiting{router="grammar"} 3

@@ -1,17 +1,20 @@
 #include "chaos/discovery/live/run_live.hpp"
 
 #include <troupe/support/mix.hpp>
+#include <troupe/support/text.hpp>
 
 #include <algorithm>
 #include <mutex>
 #include <utility>
 
 #include "chaos/discovery/live/attached_world.hpp"
-#include "chaos/discovery/live/child_process_world.hpp"
+#include "chaos/discovery/live/node_protocol.hpp"
 #include "chaos/discovery/live/own_process_world.hpp"
 #include "chaos/discovery/world/clients.hpp"
 #include "chaos/engine/runner/node_options.hpp"
 #include "chaos/engine/runner/scenario_runner.hpp"
+#include "chaos/live/child_world.hpp"
+#include "chaos/live/small_disk.hpp"
 
 namespace troupe::chaos {
 
@@ -24,6 +27,73 @@ constexpr duration thread_tolerance = 100ms;
 // Over HTTP a deadline begins when the node has read the request. The time that the request spent
 // in a socket is unknown, so lateness is not checked.
 constexpr duration socket_tolerance = duration::max() / 4;
+
+/// Processes of `troupe node`, whose actors cannot be observed. A forwarded request is sent directly to the node
+/// that serves it.
+class discovery_processes final : public child_world, public discovery_nodes {
+ public:
+  discovery_processes(const scenario& played, std::uint64_t seed)
+      : child_world(seed, played.nodes, find_troupe()),
+        disk_(played.has_fault({"disk_full"})
+                  ? std::make_unique<small_disk>(fault_watchdog(), disk_bytes)
+                  : nullptr) {
+    environment_.disk = disk_.get();
+    for (std::uint32_t number = 1; number <= played.nodes; ++number)
+      nodes_.try_emplace(number, number, arguments_of(number, played), environment_);
+  }
+  ~discovery_processes() override { destroy_nodes(); }
+
+  void start() override {
+    for (auto& [number, child] : nodes_) child.start();
+    const auto is_ready = [](const auto& entry) { return !entry.second.url().empty(); };
+    if (!wait_until(20s, [&] { return std::ranges::all_of(nodes_, is_ready); }))
+      throw std::runtime_error("a child node did not start; its message is above");
+  }
+
+  [[nodiscard]] std::vector<fault_target> existing_targets() const override {
+    std::vector<fault_target> targets;
+    for (const auto& [number, child] : nodes_) {
+      if (child.is_running()) targets.push_back({number, "", actor_kind::supervisor});
+    }
+    return targets;
+  }
+
+  [[nodiscard]] open_jobs count_jobs() override {
+    open_jobs jobs;
+    for (const auto& [number, child] : nodes_) {
+      if (!child.url().empty() && !child.is_paused()) count_jobs_at({child.url()}, 1s, jobs);
+    }
+    return jobs;
+  }
+
+  void submit(std::uint32_t, std::uint32_t served_by, discovery_request request,
+              outcome_callback done) override {
+    const std::string& url = nodes_.at(served_by).url();
+    if (url.empty()) return done(error{errc::unavailable, "the node is not running"}, loop().now());
+    post_discovery(client_, loop(), {url}, request, std::move(done));
+  }
+
+ private:
+  static constexpr std::uint64_t disk_bytes = 4U << 20U;
+
+  [[nodiscard]] std::vector<std::string> arguments_of(std::uint32_t number,
+                                                      const scenario& played) const {
+    const std::string name = concat({"n", std::to_string(number)});
+    std::vector<std::string> arguments{"node"};
+    const auto set = [&](std::string_view key, std::string_view value) {
+      arguments.insert(arguments.end(), {"--set", concat({key, "=", value})});
+    };
+    set("http.port", "0");
+    set("node.name", name);
+    set("log.file", disk_ ? (disk_->folder() / name).string() : "/dev/null");
+    set("log.level", disk_ ? "debug" : "warn");
+    for (const auto& [key, value] : played.overrides) set(key, value);
+    return arguments;
+  }
+
+  std::unique_ptr<small_disk> disk_;  // for the logs of all nodes; null if they write none
+  http::transfer_loop client_;
+};
 
 live_mode live_mode_of(const fault_plan& plan) {
   // In this process a node cannot be stopped while its actors are killed.
@@ -107,9 +177,7 @@ run_result run_live(const scenario& scenario, const run_options& options, live_m
     if (world->actors_running() > 0) static_cast<void>(world.release());
     return out;
   }
-  const bool needs_disk = std::ranges::any_of(
-      scenario.faults, [](const auto& plan) { return plan.family->name == "disk_full"; });
-  child_process_world world(options.seed, scenario.nodes, scenario.overrides, needs_disk);
+  discovery_processes world(scenario, options.seed);
   clients load(world, world, scenario, options);
   scenario_runner runner(world, scenario, options, load);
   runner.run();
@@ -135,6 +203,7 @@ run_result run_attached(const scenario& scenario, const run_options& options,
                         const attachment& attachment) {
   const auto begin = std::chrono::steady_clock::now();
   const auto settings = live_node_options(scenario);
+  bypass_proxy();
   attached_world world(options.seed, attachment.url, attachment.key, attachment.token);
   clients load(world, world, scenario, options);
   scenario_runner runner(world, scenario, options, load);

@@ -1,4 +1,4 @@
-// http_test_caller service|blocking|chaos|mail URL CA_FILE
+// http_test_caller service|blocking|mail URL CA_FILE
 // For each line "COUNT METHOD PATH [BODY]" of its input, it makes COUNT calls at once and prints their outcomes in a line.
 #include <troupe/http_client.hpp>
 #include <troupe/node.hpp>
@@ -8,8 +8,6 @@
 #include <future>
 #include <iostream>
 #include <sstream>
-
-#include "chaos/live/http_client.hpp"
 
 namespace troupe {
 namespace {
@@ -51,15 +49,6 @@ void run_caller(const std::string& kind, const std::string& url, const std::stri
                                   .timeout = call_timeout,
                                   .ca_file = ca_file,
                                   .keeps_system_cas = false}));
-    });
-  } else if (kind == "chaos") {
-    chaos::http_client client;
-    execute_lines([&](const http_request& request) {
-      const auto status = std::make_shared<std::promise<long>>();
-      std::future<long> pending = status->get_future();
-      client.send(url + request.path, request.body, call_timeout,
-                  [status](const auto& response) { status->set_value(response.status); });
-      return std::to_string(pending.get());
     });
   } else {
     execute_lines([&](const http_request& request) {

@@ -96,12 +96,3 @@ for (const [kind, kept] of [['service', 8], ['blocking', 1]]) { // libcurl gives
     assert.equal(await call('GET /item'), '200');
   });
 }
-
-test('the client of chaos runs reports a lost post', async context => {
-  const bank = await startBank(context, 'http');
-  const call = startCaller(context, 'chaos', bank.url, '');
-  assert.equal(await call('POST /pay 10'), '200');
-  bank.faults.push(socket => socket.end());
-  assert.equal(await call('POST /pay 10'), '0');
-  assert.equal(bank.booked.length, 2);
-});
