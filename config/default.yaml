@@ -10,7 +10,7 @@ node:
   scheduler_threads: 1
   # messages that an actor may handle before it yields its thread
   max_throughput: 5
-  # how long a stop waits for running requests
+  # how long a stop waits for running requests; if unset, `troupe node` gives calls up to 25s
   drain_time: 2s
   # how long the actors may take to end; those that still run are then left behind
   stop_time: 10s

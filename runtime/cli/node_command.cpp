@@ -6,6 +6,7 @@
 #include "runtime/cli/command_line.hpp"
 #include "runtime/cli/exit_deadline.hpp"
 #include "runtime/cli/node_access.hpp"
+#include "runtime/node/call_drain.hpp"
 #include "runtime/node/node_core.hpp"
 
 namespace troupe::cli {
@@ -28,8 +29,8 @@ exit_code report_node_failure(const std::string& name, console& io) {
 
 using extension_list = std::vector<node_extension>;
 
-result<options> load_for_node(const settings_request& request, const extension_list& extensions,
-                              const console& io) {
+result<loaded_options> load_for_node(const settings_request& request,
+                                     const extension_list& extensions, const console& io) {
   auto loaded = load_settings(request, io);
   if (!loaded) return loaded.error();
   make_server(loaded->values, io);
@@ -37,7 +38,7 @@ result<options> load_for_node(const settings_request& request, const extension_l
   for (const auto& extension : extensions) {
     if (extension.adjust) extension.adjust(*loaded, io);
   }
-  return std::move(loaded->values);
+  return loaded;
 }
 
 // Returns the name of the node.
@@ -64,6 +65,13 @@ std::optional<result<std::string>> reason_to_stop(const node& running,
   return std::nullopt;
 }
 
+// Returns how long the stop may wait for running calls.
+duration plan_drain(node& running, const loaded_options& settings) {
+  if (!has_default(settings, "node.drain_time")) return settings.values.node.drain_time;
+  detail::core_of(running).find_module<detail::call_drain>().extend_drain();
+  return detail::call_drain::max_extended_time;
+}
+
 exit_code serve(const extension_list& extensions, invocation& call, console& io) {
   call.fail_with(exit_code::usage);
   const settings_request request = call.requested_settings();
@@ -71,20 +79,22 @@ exit_code serve(const extension_list& extensions, invocation& call, console& io)
   const auto settings = load_for_node(request, extensions, io);
   if (!settings) throw std::runtime_error(settings.error().text);
   std::optional<exit_deadline> deadline;  // It also covers the destructor of the node.
-  node running(*settings, io.modules);
-  const auto name = announce(running, *settings, extensions, io);
+  node running(settings->values, io.modules);
+  const auto name = announce(running, settings->values, extensions, io);
   const auto is_live = [&] { return running.live() && !reason_to_stop(running, extensions); };
   auto signal = io.wait_for_signal(is_live);
   for (; signal == "SIGHUP"; signal = io.wait_for_signal(is_live)) {
     // The node logs what has changed, or why nothing has.
     const auto wanted = load_for_node(request, extensions, io);
-    static_cast<void>(wanted ? running.reload(*wanted) : detail::core_of(running).reload(wanted));
+    static_cast<void>(wanted ? running.reload(wanted->values)
+                             : detail::core_of(running).reload(wanted.error()));
   }
   const auto reason = signal ? result<std::string>(*signal) : reason_to_stop(running, extensions);
-  deadline.emplace(settings->node.drain_time + settings->node.stop_time + std::chrono::seconds(5),
-                   io.program_name +
-                       ": a handler has not ended within node.drain_time and node.stop_time; the "
-                       "node exits without it\n");
+  deadline.emplace(
+      plan_drain(running, *settings) + settings->values.node.stop_time + std::chrono::seconds(5),
+      io.program_name +
+          ": a handler has not ended within node.drain_time and node.stop_time; the "
+          "node exits without it\n");
   if (!reason) return report_node_failure(name, io);
   if (!*reason) throw std::runtime_error(reason->error().text);
   io.out << "stopping on " << **reason << '\n' << std::flush;

@@ -17,7 +17,8 @@ std::vector<config_key> make_keys() {
       number("node.max_throughput", slot_of<&o::node, &node_section::max_throughput>, 1, 1000,
              "messages that an actor may handle before it yields its thread"),
       time("node.drain_time", slot_of<&o::node, &node_section::drain_time>, 0 * ms, hour,
-           "how long a stop waits for running requests"),
+           "how long a stop waits for running requests; if unset, `troupe node` gives calls up to "
+           "25s"),
       time("node.stop_time", slot_of<&o::node, &node_section::stop_time>, ms, hour,
            "how long the actors may take to end; those that still run are then left behind"),
       number("node.seed", slot_of<&o::node, &node_section::seed>, 0, 9007199254740992.0,

@@ -2,6 +2,8 @@
 
 #include <troupe/support/text.hpp>
 
+#include <algorithm>
+
 namespace troupe::isolation {
 namespace {
 
@@ -32,8 +34,9 @@ std::optional<child_watch::verdict> child_watch::check(const sample& seen, time_
 std::optional<child_watch::verdict> child_watch::check_time(const sample& seen,
                                                             time_point now) const {
   const duration elapsed = now - unchanged_since_;
-  const time_point deadline =
-      seen.running_deadline.value_or(unchanged_since_ + limits_.default_deadline);
+  // A caller can give the work more time than its service does, but not less.
+  const time_point deadline = std::max(seen.running_deadline.value_or(time_point::min()),
+                                       unchanged_since_ + limits_.default_deadline);
   std::string_view limit;
   if (limits_.hang_time > duration{0} && now - deadline >= limits_.hang_time) limit = "hang_time";
   if (limits_.max_run_time > duration{0} && elapsed >= limits_.max_run_time)

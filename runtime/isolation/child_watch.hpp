@@ -26,7 +26,7 @@ class child_watch {
     std::uint64_t max_memory_bytes = 0;  // For these three, 0 means no limit.
     duration max_run_time{0};
     duration hang_time{0};
-    duration default_deadline{0};  // for work that belongs to no open request
+    duration default_deadline{0};  // of the service; any work may take this long
   };
   struct sample {
     child_status status = {};

@@ -9,6 +9,7 @@
 
 #include "runtime/config/reload.hpp"
 #include "runtime/node/agent_setup.hpp"
+#include "runtime/node/call_drain.hpp"
 #include "runtime/node/health.hpp"
 #include "runtime/node/node_metrics.hpp"
 #include "runtime/node/node_routes.hpp"
@@ -367,12 +368,21 @@ void node_core::stop() {
       is_draining_ = true;
     }
     log.info("node_stopping", {{"open_requests", std::to_string(open_requests())}});
-    const auto drained = tree_.clock()->now() + parts_.settings.node.drain_time;
+    const time_point begun = tree_.clock()->now();
+    time_point drained = begun + parts_.settings.node.drain_time;
     stop_step(modules_, log, [&](node_module* module) { module->prepare_stop(drained); });
+    const duration left_to_close = drained - tree_.clock()->now();
+    auto* const calls = find_module_if_present<call_drain>(modules_);
+    const bool is_extended = calls != nullptr && calls->is_drain_extended();
+    if (is_extended) drained = begun + call_drain::max_extended_time;
     // Requests that the server has accepted may not have reached their modules yet.
     auto* const server = http_.server();
     if (server != nullptr) server->drain(drained);
     const bool was_ready = tree_.begin_stop() && has_started_;
+    if (is_extended) {
+      calls->await_calls(drained);
+      drained = std::min(drained, tree_.clock()->now() + left_to_close);
+    }
     stop_step(modules_, log, [&](node_module* module) { module->close(drained); });
     if (server != nullptr) server->stop(http_stop_timeout);
     stop_step(modules_, log, [&](node_module* module) { module->save(was_ready); });

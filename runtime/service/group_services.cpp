@@ -118,10 +118,10 @@ supervised_group::prepared_service supervised_group::prepare(const service_defin
       .node = environment_};
   service_definition in_tree = definition;
   if (is_isolated(definition)) isolate(in_tree, parts.is_simulated);
+  const auto starts = std::make_shared<worker_starts>();
+  report_starts(in_tree, starts);
   in_tree.name = place.name;
   if (place.name != definition.name) in_tree.options.objective = {};  // The service watches it.
-  auto child = service_child(parts, in_tree, connections);
-  if (!options.direct) child.spec.restart_backoff = member_backoff();
   const std::uint64_t running = requests_per_worker(options);
   auto client = std::make_shared<routed_service_client>(routed_service_client::dependencies{
       .name = place.branch,
@@ -146,6 +146,15 @@ supervised_group::prepared_service supervised_group::prepare(const service_defin
         const auto alive = observer.lock();
         return alive && alive->invalidated ? alive->invalidated(path, request) : error{};
       }});
+  service_roster& roster = environment_.processes->roster;
+  const bool is_shadow = place.service != own_path;
+  roster.add({.path = place.branch,
+              .starts = starts,
+              .calls = connections.calls,
+              .client = client,
+              .serves_program = !is_shadow && !roster.is_built_in(own_path)});
+  auto child = service_child(parts, in_tree, connections);
+  if (!options.direct) child.spec.restart_backoff = member_backoff();
   const bool has_objective = in_tree.options.objective.latency > duration{0};
   return {{.child = std::move(child),
            .actor = connections.router,

@@ -17,6 +17,7 @@ namespace {
 
 constexpr duration breaker_time = std::chrono::seconds(2);
 constexpr duration breaker_order_time = std::chrono::seconds(10);
+constexpr duration drain_poll_period = std::chrono::milliseconds(5);
 
 /// A node with threads. Clients may use it after the node was destroyed: they get no permit then.
 class threaded_host final : public service_host {
@@ -90,6 +91,24 @@ std::shared_ptr<service_host> make_threaded_host(const node_context& node) {
 service_module::service_module(const node_context& node)
     : group((is_worker_process() ? make_inert_group : make_root_group)(make_threaded_host(node))) {}
 
+error service_module::check_readiness() const {
+  const service_environment& services = root_->environment();
+  if (*services.slow_starts != 0)
+    return {errc::unavailable, "the workers of a service are starting"};
+  return services.processes->roster.check_readiness();
+}
+
+// The node's count also has the work of built-in modules, so it may stay above zero.
+void service_module::await_calls(time_point until) {
+  const service_environment& services = root_->environment();
+  const auto is_drained = [&] { return !services.processes->roster.has_open_calls(); };
+  const time_point end = services.host->prepare_wait(is_drained, until);
+  while (!is_drained()) {
+    const time_point next_check = std::min(end, services.host->now() + drain_poll_period);
+    if (services.open_requests->wait_for_none(next_check) || next_check == end) return;
+  }
+}
+
 void service_module::release() {
   root_->release();
   root_->environment().processes->monitor.stop();
@@ -110,7 +129,7 @@ std::vector<component_health> service_module::health_report() const {
   std::unique_lock hold(checks_lock_);
   const auto checks = health_checks_;
   hold.unlock();
-  std::vector<component_health> out;
+  std::vector<component_health> out = root_->environment().processes->roster.health_report();
   for (const auto& [name, check] : checks) {
     try {
       const auto problem = check();

@@ -2,6 +2,7 @@
 
 #include <memory>
 
+#include "runtime/node/call_drain.hpp"
 #include "runtime/node/node_context.hpp"
 #include "runtime/service/supervised_group.hpp"
 
@@ -9,7 +10,7 @@ namespace troupe::detail {
 
 /// The services, tasks and actors that an embedding program adds to its node. They are below the
 /// supervisor "services".
-class service_module final : public node_module, public group {
+class service_module final : public node_module, public group, public call_drain {
  public:
   explicit service_module(const node_context& node);
 
@@ -21,10 +22,7 @@ class service_module final : public node_module, public group {
   void add_health_check(std::string name, std::function<error()> check);
 
   [[nodiscard]] module_children children() override;
-  [[nodiscard]] error check_readiness() const override {
-    if (*root_->environment().slow_starts == 0) return {};
-    return {errc::unavailable, "the workers of a service are starting"};
-  }
+  [[nodiscard]] error check_readiness() const override;
   [[nodiscard]] std::vector<component_health> health_report() const override;
   [[nodiscard]] std::vector<breaker_report> breakers() const override;
   [[nodiscard]] std::optional<error> order_breaker(std::string_view dependency,
@@ -38,6 +36,7 @@ class service_module final : public node_module, public group {
     const auto is_drained = [this] { return open_requests() == 0; };
     services.open_requests->wait_for_none(services.host->prepare_wait(is_drained, until));
   }
+  void await_calls(time_point until) override;
   void release() override;
 
  private:

@@ -111,9 +111,11 @@ std::string supervised_group::free_name(std::string name) const {
 
 void supervised_group::add_yielding(const std::string& name,
                                     const std::function<void(const std::string&)>& add) {
-  if (reserved::services.contains(name)) return add(name);
-  const std::string chosen = free_name(name);
+  const bool is_reserved = reserved::services.contains(name);
+  const std::string chosen = is_reserved ? name : free_name(name);
+  environment_.processes->roster.mark_built_in(path_ + "/" + chosen);
   add(chosen);
+  if (is_reserved) return;
   const std::lock_guard hold(lock_);
   if (const auto added = members_.find(chosen); added != members_.end())
     added->second.yields = true;
@@ -144,6 +146,7 @@ void supervised_group::vacate(const std::string& name) {
     started->set({});
   };
   remove(name);
+  environment_.processes->roster.release_name(path_ + "/" + name, moved.client.get());
   reserve(moved.child.spec.id);
   environment_.host->parts().log.info("member_renamed",
                                       {{"from", name}, {"to", moved.child.spec.id}});

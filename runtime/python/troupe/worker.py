@@ -8,6 +8,7 @@ import os
 import signal
 import struct
 import sys
+import threading
 from time import monotonic_ns
 from typing import Any, NamedTuple, Sequence
 
@@ -194,11 +195,39 @@ def _execute_fault(fault: int) -> None:
             leaked.append(b"\1" * (1 << 20))
 
 
+def _outlive_sigterm() -> None:
+    """A service manager may signal all processes at once. The node then drains, and ends this one afterwards.
+
+    SIG_IGN would pass on to the programs that a handler starts. A fork gets the default back, and the signal is blocked
+    until then, since multiprocessing may send it at once.
+    """
+    forking = threading.local()
+
+    def ignore(*_: object) -> None:
+        pass
+
+    def block() -> None:
+        forking.mask = signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
+
+    def unblock() -> None:
+        signal.pthread_sigmask(signal.SIG_SETMASK, forking.mask)
+
+    def restore_default() -> None:
+        if signal.getsignal(signal.SIGTERM) is ignore:
+            signal.signal(signal.SIGTERM, signal.SIG_DFL)
+        unblock()
+
+    signal.signal(signal.SIGTERM, ignore)
+    signal.siginterrupt(signal.SIGTERM, False)
+    os.register_at_fork(before=block, after_in_parent=unblock, after_in_child=restore_default)
+
+
 def main(arguments: Sequence[str]) -> int:
     """Serves until the node closes the socket. Returns the exit code."""
     if os.environ.pop("TROUPE_WORKER", None) is None or not arguments:
         print("A node starts this program. Try: troupe serve model.py:Scorer --name scorer", file=sys.stderr)
         return 2
+    _outlive_sigterm()
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(line_buffering=True, errors="backslashreplace")
     with contextlib.suppress(Closed):

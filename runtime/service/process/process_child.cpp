@@ -6,6 +6,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#include <csignal>
 #include <cstdio>
 
 #include "runtime/isolation/border_codec.hpp"
@@ -65,6 +66,21 @@ std::shared_ptr<tracer> crossing_tracer(node_link& link) {
                                          .events = details.events});
   });
   return traces;
+}
+
+// A service manager may signal all processes at once. The node then drains, and ends this one afterwards.
+// SIG_IGN would pass on to the programs that a handler starts. A handler of the program stays.
+void outlive_sigterm() {
+  static const pid_t worker = ::getpid();
+  struct sigaction action {};
+  if (::sigaction(SIGTERM, nullptr, &action) != 0 || action.sa_handler != SIG_DFL) return;
+  action.sa_handler = [](int signal) {
+    if (::getpid() == worker) return;
+    static_cast<void>(std::signal(signal, SIG_DFL));  // A fork ends as usual.
+    static_cast<void>(std::raise(signal));
+  };
+  action.sa_flags = SA_RESTART;
+  ::sigaction(SIGTERM, &action, nullptr);
 }
 
 /// Runs the one worker of this process, on the thread that has called `add`.
@@ -289,6 +305,7 @@ void serve_in_this_process(const service_definition& definition) {
   static_cast<void>(std::setvbuf(stdout, nullptr, _IOLBF, 0));
   ::prctl(PR_SET_NAME, definition.name.c_str());
   reserve_signal_stack();
+  outlive_sigterm();
   node_link link;
   link_of_this_process() = &link;
   const auto server = std::make_shared<child_server>(link, definition.codecs);

@@ -11,6 +11,8 @@ namespace {
 
 // Further requests stay values until the process has read these.
 constexpr std::size_t max_unsent_bytes = 256U << 10U;
+// With the way to the process and back.
+constexpr duration max_short_round_trip = std::chrono::milliseconds(1);
 
 any_result outcome_in(const isolation::frame& arrived, const codec& type) {
   if (arrived.kind == isolation::frame_kind::error) {
@@ -38,12 +40,14 @@ std::shared_ptr<live_seam> process_requests::make_seam() const {
 
 bool process_requests::take() {
   const bool has_any = !queue_.taken.empty();
+  taken_ += queue_.taken.size();
   std::ranges::move(queue_.taken, std::back_inserter(waiting_));
   queue_.taken.clear();
   return has_any;
 }
 
 void process_requests::write(time_point now) {
+  if (open_.empty()) run_start_ = now;
   for (; has_waiting() && unsent_.size() < max_unsent_bytes; waiting_.pop_front()) {
     const std::uint64_t first = last_number_ + 1;
     open_attempt added{std::move(waiting_.front())};
@@ -118,7 +122,7 @@ process_requests::open_table::const_iterator process_requests::find(std::uint64_
   return found->first == number || found->second.unanswered.contains(number) ? found : open_.end();
 }
 
-void process_requests::answer(const isolation::frame& arrived) {
+void process_requests::answer(const isolation::frame& arrived, time_point now) {
   if (arrived.id == 0 || arrived.id > last_number_) {
     throw isolation::protocol_error(
         concat({"has answered request ", std::to_string(arrived.id), ", which it never got"}));
@@ -135,6 +139,23 @@ void process_requests::answer(const isolation::frame& arrived) {
   }
   report(open.attempt.ticket, std::move(response));
   open_.erase(found);
+  queue_.pace.record_run(now - std::exchange(run_start_, now) <= max_short_round_trip || suspends_);
+}
+
+void process_requests::observe(const isolation::child_status& status) {
+  const bool is_stuck = std::exchange(last_status_, status) == status && status.running != 0;
+  if (open_.empty()) return;
+  const bool ignores_page = status.begun == 0 && oldest() > 1;
+  const bool has_left_one_open = std::ranges::any_of(open_, [&](const auto& entry) {
+    return entry.first <= status.begun && entry.first != status.running;
+  });
+  suspends_ = (ignores_page || has_left_one_open) && !is_stuck && !is_paused_;
+}
+
+// A worker that replaces its process counts as busy.
+std::uint64_t process_requests::through(bool serves) const {
+  if (!serves && size() == 0 && taken_ > 0) return taken_ - 1;
+  return taken_ - (suspends_ ? waiting_.size() : size());
 }
 
 void process_requests::report(const attempt_ticket& ticket, any_result response) {

@@ -36,7 +36,11 @@ class process_requests {
     if (seam_) seam_->note_hello();
   }
   /// Takes a response or an error. Throws isolation::protocol_error.
-  void answer(const isolation::frame& arrived);
+  void answer(const isolation::frame& arrived, time_point now);
+  /// Learns from the page whether the process goes on while requests are open, as one with coroutines does.
+  void observe(const isolation::child_status& status);
+  /// The attempts of this worker behind which a further one would not wait. See `worker_pace`.
+  [[nodiscard]] std::uint64_t through(bool serves) const;
   /// Ends the requests that the process has begun, has left open, and has not answered by their deadline.
   void expire(const isolation::child_status& status, time_point now);
   /// Adds what the requests say about the page of the process.
@@ -85,6 +89,10 @@ class process_requests {
   std::deque<assigned_attempt> waiting_;
   open_table open_;
   std::uint64_t last_number_ = 0;
+  std::uint64_t taken_ = queue_.through;  // also by the earlier processes of this worker
+  time_point run_start_;                  // of the oldest open attempt
+  isolation::child_status last_status_;
+  bool suspends_ = false;
 };
 
 }  // namespace troupe::detail

@@ -105,7 +105,7 @@ void process_service::add_spares() {
 void process_service::drop_spares() {
   const std::lock_guard hold(lock_);
   for (auto& spare : std::exchange(spares_, {}))
-    parts.node.processes->monitor.dispose(std::move(spare), process_worker_state::stop_grace);
+    parts.node.processes->monitor.dispose(std::move(spare), process_driver::stop_grace);
 }
 
 std::string process_service::objection_to(const process_hello& hello) const {
@@ -211,6 +211,7 @@ supervision::spawn_function process_workers(const tree_parts& parts,
       .node = connections.node,
       .calls = connections.calls,
       .started = connections.started,
+      .starts = connections.node.processes->roster.starts_of(*connections.calls),
       .log = parts.log,
       .traces = parts.traces};
   return [setup, running = std::make_shared<std::weak_ptr<process_service>>()](
@@ -223,7 +224,7 @@ supervision::spawn_function process_workers(const tree_parts& parts,
         worker_context{.path = context.path,
                        .incarnation = context.incarnation.value,
                        .stop = {},
-                       .log = {},
+                       .log = setup.log,
                        .heir = context.heir});
   };
 }

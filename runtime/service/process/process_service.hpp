@@ -13,6 +13,7 @@
 #include "runtime/isolation/frames.hpp"
 #include "runtime/isolation/process_monitor.hpp"
 #include "runtime/service/service_branch.hpp"
+#include "runtime/service/service_roster.hpp"
 
 // What the workers of isolated services share (docs/decisions/0045-workers-in-processes.md).
 
@@ -46,6 +47,7 @@ class process_hub {
   std::size_t inject(const std::function<bool(std::string_view)>& matches, process_fault fault);
 
   isolation::process_monitor monitor;
+  service_roster roster;  // also of the services without processes
 
  private:
   mutable std::mutex lock_;
@@ -65,6 +67,7 @@ class process_service {
     service_environment node;
     std::shared_ptr<dispatcher> calls;
     std::shared_ptr<start_outcome> started;
+    std::shared_ptr<worker_starts> starts;
     logger log;
     std::shared_ptr<tracer> traces;
   };

@@ -18,5 +18,7 @@ endif()
 # Debian's Python has NumPy.
 add_test(NAME operations.serve COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/serve_test.py)
 set_tests_properties(operations.serve PROPERTIES ENVIRONMENT TROUPE=$<TARGET_FILE:troupe> LABELS integration TIMEOUT 300)
+add_test(NAME operations.serve_workers COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/serve_workers_test.py)
+set_tests_properties(operations.serve_workers PROPERTIES ENVIRONMENT TROUPE=$<TARGET_FILE:troupe> LABELS integration TIMEOUT 300)
 add_test(NAME operations.serve_projects COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/serve_projects_test.py)
 set_tests_properties(operations.serve_projects PROPERTIES ENVIRONMENT TROUPE=$<TARGET_FILE:troupe> LABELS integration TIMEOUT 300)

@@ -155,6 +155,19 @@ class Surroundings(WorkerTest):
         node.send(*[frame(RESPONSE, node.expect(CALL)[0], sized(as_json(value))) for value in (1, 2)])
         self.assertEqual(node.answers(1), {2: as_json([101, 2])})
 
+    def test_sigterm_spares_the_worker_but_neither_its_forks_nor_its_programs(self):
+        node = self.start("""
+            import multiprocessing, signal, subprocess
+            def handle(request):
+                signal.raise_signal(signal.SIGTERM)
+                fork = multiprocessing.get_context("fork").Process(target=signal.pause)
+                fork.start()
+                fork.terminate()
+                fork.join()
+                return [fork.exitcode, subprocess.call("kill $$", shell=True)]
+        """)
+        self.assertEqual(node.call(0), as_json([-signal.SIGTERM] * 2))
+
     def test_the_child_of_a_fork_does_not_speak_for_the_worker(self):
         node = self.start(EVALUATOR)
         self.assertEqual(node.call("os.waitpid(child, 0)[1] if (child := os.fork()) else logging.error('from the child')"),

@@ -51,6 +51,16 @@ void misbehave(const std::string& order) {
   for (std::list<std::string> leaked; order == "leak";) leaked.emplace_back(1U << 20U, 'x');
 }
 
+// Signals this process and a fork of it. Returns the signal that has ended the fork.
+int end_of_fork_after_sigterm() {
+  std::raise(SIGTERM);
+  const pid_t copy = ::fork();
+  if (copy == 0) ::_exit(std::raise(SIGTERM));
+  int status = 0;
+  ::waitpid(copy, &status, 0);
+  return WIFSIGNALED(status) ? WTERMSIG(status) : 0;
+}
+
 struct shop {
   std::string greeting;
   text_service stock;
@@ -73,6 +83,7 @@ struct shop {
       if (copy == 0) ::pause();
       return std::to_string(copy);
     }
+    if (order == "sigterm") return std::to_string(end_of_fork_after_sigterm());
     if (order == "wait") context.log().info("waiting");
     while (order == "wait" && !context.cancelled()) continue;
     if (order != "stock") return order;

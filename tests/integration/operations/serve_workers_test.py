@@ -1,0 +1,121 @@
+"""What callers, signals and failed starts do to the workers of `troupe serve`. TROUPE names the program."""
+import concurrent.futures
+import json
+import os
+import pathlib
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+import urllib.error
+import urllib.request
+
+MODEL = """
+import os, pathlib, time
+
+assert not os.path.exists("broken")
+while os.path.exists("slow"):
+    time.sleep(0.02)
+
+def handle(request):
+    if os.path.exists(f"sick-{os.getpid()}"):
+        raise RuntimeError("the device is lost")
+    if request == "hold":
+        pathlib.Path("begun").touch()
+        while not os.path.exists("released"):
+            time.sleep(0.02)
+    time.sleep(request if isinstance(request, float) else 0)
+    return os.getpid()
+"""
+PROBES = "/health/ready", "/v2/health/ready", "/v2/models/model/ready"
+
+
+class Workers(unittest.TestCase):
+    def serve(self, *arguments):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (self.folder / "model.py").write_text(MODEL)
+        self.pool = self.enterContext(concurrent.futures.ThreadPoolExecutor(4))
+        command = [os.environ["TROUPE"], "serve", "model.py:handle", "--port", "0", "--python", sys.executable,
+                   "--deadline", "2m", "--set", "log.level=off", *arguments]
+        self.node = self.enterContext(subprocess.Popen(command, stdout=subprocess.PIPE, text=True, cwd=self.folder,
+                                                       env={"HOME": self.folder, "TMPDIR": self.folder}))
+        self.addCleanup(self.node.kill)
+        self.url = self.node.stdout.readline().split()[-1]
+
+    def send(self, path, body=None):
+        request = urllib.request.Request(self.url + path, body, {"Content-Type": "application/json"} if body else {})
+        try:
+            with urllib.request.urlopen(request, timeout=60) as response:
+                return response.status, response.read().decode()
+        except urllib.error.HTTPError as failure:
+            with failure:
+                return failure.code, None
+
+    def call(self, request=None, query=""):
+        return self.send("/v1/services/model" + query, json.dumps(request).encode())
+
+    def wait_until(self, condition):
+        end = time.monotonic() + 60
+        while not condition():
+            self.assertLess(time.monotonic(), end)
+            time.sleep(0.05)
+
+    def hold(self):
+        response = self.pool.submit(self.call, "hold")
+        self.wait_until((self.folder / "begun").exists)
+        return response
+
+    def test_a_short_deadline_ends_no_process(self):
+        self.serve("--set", "services.model.hang_time=1ms")
+        before = self.call()
+        self.wait_until(lambda: self.call("hold", "?deadline_ms=300")[0] != 200 and (self.folder / "begun").exists())
+        time.sleep(0.2)
+        (self.folder / "released").touch()
+        self.assertEqual(self.call(), before)
+
+    def test_a_call_outlasts_sigterm_to_all_processes_and_the_built_in_drain_time(self):
+        self.serve()
+        pid = self.call()[1]
+        response = self.hold()
+        os.kill(int(pid), signal.SIGTERM)
+        self.node.terminate()
+        time.sleep(4.5)  # The drain has 2 s, and the server's last responses 2 s more.
+        (self.folder / "released").touch()
+        self.assertEqual((response.result(), self.node.wait(60)), ((200, pid), 0))
+
+    def test_a_drain_time_that_the_user_has_set_holds(self):
+        self.serve("--set", "node.drain_time=0s")
+        response = self.hold()
+        self.node.terminate()
+        self.assertEqual(response.result(20)[0], 503)
+
+    def test_the_probes_fail_for_as_long_as_no_worker_can_start(self):
+        self.serve()
+        (self.folder / "broken").touch()
+        os.kill(int(self.call()[1]), signal.SIGKILL)
+        self.wait_until(lambda: {self.send(path)[0] for path in PROBES} == {503})
+        self.assertIn("worker-1 cannot start", self.send("/health")[1])
+        self.assertEqual(self.send("/health/live")[0], 200)
+        (self.folder / "broken").unlink()
+        self.wait_until(lambda: {self.send(path)[0] for path in PROBES} == {200})
+
+    def test_an_ejected_process_is_replaced_without_a_restart_and_shows_in_health_until_then(self):
+        self.serve("--workers", "2", "--set", "services.model.restarts.max_restarts=0")
+        held = self.hold()
+        healthy = self.call()[1]
+        (self.folder / "released").touch()
+        sick = held.result()[1]
+        (self.folder / "slow").touch()
+        (self.folder / f"sick-{sick}").touch()
+        self.wait_until(lambda: list(self.pool.map(self.call, range(20))) and "is ejected" in self.send("/health")[1])
+        self.wait_until(lambda: not os.path.exists(f"/proc/{sick}"))
+        self.assertEqual(self.call(), (200, healthy))
+        (self.folder / "slow").unlink()
+        self.wait_until(lambda: "is ejected" not in self.send("/health")[1])
+        self.wait_until(lambda: {pid for _, pid in self.pool.map(self.call, [0.05] * 4)} - {None, healthy})
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,78 @@
+// What keeps callers, signals and stops from harming workers, and how a node shows that it has lost them.
+
+#include <troupe/node.hpp>
+#include <troupe/process.hpp>
+
+#include <gtest/gtest.h>
+
+#include <csignal>
+#include <future>
+
+#include "runtime/isolation/child_watch.hpp"
+#include "runtime/node/call_drain.hpp"
+#include "runtime/node/node_core.hpp"
+#include "tests/runtime/service/quiet_node.hpp"
+
+std::string shop_program();
+
+namespace troupe::test::care {
+namespace {
+
+using namespace std::chrono_literals;
+
+TEST(child_watch, a_caller_can_lengthen_the_time_of_its_service_but_not_shorten_it) {
+  const time_point start{1s};
+  for (const auto& [deadline, end] : {std::pair<duration, duration>{1ms, 14s}, {11s, 15s}}) {
+    isolation::child_watch watch({.hang_time = 4s, .default_deadline = 10s});
+    const isolation::child_watch::sample running{.status = {7, 7, 1},
+                                                 .running_deadline = start + deadline};
+    EXPECT_FALSE(watch.check(running, start));
+    EXPECT_FALSE(watch.check(running, start + end - 1ns));
+    EXPECT_TRUE(watch.check(running, start + end));
+  }
+}
+
+TEST(an_isolated_worker, outlives_sigterm_but_its_fork_does_not) {
+  node running(quiet());
+  const auto shop = add_process<std::string, std::string>(running, "shop", {shop_program()},
+                                                          {.isolation = {.spares = 0}});
+  const result<std::string> signal = shop.call("sigterm", long_time);
+  ASSERT_TRUE(signal) << signal.error().text;
+#ifndef __SANITIZE_THREAD__  // It runs no signal handler in the fork of a process with threads.
+  EXPECT_EQ(*signal, std::to_string(SIGTERM));
+#endif
+}
+
+TEST(an_isolated_worker, gets_a_further_call_while_its_coroutine_waits) {
+  node running(quiet());
+  running.add_function(
+      "stock", [held = std::vector<troupe::reply<std::string>>()](
+                   const std::string& item, const troupe::reply<std::string>& respond) mutable {
+        held.push_back(respond);
+        if (held.size() != 2) return;
+        for (const troupe::reply<std::string>& waiting : held) waiting(item);
+      });
+  const auto patient = add_process<std::string, std::string>(
+      running.add_group("inner"), "patient", {shop_program()}, {.isolation = {.spares = 0}});
+  patient.call("tea", long_time, [](const result<std::string>&) {});
+  EXPECT_TRUE(patient.call("milk", long_time));
+}
+
+TEST(an_extended_drain, lets_a_call_run_until_its_deadline) {
+  options settings = quiet();
+  settings.node.drain_time = 0s;
+  std::promise<errc> outcome;
+  node running(settings);
+  const auto mute = running.add_function(
+      "mute",
+      [held = std::vector<troupe::reply<int>>()](
+          const int&, const troupe::reply<int>& respond) mutable { held.push_back(respond); });
+  mute.call(1, 200ms,
+            [&](const result<int>& response) { outcome.set_value(response.error().code); });
+  detail::core_of(running).find_module<detail::call_drain>().extend_drain();
+  running.stop();
+  EXPECT_EQ(outcome.get_future().get(), errc::deadline_exceeded);
+}
+
+}  // namespace
+}  // namespace troupe::test::care
