@@ -29,6 +29,8 @@ troupe_program(bench_inference_cost SOURCES bench_inference_cost.cpp
   LIBRARIES troupe_core_ingest troupe_core_grammar troupe_core_parser troupe_core_statistics troupe_bench_support)
 troupe_program(bench_explanations SOURCES bench_explanations.cpp LIBRARIES troupe_core_explanation troupe_core_ingest)
 troupe_program(bench_linearizability SOURCES bench_linearizability.cpp LIBRARIES troupe_linearizability)
+troupe_proto_library(troupe_order_proto bench/order)
+troupe_program(bench_json SOURCES bench_json.cpp LIBRARIES troupe_protobuf troupe_order_proto)
 troupe_program(bench_trees SOURCES bench_trees.cpp LIBRARIES troupe_core_trees)
 troupe_program(bench_framing SOURCES bench_framing.cpp LIBRARIES troupe_core_ingest troupe_core_parser spdlog::spdlog)
 troupe_program(bench_ranking SOURCES bench_ranking.cpp LIBRARIES troupe_core_learning_import)

@@ -14,6 +14,8 @@
 #include <stdexcept>
 
 #include <troupe/support/protobuf_limits.hpp>
+#include "runtime/http/plain_json_reader.hpp"
+#include "runtime/http/plain_json_writer.hpp"
 #include "runtime/http/responses.hpp"
 
 namespace troupe {
@@ -88,6 +90,7 @@ error parse_binary(std::string_view subject, std::string_view bytes, protobuf::M
 error decode(const std::string& body, bool is_json, protobuf::Message& message) {
   if (!is_json) return parse_binary("the body", body, message);
   if (auto excess = check_json_limits(body)) return excess;
+  if (http::read_plain_json(body, message)) return {};
   const auto status = protobuf::util::JsonStringToMessage(body, &message);
   if (status.ok()) return {};
   return {errc::bad_input, concat({"the body is no ", message.GetTypeName(), ": ",
@@ -96,6 +99,7 @@ error decode(const std::string& body, bool is_json, protobuf::Message& message) 
 
 http_response encode(const protobuf::Message& message, bool is_json) {
   if (!is_json) return {.content_type = binary_type, .body = message.SerializeAsString()};
+  if (auto text = http::write_plain_json(message)) return {.body = std::move(*text)};
   protobuf::util::JsonPrintOptions style;
   style.preserve_proto_field_names = true;
   http_response response;

@@ -24,6 +24,7 @@ troupe_fuzzer(fuzz_grammar_model SOURCES fuzz_grammar_model.cpp LIBRARIES troupe
 troupe_fuzzer(fuzz_traffic_group SOURCES fuzz_traffic_group.cpp LIBRARIES troupe_stages)
 troupe_fuzzer(fuzz_http_connection SOURCES fuzz_http_connection.cpp LIBRARIES troupe_http_rules)
 troupe_fuzzer(fuzz_grpc SOURCES fuzz_grpc.cpp LIBRARIES troupe_grpc troupe_http)
+troupe_fuzzer(fuzz_plain_json SOURCES fuzz_plain_json.cpp LIBRARIES troupe_protobuf)
 troupe_fuzzer(fuzz_tls_connection SOURCES fuzz_tls_connection.cpp LIBRARIES troupe_http)
 troupe_fuzzer(fuzz_cluster_peer SOURCES fuzz_cluster_peer.cpp LIBRARIES troupe_cluster_simulation)
 troupe_fuzzer(fuzz_inference SOURCES fuzz_inference.cpp LIBRARIES troupe_core_grammar troupe_core_questions troupe_core_validator)

@@ -4,6 +4,8 @@ troupe_test(http_rules_test
           changes_test.cpp grpc_test.cpp
   LIBRARIES troupe_grpc troupe_http ZLIB::ZLIB)
 troupe_test(http_server_test SOURCES http_server_test.cpp LIBRARIES troupe_http)
+troupe_proto_library(troupe_basket_proto tests/runtime/http/basket)
+troupe_test(plain_json_test SOURCES plain_json_test.cpp LIBRARIES troupe_protobuf troupe_basket_proto)
 # It replaces operator new, so it is a program of its own.
 troupe_test(http_memory_test SOURCES memory_test.cpp LIBRARIES troupe_http)
 if(TROUPE_SANITIZE STREQUAL thread)  # The test has an operator new of its own, and so has this part of clang's sanitizer.
