@@ -1,5 +1,7 @@
 #pragma once
 
+#include <algorithm>
+#include <deque>
 #include <map>
 #include <optional>
 #include <string>
@@ -62,8 +64,11 @@ class operated_service {
     const bool is_late = latency > duration{0} && now_ - arrived > latency;
     if (!says_nothing) ++totals_[code != errc::none ? "failed" : is_late ? "late" : "good"];
     const auto before = breaker_.state();
-    breaker_.record(permit, says_nothing || code == errc::overloaded ? errc::bad_input : code,
-                    now_ - arrived, now_);
+    const bool is_excused = says_nothing || code == errc::overloaded ||
+                            (code == errc::deadline_exceeded && is_too_short(now_ - arrived));
+    breaker_.record(permit, is_excused ? errc::bad_input : code, now_ - arrived, now_);
+    if (code == errc::none) successes_.push_back(now_ - arrived);
+    if (successes_.size() > 32) successes_.pop_front();
     log_change(before);
     respond(number, code == errc::stopping ? errc::unavailable : code, {});
   }
@@ -76,6 +81,7 @@ class operated_service {
   void end_router() {
     while (!open_.empty()) finish(open_.begin()->first, errc::stopping);
     crashes_ = 0;
+    successes_.clear();
   }
 
   void apply(breaker_order order) {
@@ -97,6 +103,11 @@ class operated_service {
     std::uint64_t permit = 0;
   };
 
+  /// Two of the latest successes took longer, or the only one.
+  [[nodiscard]] bool is_too_short(duration time) const {
+    const auto longer = std::ranges::count_if(successes_, [&](duration run) { return run > time; });
+    return longer >= (successes_.size() == 1 ? 1 : 2);
+  }
   void respond(int number, errc code, duration retry_after) {
     effects_.add(now_, "request " + std::to_string(number), response_text(code, retry_after));
   }
@@ -118,6 +129,7 @@ class operated_service {
   effect_list& effects_;
   counts& totals_;
   std::map<time_point, open_request> open_;  // by deadline
+  std::deque<duration> successes_;
   int crashes_ = 0;
 };
 

@@ -155,18 +155,16 @@ class random_service_run {
 
   simulation_report play() {
     const auto failures = random_.chance(0.5) ? 0.3 : 0.0;
-    // The model expects each response when its handler ends. With a `reply`, that holds only for calls that travel as
-    // messages (chaos/known_failures.txt), which this fault without an effect brings about.
-    world_.inject("latency", "name: as_messages, share: 0%");
     plan_calm(0s, first_calm, failures);
     world_.at(first_calm + 900ms, [this] { compare("before anything was disturbed"); });
     plan_disturbed();
     world_.at(last_calm - 5s, [this] { model_ = service_model(rules_); });
     // A breaker that was open closes only after some good requests. More of them fill its window, so
-    // that it is in the same state as that of the model.
+    // that it is in the same state as that of the model. They take too long to make a worker brisk.
     for (int i = 0; i < 150; ++i) {
-      world_.at(last_calm - 4s + i * 25ms,
-                [this, number = ++last_number_] { send_judged({.number = number}); });
+      world_.at(last_calm - 4s + i * 25ms, [this, number = ++last_number_] {
+        send_judged({.number = number, .cost = 200us});
+      });
     }
     world_.at(last_calm - 1ms, [this, next = last_number_ + 1] { first_compared_ = next; });
     plan_calm(last_calm, end, 0);
@@ -184,7 +182,7 @@ class random_service_run {
       world_.at(disturbed_from, [this] { record_->starts_fail = true; });
       world_.at(disturbed_until, [this] { record_->starts_fail = false; });
     }
-    auto report = world_.run(end + 5s);  // The last requests wait in the queue, under `as_messages`.
+    auto report = world_.run(end);
     std::erase_if(report.faults, [](const auto& fault) { return fault.second == 0; });
     return report;
   }

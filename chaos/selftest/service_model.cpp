@@ -80,8 +80,8 @@ const std::map<std::uint64_t, service_model::response>& service_model::responses
 
 bool service_model::assign(request accepted, time_point now) {
   const auto target = std::ranges::min_element(workers_, {}, &worker::size);
-  if (target->size() >= requests_per_worker()) return false;
-  accepted.finished = (target->empty() ? now : target->back().finished) + accepted.cost;
+  if (!target->empty()) return false;
+  accepted.finished = now + accepted.cost;
   target->push_back(accepted);
   return true;
 }

@@ -73,13 +73,13 @@ class service_model {
     std::uint64_t breaker_state = 0;
     time_point finished = {};
   };
-  using worker = std::deque<request>;  // in the order of their arrival; the first one is handled
+  using worker = std::deque<request>;  // the one that it handles, if any
 
   [[nodiscard]] std::size_t requests_per_worker() const noexcept {
     return options_.blocking ? 1 : options_.concurrent;
   }
   void finish_until(time_point now);
-  /// Gives a request to the worker that has the fewest. Returns false if all have as many as they may.
+  /// Gives a request to a free worker. Returns false if there is none.
   [[nodiscard]] bool assign(request accepted, time_point now);
 
   service_options options_;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "runtime/routing/router_metrics.hpp"
+#include "runtime/routing/too_little_time.hpp"
 
 namespace troupe::routing {
 
@@ -22,6 +23,7 @@ caf::error rejection(routing_table::admission verdict) {
       return make_error(errc::deadline_exceeded, "the deadline had passed when the job came");
     case routing_table::admission::quarantined:
       return make_error(errc::poisoned, "the same input killed its workers before");
+    case routing_table::admission::shed:
     case routing_table::admission::stopping:
     case routing_table::admission::accepted: break;
   }
@@ -101,7 +103,7 @@ std::optional<dispatch> job_router::adopt(const job_spec& job, detail::call_cont
     deliver_error(call, reason);
     return std::nullopt;
   }
-  const dispatch sent = table_.adopt(job, index, read_clock());
+  const dispatch sent = table_.adopt(job, index, read_clock(), arrival);
   if (sent.job.index >= call_of_.size()) call_of_.resize(sent.job.index + 1);
   call_of_[sent.job.index] = call;
   return sent;
@@ -118,7 +120,8 @@ void job_router::answered(const dispatch& sent, detail::any_value&& value, time_
   continue_sending(now);
 }
 
-void job_router::failed(const dispatch& sent, const caf::error& error, bool spares_worker) {
+void job_router::failed(const dispatch& sent, const caf::error& error, bool spares_worker,
+                        routing_table::answer kind) {
   const auto now = read_clock();
   // A worker that only passes on the crash of another actor is alive.
   const bool has_crashed = static_cast<bool>(crash_in(error));
@@ -128,14 +131,34 @@ void job_router::failed(const dispatch& sent, const caf::error& error, bool spar
     if (spares_worker) table_.end_pause(sent.attempt);
   } else if (error == caf::sec::request_receiver_down) {
     lost(sent, routing_table::loss::dropped, to_error(error).text, now);
-  } else if (table_.answered(sent, routing_table::answer::error, now)) {
-    fail(call_of_[sent.job.index], to_error(error), error, true, now);
+  } else if (table_.answered(sent, kind, now)) {
+    const bool is_excused = table_.end_of(sent.job) == job_end::too_little_time &&
+                            to_error(error).code == errc::deadline_exceeded;
+    is_excused ? reject(sent.job, errc::deadline_exceeded, std::string(too_little_time))
+               : fail(call_of_[sent.job.index], to_error(error), error, true, now);
   }
   continue_sending(now);
 }
 
 void job_router::expire(time_point now) {
-  reject_all(table_.sweep(now), errc::deadline_exceeded, "no answer before the deadline");
+  for (const auto job : table_.sweep(now)) reject_unserved(job, "no answer before the deadline");
+}
+
+caf::error job_router::shed_error() const {
+  return make_error(error{errc::overloaded,
+                          "the service is overloaded, and could not answer before the deadline",
+                          std::max<duration>(table_.queue_time(), std::chrono::milliseconds(1))});
+}
+
+void job_router::reject_unserved(job_key job, const char* reason) {
+  switch (table_.end_of(job)) {
+    case job_end::other: return reject(job, errc::deadline_exceeded, reason);
+    case job_end::too_little_time:
+      return reject(job, errc::deadline_exceeded, std::string(too_little_time));
+    case job_end::shed: break;
+  }
+  const caf::error shed = shed_error();
+  fail(call_of_[job.index], to_error(shed), shed, true, read_clock());
 }
 
 job_router::formed_batch job_router::next_batch(time_point now) {
@@ -234,7 +257,8 @@ void job_router::execute(call_table::step step, time_point now) {
   if (step.reached != call_table::phase::passed) return;
   const auto [verdict, key] = table_.admit(open_jobs_[step.index].spec, now);
   if (verdict != routing_table::admission::accepted) {
-    const auto reason = rejection(verdict);
+    const auto reason =
+        verdict == routing_table::admission::shed ? shed_error() : rejection(verdict);
     return fail(step.index, to_error(reason), reason, false, now);
   }
   if (key.index >= call_of_.size()) call_of_.resize(key.index + 1);
@@ -248,7 +272,7 @@ void job_router::send_waiting(time_point now) {
     if (next->attempt) {
       transport_.send(call_of_[next->job.index], *next, now);
     } else {
-      reject(next->job, errc::deadline_exceeded, "no worker was free before the deadline");
+      reject_unserved(next->job, "no worker was free before the deadline");
     }
   }
 }

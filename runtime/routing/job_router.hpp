@@ -34,6 +34,11 @@ class job_router {
   job_router(const job_router&) = delete;
   job_router& operator=(const job_router&) = delete;
 
+  /// See `routing_table::protect`.
+  void protect(worker_monitor& monitor) { table_.protect(monitor, deps_.seed); }
+  /// To be called when a worker is no longer busy.
+  void continue_sending(time_point now);
+
   /// Where the transport must have the job before `accept`.
   [[nodiscard]] std::uint32_t next_call() const noexcept { return calls_.next_index(); }
   void accept(const job_spec& job, detail::call_content&& content, time_point now);
@@ -55,7 +60,8 @@ class job_router {
   }
   void answered(const dispatch& sent, detail::any_value&& value, time_point now);
   /// `spares_worker` means that a crash of this job does not end its worker.
-  void failed(const dispatch& sent, const caf::error& error, bool spares_worker = false);
+  void failed(const dispatch& sent, const caf::error& error, bool spares_worker = false,
+              routing_table::answer kind = routing_table::answer::error);
   /// Ends the jobs whose deadline has passed, without waiting for the timer.
   void expire(time_point now);
 
@@ -104,7 +110,8 @@ class job_router {
   void end_attempt(const dispatch& sent, errc code, bool has_crashed, time_point now);
   void lost(const dispatch& sent, routing_table::loss cause, const std::string& reason,
             time_point now);
-  void continue_sending(time_point now);
+  [[nodiscard]] caf::error shed_error() const;
+  void reject_unserved(job_key job, const char* reason);
   void arm(time_point now);
   void publish_metrics() const;
   void close(std::uint32_t call);

@@ -10,6 +10,12 @@
 
 namespace troupe::routing {
 
+enum class job_end : std::uint8_t {
+  other,
+  shed,
+  too_little_time  // see `load_shedder::record_miss`
+};
+
 /// An open job.
 struct job_record {
   job_key key;
@@ -21,6 +27,8 @@ struct job_record {
   attempt primary = {};              // none while the job waits
   attempt hedge = {};                // none unless a second worker runs the job, too
   time_point start_time = {};        // of the latest attempt that is no hedge
+  time_point arrival = {};
+  job_end end = job_end::other;
 
   [[nodiscard]] bool is_waiting() const noexcept { return !primary; }
 };
@@ -39,6 +47,8 @@ class job_table {
     const auto& job = jobs_[key.index];
     return job.key == key ? &job : nullptr;
   }
+  /// For a job that was removed since the last `add`.
+  [[nodiscard]] job_end end_of(job_key key) const noexcept { return jobs_[key.index].end; }
   /// Throws `std::logic_error` if the job has already ended.
   void remove(job_key key);
 

@@ -25,6 +25,7 @@ routing_table::admission_result routing_table::admit(const job_spec& spec, time_
   }
   const auto lane = lane_of(spec);
   auto& job = jobs_.add(spec, lane);
+  job.arrival = now;
   // Jobs on the pool end before the router could check whether they are slow.
   if (lane == placement::pool || settings_.retries.hedge_ratio <= 0) job.spec.hedge = false;
   queue_.add(lane, job.key);
@@ -39,10 +40,12 @@ void routing_table::count_unlisted_answer(time_point now) {
   ++counters_.answered;
 }
 
-dispatch routing_table::adopt(const job_spec& spec, worker_index worker, time_point now) {
+dispatch routing_table::adopt(const job_spec& spec, worker_index worker, time_point now,
+                              time_point arrival) {
   auto& job = jobs_.add(spec, placement::pool);
   job.spec.hedge = false;
-  jobs_.start(job, {.worker = worker, .sequence = UINT64_MAX}, now);  // of no incarnation
+  job.arrival = arrival;
+  jobs_.start(job, {.worker = worker, .sequence = UINT64_MAX}, arrival);  // of no incarnation
   retry_budget_.first_attempt(now);
   ++counters_.accepted;
   return {job.key, job.primary};
@@ -58,14 +61,18 @@ bool routing_table::can_start(const job_spec& spec, time_point now) const {
   return !queue_.front(lane) && workers_.least_loaded(lane, now).has_value();
 }
 
-routing_table::admission routing_table::check_admission(const job_spec& spec,
-                                                        time_point now) const {
+routing_table::admission routing_table::check_admission(const job_spec& spec, time_point now) {
   if (stopping_) return admission::stopping;
   if (spec.deadline <= now) return admission::expired;
   if (workers_.all_gone()) return admission::unavailable;
   if (quarantine_.holds(spec.content, now)) return admission::quarantined;
-  const bool may_wait = jobs_.waiting() < settings_.waiting_limit;
+  // The jobs for the free slots of busy workers wait here too.
+  const bool may_wait =
+      waiting() < settings_.waiting_limit ||
+      (is_protected_ && waiting() - settings_.waiting_limit < workers_.free_slots());
   if (!may_wait && !can_start(spec, now)) return admission::overloaded;
+  if (shedder_.rejects(spec.deadline - now, waiting(), open() - waiting(), now))
+    return admission::shed;
   return admission::accepted;
 }
 
@@ -85,14 +92,23 @@ std::optional<dispatch> routing_table::next_of(placement lane, time_point now) {
   auto& job = *jobs_.find(*key);
   if (job.spec.deadline <= now) {
     queue_.pop(lane);
+    record_miss(job, now);
     end(job, now);
     ++counters_.expired;
     return dispatch{.job = *key, .attempt = {}};
   }
-  const auto worker = workers_.least_loaded(lane, now);
+  const bool is_urgent = now - job.arrival > job.spec.deadline - now;
+  const auto worker = workers_.least_loaded(lane, now, is_urgent);
   if (!worker) return std::nullopt;
   queue_.pop(lane);
+  if (jobs_.waiting() > 1 && shedder_.drops(job, now)) {
+    job.end = job_end::shed;
+    end(job, now);
+    ++counters_.abandoned;
+    return dispatch{.job = *key, .attempt = {}};
+  }
   const dispatch sent{.job = *key, .attempt = workers_.assign(*worker)};
+  workers_.record_start(sent.attempt, now);
   jobs_.start(job, sent.attempt, now);
   if (job.spec.hedge) hedges_.add(sent, job.spec.cost, now);
   return sent;
@@ -124,7 +140,10 @@ void routing_table::cancel(job_key job, time_point now) {
 std::vector<job_key> routing_table::sweep(time_point now) {
   auto expired = jobs_.expired(now);
   if (expired.empty()) return expired;
-  for (const auto key : expired) end(*jobs_.find(key), now);
+  for (const auto key : expired) {
+    record_miss(*jobs_.find(key), now);
+    end(*jobs_.find(key), now);
+  }
   counters_.expired += expired.size();
   queue_.remove_if([this](job_key key) { return !is_open(key); });
   return expired;
@@ -145,11 +164,31 @@ bool routing_table::answered(const dispatch& sent, answer kind, time_point now) 
   if (job == nullptr) return false;
   if (kind == answer::result && job->spec.hedge)
     hedges_.record_elapsed(job->spec.cost, now - job->start_time, now);
+  if (is_protected_) record_answer(*job, sent.attempt, kind, now);
   if (sent.attempt == job->hedge) ++counters_.hedges_won;
   ++(kind == answer::result ? counters_.answered : counters_.failed);
   jobs_.drop_attempt(*job, sent.attempt);
   end(*job, now);
   return true;
+}
+
+void routing_table::record_answer(job_record& job, const attempt& ended, answer kind,
+                                  time_point now) {
+  using enum outlier_detector::outcome;
+  if (kind != answer::result && now >= job.spec.deadline) return record_miss(job, now);
+  const duration run_time = now - job.start_time;
+  if (kind == answer::result) shedder_.record_success(run_time, now);
+  if (ended == job.hedge) return;  // Its own time is unknown.
+  const auto of_error = kind == answer::error ? failure : neutral;
+  workers_.record_end(ended, kind == answer::result ? success : of_error, run_time, now);
+}
+
+void routing_table::record_miss(job_record& job, time_point now) {
+  using enum outlier_detector::outcome;
+  if (!is_protected_) return;
+  const bool is_excused = shedder_.record_miss(job, now);
+  if (is_excused) job.end = job_end::too_little_time;
+  if (job.primary) workers_.record_end(job.primary, is_excused ? neutral : failure, {}, now);
 }
 
 routing_table::fate routing_table::lost(const dispatch& sent, loss cause, std::string_view reason,

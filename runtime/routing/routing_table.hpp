@@ -23,6 +23,7 @@
 #include "runtime/routing/hedge_schedule.hpp"
 #include "runtime/routing/job_queue.hpp"
 #include "runtime/routing/job_table.hpp"
+#include "runtime/routing/load_shedder.hpp"
 #include "runtime/routing/quarantine.hpp"
 #include "runtime/routing/worker_set.hpp"
 
@@ -65,7 +66,8 @@ class routing_table {
     unavailable,  // no worker is left, and none will come
     expired,      // the deadline has passed
     stopping,
-    quarantined  // a job with the same content was poisoned recently
+    quarantined,  // a job with the same content was poisoned recently
+    shed          // see `load_shedder`
   };
 
   struct admission_result {
@@ -73,7 +75,8 @@ class routing_table {
     job_key job;
   };
 
-  enum class answer : std::uint8_t { result, error };
+  /// A `rejection` is an error that says nothing about the worker.
+  enum class answer : std::uint8_t { result, error, rejection };
 
   enum class loss : std::uint8_t {
     crashed,  // the worker died while it handled this job
@@ -93,6 +96,17 @@ class routing_table {
   };
 
   explicit routing_table(routing_options settings);
+
+  /// From now on it sheds load, ejects outliers and keeps jobs from busy workers. To be called first.
+  void protect(worker_monitor& monitor, std::uint64_t seed) {
+    is_protected_ = true;
+    workers_.watch_by(monitor, seed);
+  }
+  /// Why a job has ended. It is known until the next job is admitted.
+  [[nodiscard]] job_end end_of(job_key job) const { return jobs_.end_of(job); }
+  [[nodiscard]] duration queue_time() const {
+    return shedder_.queue_time(waiting(), open() - waiting());
+  }
 
   [[nodiscard]] admission_result admit(const job_spec& spec, time_point now);
 
@@ -125,11 +139,13 @@ class routing_table {
 
   // A worker may run a job that was never admitted, and so has no record, if nothing would hold it back.
   [[nodiscard]] bool may_skip(const content_hash& content, time_point now) const {
-    return !stopping_ && jobs_.waiting() == 0 && !quarantine_.holds(content, now);
+    return !stopping_ && jobs_.waiting() == 0 && workers_.are_all_healthy() &&
+           !quarantine_.holds(content, now);
   }
   void count_unlisted_answer(time_point now);
   /// Gives such a job its record, for `answered` or `lost`. Its attempt has no slot.
-  [[nodiscard]] dispatch adopt(const job_spec& spec, worker_index worker, time_point now);
+  [[nodiscard]] dispatch adopt(const job_spec& spec, worker_index worker, time_point now,
+                               time_point arrival = {});
 
   // These take the place of `next` if all jobs are of one lane and leave in batches. A batch takes one slot, that
   // of the job with the latest deadline. Each of its jobs is then `answered` or `lost`, or all are `split`.
@@ -176,10 +192,12 @@ class routing_table {
   }
   [[nodiscard]] placement lane_of(const job_spec& spec) const;
   [[nodiscard]] bool can_start(const job_spec& spec, time_point now) const;
-  [[nodiscard]] admission check_admission(const job_spec& spec, time_point now) const;
+  [[nodiscard]] admission check_admission(const job_spec& spec, time_point now);
   [[nodiscard]] std::optional<dispatch> next_of(placement lane, time_point now);
   [[nodiscard]] job_record* release_slot(const dispatch& sent);
   void end(const job_record& job, time_point now);
+  void record_miss(job_record& job, time_point now);
+  void record_answer(job_record& job, const attempt& ended, answer kind, time_point now);
   [[nodiscard]] fate send_again(const job_record& job, loss cause, time_point now, double jitter);
   [[nodiscard]] std::vector<job_key> abandon_stranded();
   [[nodiscard]] std::vector<job_key> abandon_all(std::vector<job_key> jobs);
@@ -190,6 +208,8 @@ class routing_table {
   due_queue<job_key> pauses_;  // before retries; may hold jobs that have ended
   worker_set workers_;
   hedge_schedule hedges_;
+  load_shedder shedder_;
+  bool is_protected_ = false;
   resilience::retry_budget retry_budget_;
   quarantine quarantine_;
   dead_letter_log dead_letters_;

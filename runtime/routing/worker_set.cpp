@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <tuple>
 
 namespace troupe::routing {
 
@@ -28,7 +29,12 @@ worker_index worker_set::up(const std::string& path, incarnation_id incarnation,
   const auto found = std::find_if(workers_.begin(), workers_.end(),
                                   [&](const worker_record& worker) { return worker.path == path; });
   const auto index = static_cast<worker_index>(found - workers_.begin());
+  if (found != workers_.end() && found->incarnation == incarnation && outliers_.is_ejected(index)) {
+    outliers_.reset(index);
+    monitor_->set_ejected(index, false);
+  }
   if (found != workers_.end() && found->incarnation >= incarnation) return index;
+  outliers_.reset(index);
   const auto depth = runs_on == placement::pool ? max_in_flight_.pool : max_in_flight_.detached;
   worker_record worker{.path = path,
                        .incarnation = incarnation,
@@ -65,6 +71,14 @@ std::uint32_t worker_set::slots_in_use() const {
   return sum;
 }
 
+std::size_t worker_set::free_slots() const {
+  std::size_t sum = 0;
+  for (const auto& worker : workers_) {
+    if (worker.state == worker_state::running) sum += worker.slots.free();
+  }
+  return sum;
+}
+
 std::size_t worker_set::running() const {
   return static_cast<std::size_t>(std::count_if(
       workers_.begin(), workers_.end(),
@@ -78,17 +92,28 @@ bool worker_set::all_gone() const {
          });
 }
 
-std::optional<worker_index> worker_set::least_loaded(placement lane, time_point now) const {
-  if (preferred_ < workers_.size() && workers_[preferred_].is_ready(lane, now) &&
-      !workers_[preferred_].slots.full()) {
+bool worker_set::takes_job(worker_index worker, placement lane, time_point now) const {
+  return workers_[worker].is_ready(lane, now) && !workers_[worker].slots.full() &&
+         (monitor_ == nullptr || !monitor_->is_busy(worker, now));
+}
+
+std::optional<worker_index> worker_set::least_loaded(placement lane, time_point now,
+                                                     bool is_urgent) const {
+  using rank = outlier_detector::rank;
+  if (preferred_ < workers_.size() && are_all_healthy() && takes_job(preferred_, lane, now))
     return preferred_;
-  }
   if (!has_workers(lane)) lane = lane == placement::pool ? placement::detached : placement::pool;
   std::optional<worker_index> best;
+  std::tuple<rank, std::uint32_t, rank> best_order;
+  const rank worst = is_urgent ? rank::last_resort : rank::resting;
   for (worker_index index = 0; index < workers_.size(); ++index) {
-    const auto& worker = workers_[index];
-    if (!worker.is_ready(lane, now) || worker.slots.full()) continue;
-    if (!best || worker.slots.taken() < workers_[*best].slots.taken()) best = index;
+    const rank ranked = outliers_.rank_of(index, now);
+    // A worker that fails at once is always the least loaded.
+    const std::tuple order{std::max(ranked, rank::healthy), workers_[index].slots.taken(), ranked};
+    if (ranked > worst || (best && order >= best_order)) continue;
+    if (!takes_job(index, lane, now)) continue;
+    best = index;
+    best_order = order;
   }
   return best;
 }
@@ -97,7 +122,8 @@ std::optional<worker_index> worker_set::idle_besides(worker_index busy, time_poi
   const auto lane = workers_[busy].lane;
   for (worker_index index = 0; index < workers_.size(); ++index) {
     const auto& worker = workers_[index];
-    if (index != busy && worker.is_ready(lane, now) && worker.slots.taken() == 0) return index;
+    if (index == busy || worker.slots.taken() > 0 || outliers_.is_ejected(index)) continue;
+    if (takes_job(index, lane, now)) return index;
   }
   return std::nullopt;
 }
@@ -122,6 +148,12 @@ void worker_set::release_overdue(const attempt& ended) {
 
 void worker_set::reclaim_overdue(time_point now) {
   for (auto& worker : workers_) worker.slots.reclaim_overdue(now);
+}
+
+void worker_set::record_end(const attempt& ended, outlier_detector::outcome result,
+                            duration run_time, time_point now) {
+  if (outliers_.record_end(ended, result, run_time, now))
+    monitor_->set_ejected(ended.worker, outliers_.is_ejected(ended.worker));
 }
 
 void worker_set::record_answer(const attempt& answered) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <troupe/ids.hpp>
+#include <troupe/interface.hpp>
 #include <troupe/module/dispatch.hpp>
 #include <troupe/module/placement.hpp>
 
@@ -11,11 +12,20 @@
 #include <string_view>
 #include <vector>
 
+#include "runtime/routing/outlier_detector.hpp"
 #include "runtime/routing/worker_slots.hpp"
 
 namespace troupe::routing {
 
 inline constexpr worker_index no_worker = UINT32_MAX;
+
+/// Connects a router with workers that tell it more than their answers.
+class worker_monitor : public interface {
+ public:
+  /// Whether a further job would wait behind another one, although the worker has a free slot.
+  [[nodiscard]] virtual bool is_busy(worker_index worker, time_point now) = 0;
+  virtual void set_ejected(worker_index worker, bool is_ejected) = 0;
+};
 
 /// The workers of a router, as their supervisors announce them, and the slots that attempts take.
 /// Announcements and attempts of an earlier incarnation than the latest are ignored.
@@ -29,7 +39,21 @@ class worker_set {
 
   explicit worker_set(depths max_in_flight) : max_in_flight_(max_in_flight) {}
 
+  /// From now on, busy workers and outliers get no jobs. To be called before `up`.
+  void watch_by(worker_monitor& monitor, std::uint64_t seed) {
+    monitor_ = &monitor;
+    outliers_ = outlier_detector(seed);
+  }
+  // See `outlier_detector`.
+  void record_start(const attempt& sent, time_point now) {
+    if (!are_all_healthy()) outliers_.record_start(sent, now);
+  }
+  void record_end(const attempt& ended, outlier_detector::outcome result, duration run_time,
+                  time_point now);
+  [[nodiscard]] bool are_all_healthy() const noexcept { return outliers_.are_all_healthy(); }
+
   /// Adds the worker, or its next incarnation with free slots. Returns its index.
+  /// An ejected one that is announced again has a new process, and is readmitted.
   worker_index up(const std::string& path, incarnation_id incarnation, placement runs_on);
   void down(const std::string& path, incarnation_id incarnation, bool will_restart);
   /// No worker below this supervisor will be restarted.
@@ -38,13 +62,16 @@ class worker_set {
   [[nodiscard]] std::size_t running() const;
   /// The slots of open jobs, over all running workers.
   [[nodiscard]] std::uint32_t slots_in_use() const;
+  [[nodiscard]] std::size_t free_slots() const;
   /// Whether workers were announced, and none of them runs or will run again.
   [[nodiscard]] bool all_gone() const;
   [[nodiscard]] const std::string& path(worker_index worker) const { return workers_[worker].path; }
 
   /// Returns the worker with the fewest jobs in flight for a job of this lane. If the lane has no
   /// workers, the other lane serves it. `nullopt` means that no worker has a free slot.
-  [[nodiscard]] std::optional<worker_index> least_loaded(placement lane, time_point now) const;
+  /// An urgent job may also get an outlier that is only slow.
+  [[nodiscard]] std::optional<worker_index> least_loaded(placement lane, time_point now,
+                                                         bool is_urgent = false) const;
   /// `least_loaded` returns this worker while it has a free slot. An index of no worker ends that.
   void prefer(worker_index worker) noexcept { preferred_ = worker; }
   /// Returns another worker of the same lane that has no job in flight.
@@ -87,11 +114,14 @@ class worker_set {
   /// Returns null if the attempt belongs to an earlier incarnation.
   [[nodiscard]] worker_record* find(const attempt& sent);
   [[nodiscard]] bool has_workers(placement lane) const;
+  [[nodiscard]] bool takes_job(worker_index worker, placement lane, time_point now) const;
 
   depths max_in_flight_;
   std::vector<worker_record> workers_;
   std::uint64_t last_sequence_ = 0;
   worker_index preferred_ = no_worker;
+  worker_monitor* monitor_ = nullptr;
+  outlier_detector outliers_{0};
 };
 
 }  // namespace troupe::routing

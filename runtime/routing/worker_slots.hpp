@@ -27,6 +27,7 @@ class worker_slots {
   [[nodiscard]] std::uint32_t in_use() const noexcept {
     return taken_ - static_cast<std::uint32_t>(overdue_.size());
   }
+  [[nodiscard]] std::uint32_t free() const noexcept { return depth_ - taken_; }
   [[nodiscard]] bool full() const noexcept { return taken_ >= depth_; }
 
   void take();

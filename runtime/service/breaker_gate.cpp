@@ -8,6 +8,7 @@
 
 #include "actors/breaker/circuit_breaker_metrics.hpp"
 #include "messages/breaker.hpp"
+#include "runtime/routing/too_little_time.hpp"
 #include "runtime/service/keyed_work.hpp"
 #include "runtime/service/service_metrics.hpp"
 #include "runtime/service/short_deadline.hpp"
@@ -106,8 +107,9 @@ interception breaker_gate::after(const intercepted_call& call, const call_respon
     const std::lock_guard hold(lock_);
     note.permit = permits_.extract(note.question).mapped();
   }
-  const bool counts =
-      response.was_accepted() && !has_missed_short_deadline(call, response, promised_latency_);
+  const bool counts = response.was_accepted() &&
+                      !routing::had_too_little_time(response.failure()) &&
+                      !has_missed_short_deadline(call, response, promised_latency_);
   count(note.permit, call.shared_request(), counts ? response.failure().code : errc::cancelled,
         call.now() - note.entered, call.now());
   return interception::pass();

@@ -81,6 +81,15 @@ std::size_t dispatcher::suspended_requests() const {
   return sum;
 }
 
+std::vector<std::string> dispatcher::ejected_workers() const {
+  const std::lock_guard hold(lock_);
+  std::vector<std::string> paths;
+  for (const auto& queue : queues_) {
+    if (queue->is_ejected) paths.push_back(queue->path);
+  }
+  return paths;
+}
+
 void dispatcher::run_alone(const std::function<void()>& function) {
   const time_point end = std::chrono::steady_clock::now() + watchdog::held_grace;
   lock hold(lock_);
@@ -134,6 +143,12 @@ bool dispatcher::route(lock& hold, worker_queue* queue) {
 void dispatcher::list_arrivals() {
   for (; !arrivals_.empty(); arrivals_.pop_front())
     inbox_.emplace_back(std::move(arrivals_.front()));
+}
+
+void dispatcher::send_waiting_calls() {
+  inbox_.emplace_back([this] {
+    if (transport_) transport_->router().continue_sending(transport_->router().read_clock());
+  });
 }
 
 // Calls that arrive together, and those that wait when a batch ends, can then share a batch.
@@ -192,6 +207,7 @@ void dispatcher::execute(routing_event& event) try {
 }
 
 void dispatcher::assign(worker_queue* queue, assigned_attempt&& attempt) {
+  if (queue != nullptr) queue->pace.record_assignment();
   if (queue != nullptr && queue == routing_worker_)
     return queue->taken.push_back(std::move(attempt));
   lock hold(lock_);
@@ -203,14 +219,15 @@ void dispatcher::assign(worker_queue* queue, assigned_attempt&& attempt) {
   if (!std::exchange(queue->is_awake, true)) unlock_and_wake(hold, queue->worker);
 }
 
-void dispatcher::begin(const caf::actor_addr& router, routing::router_setup setup) {
+void dispatcher::begin(const caf::actor_addr& router, routing::router_setup setup,
+                       bool is_protected) {
   const std::lock_guard hold(lock_);
   router_ = router;
   is_router_woken_ = true;  // by its start
-  inbox_.emplace_back([this, router, setup = std::move(setup)] {
+  inbox_.emplace_back([this, router, is_protected, setup = std::move(setup)] {
     ++epoch_;
     transport_.reset();
-    transport_ = std::make_unique<transport>(*this, router, setup);
+    transport_ = std::make_unique<transport>(*this, router, setup, is_protected);
   });
 }
 
@@ -279,6 +296,7 @@ void dispatcher::exchange(worker_queue& queue, bool has_work) {
     is_routing_ = is_stuck_ = false;
   }
   move_all(queue.reports, inbox_);
+  if (queue.pace.set_through(queue.through)) send_waiting_calls();
   move_all(queue.assigned, queue.taken);
   if (woken_to_route_ == &queue) woken_to_route_ = nullptr;
   const bool skips = queue.shares_thread && route(hold, &queue);

@@ -13,6 +13,7 @@
 #include "runtime/routing/worker_set.hpp"
 #include "runtime/service/service_job.hpp"
 #include "runtime/service/service_policies.hpp"
+#include "runtime/service/worker_pace.hpp"
 
 namespace troupe::routing {
 class job_router;
@@ -56,19 +57,24 @@ struct worker_queue {
       : path(context.path),
         incarnation{context.incarnation},
         worker(std::move(address)),
-        shares_thread(is_on_pool) {}
+        shares_thread(is_on_pool),
+        log(context.log) {}
 
   const std::string path;
   const incarnation_id incarnation;
   const caf::actor_addr worker;
   const bool shares_thread;
+  const logger log;
   std::atomic<bool> is_free = false;       // It has started, and runs no code of the program.
   std::atomic<std::size_t> suspended = 0;  // requests that it has begun, and responds to later
+  std::atomic<bool> is_ejected = false;    // The worker is woken when this changes.
+  worker_pace pace;
 
   // Only the worker's thread uses these.
   std::vector<assigned_attempt> taken = {};
   std::vector<routing_event> reports = {};
   unlisted_call unlisted = {};
+  std::uint64_t through = UINT64_MAX;  // see `worker_pace`; with this value it is never busy
   bool is_quick = false;  // To wake another worker would cost more than to keep the next calls.
 
   // The dispatcher's lock guards these.
@@ -99,11 +105,14 @@ class dispatcher final : public callback_guard, public std::enable_shared_from_t
   /// Responds before it returns only if no router runs.
   void submit(std::shared_ptr<service_call>&& call);
   [[nodiscard]] std::size_t suspended_requests() const;
+  /// Their paths.
+  [[nodiscard]] std::vector<std::string> ejected_workers() const;
   /// Waits a moment for its turn, but not for a callback that hangs.
   void run_alone(const std::function<void()>& function) override;
 
   // For the router's actor and its supervisor.
-  void begin(const caf::actor_addr& router, routing::router_setup setup);
+  /// See `routing_table::protect`.
+  void begin(const caf::actor_addr& router, routing::router_setup setup, bool is_protected);
   void publish(const caf::actor& decorated);
   /// Routes, and executes the order unless it is empty.
   void run(const caf::actor_addr& router, std::function<void(routing::job_router&)> order = {});
@@ -136,6 +145,7 @@ class dispatcher final : public callback_guard, public std::enable_shared_from_t
   /// Returns whether it has left the arrivals to this worker.
   bool route(lock& hold, worker_queue* queue);
   void list_arrivals();
+  void send_waiting_calls();
   void end_round_with_batches();
   void run_round(lock& hold);
   [[nodiscard]] bool may_skip_tables(const worker_queue* queue) const;

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "runtime/routing/too_little_time.hpp"
 #include "runtime/service/fault_seam.hpp"
 #include "runtime/service/keyed_work.hpp"
 
@@ -30,7 +31,7 @@ call_content content_of(const service_job& job) {
 
 // The reference is weak, because interceptors may keep the handles of calls for any time.
 dispatcher::transport::transport(dispatcher& owner, const caf::actor_addr& actor,
-                                 routing::router_setup setup)
+                                 routing::router_setup setup, bool is_protected)
     : owner_(owner),
       actor_(actor),
       time_(setup.time),
@@ -43,6 +44,7 @@ dispatcher::transport::transport(dispatcher& owner, const caf::actor_addr& actor
                   if (self->epoch_ == epoch) self->transport_->router_.resume({key, decision});
                 });
               }) {
+  if (is_protected) router_.protect(*this);
   if (owner.batch_metrics_)
     router_.use_batches({owner.batch_options_.max_size, owner.batch_options_.max_wait});
 }
@@ -95,8 +97,13 @@ void dispatcher::transport::answered(const routing::dispatch& sent, any_value&& 
 void dispatcher::transport::failed(const routing::dispatch& sent, const caf::error& reason) {
   expire_if_late(sent, router_.read_clock());
   const auto call = router_.call_of(sent);
+  const error failure = to_error(reason);
+  const bool blames_worker =
+      outcome_of(failure.code) == call_outcome::failed && !routing::had_too_little_time(failure);
+  using answer = routing::routing_table::answer;
   router_.failed(sent, reason,
-                 call && envelope_of<key_envelope>(calls_[*call]->job.request) != nullptr);
+                 call && envelope_of<key_envelope>(calls_[*call]->job.request) != nullptr,
+                 blames_worker ? answer::error : answer::rejection);
 }
 
 void dispatcher::transport::crash(const std::exception_ptr& thrown) const {
@@ -107,6 +114,7 @@ void dispatcher::transport::crash(const std::exception_ptr& thrown) const {
 void dispatcher::transport::link(routing::worker_index index) {
   if (index >= links_.size()) links_.resize(index + 1);
   const child_up& worker = router_.worker(index);
+  if (const auto& old = links_[index].queue) old->is_ejected = false;  // Its thread may hang on.
   links_[index] = {worker.incarnation};
   const std::lock_guard hold(owner_.lock_);
   for (const auto& queue : owner_.queues_) {
@@ -114,6 +122,29 @@ void dispatcher::transport::link(routing::worker_index index) {
     queue->index = index;
     links_[index] = {worker.incarnation, queue, worker.handle.address() != queue->worker};
   }
+}
+
+worker_queue* dispatcher::transport::queue_of(routing::worker_index index) {
+  if (index >= links_.size() || links_[index].incarnation != router_.worker(index).incarnation)
+    link(index);
+  return links_[index].queue.get();
+}
+
+bool dispatcher::transport::is_busy(routing::worker_index index, time_point now) {
+  worker_queue* const queue = queue_of(index);
+  return queue != nullptr && queue->pace.is_busy(now);
+}
+
+void dispatcher::transport::set_ejected(routing::worker_index index, bool is_ejected) {
+  worker_queue* const queue = queue_of(index);
+  if (queue == nullptr) return;
+  queue->is_ejected = is_ejected;
+  if (is_ejected) {
+    queue->log.warn("worker_ejected", {{"worker", queue->path}});
+  } else {
+    queue->log.info("worker_readmitted", {{"worker", queue->path}});
+  }
+  if (const auto alive = caf::actor_cast<caf::strong_actor_ptr>(queue->worker)) wake(*alive->get());
 }
 
 void dispatcher::transport::send(std::uint32_t call, const routing::dispatch& sent,
@@ -134,11 +165,10 @@ std::shared_ptr<const service_job> dispatcher::transport::job_of(std::uint32_t c
 }
 
 void dispatcher::transport::pass_on(assigned_attempt&& attempt) {
-  const routing::attempt& sent = attempt.ticket.sent.attempt;
-  const routing::worker_index index = sent.worker;
-  if (index >= links_.size() || links_[index].incarnation != sent.incarnation) link(index);
+  const routing::worker_index index = attempt.ticket.sent.attempt.worker;
+  worker_queue* const queue = queue_of(index);
   if (gets_messages(index)) return send_message(router_.worker(index).handle, attempt);
-  owner_.assign(links_[index].queue.get(), std::move(attempt));
+  owner_.assign(queue, std::move(attempt));
 }
 
 void dispatcher::transport::send_message(const caf::actor& worker,

@@ -6,9 +6,11 @@
 namespace troupe::detail {
 
 /// The open calls of one incarnation of a service's router. Only the thread that routes uses it.
-class dispatcher::transport final : private routing::job_transport {
+class dispatcher::transport final : private routing::job_transport,
+                                    private routing::worker_monitor {
  public:
-  transport(dispatcher& owner, const caf::actor_addr& actor, routing::router_setup setup);
+  transport(dispatcher& owner, const caf::actor_addr& actor, routing::router_setup setup,
+            bool is_protected);
 
   void accept(std::shared_ptr<service_call>&& call);
   [[nodiscard]] bool may_skip(const worker_queue& queue, const service_call& call) const;
@@ -44,6 +46,8 @@ class dispatcher::transport final : private routing::job_transport {
   void respond(std::uint32_t call, any_value value, bool is_intercepted) override;
   void fail(std::uint32_t call, const caf::error& reason) override;
   void wake_after(duration delay) override;
+  [[nodiscard]] bool is_busy(routing::worker_index index, time_point now) override;
+  void set_ejected(routing::worker_index index, bool is_ejected) override;
 
   void answered(const routing::dispatch& sent, any_value&& value);
   void failed(const routing::dispatch& sent, const caf::error& reason);
@@ -54,6 +58,8 @@ class dispatcher::transport final : private routing::job_transport {
   std::uint32_t keep(std::shared_ptr<service_call> call);
   [[nodiscard]] bool gets_messages(routing::worker_index index) const;
   void link(routing::worker_index index);
+  /// Null if the worker has ended.
+  [[nodiscard]] worker_queue* queue_of(routing::worker_index index);
   /// Begins the span of the attempt.
   [[nodiscard]] std::shared_ptr<const service_job> job_of(std::uint32_t call,
                                                           const routing::dispatch& sent,

@@ -5,6 +5,7 @@
 #include <troupe/published.hpp>
 
 #include <csignal>
+#include <thread>
 
 #include "runtime/node/agent_setup.hpp"
 #include "runtime/node/worker_process.hpp"
@@ -12,12 +13,6 @@
 
 namespace troupe::detail {
 namespace {
-
-// Holding the thread is the fault.
-void block_thread_for(duration time) {
-  std::promise<void> never;
-  if (time > duration{0}) never.get_future().wait_for(time);
-}
 
 struct agent_parts {
   agent_setup setup;
@@ -47,7 +42,7 @@ class watched_worker final : public live_seam {
   [[nodiscard]] error before_handler(const service_job& job, time_point /*now*/) override {
     const std::uint32_t ended_hangs = agent_.ended_hangs;
     const request_fault fault = next_fault(job);
-    block_thread_for(fault.delay);
+    std::this_thread::sleep_for(fault.delay);
     if (fault.defect == process_fault::none) return fault.failure;
     if (fault.defect == process_fault::segfault) {
       ::prctl(PR_SET_DUMPABLE, 0);  // It leaves no core file.
@@ -122,7 +117,7 @@ class connected_agent final : public fault_agent {
                                         ? parts_.harness.request({{"type", "store"}})
                                         : nlohmann::json{{"delay", 0}};
     const duration delay{response.value("delay", timeout.count())};
-    block_thread_for(std::min(delay, timeout));
+    std::this_thread::sleep_for(std::min(delay, timeout));
     if (response.contains("delay")) call();
     if (delay < timeout) return {};
     return {errc::unavailable, "the stalled store did not respond within store.timeout"};

@@ -153,10 +153,13 @@ supervised_child router_child(const tree_parts& parts, const service_definition&
   setup.rules.reclaims_slots = !parts.watch || !(options.blocking || options.isolated) ||
                                options.hang_time == duration{0};
   setup.rules.detached_depth = connections.requests_per_thread;
-  auto child =
-      leaf_child(parts, "router", [setup, calls = connections.calls](spawn_context& context) {
-        return spawn_worker<actor_base<service_router_state>>(context, placement::pool, calls,
-                                                              for_incarnation(setup, context));
+  // Keys have queues and owners, batches a planner, and the copies for a shadow a limit of their own.
+  const bool is_protected = definition.unoffered_codecs.request.type == nullptr &&
+                            options.batch.max_size == 1 && connections.requests_per_thread == 1;
+  auto child = leaf_child(
+      parts, "router", [setup, is_protected, calls = connections.calls](spawn_context& context) {
+        return spawn_worker<actor_base<service_router_state>>(
+            context, placement::pool, calls, for_incarnation(setup, context), is_protected);
       });
   child.publish = [slot = connections.router, calls = connections.calls](const caf::actor& handle) {
     slot->set(handle);

@@ -19,9 +19,9 @@ class service_router_state {
   static constexpr const char* name = "service_router";
 
   service_router_state(handle::pointer self, std::shared_ptr<dispatcher> calls,
-                       routing::router_setup setup)
+                       routing::router_setup setup, bool is_protected)
       : self_(self), calls_(std::move(calls)) {
-    calls_->begin(address_, std::move(setup));
+    calls_->begin(address_, std::move(setup), is_protected);
   }
   ~service_router_state() { calls_->end(address_); }
   service_router_state(const service_router_state&) = delete;

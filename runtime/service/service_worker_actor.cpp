@@ -49,7 +49,14 @@ class service_worker_state::scope final : public task_scope {
         current_unit(*worker->home_system));
   }
 
+  /// A message to itself could wait behind the worker's next requests.
+  void finish(finished_request finished) const {
+    if (of_thread != this) return send(std::move(finished));
+    owner->finished_.push_back(std::move(finished));
+  }
+
   service_worker_state* owner;  // null once the worker has ended
+  static inline thread_local const scope* of_thread = nullptr;  // whose handler it runs
 
  private:
   const caf::actor_addr worker_;
@@ -60,7 +67,9 @@ class service_worker_state::scope final : public task_scope {
 class service_worker_state::running_handler {
  public:
   running_handler(service_worker_state& worker, time_point now, time_point deadline)
-      : worker_(worker), site_(worker.site_) {
+      : worker_(worker),
+        site_(worker.site_),
+        outer_(std::exchange(scope::of_thread, worker.scope_.get())) {
     worker_.queue_->is_free.store(false, std::memory_order_relaxed);
     if (!worker_.activity_) return;
     worker_.activity_->begun.store(now, std::memory_order_relaxed);
@@ -69,6 +78,7 @@ class service_worker_state::running_handler {
   running_handler(const running_handler&) = delete;
   running_handler& operator=(const running_handler&) = delete;
   ~running_handler() {
+    scope::of_thread = outer_;
     worker_.queue_->is_free.store(true, std::memory_order_relaxed);
     if (!worker_.activity_) return;
     worker_.activity_->begun.store(worker_activity::idle, std::memory_order_relaxed);
@@ -78,6 +88,7 @@ class service_worker_state::running_handler {
  private:
   service_worker_state& worker_;
   const site_scope site_;
+  const scope* const outer_;
 };
 
 namespace {
@@ -104,7 +115,7 @@ class response_message final : public late_response {
 
   void deliver(any_result response) override {
     if (delivered_.exchange(true)) return;
-    scope_->send(finished_request{key_, std::move(response)});
+    scope_->finish({key_, std::move(response)});
   }
 
  private:
@@ -131,6 +142,7 @@ service_worker_state::service_worker_state(handle::pointer self, dependencies de
       max_quick_time_(deps.quick_time.value_or(duration::min())),
       drain_time_(deps.hang_time > duration{0} ? deps.hang_time : std::chrono::years(1)),
       time_(std::move(deps.time)) {
+  queue_->through = 0;
   scope_->as_caller = std::move(deps.as_caller);
   scope_->traces = std::move(deps.traces);
   deps.context.stop = stop_.get_token();
@@ -307,11 +319,7 @@ service_worker_state::handle::behavior_type service_worker_state::make_behavior(
       },
       [this](finished_request& finished) {
         if (!open_.contains(finished.key)) return;  // its deadline has passed
-        if (finished.response) {
-          open_.answer(finished.key, *std::move(finished.response));
-        } else {
-          open_.answer(finished.key, failure(finished.response.error()));
-        }
+        finish(finished);
         hand_in();
       },
       [this](tick_atom) {

@@ -83,6 +83,9 @@ class service_worker_state {
   [[nodiscard]] static caf::error failure(error reason);
   void take_turn();
   void hand_in();
+  void finish(finished_request& finished);
+  /// Answers what the worker has finished on its own thread. Returns false if it pauses or has ended.
+  bool settle();
   /// Returns true if simulated work has to pass first. The worker then goes on with its next turn.
   bool pauses_for_cost();
   [[nodiscard]] duration run_attempt(const service_job& job, const attempt_ticket& ticket);
@@ -103,6 +106,7 @@ class service_worker_state {
   std::shared_ptr<service_host> host_;
   const std::shared_ptr<worker_seam> seam_;  // may be null
   bool is_pausing_ = false;                  // see `pauses_for_cost`
+  time_point pause_start_;
   const code_site site_;
   // The supervisor and the watchdog can tell the worker to stop.
   std::stop_source stop_;
@@ -116,6 +120,7 @@ class service_worker_state {
   std::function<void()> create_;  // until the thread of the worker runs
   bool repeats_begun_requests_;
   open_requests<response_target> open_;  // answered later
+  std::vector<finished_request> finished_;  // see `settle`
   const std::shared_ptr<dispatcher> calls_;
   std::shared_ptr<worker_queue> queue_;
   std::vector<assigned_attempt> batch_;  // from `queue_->taken`; the next one is the last

@@ -13,6 +13,7 @@ namespace {
 // A turn counts as one message for `node.max_throughput`.
 constexpr int max_turn_requests = 64;
 constexpr duration max_turn_time = std::chrono::microseconds(200);
+constexpr duration max_short_run = std::chrono::microseconds(100);  // see `worker_pace`
 // After this many quick responses in a row, a worker keeps the calls that it routes.
 constexpr std::uint32_t min_quick_requests = 32;
 
@@ -53,14 +54,36 @@ service_worker_state::response_target service_worker_state::target_of(
 bool service_worker_state::pauses_for_cost() {
   if (!seam_ || !seam_->owes_time()) return false;
   queue_->is_free = false;
-  if (!std::exchange(is_pausing_, true))
-    self_->send<caf::message_priority::high>(self_, wake_atom::value);
+  if (std::exchange(is_pausing_, true)) return true;
+  pause_start_ = host_->now();
+  self_->send<caf::message_priority::high>(self_, wake_atom::value);
   return true;
 }
 
+void service_worker_state::finish(finished_request& finished) {
+  if (finished.response) {
+    open_.answer(finished.key, *std::move(finished.response));
+  } else {
+    open_.answer(finished.key, failure(finished.response.error()));
+  }
+}
+
+bool service_worker_state::settle() {
+  if (pauses_for_cost()) return false;
+  if (crash_ && end_if_due()) return false;
+  if (finished_.empty()) return true;
+  for (finished_request& finished : finished_) {
+    if (open_.contains(finished.key)) finish(finished);
+  }
+  finished_.clear();
+  queue_->suspended.store(open_.size(), std::memory_order_relaxed);
+  return !end_if_due();
+}
+
 void service_worker_state::take_turn() {
+  if (is_pausing_ && host_->now() - pause_start_ > max_short_run) queue_->pace.record_run(false);
   int requests_left = begin_turn(*queue_, std::exchange(is_pausing_, false));
-  for (duration elapsed{0}; !end_if_due() && calls_ && !pauses_for_cost(); --requests_left) {
+  for (duration elapsed{0}; settle() && calls_; --requests_left) {
     calls_->exchange(*queue_, !batch_.empty());
     if (batch_.empty() && !queue_->taken.empty()) {
       batch_.swap(queue_->taken);
@@ -74,6 +97,7 @@ void service_worker_state::take_turn() {
     } else {
       elapsed += run_attempt(*batch_.back().job, batch_.back().ticket);
       batch_.pop_back();
+      ++queue_->through;
     }
   }
 }
@@ -86,6 +110,7 @@ duration service_worker_state::run_attempt(const service_job& job, const attempt
   if (response && *response && **response) ++quick_requests_;
   if (end - start > max_quick_time_) quick_requests_ = 0;
   queue_->is_quick = quick_requests_ >= min_quick_requests;
+  queue_->pace.record_run(end - start <= max_short_run);
   if (!response) return end - start;
   if (!*response) {
     target_of(job, &ticket).deliver(failure(response->error()));
@@ -111,8 +136,7 @@ caf::result<service_response> service_worker_state::handle_message(const service
 
 void service_worker_state::hand_in() {
   queue_->suspended.store(open_.size(), std::memory_order_relaxed);
-  if (pauses_for_cost()) return;
-  if (!end_if_due() && !queue_->reports.empty()) take_turn();
+  if (settle() && !queue_->reports.empty()) take_turn();
 }
 
 }  // namespace troupe::detail

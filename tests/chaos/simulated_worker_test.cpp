@@ -100,6 +100,14 @@ TEST_F(a_simulated_worker, in_a_process_is_killed_after_max_run_time) {
   EXPECT_EQ(report_.restarts, 2U);
 }
 
+TEST_F(a_simulated_worker, in_a_process_has_the_deadline_of_its_service_despite_a_shorter_one) {
+  add({.deadline = 3s, .isolated = true});
+  call_at(0s, 7000, 100ms);
+  call_at(10s, 7001, 100ms);
+  EXPECT_EQ(play(), "deadline_exceeded at 100, deadline_exceeded at 10100");
+  EXPECT_EQ(report_.restarts, 1U);
+}
+
 TEST_F(a_simulated_worker, does_not_respond_if_its_node_crashes_during_the_work) {
   add();
   world_.inject("node_crash", "from: 1s, down: 1s");

@@ -92,6 +92,10 @@ bool in_actor_modules(std::string_view path) {
 bool outside_cli(std::string_view path) {
   return in_product(path) && path.find("/cli/") == std::string_view::npos;
 }
+/// There, to hold a thread is the fault that is injected.
+bool outside_fault_agent(std::string_view path) {
+  return path != "runtime/service/fault_agent.cpp";
+}
 bool everywhere(std::string_view) { return true; }
 
 constexpr std::string_view no_sleep =
@@ -105,7 +109,7 @@ constexpr std::string_view no_print =
     "only runtime/cli and chaos/cli print: return the text, or log it";
 
 constexpr std::array banned{
-    banned_word{"sleep_for", no_sleep, everywhere},
+    banned_word{"sleep_for", no_sleep, outside_fault_agent},
     banned_word{"sleep_until", no_sleep, everywhere},
     banned_word{"usleep", no_sleep, everywhere},
     banned_word{"nanosleep", no_sleep, everywhere},

@@ -21,14 +21,16 @@ worker_limits worker_limits::of(const service_options& options) {
   return {.is_isolated = true,
           .max_memory_bytes = options.isolation.max_memory_bytes,
           .max_run_time = options.isolation.max_run_time,
-          .hang_time = options.hang_time};
+          .hang_time = options.hang_time,
+          .deadline = std::min<duration>(options.deadline, std::chrono::years(1))};
 }
 
 error simulated_worker::before_handler(const detail::service_job& job, time_point now) {
   if (clock_.take_scheduled_crash()) throw std::runtime_error("injected crash");
   deadline_ = clock_.now() + std::min<duration>(job.deadline - now, std::chrono::years(1));
   limit_ = for_ever;
-  if (limits_.hang_time > duration{0}) limit_ = deadline_ + limits_.hang_time;
+  if (limits_.hang_time > duration{0})
+    limit_ = std::max(deadline_, clock_.now() + limits_.deadline) + limits_.hang_time;
   if (limits_.max_run_time > duration{0})
     limit_ = std::min(limit_, clock_.now() + limits_.max_run_time);
 

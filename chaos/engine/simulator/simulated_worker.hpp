@@ -19,6 +19,7 @@ struct worker_limits {
   std::uint64_t max_memory_bytes = 0;
   duration max_run_time{0};
   duration hang_time{0};  // 0 for a worker that nothing replaces
+  duration deadline{0};   // A process has this long for any work, however impatient its caller is.
 
   [[nodiscard]] static worker_limits of(const service_options& options);
 };

@@ -244,7 +244,7 @@ void process_driver::tick() {
   const isolation::child_status status = process_->status();
   read_socket();  // The thread may have been held, and no process is blamed for that.
   if (phase_ == phase::ending || phase_ == phase::ended) return;
-  requests_.observe(status);
+  if (reader_.pending_bytes() == 0) requests_.observe(status, now);
   requests_.expire(status, now);
   check(status, now);
 }

@@ -11,6 +11,7 @@ namespace {
 
 // Further requests stay values until the process has read these.
 constexpr std::size_t max_unsent_bytes = 256U << 10U;
+constexpr duration max_time_to_begin = std::chrono::milliseconds(250);
 // With the way to the process and back.
 constexpr duration max_short_round_trip = std::chrono::milliseconds(1);
 
@@ -142,10 +143,11 @@ void process_requests::answer(const isolation::frame& arrived, time_point now) {
   queue_.pace.record_run(now - std::exchange(run_start_, now) <= max_short_round_trip || suspends_);
 }
 
-void process_requests::observe(const isolation::child_status& status) {
+void process_requests::observe(const isolation::child_status& status, time_point now) {
   const bool is_stuck = std::exchange(last_status_, status) == status && status.running != 0;
   if (open_.empty()) return;
-  const bool ignores_page = status.begun == 0 && oldest() > 1;
+  const bool ignores_page =
+      status.begun == 0 && (oldest() > 1 || now - run_start_ > max_time_to_begin);
   const bool has_left_one_open = std::ranges::any_of(open_, [&](const auto& entry) {
     return entry.first <= status.begun && entry.first != status.running;
   });

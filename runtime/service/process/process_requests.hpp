@@ -38,7 +38,7 @@ class process_requests {
   /// Takes a response or an error. Throws isolation::protocol_error.
   void answer(const isolation::frame& arrived, time_point now);
   /// Learns from the page whether the process goes on while requests are open, as one with coroutines does.
-  void observe(const isolation::child_status& status);
+  void observe(const isolation::child_status& status, time_point now);
   /// The attempts of this worker behind which a further one would not wait. See `worker_pace`.
   [[nodiscard]] std::uint64_t through(bool serves) const;
   /// Ends the requests that the process has begun, has left open, and has not answered by their deadline.

@@ -1,4 +1,5 @@
 troupe_test(caller_invariants_test SOURCES caller_invariants_test.cpp caller_scenarios_test.cpp LIBRARIES troupe_chaos_mixed)
+troupe_test(protections_test SOURCES protections_test.cpp LIBRARIES troupe_simulation)
 
 add_test(NAME chaos.the_mixed_workload_raises_no_alarm_without_faults
   COMMAND troupe-chaos swarm --workload mixed --seeds 4 --without-faults --stop-at-failure)
