@@ -36,6 +36,12 @@ check_fidelity() {
   python3 -B "$root/tests/chaos/callers/fidelity.py" "$root/build/release/bin/troupe-chaos"
 }
 
+check_goodput() {
+  configure release
+  build release troupe-chaos
+  python3 -B "$root/tests/chaos/callers/goodput.py" "$root/build/release/bin/troupe-chaos"
+}
+
 check_resilience() { # `troupe-chaos check` with all its standard faults
   configure release
   build release troupe troupe-chaos checked_program

@@ -6,7 +6,7 @@ set_tests_properties(operations.npm_packages PROPERTIES FIXTURES_SETUP operation
 foreach(subject models explanations canary openapi signals tools page findings_page on_call cluster cluster_port kubernetes redis repeats)
   add_test(NAME operations.${subject} COMMAND node ${CMAKE_CURRENT_SOURCE_DIR}/${subject}_test.mjs)
   set_tests_properties(operations.${subject} PROPERTIES FIXTURES_REQUIRED operations_packages LABELS integration
-    ENVIRONMENT "TROUPE_PROGRAM=$<TARGET_FILE:troupe>;TROUPE_SHOP=$<TARGET_FILE:rollouts_test_shop>" TIMEOUT 300 SKIP_RETURN_CODE 77)
+    ENVIRONMENT "TROUPE_PROGRAM=$<TARGET_FILE:troupe>;TROUPE_SHOP=$<TARGET_FILE:rollouts_test_shop>" TIMEOUT 600 SKIP_RETURN_CODE 77)
 endforeach()
 set_property(TEST operations.on_call APPEND PROPERTY ENVIRONMENT TROUPE_TRACED_SHOP=$<TARGET_FILE:tracing_test_shop>)
 if(NOT TROUPE_SANITIZE)

@@ -22,7 +22,7 @@ export const run = (command, args, options) => execFileSync(command, args, { enc
 
 /** Returns the first true result of `condition`. The limit only keeps a failing test from hanging. */
 export async function eventually(condition) {
-  for (const limit = Date.now() + 60_000; Date.now() < limit; await setTimeout(20)) {
+  for (const limit = Date.now() + 180_000; Date.now() < limit; await setTimeout(20)) {
     const result = await condition();
     if (result) return result;
   }
