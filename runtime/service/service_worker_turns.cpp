@@ -17,6 +17,10 @@ constexpr duration max_short_run = std::chrono::microseconds(100);  // see `work
 // After this many quick responses in a row, a worker keeps the calls that it routes.
 constexpr std::uint32_t min_quick_requests = 32;
 
+void record_pause(worker_queue& queue, duration simulated_cost) {
+  if (simulated_cost > max_short_run) queue.pace.record_run(false);
+}
+
 // Returns how many requests the worker may begin. After a pause it only ends the turn in which that work began.
 int begin_turn(worker_queue& queue, bool has_paused) {
   // A worker with a thread of its own must see the order to end before its next request.
@@ -81,7 +85,7 @@ bool service_worker_state::settle() {
 }
 
 void service_worker_state::take_turn() {
-  if (is_pausing_ && host_->now() - pause_start_ > max_short_run) queue_->pace.record_run(false);
+  if (is_pausing_) record_pause(*queue_, host_->now() - pause_start_);
   int requests_left = begin_turn(*queue_, std::exchange(is_pausing_, false));
   for (duration elapsed{0}; settle() && calls_; --requests_left) {
     calls_->exchange(*queue_, !batch_.empty());
