@@ -5,7 +5,7 @@ import test from 'node:test';
 import { eventually, startMember, temporaryFolder } from './running_node.mjs';
 
 const overview = async node => JSON.parse((await node.call('/v1/rollouts')).text);
-const phaseOn = async node => (await overview(node)).services[0].rollout.phase;
+const phaseOn = async node => (await overview(node)).services[0]?.rollout?.phase;  // A new node may not have read it yet.
 
 async function price(node) {
   const response = await node.call('/v1/services/pricing',
@@ -44,7 +44,7 @@ for (const killsJudge of [false, true]) {
       judge.child.kill('SIGKILL');
       nodes.splice(nodes.indexOf(judge), 1);
       for (const node of nodes) await eventually(async () => (await node.view()).members.filter(({ state }) => state === 'up').length === 2);
-      assert.equal(await phaseOn(nodes[0]), 'running');
+      assert.equal(await eventually(() => phaseOn(nodes[0])), 'running');
       if (judge === gamma) nodes.push(await start('delta', faulty, alpha.address));  // The canary needs a node.
     }
     const last = nodes.at(-1);
