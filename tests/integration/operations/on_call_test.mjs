@@ -11,7 +11,8 @@ async function startShops(context) {
   const folder = temporaryFolder();
   const shop = path.join(folder, 'shop');
   fs.writeFileSync(shop, `#!/bin/sh\nSHOP_CANARY=1 SHOP_ON_CALL=1 exec '${process.env.TROUPE_TRACED_SHOP}' "$@"\n`, { mode: 0o700 });
-  const settings = { store: { file: path.join(folder, 'store.sqlite'), timeout: '30s' }, anomalies: { step: '250ms' }, alerts: { interval: '200ms' } };
+  // The charts hold 360 steps, which must outlast the test on a busy machine.
+  const settings = { store: { file: path.join(folder, 'store.sqlite'), timeout: '30s' }, anomalies: { step: '1s' }, alerts: { interval: '200ms' } };
   const start = (name, service, join) => startMember(context, name, { join }, { ...settings, shop: { service } }, shop);
   const first = await start('node-1', 'checkout');
   const nodes = [first, await start('node-2', 'stock', first.address), await start('node-3', 'ledger', first.address)];
@@ -106,7 +107,6 @@ test('a bad canary on three nodes', async context => {
   });
 
   await context.test('the header names a lost member, and a node that hangs leaves no view looking fresh', async () => {
-    await load(); // The chart only holds the last 90 s.
     ledger.child.kill('SIGKILL');
     await page.getByRole('link', { name: 'Services', exact: true }).click();
     await page.locator('#node-state').getByText('node-3 is').waitFor();
