@@ -105,6 +105,11 @@ class dispatcher final : public callback_guard, public std::enable_shared_from_t
   /// Responds before it returns only if no router runs.
   void submit(std::shared_ptr<service_call>&& call);
   [[nodiscard]] std::size_t suspended_requests() const;
+  /// How many requests the present workers can have at a time. It follows their number.
+  [[nodiscard]] std::uint64_t capacity() const noexcept {
+    return capacity_.load(std::memory_order_relaxed);
+  }
+  void set_capacity(std::uint64_t requests) noexcept { capacity_ = requests; }
   /// Their paths.
   [[nodiscard]] std::vector<std::string> ejected_workers() const;
   /// Waits a moment for its turn, but not for a callback that hangs.
@@ -166,6 +171,7 @@ class dispatcher final : public callback_guard, public std::enable_shared_from_t
   std::vector<std::shared_ptr<worker_queue>> queues_;
   caf::actor_addr router_;  // null while none runs
   std::atomic<bool> is_open_ = false;
+  std::atomic<std::uint64_t> capacity_ = 0;
   bool is_routing_ = false;
   bool is_stuck_ = false;  // `run_alone` has waited in vain.
   bool is_router_woken_ = false;
