@@ -81,6 +81,18 @@ std::size_t dispatcher::suspended_requests() const {
   return sum;
 }
 
+dispatcher::worker_summary dispatcher::summarize_workers() const {
+  const std::lock_guard hold(lock_);
+  worker_summary summary;
+  for (const auto& queue : queues_) {
+    if (queue->is_ejected) continue;
+    ++summary.count;
+    summary.suspended += queue->suspended;
+    summary.has_brisk_one |= queue->pace.keeps_up();
+  }
+  return summary;
+}
+
 std::vector<std::string> dispatcher::ejected_workers() const {
   const std::lock_guard hold(lock_);
   std::vector<std::string> paths;

@@ -95,6 +95,13 @@ struct worker_queue {
 /// Thread-safe. The lock is never held while code of the program runs, and no actor waits for a turn to route.
 class dispatcher final : public callback_guard, public std::enable_shared_from_this<dispatcher> {
  public:
+  /// Of the workers that are not ejected.
+  struct worker_summary {
+    std::uint32_t count = 0;
+    std::size_t suspended = 0;   // requests
+    bool has_brisk_one = false;  // see `worker_pace::keeps_up`
+  };
+
   explicit dispatcher(const service_policies& policies);
   ~dispatcher() override;
   dispatcher(const dispatcher&) = delete;
@@ -110,6 +117,7 @@ class dispatcher final : public callback_guard, public std::enable_shared_from_t
     return capacity_.load(std::memory_order_relaxed);
   }
   void set_capacity(std::uint64_t requests) noexcept { capacity_ = requests; }
+  [[nodiscard]] worker_summary summarize_workers() const;
   /// Their paths.
   [[nodiscard]] std::vector<std::string> ejected_workers() const;
   /// Waits a moment for its turn, but not for a callback that hangs.
