@@ -37,6 +37,9 @@ class worker_pace {
     return through_ < assigned_;  // The worker may have missed the flag.
   }
 
+  /// For any thread. Whether it is brisk, and the router has not seen it stand still.
+  [[nodiscard]] bool keeps_up() const noexcept { return is_brisk() && !is_awaited_; }
+
  private:
   [[nodiscard]] bool is_brisk() const noexcept {
     return short_runs_.load(std::memory_order_relaxed) >= min_short_runs;
