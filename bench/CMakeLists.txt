@@ -37,6 +37,7 @@ troupe_program(bench_ranking SOURCES bench_ranking.cpp LIBRARIES troupe_core_lea
 troupe_program(bench_baseline SOURCES bench_baseline.cpp LIBRARIES troupe_core_detection_baseline)
 troupe_program(bench_false_positives SOURCES bench_false_positives.cpp LIBRARIES troupe_core_grammar)
 
+add_subdirectory(calls)
 add_subdirectory(grpc)
 add_subdirectory(peers)
 add_subdirectory(suite)

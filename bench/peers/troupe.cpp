@@ -5,16 +5,11 @@
 
 #include <google/protobuf/wrappers.pb.h>
 
-#include "bench/peers/workload.hpp"
+#include "bench/peers/services.hpp"
 
 namespace troupe::bench::peers::services {
 
-using number_service = service<std::int64_t, std::int64_t>;
 using number_message = google::protobuf::Int64Value;
-
-struct server {
-  std::int64_t operator()(const std::int64_t& number) const { return number + 1; }
-};
 
 struct crashing_server {
   int requests = 0;
@@ -22,33 +17,6 @@ struct crashing_server {
   std::int64_t operator()(const std::int64_t& number) {
     if (++requests == crash_period) throw std::runtime_error("planned crash");
     return number + 1;
-  }
-};
-
-struct aggregator {
-  std::vector<number_service> servers;
-
-  task<std::int64_t> operator()(const std::int64_t& number) {
-    std::vector<task<std::int64_t>> calls;
-    calls.reserve(servers.size());
-    for (const number_service& target : servers) calls.push_back(target.call(number));
-    const std::vector<result<std::int64_t>> responses = co_await when_all(std::move(calls));
-    std::int64_t sum = 0;
-    for (const result<std::int64_t>& response : responses) {
-      if (!response) co_return response.error();
-      sum += *response;
-    }
-    co_return sum;
-  }
-};
-
-struct stage {
-  number_service next;
-
-  task<std::int64_t> operator()(const std::int64_t& number) {
-    const result<std::int64_t> response = co_await next.call(number);
-    if (!response) co_return response.error();
-    co_return *response + 1;
   }
 };
 
@@ -96,27 +64,6 @@ struct keyed_client {
     co_return true;
   }
 };
-
-template <class Worker>
-auto add_copy(node& host, const std::string& name, const Worker& worker) {
-  return host.add_workers(name, [worker](worker_context&) { return worker; });
-}
-
-number_service add_fan(node& host, const std::string& prefix) {
-  aggregator root;
-  for (int i = 0; i < fan_width; ++i) {
-    root.servers.push_back(host.add<server>(prefix + "_server" + std::to_string(i)));
-  }
-  return add_copy(host, prefix + "_aggregator", root);
-}
-
-number_service add_chain(node& host, const std::string& prefix) {
-  number_service head = host.add<server>(prefix + "_server");
-  for (int i = 1; i < chain_length; ++i) {
-    head = add_copy(host, prefix + "_stage" + std::to_string(i), stage{head});
-  }
-  return head;
-}
 
 template <class MakeClient>
 [[noreturn]] void measure(node& host, const run_plan& plan, const MakeClient& make_client) {

@@ -1,0 +1,67 @@
+"""Counts the instructions of one local call of each kind, and fails if a count is above its limit.
+
+    ./dev bench calls
+    ./dev bench calls chain --profiles /tmp/profiles && callgrind_annotate /tmp/profiles/chain
+"""
+import argparse
+import os
+import re
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+from typing import NamedTuple
+
+BUILD = Path(__file__).resolve().parents[2] / "build/release"
+CALLERS = 8
+
+
+class Workload(NamedTuple):
+    limit: int
+    calls: int  # of each caller
+    slowdown: int = 300  # of the clock
+
+
+WORKLOADS = {
+    "call": Workload(2_600, 1000),
+    "cancellable": Workload(3_200, 1000),
+    "traced_canary": Workload(8_000, 4000, slowdown=10),  # The collector of spans needs its timer.
+    "await": Workload(6_000, 1000),
+    "chain": Workload(37_000, 200),
+    "fan_out": Workload(57_000, 200),
+}
+
+
+def count_instructions(name: str, profiles: Path | None) -> float:
+    workload = WORKLOADS[name]
+    environment = os.environ | {"LD_PRELOAD": str(BUILD / "lib/libslow_clock.so"), "SLOW_CLOCK": str(workload.slowdown)}
+    output = profiles.resolve() / name if profiles else os.devnull
+    with tempfile.TemporaryDirectory() as folder:
+        process = subprocess.run(["valgrind", "--tool=callgrind", "--instr-atstart=no", f"--callgrind-out-file={output}",
+                                  str(BUILD / "bin/call-workloads"), name, str(workload.calls)],
+                                 cwd=folder, env=environment, capture_output=True, text=True, timeout=300)
+    count = re.search(r"Collected : ([1-9]\d*)", process.stderr)
+    if process.returncode != 0 or not count:
+        sys.exit(f"{name} has failed:\n{process.stderr}")
+    return int(count[1]) / (CALLERS * workload.calls)
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser.add_argument("workloads", nargs="*", default=WORKLOADS, help=", ".join(WORKLOADS))
+    parser.add_argument("--profiles", type=Path, metavar="FOLDER", help="keeps the files of callgrind")
+    arguments = parser.parse_args()
+    if unknown := set(arguments.workloads) - set(WORKLOADS):
+        parser.error(f"there is no workload {unknown.pop()}; see --help")
+    if arguments.profiles:
+        arguments.profiles.mkdir(parents=True, exist_ok=True)
+    passes = True
+    for name in arguments.workloads:
+        count, limit = count_instructions(name, arguments.profiles), WORKLOADS[name].limit
+        print(f"{name:14}{count:8,.0f} instructions, {'within' if count <= limit else 'ABOVE'} {limit:,}", flush=True)
+        passes &= count <= limit
+    return 0 if passes else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
