@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <tuple>
 
+#include "runtime/config/worker_counts.hpp"
+
 namespace troupe {
 namespace {
 
@@ -23,6 +25,24 @@ void compare_objectives(const std::vector<objective>& current, const std::vector
     if (std::ranges::find(current, after.name, &objective::name) != current.end()) continue;
     changed.push_back(concat({"objectives.", after.name, ": added as ", describe(after)}));
   }
+}
+
+// The services report the changes of their worker counts themselves, see `worker_resizer`.
+error compare_services(std::vector<service_setting> current, std::vector<service_setting> wanted,
+                       std::vector<std::string>& needs_restart) {
+  for (const service_setting& setting : wanted) {
+    if (const auto counts = worker_counts_of(wanted, setting.service); !counts)
+      return counts.error();
+  }
+  std::erase_if(current, is_worker_count);
+  std::erase_if(wanted, is_worker_count);
+  const auto content = [](const service_setting& setting) {
+    return std::tie(setting.service, setting.key, setting.value);
+  };
+  if (!std::ranges::equal(current, wanted, {}, content, content)) {
+    needs_restart.emplace_back("services: the section has changed");
+  }
+  return {};
 }
 
 }  // namespace
@@ -49,12 +69,8 @@ result<reload_plan> plan_reload(const options& current, const options& wanted,
   }
   compare_objectives(current.objectives, wanted.objectives, changed);
   plan.settings.objectives = wanted.objectives;
-  const auto content = [](const service_setting& setting) {
-    return std::tie(setting.service, setting.key, setting.value);
-  };
-  if (!std::ranges::equal(current.services, wanted.services, {}, content, content)) {
-    needs_restart.emplace_back("services: the section has changed");
-  }
+  if (error problem = compare_services(current.services, wanted.services, needs_restart))
+    return problem;
   return plan;
 }
 

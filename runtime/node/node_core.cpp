@@ -17,6 +17,7 @@
 #include "runtime/node/sla_branch.hpp"
 #include "runtime/node/watchdog.hpp"
 #include "runtime/node/worker_process.hpp"
+#include "runtime/node/worker_resizer.hpp"
 #include "runtime/page/page_routes.hpp"
 #include "runtime/telemetry/open_metrics.hpp"
 #include "runtime/telemetry/tracer.hpp"
@@ -306,6 +307,8 @@ result<reload_report> node_core::apply(const options& wanted) {
   if (auto problem = telemetry_.reopen_log(settings.log)) return problem;
 
   if (settings.http.enabled) http_.configure(*std::move(server_config), report.changed);
+  if (auto* services = find_module_if_present<worker_resizer>(modules_))
+    services->resize(wanted.services, report);
   error module_problem;
   for (const auto& module : modules_) {
     try {
@@ -339,17 +342,15 @@ std::vector<component_health> node_core::health_report() const {
         {"threads", live() ? health::degraded : health::unhealthy,
          concat({std::to_string(hung), " threads of workers hang; see worker_hangs in the log"})});
   }
-  for (const auto& module : modules_) {
+  for (const auto& module : modules_)
     std::ranges::move(module->health_report(), std::back_inserter(report));
-  }
   return report;
 }
 
 std::vector<breaker_report> node_core::breakers() const {
   std::vector<breaker_report> out;
-  for (const auto& module : modules_) {
+  for (const auto& module : modules_)
     std::ranges::move(module->breakers(), std::back_inserter(out));
-  }
   return out;
 }
 

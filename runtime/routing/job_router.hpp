@@ -83,6 +83,9 @@ class job_router {
   void workers_gone(const children_gone& event);
   /// See `worker_set::prefer`.
   void prefer(worker_index index) noexcept { table_.prefer(index); }
+  /// See `routing_table::workers_at`. `continue_sending` must follow a change.
+  [[nodiscard]] worker_set& workers_at(time_point now) { return table_.workers_at(now); }
+  [[nodiscard]] std::size_t waiting() const noexcept { return table_.waiting(); }
   void tick();
   void stop();
 

@@ -69,7 +69,7 @@ void outlier_detector::record_start(const attempt& sent, time_point now) {
 
 bool outlier_detector::record_end(const attempt& ended, outcome result, duration run_time,
                                   time_point now) {
-  if (workers_.size() < 2) return false;
+  if (workers_.size() < 2 || workers_[ended.worker].is_excluded) return false;
   worker_record& worker = workers_[ended.worker];
   const bool is_probe = worker.state >= health::accused && ended.sequence == worker.probe;
   if (result == outcome::neutral) {
@@ -149,7 +149,8 @@ outlier_detector::health outlier_detector::judge(const worker_record& suspect, b
   if (statistic < min_g_statistic || !was_bad) return health::suspect;
   const auto out = std::ranges::count_if(
       workers_, [](const worker_record& worker) { return worker.state >= health::accused; });
-  return 2 * (out + 1) <= std::ssize(workers_) ? health::accused : health::suspect;
+  const auto all = std::ranges::count(workers_, false, &worker_record::is_excluded);
+  return 2 * (out + 1) <= all ? health::accused : health::suspect;
 }
 
 }  // namespace troupe::routing

@@ -28,6 +28,11 @@ class outlier_detector {
 
   /// Adds the worker, or forgets its past.
   void reset(worker_index worker);
+  /// Until the next `reset`, the worker is not evaluated and is no sibling of the others.
+  void exclude(worker_index worker) {
+    reset(worker);
+    workers_[worker].is_excluded = true;
+  }
   void record_start(const attempt& sent, time_point now);
   /// Returns whether this has ejected the worker, or has brought it back.
   bool record_end(const attempt& ended, outcome result, duration run_time, time_point now);
@@ -55,6 +60,7 @@ class outlier_detector {
     std::uint32_t bad_probes = 0;  // since it is accused
     bool has_yielded = false;      // A healthy sibling has got a job in its place.
     bool has_failed = false;       // at its latest job; otherwise it is only slow
+    bool is_excluded = false;
   };
 
   [[nodiscard]] bool is_slow(duration run_time);

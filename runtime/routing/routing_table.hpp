@@ -162,6 +162,11 @@ class routing_table {
   // See `worker_set`.
   void prefer(worker_index worker) noexcept { workers_.prefer(worker); }
   void end_pause(const attempt& lost) { workers_.end_pause(lost); }
+  /// For whoever changes the number of workers. Lost jobs have given back the slots that are due.
+  [[nodiscard]] worker_set& workers_at(time_point now) {
+    if (settings_.reclaims_slots) workers_.reclaim_overdue(now);
+    return workers_;
+  }
 
   /// Rejects all jobs from now on. Ends all open jobs and returns their keys.
   [[nodiscard]] std::vector<job_key> stop();

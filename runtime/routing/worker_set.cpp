@@ -46,6 +46,7 @@ worker_index worker_set::up(const std::string& path, incarnation_id incarnation,
   } else {
     *found = std::move(worker);
   }
+  if (cordoned_.contains(path)) cordon(path);
   return index;
 }
 
@@ -63,6 +64,44 @@ void worker_set::supervisor_gone(std::string_view supervisor_path) {
   }
 }
 
+void worker_set::cordon(const std::string& path) {
+  cordoned_.insert(path);
+  const worker_index index = index_of(path);
+  if (index == no_worker) return;
+  workers_[index].is_cordoned = true;
+  if (outliers_.is_ejected(index)) monitor_->set_ejected(index, false);
+  outliers_.exclude(index);
+}
+
+void worker_set::uncordon(const std::string& path) {
+  const worker_index index = index_of(path);
+  if (cordoned_.erase(path) == 0 || index == no_worker) return;
+  workers_[index].is_cordoned = false;
+  outliers_.reset(index);
+}
+
+bool worker_set::has_jobs(const std::string& path) const {
+  const worker_index index = index_of(path);
+  return index != no_worker && workers_[index].slots.taken() > 0;
+}
+
+bool worker_set::is_healthy(const std::string& path, time_point now) const {
+  const worker_index index = index_of(path);
+  return index != no_worker && workers_[index].state == worker_state::running &&
+         outliers_.rank_of(index, now) == outlier_detector::rank::healthy;
+}
+
+double worker_set::occupied(time_point now) const {
+  double sum = 0;
+  for (worker_index index = 0; index < workers_.size(); ++index) {
+    const worker_record& worker = workers_[index];
+    if (!worker.serves() || worker.slots.taken() == 0) continue;
+    const double taken = worker.slots.taken();
+    sum += takes_job(index, worker.lane, now) ? taken / (taken + worker.slots.free()) : 1;
+  }
+  return sum;
+}
+
 std::uint32_t worker_set::slots_in_use() const {
   std::uint32_t sum = 0;
   for (const auto& worker : workers_) {
@@ -74,21 +113,21 @@ std::uint32_t worker_set::slots_in_use() const {
 std::size_t worker_set::free_slots() const {
   std::size_t sum = 0;
   for (const auto& worker : workers_) {
-    if (worker.state == worker_state::running) sum += worker.slots.free();
+    if (worker.serves()) sum += worker.slots.free();
   }
   return sum;
 }
 
 std::size_t worker_set::running() const {
-  return static_cast<std::size_t>(std::count_if(
-      workers_.begin(), workers_.end(),
-      [](const worker_record& worker) { return worker.state == worker_state::running; }));
+  return static_cast<std::size_t>(
+      std::count_if(workers_.begin(), workers_.end(),
+                    [](const worker_record& worker) { return worker.serves(); }));
 }
 
 bool worker_set::all_gone() const {
   return !workers_.empty() &&
          std::all_of(workers_.begin(), workers_.end(), [](const worker_record& worker) {
-           return worker.state == worker_state::gone;
+           return worker.state == worker_state::gone || worker.is_cordoned;
          });
 }
 
@@ -179,6 +218,11 @@ void worker_set::end_pause(const attempt& lost) {
 worker_set::worker_record* worker_set::find(const attempt& sent) {
   auto& worker = workers_[sent.worker];
   return worker.incarnation == sent.incarnation ? &worker : nullptr;
+}
+
+worker_index worker_set::index_of(const std::string& path) const {
+  const auto found = std::ranges::find(workers_, path, &worker_record::path);
+  return found == workers_.end() ? no_worker : static_cast<worker_index>(found - workers_.begin());
 }
 
 bool worker_set::has_workers(placement lane) const {

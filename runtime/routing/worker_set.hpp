@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -59,6 +60,16 @@ class worker_set {
   /// No worker below this supervisor will be restarted.
   void supervisor_gone(std::string_view supervisor_path);
 
+  /// No incarnation at this path gets further jobs or counts as a worker, until `uncordon`. It need not be announced yet.
+  void cordon(const std::string& path);
+  void uncordon(const std::string& path);
+  /// Whether it has a job in flight, be it overdue.
+  [[nodiscard]] bool has_jobs(const std::string& path) const;
+  /// Whether it runs, and is not suspected to be an outlier.
+  [[nodiscard]] bool is_healthy(const std::string& path, time_point now) const;
+  /// How many workers are occupied. One that could begin a job counts with the fraction of its slots that are taken.
+  [[nodiscard]] double occupied(time_point now) const;
+
   [[nodiscard]] std::size_t running() const;
   /// The slots of open jobs, over all running workers.
   [[nodiscard]] std::uint32_t slots_in_use() const;
@@ -105,19 +116,26 @@ class worker_set {
     worker_slots slots;
     std::uint32_t losses = 0;  // since its last answer
     time_point pause_end = {};
+    bool is_cordoned = false;
 
+    [[nodiscard]] bool serves() const noexcept {
+      return state == worker_state::running && !is_cordoned;
+    }
     [[nodiscard]] bool is_ready(placement wanted, time_point now) const noexcept {
-      return state == worker_state::running && lane == wanted && now >= pause_end;
+      return serves() && lane == wanted && now >= pause_end;
     }
   };
 
   /// Returns null if the attempt belongs to an earlier incarnation.
   [[nodiscard]] worker_record* find(const attempt& sent);
+  /// Returns `no_worker` if none was announced at this path.
+  [[nodiscard]] worker_index index_of(const std::string& path) const;
   [[nodiscard]] bool has_workers(placement lane) const;
   [[nodiscard]] bool takes_job(worker_index worker, placement lane, time_point now) const;
 
   depths max_in_flight_;
   std::vector<worker_record> workers_;
+  std::set<std::string> cordoned_;
   std::uint64_t last_sequence_ = 0;
   worker_index preferred_ = no_worker;
   worker_monitor* monitor_ = nullptr;

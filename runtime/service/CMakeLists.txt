@@ -7,6 +7,6 @@ troupe_actor_library(troupe_runtime
           routed_versions.cpp hosted_service.cpp batch_job.cpp dispatcher_batches.cpp fault_agent.cpp harness_link.cpp
           process/process_api.cpp process/process_service.cpp process/process_relay.cpp process/process_requests.cpp
           process/process_worker_actor.cpp process/process_child.cpp process/inert_group.cpp process/process_driver.cpp
-          service_roster.cpp
+          service_roster.cpp worker_pool.cpp pool_registry.cpp
   LIBRARIES troupe_isolation troupe_node troupe_actors_breaker)
 target_compile_features(troupe_runtime PUBLIC cxx_std_20)  # for programs that link an installed copy

@@ -12,6 +12,7 @@
 #include "runtime/service/group_orders.hpp"
 #include "runtime/service/process/process_service.hpp"
 #include "runtime/service/service_branch.hpp"
+#include "runtime/service/worker_pool.hpp"
 
 namespace troupe::detail {
 
@@ -51,11 +52,42 @@ service_options shadow_options(const service_options& of_version) {
                         .max_message_bytes = of_version.isolation.max_message_bytes}};
 }
 
+bool is_keeper(const service_definition& definition) {
+  const std::type_info* request = definition.codecs.request.type;
+  return request != nullptr && *request == typeid(keeper_request);
+}
+
+// Lists the branch for reloads. Returns null if its number of workers cannot change.
+std::shared_ptr<worker_pool> register_pool(const service_definition& definition,
+                                           const service_connections& connections,
+                                           const std::shared_ptr<worker_starts>& starts) {
+  if (is_keeper(definition)) return nullptr;
+  const tree_parts& parts = connections.host->parts();
+  std::string_view obstacle;
+  std::shared_ptr<worker_pool> pool;
+  if (definition.options.direct) {
+    obstacle = "a direct service has exactly one worker";
+  } else if (definition.unoffered_codecs.request.type != nullptr) {
+    obstacle = "a keyed service or a singleton keeps the workers with which it has started";
+  } else {
+    pool = std::make_shared<worker_pool>(
+        worker_pool::dependencies{.default_workers = definition.options.workers,
+                                  .requests_per_worker = requests_per_worker(definition.options),
+                                  .host = connections.host,
+                                  .calls = connections.calls,
+                                  .starts = starts,
+                                  .started = connections.started,
+                                  .log = parts.log});
+  }
+  connections.node.processes->pools.add(
+      {.service = definition.name, .lifetime = starts, .pool = pool, .obstacle = obstacle}, parts);
+  return pool;
+}
+
 }  // namespace
 
 void apply_settings(const std::vector<service_setting>& settings, service_definition& definition) {
-  const std::type_info* request = definition.codecs.request.type;
-  if (request != nullptr && *request == typeid(keeper_request)) return;
+  if (is_keeper(definition)) return;
   for (const auto& setting : settings) {
     if (setting.service != definition.name) continue;
     if (const auto problem = apply_setting(setting, definition.options)) {
@@ -104,7 +136,7 @@ supervised_group::prepared_service supervised_group::prepare(const service_defin
   const routing::span_target spans{parts.traces, place.service.substr(place.service.find('/') + 1),
                                    version};
   const std::string own_path = concat({path_, "/", definition.name});  // also for a shadow
-  const service_connections connections{
+  service_connections connections{
       .path = place.branch,
       .host = environment_.host,
       .router = std::make_shared<actor_slot>(),
@@ -122,7 +154,12 @@ supervised_group::prepared_service supervised_group::prepare(const service_defin
   report_starts(in_tree, starts);
   in_tree.name = place.name;
   if (place.name != definition.name) in_tree.options.objective = {};  // The service watches it.
-  const std::uint64_t running = requests_per_worker(options);
+  const bool is_shadow = place.service != own_path;
+  if (!is_shadow) connections.pool = register_pool(definition, connections, starts);
+  if (connections.pool) in_tree.options.workers = connections.pool->target();
+  // A client adds the capacity of its dispatcher to `max_open`.
+  std::uint64_t running = std::uint64_t{requests_per_worker(options)} * in_tree.options.workers;
+  if (connections.calls) connections.calls->set_capacity(std::exchange(running, 0));
   auto client = std::make_shared<routed_service_client>(routed_service_client::dependencies{
       .name = place.branch,
       .deadline = options.deadline,
@@ -132,7 +169,7 @@ supervised_group::prepared_service supervised_group::prepare(const service_defin
       .host = environment_.host,
       .router = connections.router,
       .open_in_node = place.open_requests,
-      .max_open = running * options.workers + options.waiting_limit + policies.max_held,
+      .max_open = running + options.waiting_limit + policies.max_held,
       .log = parts.log,
       .metrics = policies.metrics,
       .cache = policies.cache,
@@ -147,7 +184,6 @@ supervised_group::prepared_service supervised_group::prepare(const service_defin
         return alive && alive->invalidated ? alive->invalidated(path, request) : error{};
       }});
   service_roster& roster = environment_.processes->roster;
-  const bool is_shadow = place.service != own_path;
   roster.add({.path = place.branch,
               .starts = starts,
               .calls = connections.calls,

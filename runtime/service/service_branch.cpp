@@ -53,14 +53,20 @@ objective objective_of(const std::string& service, const service_objective& prom
 class worker_factory {
  public:
   worker_factory(const service_definition& definition, std::shared_ptr<start_outcome> outcome)
-      : make_(definition.make_worker),
+      : make_(std::make_shared<make_function>(definition.make_worker)),
         has_batches_(definition.options.batch.max_size > 1),
         missing_(definition.options.workers),
         outcome_(std::move(outcome)) {}
+  /// For a worker that is added after the start. Its failures delay no other worker.
+  explicit worker_factory(const worker_factory* first)
+      : make_(first->make_),
+        has_batches_(first->has_batches_),
+        missing_(0),
+        outcome_(first->outcome_) {}
 
   [[nodiscard]] std::unique_ptr<any_worker> make(worker_context& context) {
     try {
-      auto worker = make_(context);
+      auto worker = (*make_)(context);
       if (has_batches_) worker = unpack_batches(std::move(worker));
       if (--missing_ == 0) outcome_->set({});
       return worker;
@@ -80,7 +86,9 @@ class worker_factory {
   }
 
  private:
-  std::function<std::unique_ptr<any_worker>(worker_context&)> make_;
+  using make_function = std::function<std::unique_ptr<any_worker>(worker_context&)>;
+
+  const std::shared_ptr<make_function> make_;
   const bool has_batches_;
   std::atomic<std::int64_t> missing_;
   std::atomic<bool> has_failed_ = false;
@@ -156,11 +164,13 @@ supervised_child router_child(const tree_parts& parts, const service_definition&
   // Keys have queues and owners, batches a planner, and the copies for a shadow a limit of their own.
   const bool is_protected = definition.unoffered_codecs.request.type == nullptr &&
                             options.batch.max_size == 1 && connections.requests_per_thread == 1;
-  auto child = leaf_child(
-      parts, "router", [setup, is_protected, calls = connections.calls](spawn_context& context) {
-        return spawn_worker<actor_base<service_router_state>>(
-            context, placement::pool, calls, for_incarnation(setup, context), is_protected);
-      });
+  auto child = leaf_child(parts, "router",
+                          [setup, is_protected, calls = connections.calls,
+                           pool = connections.pool](spawn_context& context) {
+                            return spawn_worker<actor_base<service_router_state>>(
+                                context, placement::pool, calls, for_incarnation(setup, context),
+                                is_protected, pool);
+                          });
   child.publish = [slot = connections.router, calls = connections.calls](const caf::actor& handle) {
     slot->set(handle);
     calls->publish(handle);
@@ -237,13 +247,19 @@ supervised_child service_child(const tree_parts& parts, const service_definition
   const auto spawn_process = options.isolated && !parts.is_simulated
                                  ? process_workers(parts, definition, connections)
                                  : nullptr;
-  for (std::uint32_t number = 1; number <= options.workers; ++number) {
-    const std::string id = "worker-" + std::to_string(number);
-    workers.children.push_back(
-        with_pauses(spawn_process ? leaf_child(parts, id, spawn_process)
-                                  : worker_child(parts, definition, connections, id, factory),
-                    options));
-  }
+  // The pool keeps `make_child`, which needs neither the pool nor a further copy of the program's function.
+  service_definition outline = definition;
+  outline.make_worker = nullptr;
+  service_connections of_workers = connections;
+  of_workers.pool = nullptr;
+  const auto make_child = [&parts, outline, of_workers, spawn_process](
+                              const std::string& id, const std::shared_ptr<worker_factory>& maker) {
+    return with_pauses(spawn_process ? leaf_child(parts, id, spawn_process)
+                                     : worker_child(parts, outline, of_workers, id, maker),
+                       outline.options);
+  };
+  for (std::uint32_t number = 1; number <= options.workers; ++number)
+    workers.children.push_back(make_child(worker_pool::worker_id(number), factory));
   supervisor_plan plan{root_rules(parts, strategy::rest_for_one), {}, {}};
   if (connections.policies.breaker || connections.policies.cache)
     plan.children.push_back(policy_branch(parts, options, connections));
@@ -252,7 +268,13 @@ supervised_child service_child(const tree_parts& parts, const service_definition
         objective_child(parts, "objective", objective_of(connections.path, options.objective)));
   }
   plan.children.push_back(router_child(parts, definition, connections));
-  plan.children.push_back(supervisor_child("workers", std::move(workers)));
+  plan.children.push_back(supervisor_child("workers", workers));
+  if (connections.pool) {
+    plan.children.back().spawn =
+        connections.pool->adopt(std::move(workers), [make_child, factory](const std::string& id) {
+          return make_child(id, std::make_shared<worker_factory>(factory.get()));
+        });
+  }
   return supervisor_child(definition.name, std::move(plan));
 }
 

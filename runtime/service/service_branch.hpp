@@ -12,6 +12,8 @@
 
 namespace troupe::detail {
 
+class worker_pool;
+
 /// What connects the actors of a service with those who use it.
 struct service_connections {
   std::string path;
@@ -26,6 +28,7 @@ struct service_connections {
   std::uint32_t requests_per_thread = 1;
   code_site site = {};
   service_environment node = {};
+  std::shared_ptr<worker_pool> pool = {};  // null if the number of workers cannot change
 };
 
 /// Returns `bad_config` with the reason if the options cannot hold.

@@ -245,7 +245,8 @@ error routed_service_client::send_to_router(outgoing_request& request,
   if (receiver && !*receiver) {
     return reject(request, {errc::unavailable, "the service '" + deps_.name + "' does not run"});
   }
-  if (account_->in_service.value() >= deps_.max_open) {
+  if (account_->in_service.value() >=
+      deps_.max_open + (deps_.calls ? deps_.calls->capacity() : 0)) {
     return reject(request,
                   {errc::overloaded, "as many requests wait for a worker as may (waiting_limit)",
                    std::chrono::milliseconds(100)});

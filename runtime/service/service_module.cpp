@@ -109,6 +109,11 @@ void service_module::await_calls(time_point until) {
   }
 }
 
+void service_module::resize(const std::vector<service_setting>& wanted, reload_report& report) {
+  const service_environment& services = root_->environment();
+  services.processes->pools.resize(services.host->parts().settings.services, wanted, report);
+}
+
 void service_module::release() {
   root_->release();
   root_->environment().processes->monitor.stop();

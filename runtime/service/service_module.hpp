@@ -4,13 +4,17 @@
 
 #include "runtime/node/call_drain.hpp"
 #include "runtime/node/node_context.hpp"
+#include "runtime/node/worker_resizer.hpp"
 #include "runtime/service/supervised_group.hpp"
 
 namespace troupe::detail {
 
 /// The services, tasks and actors that an embedding program adds to its node. They are below the
 /// supervisor "services".
-class service_module final : public node_module, public group, public call_drain {
+class service_module final : public node_module,
+                             public group,
+                             public call_drain,
+                             public worker_resizer {
  public:
   explicit service_module(const node_context& node);
 
@@ -37,6 +41,7 @@ class service_module final : public node_module, public group, public call_drain
     services.open_requests->wait_for_none(services.host->prepare_wait(is_drained, until));
   }
   void await_calls(time_point until) override;
+  void resize(const std::vector<service_setting>& wanted, reload_report& report) override;
   void release() override;
 
  private:

@@ -30,6 +30,17 @@ void worker_starts::note_failure(const std::string& worker, std::string reason) 
   failed_[worker] = std::move(reason);
 }
 
+void worker_starts::forget(const std::string& worker) {
+  const std::lock_guard hold(lock_);
+  failed_.erase(worker);
+  started_.erase(worker);
+}
+
+bool worker_starts::has_started(const std::string& worker) const {
+  const std::lock_guard hold(lock_);
+  return started_.contains(worker) && !failed_.contains(worker);
+}
+
 std::optional<worker_starts::failure> worker_starts::current_failure() const {
   const std::lock_guard hold(lock_);
   if (failed_.empty() || started_.empty()) return std::nullopt;

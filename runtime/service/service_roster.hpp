@@ -26,6 +26,9 @@ class worker_starts {
   /// The worker counts as able to serve until `stop` is signalled, or a later start fails.
   void note_success(const std::string& worker, std::stop_token stop = {});
   void note_failure(const std::string& worker, std::string reason);
+  void forget(const std::string& worker);
+  /// Whether its latest start has succeeded.
+  [[nodiscard]] bool has_started(const std::string& worker) const;
   /// It is empty before the first success, since whoever adds a service learns of those failures.
   [[nodiscard]] std::optional<failure> current_failure() const;
 
@@ -65,10 +68,9 @@ class service_roster {
   [[nodiscard]] error check_readiness() const;
   /// Whether a service of the program has a call without a response.
   [[nodiscard]] bool has_open_calls() const;
-
- private:
   [[nodiscard]] std::vector<branch> branches() const;
 
+ private:
   mutable std::mutex lock_;
   std::vector<branch> branches_;
   std::set<std::string> built_in_;

@@ -7,23 +7,31 @@
 
 #include "runtime/routing/job_router.hpp"
 #include "runtime/service/dispatcher.hpp"
+#include "runtime/service/worker_pool.hpp"
 
 namespace troupe::detail {
 
 /// Stands for the `dispatcher` of a service in the tree: the open calls end with it. It has the timer, learns
-/// of the workers, and routes when none of them is free.
+/// of the workers, and routes when none of them is free. It also times the steps of the `worker_pool`, which may be null.
 class service_router_state {
  public:
+  using step_atom = caf::atom_constant<caf::atom("step")>;
   using handle = child_listener::extend<caf::replies_to<service_job>::with<service_response>,
-                                        caf::reacts_to<wake_atom>, caf::reacts_to<tick_atom>>;
+                                        caf::reacts_to<wake_atom>, caf::reacts_to<tick_atom>,
+                                        caf::reacts_to<resize_atom>, caf::reacts_to<step_atom>>;
   static constexpr const char* name = "service_router";
 
   service_router_state(handle::pointer self, std::shared_ptr<dispatcher> calls,
-                       routing::router_setup setup, bool is_protected)
-      : self_(self), calls_(std::move(calls)) {
+                       routing::router_setup setup, bool is_protected,
+                       std::shared_ptr<worker_pool> pool)
+      : self_(self), calls_(std::move(calls)), pool_(std::move(pool)), time_(setup.time) {
     calls_->begin(address_, std::move(setup), is_protected);
+    if (pool_) pool_->attach(address_);
   }
-  ~service_router_state() { calls_->end(address_); }
+  ~service_router_state() {
+    if (pool_) pool_->detach(address_);
+    calls_->end(address_);
+  }
   service_router_state(const service_router_state&) = delete;
   service_router_state& operator=(const service_router_state&) = delete;
 
@@ -36,9 +44,12 @@ class service_router_state {
       self_->quit(message.reason);
     });
     calls_->run(address_);
+    plan_step();
     return {
         [this](wake_atom) { calls_->run(address_); },
         [this](tick_atom) { calls_->run(address_, &job_router::tick); },
+        [this](resize_atom) { plan_step(); },
+        [this](step_atom) { take_step(); },
         [this](const child_up& event) { announce(&job_router::worker_up, event); },
         [this](const child_down& event) { announce(&job_router::worker_down, event); },
         [this](const children_gone& event) { announce(&job_router::workers_gone, event); },
@@ -79,9 +90,23 @@ class service_router_state {
                 [receive, event](routing::job_router& router) { (router.*receive)(event); });
   }
 
+  void plan_step() {
+    if (pool_ && pool_->needs_steps() && !std::exchange(is_step_planned_, true))
+      time_.send_after(self_, worker_pool::step_period, step_atom::value);
+  }
+
+  void take_step() {
+    is_step_planned_ = false;
+    calls_->run(address_, [pool = pool_](routing::job_router& router) { pool->step(router); });
+    plan_step();
+  }
+
   handle::pointer self_;
   const caf::actor_addr address_ = self_->address();
   const std::shared_ptr<dispatcher> calls_;
+  const std::shared_ptr<worker_pool> pool_;
+  const actor_clock time_;
+  bool is_step_planned_ = false;
 };
 
 }  // namespace troupe::detail

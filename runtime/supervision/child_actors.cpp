@@ -38,7 +38,9 @@ tree_entry child_record::describe() const {
   return {.path = path,
           .supervisor = plan.spec.is_supervisor,
           .incarnation = history.incarnations,
-          .restarts = history.incarnations > 0 ? history.incarnations - 1 : 0,
+          .restarts = history.incarnations > 0
+                          ? history.incarnations - 1 - history.earlier_incarnations
+                          : 0,
           .running = static_cast<bool>(decorated),
           .last_reason = history.last_reason,
           .mailbox_length = handle ? mailbox_length_of(handle) : 0};
@@ -71,6 +73,8 @@ void child_actors::remove(child_key key) {
 bool child_actors::start(child_record& child, incarnation_id policy_incarnation) {
   child.policy_incarnation = policy_incarnation;
   child.incarnation = context_.environment->incarnations->next(child.path);
+  if (child.history.incarnations == 0 && context_.is_optional(child.plan.spec.id))
+    child.history.earlier_incarnations = child.incarnation.value - 1;
   child.history.incarnations = child.incarnation.value;
   child.stop = {};
   child.down_notified = false;

@@ -128,7 +128,8 @@ void restart_policy::restart(child_key key, child_lifecycle& child, time_point n
   const bool in_group = restarts_group(rules_.restart_strategy);
   const auto resume_time = now + child.next_pause(now, jitter);
   child.wait_until(in_group ? time_point{} : resume_time);
-  if (!intensity_.record(now)) {
+  const bool counts = !is_excused_ || !is_excused_(child.spec().id);
+  if (counts && !intensity_.record(now)) {
     return begin_giving_up({give_up::reason_code::too_many_restarts, key}, out);
   }
   if (!in_group) return;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <vector>
 
@@ -32,6 +33,11 @@ class restart_policy {
 
   /// The children get the keys 1, 2, ... in their order.
   restart_policy(supervisor_spec rules, std::vector<child_spec> children);
+
+  /// The restarts of a child do not count towards `max_restarts` while this is true of its id.
+  void excuse(std::function<bool(const std::string&)> is_excused) {
+    is_excused_ = std::move(is_excused);
+  }
 
   /// Starts all children in order. Before that, no other event starts a child.
   [[nodiscard]] commands begin(time_point now);
@@ -84,6 +90,7 @@ class restart_policy {
   supervisor_spec rules_;
   child_sequence children_;
   restart_intensity intensity_;
+  std::function<bool(const std::string&)> is_excused_;
   std::optional<group_restart> group_;  // while a group is stopped and during its pause
   time_point ordered_wake_ = time_point::max();
   std::optional<give_up::reason_code> give_up_reason_;

@@ -3,6 +3,7 @@
 
 #include <stdexcept>
 
+#include "runtime/supervision/managed_supervisor.hpp"
 #include "runtime/supervision/supervisor_state.hpp"
 
 namespace troupe::supervision {
@@ -16,13 +17,19 @@ void check_or_throw(const supervisor_plan& plan) {
   if (error) throw std::invalid_argument(error.text);
 }
 
-caf::actor spawn_below(const supervisor_plan& plan, spawn_context& context) {
+std::vector<child_listener> listeners_of(const supervisor_plan& plan,
+                                         const spawn_context& context) {
   std::vector<child_listener> listeners;
   for (const auto& id : plan.listeners) {
     auto listener = context.sibling(id);
     if (!listener) throw std::runtime_error("the listener '" + id + "' does not run");
     listeners.push_back(caf::actor_cast<child_listener>(listener));
   }
+  return listeners;
+}
+
+caf::actor spawn_below(const supervisor_plan& plan, spawn_context& context) {
+  std::vector<child_listener> listeners = listeners_of(plan, context);
   auto heir = context.heir.get<supervisor_heir>();
   auto whole_plan = plan;
   std::erase_if(whole_plan.children, [&](const supervised_child& child) {
@@ -75,6 +82,20 @@ supervised_child supervisor_child(std::string id, supervisor_plan plan) {
     return spawn_below(plan, context);
   };
   return child;
+}
+
+caf::actor spawn_managed_supervisor(supervisor_plan plan, spawn_context& context,
+                                    std::function<bool(const std::string& id)> is_optional) {
+  std::vector<child_listener> listeners = listeners_of(plan, context);
+  auto heir = context.heir.get<supervisor_heir>();
+  heir->added_children.clear();
+  return caf::actor_cast<caf::actor>(context.system.spawn<supervisor_actor>(
+      std::move(plan),
+      supervisor_context{.path = context.path,
+                         .environment = context.environment,
+                         .heir = std::move(heir),
+                         .is_optional = std::move(is_optional)},
+      std::move(listeners)));
 }
 
 supervisor spawn_root(caf::actor_system& system, supervisor_plan plan,

@@ -16,6 +16,7 @@ struct child_history {
   heir_slot heir;
   std::uint64_t incarnations = 0;  // number of the latest one
   std::string last_reason;
+  std::uint64_t earlier_incarnations = 0;  // of removed children at the path of an optional one
 };
 
 /// What the next incarnation of a supervisor receives. It is kept in the supervisor's own
@@ -33,6 +34,7 @@ struct supervisor_context {
   std::string path;  // "" for the root
   std::shared_ptr<const tree_environment> environment;
   std::shared_ptr<supervisor_heir> heir;  // never null
+  std::function<bool(const std::string& id)> is_optional = [](const std::string&) { return false; };
 };
 
 }  // namespace troupe::supervision

@@ -37,6 +37,7 @@ supervisor_state::supervisor_state(handle::pointer self, supervisor_plan plan,
       random_(seed_for(context_.environment->seed, context_.path)),
       snapshots_(self),
       reports_(self) {
+  policy_.excuse(context_.is_optional);
   child_key key;  // the policy numbers the children in the same way
   for (auto& child : plan.children) {
     ++key.value;

@@ -12,6 +12,7 @@
 
 #include "runtime/isolation/frames.hpp"
 #include "runtime/isolation/process_monitor.hpp"
+#include "runtime/service/pool_registry.hpp"
 #include "runtime/service/service_branch.hpp"
 #include "runtime/service/service_roster.hpp"
 
@@ -48,6 +49,7 @@ class process_hub {
 
   isolation::process_monitor monitor;
   service_roster roster;  // also of the services without processes
+  pool_registry pools;    // likewise
 
  private:
   mutable std::mutex lock_;
@@ -72,7 +74,7 @@ class process_service {
     std::shared_ptr<tracer> traces;
   };
 
-  explicit process_service(setup parts) : parts(std::move(parts)) {}
+  explicit process_service(setup shared) : parts(std::move(shared)) {}
   ~process_service() { drop_spares(); }
   process_service(const process_service&) = delete;
   process_service& operator=(const process_service&) = delete;

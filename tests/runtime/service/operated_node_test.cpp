@@ -174,7 +174,7 @@ TEST_F(operated_node, a_reload_says_what_has_changed_and_what_needs_a_restart) {
   EXPECT_EQ(node_.reload(settings)->changed, texts{});
   settings.log.level = "warn";
   settings.http.threads = 9;
-  settings.services = {{"doubler", "workers", "2"}};
+  settings.services = {{"doubler", "concurrent", "2"}};
   settings.http.certificate_file = "new.pem";
   std::filesystem::remove(token_.path);
   const auto report = *node_.reload(settings);

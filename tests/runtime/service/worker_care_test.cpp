@@ -58,6 +58,27 @@ TEST(an_isolated_worker, gets_a_further_call_while_its_coroutine_waits) {
   EXPECT_TRUE(patient.call("milk", long_time));
 }
 
+TEST(a_reload, adds_and_removes_processes_and_fails_no_call) {
+  options settings = quiet();
+  node running(settings);
+  const auto shop = add_process<std::string, std::string>(
+      running, "shop", {shop_program()}, {.retries = {.attempts = 1}, .isolation = {.spares = 0}});
+  for (const std::string count : {"2", "1"}) {
+    settings.services = {{"shop", "workers", count}};
+    ASSERT_EQ(running.reload(settings)->changed.size(), 1U);
+    const std::string series = "troupe_router_workers{router=\"services/shop\"} " + count;
+    const time_point end = std::chrono::steady_clock::now() + 3 * long_time;
+    while (running.metrics_text().find(series) == std::string::npos) {
+      ASSERT_TRUE(shop.call("pid", long_time));
+      ASSERT_LT(std::chrono::steady_clock::now(), end);
+    }
+  }
+  settings.services = {{"shop", "workers", "0", "shop.yaml:3"}};
+  EXPECT_TRUE(
+      running.reload(settings).error().text.starts_with("shop.yaml:3: services.shop.workers: "));
+  EXPECT_TRUE(shop.call("pid", long_time));
+}
+
 TEST(an_extended_drain, lets_a_call_run_until_its_deadline) {
   options settings = quiet();
   settings.node.drain_time = 0s;

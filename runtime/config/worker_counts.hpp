@@ -1,0 +1,26 @@
+#pragma once
+
+#include <troupe/options.hpp>
+#include <troupe/result.hpp>
+
+namespace troupe {
+
+/// The keys of one service that say how many workers it has. 0 means that a key is not set.
+struct worker_counts {
+  std::uint32_t workers = 0;
+
+  friend bool operator==(const worker_counts&, const worker_counts&) = default;
+};
+
+[[nodiscard]] bool is_worker_count(const service_setting& setting);
+
+/// The last setting of each key counts. Returns `bad_config` with the origin of a value that is not allowed.
+[[nodiscard]] result<worker_counts> worker_counts_of(const std::vector<service_setting>& settings,
+                                                     const std::string& service);
+
+/// One line for each key that differs: "services.pricing.workers: 2 -> 4".
+[[nodiscard]] std::vector<std::string> describe_changes(const std::string& service,
+                                                        const worker_counts& before,
+                                                        const worker_counts& after);
+
+}  // namespace troupe

@@ -1,0 +1,81 @@
+#include "runtime/service/pool_registry.hpp"
+
+#include <troupe/support/text.hpp>
+
+#include <algorithm>
+#include <set>
+#include <stdexcept>
+
+#include "runtime/service/worker_pool.hpp"
+
+namespace troupe::detail {
+namespace {
+
+std::string with_remark(const std::string& line, std::string_view remark) {
+  return remark.empty() ? line : concat({line, " (", remark, ")"});
+}
+
+}  // namespace
+
+void pool_registry::add(entry added, const module_parts& node) {
+  const result<worker_counts> at_start = worker_counts_of(node.settings.services, added.service);
+  if (!at_start) throw std::invalid_argument(at_start.error().text);
+  const std::lock_guard hold(lock_);
+  forget_ended();
+  const auto reloaded = reloaded_.find(added.service);
+  const worker_counts counts = reloaded == reloaded_.end() ? *at_start : reloaded->second;
+  if (const auto pool = added.pool.lock()) {
+    pool->configure(counts);
+  } else {
+    for (const std::string& line : describe_changes(added.service, *at_start, counts))
+      node.log.warn("restart_needed", {{"setting", with_remark(line, added.obstacle)}});
+  }
+  entries_.push_back(std::move(added));
+}
+
+void pool_registry::resize(const std::vector<service_setting>& at_start,
+                           const std::vector<service_setting>& wanted, reload_report& report) {
+  const std::lock_guard hold(lock_);
+  forget_ended();
+  std::set<std::string> services;
+  for (const service_setting& setting : at_start) services.insert(setting.service);
+  for (const service_setting& setting : wanted) services.insert(setting.service);
+  for (const auto& [service, counts] : reloaded_) services.insert(service);
+  for (const std::string& service : services) {
+    if (const result<worker_counts> first = worker_counts_of(at_start, service)) {
+      resize_service(service, *first, *worker_counts_of(wanted, service), report);
+    } else {
+      report.needs_restart.push_back(first.error().text);
+    }
+  }
+}
+
+void pool_registry::resize_service(const std::string& service, const worker_counts& at_start,
+                                   const worker_counts& wanted, reload_report& report) {
+  worker_counts& current = reloaded_.try_emplace(service, at_start).first->second;
+  if (current == wanted) return;
+  std::string_view obstacle;
+  // The key has replaced the program's own number.
+  if (at_start.workers > 0 && wanted == worker_counts{})
+    obstacle = "give a number to change it while the node runs";
+  std::vector<std::shared_ptr<worker_pool>> pools;
+  for (const entry& listed : entries_) {
+    if (listed.service != service) continue;
+    if (!listed.obstacle.empty()) obstacle = listed.obstacle;
+    if (auto pool = listed.pool.lock()) pools.push_back(std::move(pool));
+  }
+  const std::string_view remark =
+      pools.empty() && obstacle.empty() ? "no such service runs yet" : obstacle;
+  std::vector<std::string>& lines = obstacle.empty() ? report.changed : report.needs_restart;
+  for (const std::string& line : describe_changes(service, current, wanted))
+    lines.push_back(with_remark(line, remark));
+  if (!obstacle.empty()) return;
+  current = wanted;
+  for (const auto& pool : pools) pool->configure(wanted);
+}
+
+void pool_registry::forget_ended() {
+  std::erase_if(entries_, [](const entry& listed) { return listed.lifetime.expired(); });
+}
+
+}  // namespace troupe::detail

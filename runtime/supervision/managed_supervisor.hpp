@@ -1,0 +1,14 @@
+#pragma once
+
+#include <troupe/module/supervision.hpp>
+
+namespace troupe::supervision {
+
+/// For the spawn function of a supervisor whose owner keeps the list of its children. It starts those of `plan`,
+/// whatever was added to its earlier incarnations or removed from them. While a child `is_optional`, its restarts
+/// do not count towards `max_restarts`.
+[[nodiscard]] caf::actor spawn_managed_supervisor(
+    supervisor_plan plan, spawn_context& context,
+    std::function<bool(const std::string& id)> is_optional);
+
+}  // namespace troupe::supervision
