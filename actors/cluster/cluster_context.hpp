@@ -66,6 +66,12 @@ class local_services : public interface {
                          time_point valid_until) = 0;
   /// The number of open requests, also of those that never left the node.
   [[nodiscard]] virtual std::uint32_t load() const = 0;
+  /// For a stateless service. Without workers in it, callers go by `load`.
+  [[nodiscard]] virtual wire::ServiceLoad load_of(const std::string& /*service*/) const {
+    return {};
+  }
+  /// Another member has room for a call that finds more calls per worker than this on this node.
+  virtual void set_spill_threshold(const std::string& /*service*/, double /*calls_per_worker*/) {}
   /// Writes and reads the `kept_traces` of heartbeats.
   virtual void add_kept_traces(wire::Heartbeat& /*sent*/) {}
   virtual void keep_traces(const wire::Heartbeat& /*received*/) {}

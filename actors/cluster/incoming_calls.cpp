@@ -104,12 +104,15 @@ void incoming_calls::serve(wire::Call call, const std::stop_token& cancel, reply
   if (auto reply = check(call)) return done(*std::move(reply));
   if (const auto problem = slots_.acquire(call)) return done(failure(problem));
   context.count(event::call_served);
-  auto respond = [this, bytes = call.payload().size(), done = std::move(done)](
-                     wire::Reply reply, const key_state& = {}) {
+  const wire::Offer& offer = *parts_.directory.own_offer(call.service());
+  const bool reports_load = offer.kind() == wire::Offer::STATELESS && call.key().empty();
+  auto respond = [this, reports_load, service = call.service(), bytes = call.payload().size(),
+                  done = std::move(done)](wire::Reply reply, const key_state& = {}) {
     slots_.release(bytes);
+    if (reports_load) *reply.mutable_load() = parts_.context.services.load_of(service);
     done(std::move(reply));
   };
-  if (!is_keyed(*parts_.directory.own_offer(call.service()))) {
+  if (!is_keyed(offer)) {
     return context.services.execute(std::move(call), deadline, {}, {.cancel = cancel},
                                     std::move(respond));
   }

@@ -247,6 +247,12 @@ wire::Frame membership::make_heartbeat() {
   auto& heartbeat = *frame.mutable_heartbeat();
   heartbeat.set_view_digest(table_.digest());
   heartbeat.set_load(context_.services.load());
+  for (const wire::Offer& offer : self().record.offers()) {
+    if (offer.kind() != wire::Offer::STATELESS) continue;
+    wire::ServiceLoad load = context_.services.load_of(offer.service());
+    if (load.workers() > 0)
+      (*heartbeat.add_service_loads() = std::move(load)).set_service(offer.service());
+  }
   for (const auto& [name, peer] : table_.all()) {
     if (peer.is_suspect) heartbeat.add_suspects(peer.record.node_id());
   }

@@ -12,9 +12,6 @@ namespace {
 using extra = resilience::retry_budget::extra;
 
 constexpr duration first_pause = std::chrono::milliseconds(2);
-constexpr double max_load_ratio = 1.25;
-// Fewer open requests than this differ between members by chance, and are no reason to move a key.
-constexpr double min_load_to_move = 32;
 // Relays of all releases pass this text on, and so do services whose own call has lost a member.
 constexpr std::string_view loss_text = " was lost, and the request may have been executed";
 
@@ -141,8 +138,14 @@ error outgoing_calls::send(open_call& open, const route& chosen) {
   }
   if (!chosen.hop->is_self) context_.count(event::call_sent);
   open.max_attempts = open.request.has_one_attempt ? 1 : max_attempts_of(*chosen.target.offer);
-  open.attempts.push_back({chosen.hop->name(), call.target(), span});
+  const bool is_balanced = open.is_balanced(*chosen.target.offer);
+  open.attempts.push_back({.hop = chosen.hop->name(),
+                           .target = call.target(),
+                           .span = span,
+                           .is_balanced = is_balanced});
+  if (is_balanced) loads_.record_start(call.target(), call.service());
   calls_by_hop_[chosen.hop->name()].insert(call.id());
+  if (open.request.spills) publish_room(call.service());
   return {};
 }
 
@@ -199,43 +202,13 @@ result<outgoing_calls::route> outgoing_calls::choose(const open_call& open) {
   prefer(candidates, [](const provider& candidate) { return !candidate.node->record.leaving(); });
   if (open.request.prefers_local)
     prefer(candidates, [](const provider& candidate) { return candidate.node->is_self; });
-  const auto target = balance(call.key(), std::move(candidates));
+  const auto target = balance(open, std::move(candidates));
   const auto* hop = hop_to(*target.node);
   if (hop == nullptr || is_in_use(*hop) || (!open.request.may_be_relayed && hop != target.node)) {
     return no_route(open, errc::unavailable,
                     concat({"runs on ", target.node->name(), ", which does not respond"}));
   }
   return route{hop, target};
-}
-
-provider outgoing_calls::balance(const std::string& key, std::vector<provider> candidates) {
-  if (candidates.size() == 1) return candidates.front();
-  // The load in a heartbeat is old. The open calls of this node show at once that a member is stuck.
-  const auto load_of = [&](const member& node) {
-    if (node.is_self) return static_cast<double>(context_.services.load());
-    const auto sent = calls_by_hop_.find(node.name());
-    return static_cast<double>(
-        std::max<std::size_t>(node.link ? node.link->heartbeat.load() : 0,
-                              sent == calls_by_hop_.end() ? 0 : sent->second.size()));
-  };
-  if (key.empty()) {
-    std::swap(candidates[0], candidates[context_.random.below(candidates.size())]);
-    std::swap(candidates[1], candidates[1 + context_.random.below(candidates.size() - 1)]);
-    return std::ranges::min(candidates[0], candidates[1], {}, [&](const provider& candidate) {
-      return load_of(*candidate.node) / candidate.node->record.capacity();
-    });
-  }
-  double total_load = 0;
-  double total_capacity = 0;
-  for (const auto& candidate : candidates) {
-    total_load += load_of(*candidate.node);
-    total_capacity += candidate.node->record.capacity();
-  }
-  prefer(candidates, [&](const provider& candidate) {
-    const double fair_load = total_load * candidate.node->record.capacity() / total_capacity;
-    return load_of(*candidate.node) <= std::max(min_load_to_move, max_load_ratio * fair_load);
-  });
-  return *owner_of(key, candidates);
 }
 
 // Returns null if no member can relay.
@@ -259,6 +232,7 @@ std::optional<outgoing_calls::attempt> outgoing_calls::end_attempt(open_call& op
   if (sent->second.empty()) calls_by_hop_.erase(sent);
   auto ended = std::move(*found);
   open.attempts.erase(found);
+  if (ended.is_balanced) loads_.record_end(ended.target, open.frame.call().service());
   return ended;
 }
 
@@ -268,6 +242,9 @@ void outgoing_calls::receive(const std::string& name, wire::Reply reply) {
   auto& open = found->second;
   const auto ended = end_attempt(open, name);
   if (!ended) return;
+  const std::string& service = open.frame.call().service();
+  if (reply.has_load()) loads_.record_report(ended->target, service, reply.load());
+  if (open.request.spills) publish_room(service);
   const auto code = error_in(reply).code;
   if (const auto& observer = open.request.observer)
     observer->end(ended->span, reply.misrouted() ? errc::cancelled : code, true, context_.now);

@@ -7,6 +7,7 @@
 
 #include "actors/cluster/replies.hpp"
 #include "actors/cluster/service_directory.hpp"
+#include "actors/cluster/service_loads.hpp"
 
 namespace troupe::cluster {
 
@@ -31,6 +32,7 @@ struct call_request {
   bool has_one_attempt = false;  // It neither waits for a member nor is it repeated.
   bool may_be_relayed = true;
   bool prefers_local = false;  // This node has a free worker for it.
+  bool spills = false;  // It would wait on this node, and leaves only for a member with room.
   // The service on this node has rejected it. That is the reply if no other member can take it.
   error local_rejection = {};
   std::stop_token cancel = {};  // It may be stopped only within `cluster_state::run`.
@@ -63,6 +65,9 @@ class outgoing_calls {
   void link_down(const std::string& name);
   /// Gives calls that wait for a suspect another attempt elsewhere.
   void avoid_suspects();
+  void receive_loads(const std::string& name, const wire::Heartbeat& heartbeat);
+  /// To be called several times in a heartbeat interval.
+  void review_members();
   /// To be called at `next_due`.
   void wake();
 
@@ -76,6 +81,7 @@ class outgoing_calls {
     std::string hop;  // the target, or the member that relays
     std::string target;
     std::uint64_t span = 0;
+    bool is_balanced = false;
   };
   struct open_call {
     call_request request;  // Its call has moved into the frame.
@@ -92,6 +98,11 @@ class outgoing_calls {
 
     [[nodiscard]] bool may_repeat() const noexcept {
       return max_attempts > 1 && losses + attempts.size() < max_attempts;
+    }
+    /// Whether any member with this offer would do.
+    [[nodiscard]] bool is_balanced(const wire::Offer& offer) const {
+      return offer.kind() == wire::Offer::STATELESS && frame.call().key().empty() &&
+             fixed_target.empty() && !request.cancels_if_local;
     }
   };
   struct route {
@@ -112,7 +123,14 @@ class outgoing_calls {
   [[nodiscard]] error no_route(const open_call& open, errc code, std::string_view reason) const;
   [[nodiscard]] result<std::vector<provider>> candidates_for(const open_call& open);
   [[nodiscard]] result<route> choose(const open_call& open);
-  [[nodiscard]] provider balance(const std::string& key, std::vector<provider> candidates);
+  // These are in member_choice.cpp.
+  [[nodiscard]] provider balance(const open_call& open, std::vector<provider> candidates);
+  [[nodiscard]] provider less_loaded_of_two(std::vector<provider> candidates, bool by_service);
+  [[nodiscard]] double load_of(const member& node) const;
+  [[nodiscard]] double spill_threshold(const provider& candidate, const wire::Offer& own) const;
+  void prefer_room(std::vector<provider>& candidates) const;
+  void publish_room(const std::string& service);
+
   [[nodiscard]] const member* hop_to(const member& target);
   std::optional<attempt> end_attempt(open_call& open, const std::string& hop);
   void give_up(open_call& open, wire::Reply reply);
@@ -125,6 +143,7 @@ class outgoing_calls {
   service_directory& directory_;
   sender send_;
   call_slots slots_;
+  service_loads loads_{context_.services, directory_};
   resilience::retry_budget budget_{call_retry_budget};
   std::uint64_t last_id_;
   std::map<std::uint64_t, open_call> calls_;

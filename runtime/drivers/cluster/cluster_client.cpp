@@ -4,12 +4,30 @@
 
 #include "runtime/drivers/cluster/hop_spans.hpp"
 #include "runtime/drivers/cluster/key_runner.hpp"
+#include "runtime/service/dispatcher.hpp"
 #include "runtime/service/service_metrics.hpp"
 
 namespace troupe::cluster {
 namespace {
 
 using response_callback = std::function<void(detail::any_result)>;
+
+enum class destination : std::uint8_t { this_node, member_with_room, any_member };
+
+// The workers are only looked at, under their lock, if the call has company and could leave.
+destination destination_for(const local_service& local, const desired_state& desired) {
+  if (desired.draining) return destination::any_member;
+  const std::uint64_t open = local.client->open_requests();
+  if (open >= (local.calls ? local.calls->capacity() : local.concurrency))
+    return destination::any_member;
+  const double threshold =
+      local.spill_threshold ? local.spill_threshold->load() : local_service::never_spills;
+  if (static_cast<double>(open) <= threshold) return destination::this_node;
+  const service_workers workers = desired.workers_of(local.offer.service());
+  return workers.are_busy && static_cast<double>(open) > threshold * workers.count
+             ? destination::member_with_room
+             : destination::this_node;
+}
 
 /// Returns a call with everything but its key and its payload.
 wire::Call make_call(const std::string& service, const detail::service_codecs& codecs,
@@ -34,7 +52,7 @@ wire::Call make_call(const std::string& service, const detail::service_codecs& c
 
 void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target,
                      const std::string& key, const detail::outgoing_request& request,
-                     response_callback done, bool prefers_local, error local_rejection = {}) {
+                     response_callback done, destination chosen, error local_rejection = {}) {
   auto payload = encode(target->codecs.request, request.content);
   if (!payload) return detail::deliver_response(std::move(done), payload.error(), target->hub->log);
   auto call = make_call(target->service, target->codecs, request);
@@ -67,10 +85,24 @@ void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target
                      .hedge_after = target->calls.hedge_after,
                      .hedge_budget = target->calls.hedges_as_retries ? extra::retry : extra::hedge,
                      .cancels_if_local = target->calls.cancels_if_local,
-                     .prefers_local = prefers_local,
+                     .prefers_local = chosen == destination::this_node,
+                     .spills = chosen == destination::member_with_room,
                      .local_rejection = std::move(local_rejection),
                      .cancel = detail::or_defaults(request.attributes).cancel,
                      .observer = std::move(spans)});
+}
+
+// The limits of the links must not fail a call that this node would have served.
+response_callback with_local_retry(std::shared_ptr<detail::routed_service_client> local,
+                                   const detail::outgoing_request& request,
+                                   response_callback done) {
+  return [local = std::move(local), request,
+          done = std::move(done)](detail::any_result response) mutable {
+    const errc code = response ? errc::none : response.error().code;
+    if (code == errc::too_large || code == errc::overloaded)
+      return local->send(std::move(request), std::move(done));
+    if (done) done(std::move(response));
+  };
 }
 
 }  // namespace
@@ -102,10 +134,12 @@ error cluster_client::try_send(detail::outgoing_request& request, response_callb
   }
   const bool is_directed =
       !key_.empty() || !target_->calls.member.empty() || target_->calls.cancels_if_local;
-  const bool stays_local = runs_locally && !is_directed && !desired->draining &&
-                           local->client->open_requests() < local->concurrency;
-  if (!stays_local || target_->calls.hedge_after > duration{0}) {
-    send_to_cluster(target_, key_, request, std::move(done), stays_local);
+  const destination chosen =
+      runs_locally && !is_directed ? destination_for(*local, *desired) : destination::any_member;
+  if (chosen == destination::member_with_room)
+    done = with_local_retry(local->client, request, std::move(done));
+  if (chosen != destination::this_node || target_->calls.hedge_after > duration{0}) {
+    send_to_cluster(target_, key_, request, std::move(done), chosen);
     return {};
   }
   local->client->send(request, [target = target_, request, repeats = local->offer.repeatable(),
@@ -114,7 +148,8 @@ error cluster_client::try_send(detail::outgoing_request& request, response_callb
     const bool is_rejected = !response && response.error().code == errc::unavailable &&
                              response.error().retry_after > duration{0};
     if (!is_rejected || !repeats) return done(std::move(response));
-    send_to_cluster(target, {}, request, std::move(done), false, response.error());
+    send_to_cluster(target, {}, request, std::move(done), destination::any_member,
+                    response.error());
   });
   return {};
 }

@@ -29,7 +29,10 @@ cluster_driver::cluster_driver(dependencies deps)
           {hub_->identity.name, "#", hex_number(state_.members().self().record.node_id())})) {}
 
 cluster_driver::~cluster_driver() {
-  for (const auto& [name, service] : desired_->services) service->set_lease(0, {});
+  for (const auto& [name, service] : desired_->services) {
+    service->set_lease(0, {});
+    if (service->spill_threshold) *service->spill_threshold = local_service::never_spills;
+  }
   hub_->view->update(
       [](cluster_view& view) { view.problem = "the links of this node do not run"; });
 }
@@ -105,6 +108,20 @@ std::uint32_t cluster_driver::load() const {
     if (service->client && !is_version) open += service->client->open_requests();
   }
   return static_cast<std::uint32_t>(open);
+}
+
+wire::ServiceLoad cluster_driver::load_of(const std::string& name) const {
+  wire::ServiceLoad report;
+  const local_service* service = desired_->find(name);
+  if (service == nullptr || !service->client) return report;
+  report.set_workers(desired_->workers_of(name).count);
+  report.set_calls(static_cast<std::uint32_t>(service->client->open_requests()));
+  return report;
+}
+
+void cluster_driver::set_spill_threshold(const std::string& name, double calls_per_worker) {
+  const local_service* service = desired_->find(name);
+  if (service != nullptr && service->spill_threshold) *service->spill_threshold = calls_per_worker;
 }
 
 void cluster_driver::execute(store_request request, lease_store::callback done) {

@@ -50,6 +50,8 @@ class cluster_driver final : private local_services, private lease_store {
                local_services::callback done) override;
   void set_lease(const std::string& name, std::uint64_t fencing, time_point valid_until) override;
   [[nodiscard]] std::uint32_t load() const override;
+  [[nodiscard]] wire::ServiceLoad load_of(const std::string& name) const override;
+  void set_spill_threshold(const std::string& name, double calls_per_worker) override;
   void add_kept_traces(wire::Heartbeat& sent) override;
   void keep_traces(const wire::Heartbeat& received) override;
   void execute(store_request request, lease_store::callback done) override;

@@ -2,6 +2,7 @@
 
 #include "runtime/drivers/store/shared_state.hpp"
 #include "runtime/node/scheduler.hpp"
+#include "runtime/service/dispatcher.hpp"
 
 namespace troupe::cluster {
 namespace {
@@ -48,6 +49,29 @@ class pending_reply {
 void post_to(const caf::actor_addr& actor, cluster_task task) {
   if (const auto receiver = caf::actor_cast<caf::actor>(actor))
     caf::anon_send(receiver, std::move(task));
+}
+
+service_workers desired_state::workers_of(const std::string& name) const {
+  service_workers all;
+  // The client of the service also counts the requests of its later versions, so these come first.
+  std::uint64_t in_versions = 0;
+  const auto add = [&](const local_service& version, std::uint64_t counted_elsewhere) {
+    if (!version.calls) return;
+    const detail::dispatcher::worker_summary workers = version.calls->summarize_workers();
+    const std::uint64_t open = version.client->open_requests();
+    all.count = std::max(all.count, workers.count);
+    all.are_busy |= !workers.has_brisk_one &&
+                    open >= counted_elsewhere + workers.suspended + std::max(workers.count, 1U);
+    in_versions += open;
+  };
+  const auto first = services.find(name);
+  if (first == services.end()) return all;
+  for (auto next = std::next(first); next != services.end() && next->first.starts_with(name);
+       ++next) {
+    if (next->first[name.size()] == '@') add(*next->second, 0);
+  }
+  add(*first->second, in_versions);
+  return all;
 }
 
 cluster_hub::cluster_hub(const detail::tree_parts& parts,

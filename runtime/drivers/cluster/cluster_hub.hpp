@@ -20,6 +20,11 @@ struct cluster_task {
 /// Sends a task to one incarnation of the cluster's actor, if that still runs. Thread-safe.
 void post_to(const caf::actor_addr& actor, cluster_task task);
 
+struct service_workers {
+  std::uint32_t count = 0;
+  bool are_busy = false;  // A further call would wait for longer than a quick handler takes.
+};
+
 /// What the node wants of the cluster's actor. An actor that is restarted finds it all again.
 struct desired_state {
   std::map<std::string, std::shared_ptr<const local_service>> services;
@@ -34,6 +39,8 @@ struct desired_state {
     const auto found = services.find(name);
     return found == services.end() ? nullptr : found->second.get();
   }
+  /// Of a service with all its versions, of which the one with the most workers counts.
+  [[nodiscard]] service_workers workers_of(const std::string& name) const;
 };
 
 /// Where the cluster's actor and the other threads of its node meet. Clients may keep it after the node

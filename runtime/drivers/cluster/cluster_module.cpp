@@ -10,6 +10,7 @@
 #include "runtime/drivers/cluster/simulated_actor.hpp"
 #include "runtime/drivers/store/store_module.hpp"
 #include "runtime/service/batch_job.hpp"
+#include "runtime/service/process/process_service.hpp"
 #include "runtime/service/service_module.hpp"
 
 namespace troupe::cluster {
@@ -37,8 +38,15 @@ void throw_if(const error& problem) {
 // "services/shop/pricing" is known as "shop/pricing".
 std::string service_name_of(const std::string& path) { return path.substr(path.find('/') + 1); }
 
-void add_service(const std::shared_ptr<cluster_hub>& hub, const std::string& path,
-                 const detail::service_definition& definition,
+// A call that cannot be repeated would be lost with the other node. A hit in a cache needs no worker, and a batch
+// takes the calls that wait.
+bool gains_by_spilling(const service_options& options) {
+  return options.retries.attempts > 1 && options.cache.time_to_live == duration{0} &&
+         options.batch.max_size == 1;
+}
+
+void add_service(const std::shared_ptr<cluster_hub>& hub, const detail::service_roster* roster,
+                 const std::string& path, const detail::service_definition& definition,
                  std::shared_ptr<detail::routed_service_client> client) {
   const auto& options = definition.options;
   local_service added{
@@ -46,6 +54,11 @@ void add_service(const std::shared_ptr<cluster_hub>& hub, const std::string& pat
       .codecs = definition.codecs,
       .client = std::move(client),
       .concurrency = std::uint64_t{options.workers} * detail::requests_per_worker(options)};
+  for (const detail::service_roster::branch& listed : roster->branches()) {
+    if (listed.client.lock() == added.client) added.calls = listed.calls.lock();
+  }
+  if (gains_by_spilling(options))
+    added.spill_threshold = std::make_shared<std::atomic<double>>(local_service::never_spills);
   added.offer.set_service(service_name_of(path));
   added.offer.set_repeatable(options.retries.attempts > 1);
   added.offer.set_attempts(options.retries.attempts);
@@ -169,7 +182,8 @@ void cluster_module::add_services(group& root) {
     return client_of(weak.lock(), target...);
   };
   *root.implementation()->environment().observer = {
-      .service_added = std::bind_front(add_service, hub),
+      .service_added = std::bind_front(add_service, hub,
+                                       &root.implementation()->environment().processes->roster),
       .member_removed = std::bind_front(withdraw_services, hub),
       .remote_client =
           [hub](const std::string& name, const detail::service_codecs& codecs) {

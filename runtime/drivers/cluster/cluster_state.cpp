@@ -73,6 +73,7 @@ void cluster_state::receive(const std::string& name, wire::Frame frame) {
   apply_records();
   switch (frame.content_case()) {
     case wire::Frame::kHeartbeat:
+      outgoing_.receive_loads(name, frame.heartbeat());
       return members_.receive(name, std::move(*frame.mutable_heartbeat()));
     case wire::Frame::kCall: return serve(name, std::move(*frame.mutable_call()));
     case wire::Frame::kReply: return outgoing_.receive(name, std::move(*frame.mutable_reply()));
@@ -151,6 +152,7 @@ void cluster_state::tick() {
   links_.tick(stall);
   links_.connect();
   outgoing_.avoid_suspects();
+  outgoing_.review_members();
   next_tick_ = context_.now + context_.interval / 2;
 }
 

@@ -2,6 +2,9 @@
 
 #include <troupe/cluster.hpp>
 
+#include <atomic>
+#include <limits>
+
 #include "actors/cluster/key_table.hpp"
 #include "runtime/drivers/cluster/lease_slot.hpp"
 #include "runtime/service/service_client.hpp"
@@ -10,11 +13,17 @@ namespace troupe::cluster {
 
 /// A service of this node, as the cluster knows it.
 struct local_service {
+  static constexpr double never_spills = std::numeric_limits<double>::infinity();
+
   // It has no signature if its types are not serializable, and is not offered then.
   wire::Offer offer;
   detail::service_codecs codecs = {};
   std::shared_ptr<detail::routed_service_client> client = {};  // null for a periodic task
-  std::uint64_t concurrency = 0;  // requests that it handles at the same time
+  std::uint64_t concurrency =
+      0;  // requests that it handles at the same time with its first workers
+  std::shared_ptr<detail::dispatcher> calls = {};  // null for a direct service
+  // See `local_services::set_spill_threshold`. It is null if calls leave only beyond the concurrency.
+  std::shared_ptr<std::atomic<double>> spill_threshold = {};
   key_limits limits = {};
   std::shared_ptr<lease_slot> lease = {};  // of a singleton
 

@@ -1,0 +1,172 @@
+// What services with default options give their callers if the workers are on several nodes.
+
+#include <google/protobuf/wrappers.pb.h>
+#include <gtest/gtest.h>
+#include <troupe/cluster_simulation.hpp>
+
+namespace troupe {
+namespace {
+
+using namespace std::chrono_literals;
+using text = google::protobuf::StringValue;
+using counts = std::map<std::string, int>;
+
+class several_nodes : public testing::Test {
+ protected:
+  static simulation_options with_small_messages() {
+    simulation_options chosen{.records_traces = false};
+    chosen.settings.cluster.message_limit_bytes = 1U << 20U;
+    return chosen;
+  }
+
+  /// Starts "n1", "n2" and so on with these numbers of workers. All calls come from "n1".
+  void start(const std::vector<std::uint32_t>& workers, service_options chosen = {}) {
+    for (std::size_t index = 0; index < workers.size(); ++index) {
+      const std::string name = std::string("n").append(std::to_string(index + 1));
+      const auto handle = [this, name](const text& /*request*/,
+                                       call_context& context) -> result<text> {
+        if (broken_.contains(name)) return error{errc::internal, "broken"};
+        context.simulated_cost(name == slow_ ? 20 * cost_ : cost_);
+        text response;
+        response.set_value(name);
+        return response;
+      };
+      chosen.workers = workers[index];
+      cluster_.add_node(name, [chosen, handle](group& node, cluster_handle& /*cluster*/) {
+        if (chosen.workers > 0) node.add_function("work", handle, chosen);
+      });
+    }
+    work_ = cluster_.service<text, text>("n1", "work");
+    wait(500ms);
+  }
+
+  void wait(duration time) {
+    cluster_.handle("n1").wait_until([](const cluster_view& /*view*/) { return false; }, time);
+  }
+
+  /// Returns how often each node has responded, and each error has come.
+  counts burst(int calls, const text& request = {}) {
+    counts outcomes;
+    int open = calls;
+    for (int count = 0; count < calls; ++count) {
+      work_.call(request, 1s, [&](const result<text>& response) {
+        ++outcomes[response ? response->value() : std::string(to_string(response.error().code))];
+        --open;
+      });
+    }
+    EXPECT_TRUE(cluster_.handle("n1").wait_until(
+        [&](const cluster_view& /*view*/) { return open == 0; }, 1min));
+    return outcomes;
+  }
+
+  /// Counts the responses from `counted_from` on. A call has ten times its cost.
+  void run(double rate, duration counted_from, duration time) {
+    const auto count = [=, this, begin = work_.client()->now()](const text& /*request*/,
+                                                                const result<text>& response) {
+      const duration elapsed = work_.client()->now() - begin;
+      if (elapsed >= counted_from && elapsed < time) ++(response ? successes_ : failures_);
+    };
+    world_.load(work_, {.rate = rate,
+                        .deadline = 10 * cost_,
+                        .request = [](rng& /*random*/) { return text(); },
+                        .on_response = count});
+    const simulation_report report = world_.run(time);
+    EXPECT_TRUE(report.passed()) << report;
+    RecordProperty("successes", successes_);
+    RecordProperty("failures", failures_);
+  }
+
+  duration cost_ = 100ms;
+  std::set<std::string> broken_;
+  std::string slow_;
+  int successes_ = 0;
+  int failures_ = 0;
+  simulation world_{with_small_messages()};
+  cluster_simulation cluster_{world_, 0, {}};
+  service<text, text> work_;
+};
+
+TEST_F(several_nodes, share_a_burst_that_one_cannot_serve_in_time) {
+  start({1, 1});
+  const counts outcomes = burst(14);
+  EXPECT_EQ(outcomes.at("n1") + outcomes.at("n2"), 14);
+}
+
+TEST_F(several_nodes, spill_only_once_all_workers_are_busy_and_only_what_the_other_has_room_for) {
+  start({8, 1});
+  EXPECT_EQ(burst(8), (counts{{"n1", 8}}));
+  EXPECT_EQ(burst(10), (counts{{"n1", 9}, {"n2", 1}}));
+}
+
+TEST_F(several_nodes, keep_the_calls_of_a_quick_service_local) {
+  cost_ = 0ms;
+  start({1, 1});
+  for (int count = 0; count < 32; ++count) burst(1);
+  EXPECT_EQ(burst(60), (counts{{"n1", 60}}));
+}
+
+TEST_F(several_nodes, spill_no_call_that_cannot_be_repeated) {
+  start({1, 1}, {.retries = {.attempts = 1}});
+  EXPECT_EQ(burst(4), (counts{{"n1", 4}}));
+}
+
+TEST_F(several_nodes, spill_nothing_to_one_that_drains) {
+  start({1, 1});
+  cluster_.handle("n2").drain();
+  wait(500ms);
+  EXPECT_EQ(burst(4), (counts{{"n1", 4}}));
+}
+
+TEST_F(several_nodes, serve_a_call_locally_that_is_too_large_to_spill) {
+  start({1, 1});
+  text large;
+  large.mutable_value()->resize(1U << 20U, 'x');
+  EXPECT_EQ(burst(2, large), (counts{{"n1", 2}}));
+}
+
+TEST_F(several_nodes, leave_a_key_with_its_busy_member) {
+  start({1, 1});
+  work_ = cluster_.service<text, text>("n1", "work", "tea");
+  EXPECT_EQ(burst(6).size(), 1U);
+}
+
+/// The parameter has the workers of each node.
+class four_workers : public several_nodes,
+                     public testing::WithParamInterface<std::vector<std::uint32_t>> {
+ protected:
+  static constexpr double capacity = 40;
+
+  void SetUp() override { start(GetParam()); }
+  void expect_goodput_at(double factor) {
+    run(factor * capacity, 4s, 7s);
+    EXPECT_GE(successes_, 0.85 * capacity * 3);
+  }
+};
+
+TEST_P(four_workers, keep_their_goodput_at_one_and_a_half_times_their_capacity) {
+  expect_goodput_at(1.5);
+}
+
+TEST_P(four_workers, keep_their_goodput_at_three_times_their_capacity) { expect_goodput_at(3); }
+
+TEST_P(four_workers, keep_their_goodput_at_ten_times_their_capacity) { expect_goodput_at(10); }
+
+TEST_P(four_workers, keep_their_goodput_with_calls_far_shorter_than_a_heartbeat_interval) {
+  cost_ = 5ms;
+  run(1.5 * 800, 1s, 1500ms);
+  EXPECT_GE(successes_, 0.85 * 800 / 2);
+}
+
+TEST_P(four_workers, shed_nothing_at_seventy_percent_of_their_capacity) {
+  run(0.7 * capacity, 0s, 15s);
+  EXPECT_EQ(failures_, 0);
+}
+
+INSTANTIATE_TEST_SUITE_P(that_are, four_workers,
+                         testing::Values(std::vector{0U, 1U, 1U, 1U, 1U}, std::vector{1U, 3U}),
+                         [](const auto& layout) {
+                           return layout.param[0] == 0 ? "remote" : "partly_local";
+                         });
+
+}  // namespace
+}  // namespace troupe
