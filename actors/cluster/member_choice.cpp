@@ -33,6 +33,7 @@ provider outgoing_calls::balance(const open_call& open, std::vector<provider> ca
   if (key.empty()) {
     const bool is_balanced = open.is_balanced(*candidates.front().offer);
     if (open.request.spills) prefer_room(candidates);
+    if (is_balanced) ranking_.narrow(candidates, loads_);
     if (open.request.spills) prefer(candidates, is_remote);
     return less_loaded_of_two(std::move(candidates), is_balanced);
   }
@@ -68,7 +69,8 @@ provider outgoing_calls::less_loaded_of_two(std::vector<provider> candidates, bo
 double outgoing_calls::spill_threshold(const provider& candidate, const wire::Offer& own) const {
   const member& node = *candidate.node;
   const bool takes_calls = !node.is_self && node.is_reachable() && !node.record.draining() &&
-                           candidate.offer->signature() == own.signature();
+                           candidate.offer->signature() == own.signature() &&
+                           !ranking_.is_ejected(candidate);
   return takes_calls ? max_load_ratio * loads_.of(candidate).calls_per_worker() : no_room;
 }
 

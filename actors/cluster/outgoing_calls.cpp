@@ -23,10 +23,11 @@ std::size_t max_attempts_of(const wire::Offer& offer) {
 
 // Ids begin at a random number, so that a reply to a predecessor of this node matches no call.
 outgoing_calls::outgoing_calls(cluster_context& context, membership& members,
-                               service_directory& directory, sender send)
+                               service_directory& directory, member_ranking& ranking, sender send)
     : context_(context),
       members_(members),
       directory_(directory),
+      ranking_(ranking),
       send_(std::move(send)),
       slots_(context.settings),
       last_id_(context.random() / 2) {}
@@ -142,8 +143,12 @@ error outgoing_calls::send(open_call& open, const route& chosen) {
   open.attempts.push_back({.hop = chosen.hop->name(),
                            .target = call.target(),
                            .span = span,
-                           .is_balanced = is_balanced});
-  if (is_balanced) loads_.record_start(call.target(), call.service());
+                           .is_balanced = is_balanced,
+                           .start = context_.now});
+  if (is_balanced) {
+    loads_.record_start(call.target(), call.service());
+    ranking_.record_start(call);
+  }
   calls_by_hop_[chosen.hop->name()].insert(call.id());
   if (open.request.spills) publish_room(call.service());
   return {};
@@ -224,7 +229,8 @@ const member* outgoing_calls::hop_to(const member& target) {
 }
 
 std::optional<outgoing_calls::attempt> outgoing_calls::end_attempt(open_call& open,
-                                                                   const std::string& hop) {
+                                                                   const std::string& hop,
+                                                                   errc code) {
   const auto found = std::ranges::find(open.attempts, hop, &attempt::hop);
   if (found == open.attempts.end()) return std::nullopt;
   const auto sent = calls_by_hop_.find(hop);
@@ -232,7 +238,10 @@ std::optional<outgoing_calls::attempt> outgoing_calls::end_attempt(open_call& op
   if (sent->second.empty()) calls_by_hop_.erase(sent);
   auto ended = std::move(*found);
   open.attempts.erase(found);
-  if (ended.is_balanced) loads_.record_end(ended.target, open.frame.call().service());
+  if (ended.is_balanced) {
+    loads_.record_end(ended.target, open.frame.call().service());
+    ranking_.record_end(open.frame.call(), ended.target, code, context_.now - ended.start);
+  }
   return ended;
 }
 
@@ -240,14 +249,15 @@ void outgoing_calls::receive(const std::string& name, wire::Reply reply) {
   const auto found = calls_.find(reply.id());
   if (found == calls_.end()) return;  // Its deadline has passed, or another attempt was faster.
   auto& open = found->second;
-  const auto ended = end_attempt(open, name);
+  const auto code = error_in(reply).code;
+  const errc outcome = reply.misrouted() ? errc::cancelled : code;
+  const auto ended = end_attempt(open, name, outcome);
   if (!ended) return;
   const std::string& service = open.frame.call().service();
   if (reply.has_load()) loads_.record_report(ended->target, service, reply.load());
   if (open.request.spills) publish_room(service);
-  const auto code = error_in(reply).code;
   if (const auto& observer = open.request.observer)
-    observer->end(ended->span, reply.misrouted() ? errc::cancelled : code, true, context_.now);
+    observer->end(ended->span, outcome, true, context_.now);
   if (code != errc::unavailable && code != errc::overloaded && code != errc::stopping)
     return finish(open, std::move(reply));
   if (!reply.misrouted()) open.rejected_by.push_back(ended->target);
@@ -261,7 +271,7 @@ void outgoing_calls::link_down(const std::string& name) {
   const auto reason = concat({"the link to ", name, loss_text});
   while (calls_by_hop_.contains(name)) {
     auto& open = calls_.at(*calls_by_hop_.at(name).begin());
-    const std::uint64_t span = end_attempt(open, name).value().span;
+    const std::uint64_t span = end_attempt(open, name, errc::cancelled).value().span;
     ++open.losses;
     if (const auto& observer = open.request.observer)
       observer->end(span, errc::unavailable, false, context_.now);
@@ -341,7 +351,10 @@ void outgoing_calls::set_due(open_call& open, time_point due) {
 }
 
 void outgoing_calls::finish(open_call& open, wire::Reply reply) {
-  while (!open.attempts.empty()) end_attempt(open, std::string(open.attempts.back().hop));
+  const errc unanswered =
+      context_.now >= open.request.deadline ? errc::deadline_exceeded : errc::cancelled;
+  while (!open.attempts.empty())
+    end_attempt(open, std::string(open.attempts.back().hop), unanswered);
   if (is_retryable(error_in(reply).code) && !open.request.has_one_attempt)
     context_.count(event::call_failed);
   const auto id = open.frame.call().id();

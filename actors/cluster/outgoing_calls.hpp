@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/cluster/member_ranking.hpp"
 #include "actors/cluster/replies.hpp"
 #include "actors/cluster/service_directory.hpp"
 #include "actors/cluster/service_loads.hpp"
@@ -55,7 +56,7 @@ class outgoing_calls {
   using sender = std::function<error(const std::string& member, const wire::Frame&)>;
 
   outgoing_calls(cluster_context& context, membership& members, service_directory& directory,
-                 sender send);
+                 member_ranking& ranking, sender send);
 
   /// May call `done` before it returns.
   void start(call_request request);
@@ -82,6 +83,7 @@ class outgoing_calls {
     std::string target;
     std::uint64_t span = 0;
     bool is_balanced = false;
+    time_point start = {};
   };
   struct open_call {
     call_request request;  // Its call has moved into the frame.
@@ -132,7 +134,7 @@ class outgoing_calls {
   void publish_room(const std::string& service);
 
   [[nodiscard]] const member* hop_to(const member& target);
-  std::optional<attempt> end_attempt(open_call& open, const std::string& hop);
+  std::optional<attempt> end_attempt(open_call& open, const std::string& hop, errc code);
   void give_up(open_call& open, wire::Reply reply);
   void pause(open_call& open, std::string reason);
   void set_due(open_call& open, time_point due);
@@ -141,6 +143,7 @@ class outgoing_calls {
   cluster_context& context_;
   membership& members_;
   service_directory& directory_;
+  member_ranking& ranking_;
   sender send_;
   call_slots slots_;
   service_loads loads_{context_.services, directory_};

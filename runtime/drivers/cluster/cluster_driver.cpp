@@ -70,6 +70,7 @@ void cluster_driver::publish(time_point time) {
   next_publication_ = time + state_.context().interval / 3;
   auto view = state_.view();
   metrics_.update(view, state_.context().counters);
+  hub_->ejections.set(state_.ejections());
   hub_->view->set(std::move(view));
 }
 

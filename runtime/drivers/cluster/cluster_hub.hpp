@@ -77,6 +77,7 @@ struct cluster_hub {
   blocking_pool dns_threads;
   detail::actor_slot actor;
   published<desired_state> desired;
+  published<std::vector<std::string>> ejections;  // see `member_outliers::ejections`
   const std::shared_ptr<published<cluster_view>> view = std::make_shared<published<cluster_view>>();
   // Modules save their state after the node has left, so it may then still write.
   const std::shared_ptr<std::atomic<bool>> is_stopping = std::make_shared<std::atomic<bool>>(false);

@@ -219,6 +219,7 @@ std::vector<component_health> cluster_module::health_report() const {
     if (problem.empty() && shown.state == member_state::suspect)
       problem = concat({shown.name, " does not respond"});
   }
+  if (problem.empty()) problem = join(*hub_->ejections.get(), "; ");
   return {{"cluster", problem.empty() ? health::healthy : health::degraded, problem}};
 }
 

@@ -46,7 +46,8 @@ cluster_state::cluster_state(cluster_context context, const node_identity& ident
                std::bind_front(&cluster_state::send, this)),
       links_(context_, members_.table(), *this),
       directory_(members_),
-      outgoing_(context_, members_, directory_, std::bind_front(&cluster_state::send, this)),
+      outgoing_(context_, members_, directory_, outliers_,
+                std::bind_front(&cluster_state::send, this)),
       incoming_(
           {.context = context_, .members = members_, .directory = directory_, .calls = outgoing_}),
       next_tick_(context_.now) {
@@ -152,6 +153,7 @@ void cluster_state::tick() {
   links_.tick(stall);
   links_.connect();
   outgoing_.avoid_suspects();
+  outliers_.review_members();
   outgoing_.review_members();
   next_tick_ = context_.now + context_.interval / 2;
 }

@@ -8,6 +8,7 @@
 
 #include "actors/cluster/incoming_calls.hpp"
 #include "actors/cluster/link_table.hpp"
+#include "runtime/drivers/cluster/member_outliers.hpp"
 
 namespace troupe::cluster {
 
@@ -47,6 +48,7 @@ class cluster_state final : private link_listener {
   }
 
   [[nodiscard]] cluster_view view();
+  [[nodiscard]] std::vector<std::string> ejections() const { return outliers_.ejections(); }
   [[nodiscard]] cluster_context& context() noexcept { return context_; }
   [[nodiscard]] membership& members() noexcept { return members_; }
   [[nodiscard]] link_table& links() noexcept { return links_; }
@@ -69,6 +71,7 @@ class cluster_state final : private link_listener {
   membership members_;
   link_table links_;
   service_directory directory_;
+  member_outliers outliers_{context_, directory_};
   outgoing_calls outgoing_;
   incoming_calls incoming_;
   std::deque<wire::Frame> own_frames_;  // calls of this node to itself, and their replies

@@ -76,6 +76,25 @@ class several_nodes : public testing::Test {
     RecordProperty("failures", failures_);
   }
 
+  /// Calls one after the other. Returns how many have failed.
+  int failures_of(int calls) {
+    int failures = 0;
+    for (int count = 0; count < calls; ++count) failures += work_.call({}, 1s) ? 0 : 1;
+    return failures;
+  }
+
+  /// The nodes that `/health` of "n1" names as ejected.
+  std::string ejected() {
+    wait(200ms);
+    const result<http_response> page = world_.request("n1", {.path = "/health"});
+    if (!page) return page.error().text;
+    std::string names;
+    for (const std::string name : {"n1", "n2", "n3", "n4", "n5"}) {
+      if (page->body.find(name + " is ejected from 'work'") != std::string::npos) names += name;
+    }
+    return names;
+  }
+
   duration cost_ = 100ms;
   std::set<std::string> broken_;
   std::string slow_;
@@ -128,6 +147,75 @@ TEST_F(several_nodes, leave_a_key_with_its_busy_member) {
   start({1, 1});
   work_ = cluster_.service<text, text>("n1", "work", "tea");
   EXPECT_EQ(burst(6).size(), 1U);
+}
+
+TEST_F(several_nodes, outlast_one_that_fails) {
+  start({0, 1, 1, 1, 1});
+  broken_ = {"n3"};
+  run(0.6 * 40, 5s, 25s);
+  EXPECT_LE(failures_, successes_ / 100);
+}
+
+TEST_F(several_nodes, outlast_one_that_is_slow) {
+  start({0, 1, 1, 1, 1});
+  slow_ = "n3";
+  run(0.6 * 40, 5s, 30s);
+  EXPECT_LE(failures_, successes_ / 100);
+}
+
+TEST_F(several_nodes, stop_spilling_to_one_that_fails) {
+  start({3, 1});
+  broken_ = {"n2"};
+  run(0.6 * 40, 5s, 25s);
+  EXPECT_LE(failures_, successes_ / 100);
+}
+
+TEST_F(several_nodes, probe_an_ejected_one_with_backoff_until_it_has_recovered) {
+  cost_ = 1ms;
+  start({0, 1, 1});
+  broken_ = {"n3"};
+  failures_of(80);
+  EXPECT_EQ(ejected(), "n3");
+  EXPECT_EQ(failures_of(10), 0);
+  wait(5s);
+  EXPECT_EQ(failures_of(10), 1);
+  wait(9s);
+  EXPECT_EQ(failures_of(10), 0);
+  broken_.clear();
+  wait(1500ms);
+  EXPECT_EQ(failures_of(1), 0);
+  EXPECT_EQ(ejected(), "");
+  EXPECT_EQ(burst(4), (counts{{"n2", 2}, {"n3", 2}}));
+}
+
+TEST_F(several_nodes, eject_nobody_for_a_failure_that_all_share) {
+  cost_ = 1ms;
+  start({0, 1, 1});
+  EXPECT_EQ(failures_of(20), 0);
+  broken_ = {"n2", "n3"};
+  EXPECT_EQ(failures_of(80), 80);
+  EXPECT_EQ(ejected(), "");
+}
+
+TEST_F(several_nodes, eject_at_most_half) {
+  cost_ = 1ms;
+  start({0, 1, 1, 1});
+  broken_ = {"n2", "n3"};
+  failures_of(200);
+  const std::string names = ejected();
+  EXPECT_TRUE(names == "n2" || names == "n3") << names;
+}
+
+TEST_F(several_nodes, leave_a_key_with_its_ejected_member) {
+  cost_ = 1ms;
+  start({0, 1, 1});
+  const service<text, text> tea = cluster_.service<text, text>("n1", "work", "tea");
+  const std::string owner = tea.call({}, 1s)->value();
+  broken_ = {owner};
+  failures_of(80);
+  broken_.clear();
+  ASSERT_EQ(ejected(), owner);
+  EXPECT_EQ(tea.call({}, 1s)->value(), owner);
 }
 
 /// The parameter has the workers of each node.
