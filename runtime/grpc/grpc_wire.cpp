@@ -280,6 +280,7 @@ grpc_code parse_grpc_code(std::string_view header) {
 }
 
 bool is_grpc_content_type(std::string_view header) {
+  if (header == "application/grpc") return true;
   const std::string_view type = trimmed(header.substr(0, header.find(';')));
   return equal_ignoring_case(type, "application/grpc") ||
          equal_ignoring_case(type, "application/grpc+proto");

@@ -34,21 +34,24 @@ void client_socket::shake_hands() {
 }
 
 void client_socket::read() {
-  auto done = [this, self = shared_from_this()](const error_code& failure, std::size_t size) {
+  const std::size_t capacity = was_input_full_ ? large_buffer_bytes : small_buffer_bytes;
+  auto done = [this, capacity, self = shared_from_this()](const error_code& failure,
+                                                          std::size_t size) {
     is_receiving_ = false;
     const auto now = std::chrono::steady_clock::now();
     if (failure) return deps_.state.input_ended(deps_.id, now);
     // The state may start the next read before it has returned, so that needs another buffer.
     const auto bytes = std::exchange(input_, {});
-    if (size == bytes.size()) input_.resize(large_buffer_bytes);
-    deps_.state.received(deps_.id, {bytes.data(), size}, now);
+    was_input_full_ = size == capacity;
+    deps_.state.received(deps_.id, {bytes.get(), size}, now);
   };
-  if (input_.empty()) input_.resize(small_buffer_bytes);
+  input_ = std::make_unique_for_overwrite<char[]>(capacity);
+  const auto buffer = boost::asio::buffer(input_.get(), capacity);
   // What arrives after the end of the output is discarded, and need not be decrypted.
   if (tls_stream_ && !is_output_ended_) {
-    return tls_stream_->async_read_some(boost::asio::buffer(input_), std::move(done));
+    return tls_stream_->async_read_some(buffer, std::move(done));
   }
-  socket_.async_read_some(boost::asio::buffer(input_), std::move(done));
+  socket_.async_read_some(buffer, std::move(done));
 }
 
 void client_socket::send(std::string bytes) {

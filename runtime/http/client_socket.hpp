@@ -7,7 +7,6 @@
 #include <boost/asio/ssl/stream.hpp>
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "runtime/http/server_state.hpp"
 
@@ -43,10 +42,11 @@ class client_socket : public std::enable_shared_from_this<client_socket> {
   tcp_socket socket_;
   dependencies deps_;
   std::unique_ptr<boost::asio::ssl::stream<tcp_socket&>> tls_stream_;
-  std::vector<char> input_;
+  std::unique_ptr<char[]> input_;
   std::string output_;         // is being written
   std::string queued_output_;  // waits for that
   bool is_receiving_ = false;
+  bool was_input_full_ = false;  // after the last read
   bool is_output_ended_ = false;
 };
 

@@ -190,8 +190,7 @@ void connection::dispatch(time_point now) {
   }
   request_->deadline = now + std::min(route->max_time, time_point::max() - now);
   request_->stop = std::stop_source();
-  auto request = std::move(reader_.request());
-  reader_.finish();
+  http_request& request = reader_.request();
   request.id = summary().ids.request;
   request.trace = summary().ids.trace;
   request.client = request_->client;
@@ -203,9 +202,11 @@ void connection::dispatch(time_point now) {
   request.attributes = std::move(request_->attributes);
   request.stop = request_->stop.get_token();
   if (route->cancels_calls) request.attributes.cancel = request.stop;
-  request.path_parameters = match_path(route->path, request.path).value();
+  if (route->path.find('{') != std::string::npos)
+    request.path_parameters = match_path(route->path, request.path).value();
   enter(phase::handling, now);
   server_.io.execute(id_, route, std::move(request));
+  reader_.finish();
   // Only by reading does the server learn that the client has left. One that has announced the end of the
   // connection may close its sending side and still wait, which looks the same.
   if (is_work && keeps_alive_ && reader_.unread_bytes() == 0 && !has_input_ended_)

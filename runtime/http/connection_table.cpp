@@ -1,6 +1,27 @@
 #include "runtime/http/connection_table.hpp"
 
 namespace troupe::http {
+namespace {
+
+// Moves a connection within an index, without allocating. `nullopt` means that it is not listed.
+template <class Index, class Key>
+void reindex(Index& index, connection_id id, std::optional<Key> before, std::optional<Key> after) {
+  if (before == after) return;
+  auto node = before ? index.extract({*before, id}) : typename Index::node_type();
+  if (!after) return;
+  if (node) {
+    node.value().first = *after;
+    index.insert(index.end(), std::move(node));  // A new time is mostly the latest.
+  } else {
+    index.emplace_hint(index.end(), *after, id);
+  }
+}
+
+std::optional<std::uint64_t> evictable_bytes(const connection_table::usage& used) {
+  return used.waiting_since && used.bytes > 0 ? std::optional(used.bytes) : std::nullopt;
+}
+
+}  // namespace
 
 void connection_table::add(connection_id id, const std::string& address) {
   const auto position = addresses_.try_emplace(address).first;
@@ -10,20 +31,12 @@ void connection_table::add(connection_id id, const std::string& address) {
 
 void connection_table::update(connection_id id, const usage& current) {
   auto& [address, used] = entries_.at(id);
-  if (used == current) return;
-  if (used.waiting_since) {
-    waiting_.erase({*used.waiting_since, id});
-    address->second.waiting.erase({*used.waiting_since, id});
-    waiting_by_bytes_.erase({used.bytes, id});
-  }
-  deadlines_.erase({used.deadline, id});
-  deadlines_.emplace(current.deadline, id);
+  reindex(waiting_, id, used.waiting_since, current.waiting_since);
+  reindex(address->second.waiting, id, used.waiting_since, current.waiting_since);
+  reindex(waiting_by_bytes_, id, evictable_bytes(used), evictable_bytes(current));
+  reindex(deadlines_, id, std::optional(used.deadline), std::optional(current.deadline));
   bytes_ = bytes_ - used.bytes + current.bytes;
   used = current;
-  if (!used.waiting_since) return;
-  waiting_.emplace(*used.waiting_since, id);
-  address->second.waiting.emplace(*used.waiting_since, id);
-  if (used.bytes > 0) waiting_by_bytes_.emplace(used.bytes, id);
 }
 
 void connection_table::remove(connection_id id) {

@@ -28,7 +28,8 @@ class handler_runner::executors : public std::enable_shared_from_this<executors>
         unstarted_{{http_executor::metrics, 1},
                    {http_executor::status, 2},
                    {http_executor::control, 2},
-                   {http_executor::work, work_threads}} {}
+                   {http_executor::work, work_threads}},
+        max_deferred_(64) {}
 
   explicit executors(task_poster post) : post_elsewhere_(std::move(post)) {}
 
@@ -43,7 +44,7 @@ class handler_runner::executors : public std::enable_shared_from_this<executors>
   }
 
   /// Does nothing after `stop`.
-  void post(http_executor executor, thread_pool::task work,
+  void post(http_executor executor, thread_pool::task&& work,
             std::optional<std::stop_token> stop = {}) {
     std::vector<thread_pool::task> abandoned;  // they end after the lock is released
     const std::shared_lock hold(lock_);
@@ -69,6 +70,23 @@ class handler_runner::executors : public std::enable_shared_from_this<executors>
     post(http_executor::event_loop, [self = shared_from_this(), key, executor = route.executor] {
       self->post(executor, [self, key] { self->run_batch(*key); });
     });
+  }
+
+  /// The event loop runs the task at its next `run_deferred`. It is woken only if too many wait.
+  void defer(thread_pool::task work) {
+    if (has_stopped_) return;
+    std::unique_lock hold(deferred_lock_);
+    deferred_.push_back(std::move(work));
+    if (deferred_.size() <= max_deferred_) return;
+    hold.unlock();
+    post(http_executor::event_loop, [self = shared_from_this()] { self->run_deferred(); });
+  }
+
+  void run_deferred() {
+    std::unique_lock hold(deferred_lock_);
+    const std::vector<thread_pool::task> tasks = std::exchange(deferred_, {});
+    hold.unlock();
+    for (const thread_pool::task& work : tasks) work();
   }
 
   void stop() {
@@ -99,25 +117,30 @@ class handler_runner::executors : public std::enable_shared_from_this<executors>
   std::mutex batch_lock_;  // because the event loop fills a batch that a handler's thread takes
   std::map<const http_route*, batch> batches_;  // that have not begun
   std::shared_mutex lock_;
-  bool has_stopped_ = false;
+  std::atomic<bool> has_stopped_ = false;
   task_poster post_elsewhere_;  // for executors without a pool
   std::map<http_executor, std::uint32_t> unstarted_;  // the numbers of their threads
   std::map<http_executor, thread_pool> pools_;
+  std::mutex deferred_lock_;  // because any thread adds the tasks that the event loop takes
+  std::vector<thread_pool::task> deferred_;
+  const std::size_t max_deferred_ = 0;
 };
 
 /// One request on its way through its handler.
 class handler_runner::exchange final : public detail::http_exchange,
                                        public std::enable_shared_from_this<exchange> {
  public:
-  exchange(const handler_runner& runner, route_ptr route, const http_request& request,
-           callbacks report)
+  exchange(const handler_runner& runner, route_ptr route, http_request&& request,
+           callbacks&& report, bool is_grpc)
       : executors_(runner.executors_),
         log_(runner.log_),
         route_(std::move(route)),
         ids_{request.id, request.trace},
         stop_(request.stop),
+        is_grpc_(is_grpc),
         compresses_(route_->executor != http_executor::event_loop &&
                     accepts_gzip(request.header("Accept-Encoding").value_or(""))),
+        request_(std::move(request)),
         report_(std::move(report)) {}
 
   ~exchange() override {
@@ -134,10 +157,10 @@ class handler_runner::exchange final : public detail::http_exchange,
   exchange(const exchange&) = delete;
   exchange& operator=(const exchange&) = delete;
 
-  void begin(http_request request) {
+  void begin() {
     if (stop_.stop_requested()) return;
     has_begun_ = true;
-    guard([&] { route_->handler(std::move(request), http_responder(shared_from_this())); });
+    guard([&] { route_->handler(std::move(request_), http_responder(shared_from_this())); });
   }
 
   void reject_without_thread(const std::system_error& reason) {
@@ -164,10 +187,13 @@ class handler_runner::exchange final : public detail::http_exchange,
   }
 
   void expire_at(time_point deadline) override {
-    executors_->post(http_executor::event_loop, [weak = weak_from_this(), deadline] {
+    thread_pool::task report = [weak = weak_from_this(), deadline] {
       const auto self = weak.lock();
       if (self && !self->is_delivered_) self->report_.expire_at(deadline);
-    });
+    };
+    // A gRPC call announces its orders in this way, and those cannot wait.
+    if (is_grpc_) return executors_->post(http_executor::event_loop, std::move(report));
+    executors_->defer(std::move(report));
   }
 
  private:
@@ -203,11 +229,11 @@ class handler_runner::exchange final : public detail::http_exchange,
     deliver(error_response({errc::internal, "this request met a defect; it is in the log"}));
   }
 
-  void deliver(http_response response) {
+  void deliver(http_response&& response) {
     if (is_delivered_.exchange(true)) return;
-    executors_->post(http_executor::event_loop,
-                     [done = std::move(report_.responded),
-                      response = std::move(response)]() mutable { done(std::move(response)); });
+    executors_->post(
+        http_executor::event_loop,
+        [done = std::move(report_.responded), response = std::move(response)] { done(response); });
   }
 
   const std::shared_ptr<executors> executors_;
@@ -215,7 +241,9 @@ class handler_runner::exchange final : public detail::http_exchange,
   const route_ptr route_;
   const log_context ids_;
   const std::stop_token stop_;
+  const bool is_grpc_;
   const bool compresses_;
+  http_request request_;  // until it goes to the handler
   callbacks report_;
   bool has_begun_ = false;
   std::atomic<bool> has_response_ = false;  // of the handler; it may still wait for compression
@@ -231,19 +259,20 @@ handler_runner::handler_runner(task_poster post, logger log)
 
 handler_runner::~handler_runner() { executors_->stop(); }
 
-void handler_runner::run(const route_ptr& route, http_request request, callbacks report) {
-  auto call = std::make_shared<exchange>(*this, route, request, std::move(report));
-  if (route->executor == http_executor::event_loop) return call->begin(std::move(request));
+void handler_runner::report_deadlines() { executors_->run_deferred(); }
+
+void handler_runner::run(const route_ptr& route, http_request&& request, callbacks report) {
+  auto stop = request.stop;
+  const auto channel = grpc_channel::of(request);
+  auto call = std::make_shared<exchange>(*this, route, std::move(request), std::move(report),
+                                         channel != nullptr);
+  if (route->executor == http_executor::event_loop) return call->begin();
   try {
     executors_->start(route->executor);
   } catch (const std::system_error& reason) {
     return call->reject_without_thread(reason);
   }
-  auto stop = request.stop;
-  const auto channel = grpc_channel::of(request);
-  thread_pool::task work = [call = std::move(call), request = std::move(request)]() mutable {
-    call->begin(std::move(request));
-  };
+  thread_pool::task work = [call = std::move(call)] { call->begin(); };
   if (channel && channel->call_terms().is_brief)
     return executors_->post_in_batch(*route, std::move(work), std::move(stop));
   executors_->post(route->executor, std::move(work), std::move(stop));

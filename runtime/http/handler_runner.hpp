@@ -28,12 +28,15 @@ class handler_runner {
 
   /// These are called on the event loop, after `run` has returned.
   struct callbacks {
-    std::function<void(http_response)> responded;  // exactly once
-    std::function<void(time_point)> expire_at;     // only before that
+    std::function<void(const http_response&)> responded;  // exactly once
+    std::function<void(time_point)> expire_at;            // only before that
   };
 
   /// To be called on the event loop.
-  void run(const route_ptr& route, http_request request, callbacks report);
+  void run(const route_ptr& route, http_request&& request, callbacks report);
+  /// With threads, a handler's new deadline does not wake the event loop. So the loop has to call
+  /// this before it enforces deadlines. It leads to `callbacks::expire_at`.
+  void report_deadlines();
 
  private:
   class executors;

@@ -9,7 +9,7 @@ namespace troupe {
 
 std::optional<std::string_view> http_request::header(std::string_view name) const {
   for (const auto& [key, value] : headers) {
-    if (equal_ignoring_case(key, name)) return value;
+    if (key.size() == name.size() && equal_ignoring_case(key, name)) return value;
   }
   return std::nullopt;
 }

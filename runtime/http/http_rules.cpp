@@ -1,6 +1,5 @@
 #include "runtime/http/http_rules.hpp"
 
-#include <troupe/support/hex.hpp>
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
 #include <troupe/support/trace_state.hpp>
@@ -53,8 +52,15 @@ std::string traceparent_of(const trace_id& trace, request_id request) {
   if (position.is_decided && position.origin == trace_position::source::node)
     return tracing::traceparent_of(trace);
   const auto span = std::max<std::uint64_t>(request.value, 1);  // a span of all zeros is invalid
-  return "00-" + to_string(trace) + "-" + hex_number(span, 16) +
-         (position.is_random ? "-03" : "-01");
+  std::string text = "00-00000000000000000000000000000000-0000000000000000-01";
+  const auto write_hex = [digits = text.data()](std::uint64_t number, std::size_t end) {
+    for (; number > 0; number >>= 4U) digits[--end] = "0123456789abcdef"[number & 15U];
+  };
+  write_hex(trace.high, 19);
+  write_hex(trace.low, 35);
+  write_hex(span, 52);
+  if (position.is_random) text.back() = '3';
+  return text;
 }
 
 request_id parse_request_id(std::string_view header) {
@@ -72,7 +78,7 @@ result<call_attributes> parse_attributes(const http_request& head, std::string_v
   if (out.routing_key.size() > max_routing_key_bytes) {
     return error{errc::bad_input, "header X-Routing-Key: at most 512 bytes"};
   }
-  out.version = trimmed(head.header("Troupe-Version").value_or(""));
+  if (const auto version = head.header("Troupe-Version")) out.version = trimmed(*version);
   if (out.version.size() > 256) {
     return error{errc::bad_input, "header Troupe-Version: at most 256 bytes"};
   }

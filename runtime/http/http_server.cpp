@@ -147,6 +147,7 @@ class event_loop final : public server_io {
   }
 
   void tick() {
+    handlers_.report_deadlines();
     int expired = 0;
     while (expired < batch_size && state_.expire_next(clock::now())) ++expired;
     if (!is_waiting_for_clients_) accept_clients();

@@ -11,6 +11,7 @@
 #include <google/protobuf/util/json_util.h>
 #include <nlohmann/json.hpp>
 
+#include <new>
 #include <stdexcept>
 
 #include <troupe/support/protobuf_limits.hpp>
@@ -27,6 +28,9 @@ using schema_map = std::map<std::string, std::string>;
 
 constexpr const char* json_type = "application/json";
 constexpr const char* binary_type = "application/x-protobuf";
+// Up to this size in the wire format, a response is encoded at once, which saves waking a thread.
+// The other callbacks of its service wait meanwhile.
+constexpr std::size_t max_small_response_bytes = 512;
 
 void add_schemas(const protobuf::Descriptor& type, schema_map& schemas);
 
@@ -108,6 +112,18 @@ http_response encode(const protobuf::Message& message, bool is_json) {
   return response;
 }
 
+// Returns `nullopt` if it takes long or fails. Then `encode` has to run on a thread of the route,
+// where an exception becomes a response.
+std::optional<http_response> encode_if_small(const protobuf::Message& message, bool is_json) try {
+  if (message.ByteSizeLong() > max_small_response_bytes || !message.IsInitialized())
+    return std::nullopt;
+  if (!is_json) return encode(message, false);
+  if (auto text = http::write_plain_json(message)) return http_response{.body = std::move(*text)};
+  return std::nullopt;
+} catch (const std::bad_alloc&) {
+  return std::nullopt;
+}
+
 result<duration> allowed_time(const http_request& request, duration max_time) {
   const auto text = request.parameter("deadline_ms");
   if (!text) return max_time;
@@ -130,7 +146,7 @@ void call_service(const detail::protobuf_service& target, duration max_time,
                   const http_request& request, const http_responder& respond) {
   const auto content_type = request.header("Content-Type").value_or("");
   const auto media_type = trimmed(content_type.substr(0, content_type.find(';')));
-  const bool is_json = equal_ignoring_case(media_type, json_type);
+  const bool is_json = media_type == json_type || equal_ignoring_case(media_type, json_type);
   if (!is_json && !equal_ignoring_case(media_type, binary_type)) {
     return respond(
         http::rejection(415, concat({"Content-Type must be ", json_type, " or ", binary_type})));
@@ -159,6 +175,8 @@ void call_service(const detail::protobuf_service& target, duration max_time,
                [respond, is_json, labelled,
                 view = target.view_response](const detail::any_result& response) {
                  if (!response) return respond(labelled(error_response(response.error())));
+                 if (auto encoded = encode_if_small(view(*response), is_json))
+                   return respond(labelled(*std::move(encoded)));
                  respond.resume([=] { respond(labelled(encode(view(*response), is_json))); });
                });
 }

@@ -23,10 +23,12 @@ namespace troupe::http {
 
 /// Of two parents neither counts, since a proxy may have added either.
 [[nodiscard]] inline trace_id parent_trace_of(const http_request& head) {
+  const auto parent = head.header("traceparent");
+  if (!parent) return {};
   const auto parents = std::ranges::count_if(head.headers, [](const auto& field) {
     return equal_ignoring_case(field.first, "traceparent");
   });
-  return parents == 1 ? parse_traceparent(head.header("traceparent").value_or("")) : trace_id{};
+  return parents == 1 ? parse_traceparent(*parent) : trace_id{};
 }
 
 [[nodiscard]] inline std::string trace_state_of(const http_request& head) {

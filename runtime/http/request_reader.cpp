@@ -60,7 +60,9 @@ class request_reader::parser final : public beast::http::basic_parser<true> {
     // Fields after a chunked body must not count as headers (RFC 9110, section 6.5.1). One header
     // above the limit is enough to reject the request.
     if (is_header_done() || request.headers.size() > max_headers) return;
-    request.headers.emplace_back(std::string(name), std::string(value));
+    if (request.headers.empty()) request.headers.reserve(8);
+    request.headers.emplace_back(std::string_view(name.data(), name.size()),
+                                 std::string_view(value.data(), value.size()));
   }
   std::size_t on_body_impl(text bytes, error_code&) override {
     request.body.append(bytes.data(), bytes.size());

@@ -12,6 +12,7 @@
 #include <ctime>
 #include <memory>
 #include <new>
+#include <utility>
 
 #include "runtime/http/http_rules.hpp"
 
@@ -28,6 +29,7 @@ constexpr std::string_view security_headers =
     "Referrer-Policy: same-origin\r\n"
     "X-Content-Type-Options: nosniff\r\n";
 
+constexpr std::size_t usual_response_bytes = 1000;       // a head and a small body
 constexpr std::size_t min_compressed_bytes = 1024;       // less than that fits into one packet
 constexpr std::size_t max_compressed_bytes = 1U << 30U;  // zlib counts bytes in 32 bits
 
@@ -41,14 +43,17 @@ bool has_header(const http_response& response, std::string_view name) {
 }
 
 // RFC 9110, section 5.6.7. The names of strftime would depend on the locale of the program.
-std::string date_text(std::chrono::system_clock::time_point date) {
+// The text is kept for the other responses of its second, and is valid until the thread's next call.
+std::string_view date_text(std::chrono::system_clock::time_point date) {
   constexpr std::array days{"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
   constexpr std::array months{"Jan", "Feb", "Mar", "Apr", "May", "Jun",
                               "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
   const std::time_t seconds = std::chrono::system_clock::to_time_t(date);
+  thread_local std::optional<std::time_t> seconds_of_text;
+  thread_local std::array<char, 80> text{};
+  if (std::exchange(seconds_of_text, seconds) == seconds) return text.data();
   std::tm utc{};
   gmtime_r(&seconds, &utc);
-  std::array<char, 80> text{};
   std::snprintf(text.data(), text.size(), "%s, %02d %s %04d %02d:%02d:%02d GMT",
                 days.at(static_cast<std::size_t>(utc.tm_wday)), utc.tm_mday,
                 months.at(static_cast<std::size_t>(utc.tm_mon)), utc.tm_year + 1900, utc.tm_hour,
@@ -67,14 +72,17 @@ http_response rejection(int status, std::string text, http_fields headers) {
 
 std::string response_head(const http_response& response, const response_context& context) {
   const auto reason = obsolete_reason(static_cast<boost::beast::http::status>(response.status));
-  auto head = concat({"HTTP/1.1 ",
-                      std::to_string(response.status),
-                      " ",
-                      {reason.data(), reason.size()},
-                      "\r\n",
-                      security_headers});
+  std::string head;
+  head.reserve(usual_response_bytes);
+  head.append("HTTP/1.1 ").append(std::to_string(response.status)).append(" ");
+  head.append(reason.data(), reason.size()).append("\r\n").append(security_headers);
   const auto add = [&head](std::string_view name, std::string_view value) {
-    head.append(name).append(": ").append(value).append("\r\n");
+    head += name;
+    head += ':';
+    head += ' ';
+    head += value;
+    head += '\r';
+    head += '\n';
   };
   if (!has_header(response, "Date")) add("Date", date_text(context.date));
   if (may_have_body(response.status)) {
@@ -107,7 +115,7 @@ error check_response(const http_response& response) {
     return {errc::internal, "a response with status 204 or 304 must have no body"};
   }
   const auto has_control = [](std::string_view text) {
-    return std::ranges::any_of(text, is_control);
+    return std::ranges::any_of(text, [](char letter) { return is_control(letter); });
   };
   const auto is_broken = [&](const auto& header) {
     return has_control(header.first) || has_control(header.second);
@@ -123,6 +131,7 @@ error check_response(const http_response& response) {
 
 bool accepts_gzip(std::string_view header) {
   using boost::beast::iequals;
+  if (header.empty()) return false;
   // Without a comma at the end, Beast 1.74 gives the last coding the parameters of the one before.
   const auto list = concat({header, ","});
   for (const auto& [coding, parameters] : boost::beast::http::ext_list(list)) {

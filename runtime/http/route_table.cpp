@@ -95,7 +95,7 @@ route_ptr route_table::find(std::string_view method, std::string_view path) cons
   route_ptr yielding;
   for (const auto& [route, is_built_in, yields] : routes_) {
     if (yielding && is_built_in) continue;
-    if (!matches(*route, path) || route->method != method || is_grpc_route(*route)) continue;
+    if (route->method != method || !matches(*route, path) || is_grpc_route(*route)) continue;
     if (!yields || precedes_patterns(*route)) return route;
     yielding = route;
   }

@@ -34,7 +34,7 @@ http_fields headers_of(const http_fields& metadata) {
 
 class channel_call final : public grpc_call, public std::enable_shared_from_this<channel_call> {
  public:
-  channel_call(http_request request, http_responder respond,
+  channel_call(http_request&& request, http_responder respond,
                std::shared_ptr<http::grpc_channel> channel)
       : request_(std::move(request)), respond_(std::move(respond)), channel_(std::move(channel)) {}
 
@@ -73,7 +73,7 @@ class channel_call final : public grpc_call, public std::enable_shared_from_this
 
   /// Like `send_metadata`, but it leaves with the response, which must follow.
   void label_response(const std::string& version) {
-    if (version.empty() || !std::ranges::all_of(version, is_printable)) return;
+    if (!std::ranges::all_of(version, is_printable)) return;
     channel_->order([&](grpc_orders& orders) {
       orders.headers.emplace().emplace_back("troupe-version", trimmed(version));
     });
@@ -142,17 +142,22 @@ class channel_call final : public grpc_call, public std::enable_shared_from_this
   bool has_headers_ = false;  // only under the lock of the channel
 };
 
-void begin_call(const std::function<void(const grpc_call_ptr&)>& handler, http_request request,
+error inflate_body(http_request& request) {
+  auto body = http::grpc_unpack({std::exchange(request.body, {}), true});
+  if (!body) return body.error();
+  request.body = *std::move(body);
+  return {};
+}
+
+void begin_call(const std::function<void(const grpc_call_ptr&)>& handler, http_request&& request,
                 http_responder respond) {
   auto channel = http::grpc_channel::of(request);
   if (!channel) throw std::logic_error("the handler of a gRPC method has got another request");
   request.attributes.receipt.reset();
-  auto body =
-      http::grpc_unpack({std::move(request.body), channel->call_terms().is_body_compressed});
-  request.body = body ? std::move(*body) : std::string();
+  const error problem = channel->call_terms().is_body_compressed ? inflate_body(request) : error{};
   const grpc_call_ptr call =
       std::make_shared<channel_call>(std::move(request), std::move(respond), std::move(channel));
-  body ? handler(call) : call->finish({grpc_code::internal, body.error().text});
+  problem ? call->finish({grpc_code::internal, problem.text}) : handler(call);
 }
 
 void reply_with(const grpc_call_ptr& call, const detail::any_value& response,
@@ -174,7 +179,8 @@ void call_service_by_grpc(const detail::protobuf_service& target, const grpc_cal
                        .attributes = detail::merged(target.attributes, attributes)},
                       [call, receipt = attributes->receipt,
                        view = target.view_response](const detail::any_result& response) {
-                        dynamic_cast<channel_call&>(*call).label_response(receipt->version);
+                        if (!receipt->version.empty())
+                          dynamic_cast<channel_call&>(*call).label_response(receipt->version);
                         if (!response) return call->fail(response.error());
                         reply_with(call, *response, view(*response));
                       });

@@ -79,12 +79,14 @@ class grpc_channel {
   bool order(const Change& change) {
     const std::lock_guard hold(lock_);
     if (routes_ == nullptr || is_finished_) return false;
-    change(orders_);
-    is_finished_ = orders_.status.has_value();
+    if (!orders_) orders_ = std::make_unique<grpc_orders>();
+    change(*orders_);
+    is_finished_ = orders_->status.has_value();
     return !std::exchange(is_announced_, true);
   }
 
-  [[nodiscard]] grpc_orders take() {
+  /// Returns null if there are none.
+  [[nodiscard]] std::unique_ptr<grpc_orders> take() {
     const std::lock_guard hold(lock_);
     is_announced_ = false;
     return std::exchange(orders_, {});
@@ -92,7 +94,7 @@ class grpc_channel {
 
   /// Ignores all further orders. Callbacks may own the call, so this is what frees it.
   void close() {
-    grpc_orders dropped;  // They end after the lock is released.
+    std::unique_ptr<grpc_orders> dropped;  // They end after the lock is released.
     const std::lock_guard hold(lock_);
     routes_ = nullptr;
     std::swap(dropped, orders_);
@@ -114,7 +116,7 @@ class grpc_channel {
   call_receipt receipt_;
   mutable std::mutex lock_;
   const route_table* routes_;  // null once it is closed
-  grpc_orders orders_;
+  std::unique_ptr<grpc_orders> orders_;
   bool is_announced_ = false;
   bool is_finished_ = false;
 };

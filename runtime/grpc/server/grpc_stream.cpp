@@ -81,7 +81,7 @@ void grpc_stream::headers_ended() {
     record(grpc_code::invalid_argument);
     has_sent_headers_ = true;
     return around_.session.respond(
-        id_,
+        id_, {},
         {{":status", "415"},
          {"grpc-status", "3"},
          {"grpc-message",
@@ -247,20 +247,20 @@ void grpc_stream::dispatch() {
   terms_.is_brief = message_bytes_ <= max_brief_bytes && !route_->response_body.empty() &&
                     route_->response_body.front().type == grpc_service_response;
   channel_ = std::make_shared<grpc_channel>(terms_, server.routes);
-  http_request request = std::exchange(request_, {});
-  request.id = summary_->ids.request;
-  request.trace = summary_->ids.trace;
-  request.client = client_of(*summary_);
-  request.received = around_.now;
-  request.attributes.cancel = request.stop = stop_.get_token();
-  grpc_channel::attach(channel_, request);
-  server.io.execute(call, route_, std::move(request));
+  request_.id = summary_->ids.request;
+  request_.trace = summary_->ids.trace;
+  request_.client = slot_->client;
+  request_.received = around_.now;
+  request_.attributes.cancel = request_.stop = stop_.get_token();
+  grpc_channel::attach(channel_, request_);
+  server.io.execute(call, route_, std::move(request_));
 }
 
 // The last orders are followed by the response, which then finds the call ended.
 void grpc_stream::take_orders() {
-  if (ended_) return;
-  grpc_orders orders = channel_->take();
+  const std::unique_ptr<grpc_orders> taken = ended_ ? nullptr : channel_->take();
+  if (!taken) return;
+  grpc_orders& orders = *taken;
   if (orders.headers || (!orders.messages.empty() && !has_sent_headers_))
     send_headers(std::move(orders.headers).value_or(http_fields()), true);
   if (!orders.messages.empty()) {
@@ -285,16 +285,15 @@ void grpc_stream::responded(const http_response& response) {
 }
 
 void grpc_stream::send_headers(http_fields more, bool has_body) {
+  static constexpr std::array<std::pair<std::string_view, std::string_view>, 3> constants{
+      {{":status", "200"}, {"content-type", "application/grpc"}, {"grpc-accept-encoding", "gzip"}}};
   http_fields headers;
-  headers.reserve(5 + more.size());
-  headers.emplace_back(":status", "200");
-  headers.emplace_back("content-type", "application/grpc");
-  headers.emplace_back("grpc-accept-encoding", "gzip");
+  headers.reserve(2 + more.size());
   headers.emplace_back("x-request-id", std::to_string(summary_->ids.request.value));
   if (terms_.uses_gzip) headers.emplace_back("grpc-encoding", "gzip");
   std::ranges::move(more, std::back_inserter(headers));
   has_sent_headers_ = true;
-  around_.session.respond(id_, headers, has_body);
+  around_.session.respond(id_, constants, headers, has_body);
 }
 
 http2_session::listener::produced grpc_stream::produce(std::span<char> buffer) {
@@ -347,7 +346,7 @@ void grpc_stream::record(grpc_code code) {
   if (channel_) channel_->close();
   reader_ = {};
   std::exchange(input_, {});
-  std::exchange(request_, {});
+  if (!channel_) std::exchange(request_, {});
   const int status = equivalent_http_status(code);
   server.metrics.count_response(route_.get(), status, now - began_);
   server.log.write(*summary_, status, now - began_, server.settings.access_log_rate, now);

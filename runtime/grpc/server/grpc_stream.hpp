@@ -66,8 +66,8 @@ class grpc_stream {
   [[nodiscard]] time_point deadline() const;
   /// What it holds, without the message at its handler.
   [[nodiscard]] std::uint64_t bytes() const noexcept {
-    return is_closed_ ? 0
-                      : head_bytes_ + input_.unread_bytes() + request_.body.size() + unsent_bytes_;
+    const std::size_t body_bytes = channel_ ? 0 : request_.body.size();
+    return is_closed_ ? 0 : head_bytes_ + input_.unread_bytes() + body_bytes + unsent_bytes_;
   }
 
  private:

@@ -1,6 +1,7 @@
 #include "runtime/grpc/server/http2_connection.hpp"
 
 #include <algorithm>
+#include <stdexcept>
 #include <utility>
 
 #include "runtime/http/connection.hpp"
@@ -34,12 +35,13 @@ http2_connection::http2_connection(connection_id id, std::string address, server
 }
 
 grpc_stream* http2_connection::find(stream_id stream) {
-  const auto found = calls_.find(stream);
-  return found == calls_.end() ? nullptr : &found->second;
+  if (last_found_ == calls_.end() || last_found_->first != stream)
+    last_found_ = calls_.find(stream);
+  return last_found_ == calls_.end() ? nullptr : &last_found_->second;
 }
 
 void http2_connection::stream_opened(stream_id stream) {
-  calls_.try_emplace(stream, stream, around_);
+  last_found_ = calls_.try_emplace(calls_.end(), stream, stream, around_);
   head_began_ = {stream, around_.now};
 }
 
@@ -93,8 +95,10 @@ void http2_connection::stream_closed(stream_id stream, bool has_error) {
 }
 
 void http2_connection::forget_if_over(stream_id stream) {
-  if (!calls_.at(stream).is_over()) return;
-  calls_.erase(stream);
+  const grpc_stream* call = find(stream);
+  if (call == nullptr) throw std::logic_error("a stream was forgotten before it was over");
+  if (!call->is_over()) return;
+  calls_.erase(std::exchange(last_found_, calls_.end()));
   if (phase_ == phase::open) quiet_since_ = around_.now;
 }
 

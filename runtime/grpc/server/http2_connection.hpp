@@ -74,6 +74,8 @@ class http2_connection final : private http2_session::listener {
   std::unique_ptr<http2_session> session_;
   grpc_stream::surroundings around_;
   std::map<stream_id, grpc_stream> calls_;
+  // Several events in a row concern one stream, such as each of its headers.
+  std::map<stream_id, grpc_stream>::iterator last_found_ = calls_.end();
   phase phase_ = phase::open;
   time_point quiet_since_;  // the end of the last call, or the start of lingering
   // No other frame may come until the head of this stream is complete.

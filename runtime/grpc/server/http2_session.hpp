@@ -9,6 +9,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 
 namespace troupe::http {
 
@@ -48,7 +49,11 @@ class http2_session : public interface {
   /// Returns what is to be sent, up to one frame more than `max_bytes`.
   [[nodiscard]] virtual std::string take_output(std::size_t max_bytes) = 0;
 
-  virtual void respond(stream_id stream, const http_fields& headers, bool has_body) = 0;
+  /// Headers that are not copied: literals, with names in lower case.
+  using constant_fields = std::span<const std::pair<std::string_view, std::string_view>>;
+  /// Sends `constants`, and then `headers`.
+  virtual void respond(stream_id stream, constant_fields constants, const http_fields& headers,
+                       bool has_body) = 0;
   virtual void resume(stream_id stream) = 0;
   virtual void consume(stream_id stream, std::size_t bytes) = 0;
   virtual void cancel(stream_id stream) = 0;

@@ -19,13 +19,17 @@ std::string_view view_of(const std::uint8_t* bytes, std::size_t size) {
   return {reinterpret_cast<const char*>(bytes), size};
 }
 
-std::vector<nghttp2_nv> pairs_of(const http_fields& fields) {
-  const auto bytes_of = [](const std::string& text) {
-    // NOLINTNEXTLINE(cppcoreguidelines-pro-type-const-cast): nghttp2 only copies it
+std::vector<nghttp2_nv> pairs_of(http2_session::constant_fields constants,
+                                 const http_fields& fields) {
+  const auto bytes_of = [](std::string_view text) {
+    // NOLINTNEXTLINE(cppcoreguidelines-pro-type-const-cast): nghttp2 only reads it
     return reinterpret_cast<std::uint8_t*>(const_cast<char*>(text.data()));
   };
   std::vector<nghttp2_nv> pairs;
-  pairs.reserve(fields.size());
+  pairs.reserve(constants.size() + fields.size());
+  constexpr std::uint8_t no_copy = NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE;
+  for (const auto& [name, value] : constants)
+    pairs.push_back({bytes_of(name), bytes_of(value), name.size(), value.size(), no_copy});
   for (const auto& [name, value] : fields)
     pairs.push_back({bytes_of(name), bytes_of(value), name.size(), value.size(), 0});
   return pairs;
@@ -46,7 +50,8 @@ class nghttp2_server final : public http2_session {
 
   void receive(std::string_view bytes) override;
   [[nodiscard]] std::string take_output(std::size_t max_bytes) override;
-  void respond(stream_id stream, const http_fields& headers, bool has_body) override;
+  void respond(stream_id stream, constant_fields constants, const http_fields& headers,
+               bool has_body) override;
   void resume(stream_id stream) override;
   void consume(stream_id stream, std::size_t bytes) override;
   void cancel(stream_id stream) override;
@@ -145,7 +150,7 @@ struct nghttp2_server::callbacks {
       body = self.events_.produce(stream, {reinterpret_cast<char*>(buffer), size});
       if (body.trailers == nullptr) return;
       *flags |= NGHTTP2_DATA_FLAG_EOF | NGHTTP2_DATA_FLAG_NO_END_STREAM;
-      const auto pairs = pairs_of(*body.trailers);
+      const auto pairs = pairs_of({}, *body.trailers);
       self.check(nghttp2_submit_trailer(session, stream, pairs.data(), pairs.size()));
     });
     if (failure != 0) return failure;
@@ -218,8 +223,9 @@ std::string nghttp2_server::take_output(std::size_t max_bytes) {
   return output;
 }
 
-void nghttp2_server::respond(stream_id stream, const http_fields& headers, bool has_body) {
-  const auto pairs = pairs_of(headers);
+void nghttp2_server::respond(stream_id stream, constant_fields constants,
+                             const http_fields& headers, bool has_body) {
+  const auto pairs = pairs_of(constants, headers);
   const nghttp2_data_provider body{{}, &callbacks::read_body};
   check(nghttp2_submit_response(session_.get(), stream, pairs.data(), pairs.size(),
                                 has_body ? &body : nullptr));

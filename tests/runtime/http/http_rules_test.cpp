@@ -164,6 +164,15 @@ TEST(http_responses, a_head_has_the_headers_of_the_server_and_then_those_of_the_
   }
 }
 
+TEST(http_date, follows_the_clock_in_both_directions) {
+  for (const auto& [milliseconds, text] :
+       {std::pair(0, ":00 GMT"), {999, ":00 GMT"}, {1000, ":01 GMT"}, {999, ":00 GMT"}}) {
+    const std::chrono::system_clock::time_point date{std::chrono::milliseconds(milliseconds)};
+    const std::string head = response_head({}, {.id = {}, .trace = {}, .date = date});
+    EXPECT_NE(head.find(text), std::string::npos) << head;
+  }
+}
+
 TEST(http_address, of_ipv6_has_brackets_in_front_of_its_port) {
   EXPECT_EQ(format_address("127.0.0.1", 80), "127.0.0.1:80");
   EXPECT_EQ(format_address("::1", 80), "[::1]:80");
