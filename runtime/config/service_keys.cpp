@@ -65,12 +65,27 @@ void set_fallback(const std::string& name, service_options& into) {
   into.fallback.service = name.empty() ? std::nullopt : std::optional(name);
 }
 
+/// Takes the values that are no members of `service_options`: texts that are converted, and `worker_counts`.
+struct other_value {
+  std::string text;
+  std::uint32_t count = 0;
+
+  option_slot slot_for(const service_key& known, service_options& into) {
+    if (known.slot != nullptr) return known.slot(into);
+    return known.store != nullptr ? option_slot(&text) : option_slot(&count);
+  }
+};
+
 std::vector<service_key> make_keys() {
   using o = service_options;
   constexpr auto count = measure::none;
   constexpr auto time = measure::time;
   return {
       key("workers", slot_of<&o::workers>, count, 1, 10'000, "workers that share the requests"),
+      key("min_workers", nullptr, count, 1, 10'000,
+          "with max_workers, the lowest number of workers; by default `workers`"),
+      key("max_workers", nullptr, count, 1, 10'000,
+          "the number of workers follows the load, up to this"),
       flag("blocking", slot_of<&o::blocking>, "each worker has a thread of its own"),
       key("concurrent", slot_of<&o::concurrent>, count, 1, 1e6,
           "unanswered requests of one worker"),
@@ -186,10 +201,9 @@ std::optional<std::string> apply_setting(const service_setting& setting, service
   const auto found = std::ranges::find(keys, std::string_view(setting.key),
                                        [](const service_key& known) { return known.rule.name; });
   if (found != keys.end()) {
-    std::string value;
-    const auto problem =
-        assign(found->rule, setting.value, found->slot ? found->slot(into) : &value);
-    if (!problem && found->store != nullptr) found->store(value, into);
+    other_value value;
+    const auto problem = assign(found->rule, setting.value, value.slot_for(*found, into));
+    if (!problem && found->store != nullptr) found->store(value.text, into);
     if (!problem) return std::nullopt;
     return in_quotes(setting.value) + " is not allowed: " + *problem;
   }
@@ -203,14 +217,17 @@ std::optional<std::string> apply_setting(const service_setting& setting, service
 std::string services_page() {
   std::string text =
       "\n## services\n\nOptions of the services that an embedding program adds "
-      "([services.md](../guides/services.md)). `<name>` is the name of\nthe service. The program's own value "
-      "is the default.\n\n| key | allowed | meaning |\n|---|---|---|\n";
+      "([services.md](../guides/services.md)). `<name>` is the name of\nthe service. The program's "
+      "own value "
+      "is the default. A reload changes the first three keys.\n\n| key | allowed | meaning "
+      "|\n|---|---|---|\n";
   service_options scratch;
-  std::string any_text;
-  for (const auto& [rule, slot, store] : service_keys()) {
-    text += concat({"| `services.<name>.", rule.name, "` | ",
-                    allowed_values(rule, slot ? slot(scratch) : &any_text), " | ", rule.meaning,
-                    " |\n"});
+  other_value other;
+  for (const service_key& known : service_keys()) {
+    const config_key& rule = known.rule;
+    text +=
+        concat({"| `services.<name>.", rule.name, "` | ",
+                allowed_values(rule, other.slot_for(known, scratch)), " | ", rule.meaning, " |\n"});
   }
   return text;
 }

@@ -15,7 +15,9 @@ struct count_key {
   std::uint32_t worker_counts::*member;
 };
 
-constexpr std::array count_keys{count_key{"workers", &worker_counts::workers}};
+constexpr std::array count_keys{count_key{"workers", &worker_counts::workers},
+                                count_key{"min_workers", &worker_counts::min_workers},
+                                count_key{"max_workers", &worker_counts::max_workers}};
 
 const count_key* count_key_of(const service_setting& setting) {
   const auto* found =
@@ -35,14 +37,18 @@ bool is_worker_count(const service_setting& setting) { return count_key_of(setti
 result<worker_counts> worker_counts_of(const std::vector<service_setting>& settings,
                                        const std::string& service) {
   worker_counts counts;
+  const service_setting* minimum = nullptr;
   for (const service_setting& setting : settings) {
     const count_key* const known = count_key_of(setting);
     if (known == nullptr || setting.service != service) continue;
-    service_options parsed;
+    service_options parsed;  // All three keys allow the same values.
     if (const auto problem = apply_setting({service, "workers", setting.value}, parsed))
       return bad_count(setting, *problem);
     counts.*known->member = parsed.workers;
+    if (known->member == &worker_counts::min_workers) minimum = &setting;
   }
+  if (minimum != nullptr && counts.min_workers > counts.max_workers)
+    return bad_count(*minimum, concat({"set max_workers to at least ", minimum->value}));
   return counts;
 }
 

@@ -8,6 +8,8 @@ namespace troupe {
 /// The keys of one service that say how many workers it has. 0 means that a key is not set.
 struct worker_counts {
   std::uint32_t workers = 0;
+  std::uint32_t min_workers = 0;
+  std::uint32_t max_workers = 0;  // With it, the number follows the load.
 
   friend bool operator==(const worker_counts&, const worker_counts&) = default;
 };

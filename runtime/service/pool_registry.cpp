@@ -26,6 +26,9 @@ void pool_registry::add(entry added, const module_parts& node) {
   const worker_counts counts = reloaded == reloaded_.end() ? *at_start : reloaded->second;
   if (const auto pool = added.pool.lock()) {
     pool->configure(counts);
+  } else if (at_start->max_workers > 0) {
+    throw std::invalid_argument(
+        concat({"services.", added.service, ".max_workers: ", added.obstacle, "; remove the key"}));
   } else {
     for (const std::string& line : describe_changes(added.service, *at_start, counts))
       node.log.warn("restart_needed", {{"setting", with_remark(line, added.obstacle)}});
@@ -56,7 +59,7 @@ void pool_registry::resize_service(const std::string& service, const worker_coun
   if (current == wanted) return;
   std::string_view obstacle;
   // The key has replaced the program's own number.
-  if (at_start.workers > 0 && wanted == worker_counts{})
+  if (at_start.workers > 0 && wanted.workers == 0 && wanted.min_workers == 0)
     obstacle = "give a number to change it while the node runs";
   std::vector<std::shared_ptr<worker_pool>> pools;
   for (const entry& listed : entries_) {

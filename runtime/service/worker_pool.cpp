@@ -13,7 +13,12 @@ namespace troupe::detail {
 
 void worker_pool::configure(const worker_counts& counts) {
   std::unique_lock hold(lock_);
-  target_ = counts.workers > 0 ? counts.workers : deps_.default_workers;
+  const std::uint32_t workers = counts.workers > 0 ? counts.workers : deps_.default_workers;
+  const std::uint32_t max_workers = counts.max_workers > 0 ? counts.max_workers : workers;
+  const std::uint32_t min_workers =
+      counts.min_workers > 0 ? counts.min_workers : std::min(workers, max_workers);
+  // New bounds do not take away the workers that the load needs.
+  scaler_ = {min_workers, max_workers, workers_.empty() ? workers : scaler_.target()};
   const auto router = caf::actor_cast<caf::actor>(router_);
   hold.unlock();
   if (router) caf::anon_send(router, resize_atom::value);
@@ -21,7 +26,7 @@ void worker_pool::configure(const worker_counts& counts) {
 
 std::uint32_t worker_pool::target() const {
   const std::lock_guard hold(lock_);
-  return target_;
+  return scaler_.target();
 }
 
 supervision::spawn_function worker_pool::adopt(supervision::supervisor_plan plan,
@@ -74,24 +79,26 @@ void worker_pool::detach(const caf::actor_addr& router) {
 
 bool worker_pool::needs_steps() const {
   const std::lock_guard hold(lock_);
-  return workers_.size() != target_ || count(phase::serving) != target_;
+  return !scaler_.is_fixed() || workers_.size() != scaler_.target() ||
+         count(phase::serving) != workers_.size();
 }
 
 void worker_pool::step(routing::job_router& router) {
-  const auto permit = deps_.host->enter();
   const caf::actor supervisor = supervisor_.get();
-  if (!permit || !supervisor || !deps_.started->ready()) return;
+  if (!supervisor || !deps_.started->ready()) return;
   const time_point now = router.read_clock();
   routing::worker_set& routed = router.workers_at(now);
-  {
+  if (const auto permit = deps_.host->enter()) {
     const std::lock_guard hold(lock_);
     forget_gone();
+    scaler_.record({routed.running(), routed.occupied(now), router.waiting()}, now);
+    const std::size_t wanted = scaler_.target();
     const std::size_t present = count(phase::starting) + count(phase::serving);
-    if (present != target_) {
+    if (present != wanted) {
       deps_.log.info("workers_changing", {{"path", supervisor_path_},
                                           {"from", std::to_string(present)},
-                                          {"to", std::to_string(target_)}});
-      present < target_ ? grow(target_ - present, routed) : shrink(present - target_, routed, now);
+                                          {"to", std::to_string(wanted)}});
+      present < wanted ? grow(wanted - present, routed) : shrink(present - wanted, routed, now);
     }
     for (auto& [number, member] : workers_) advance(member, routed);
     publish_capacity();

@@ -7,6 +7,7 @@
 #include <mutex>
 
 #include "runtime/config/worker_counts.hpp"
+#include "runtime/routing/autoscaler.hpp"
 #include "runtime/routing/job_router.hpp"
 #include "runtime/service/service_roster.hpp"
 #include "runtime/service/supervised_group.hpp"
@@ -45,6 +46,7 @@ class worker_pool : public std::enable_shared_from_this<worker_pool> {
     return "worker-" + std::to_string(number);
   }
 
+  /// To be called first, and at each change of the keys.
   void configure(const worker_counts& counts);
   [[nodiscard]] std::uint32_t target() const;
   /// Takes over the first workers, and returns the spawn function of their supervisor. To be called once.
@@ -83,7 +85,7 @@ class worker_pool : public std::enable_shared_from_this<worker_pool> {
   mutable std::mutex lock_;
   child_factory make_worker_;
   std::map<std::size_t, worker> workers_;  // by their number
-  std::uint32_t target_ = deps_.default_workers;
+  routing::autoscaler scaler_{1, 1, 1};    // until `configure`
   caf::actor_addr router_;
   actor_slot supervisor_;
   std::string supervisor_path_;

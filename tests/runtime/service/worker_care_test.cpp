@@ -2,9 +2,11 @@
 
 #include <troupe/node.hpp>
 #include <troupe/process.hpp>
+#include <troupe/support/awaited_value.hpp>
 
 #include <gtest/gtest.h>
 
+#include <array>
 #include <csignal>
 #include <future>
 
@@ -77,6 +79,31 @@ TEST(a_reload, adds_and_removes_processes_and_fails_no_call) {
   EXPECT_TRUE(
       running.reload(settings).error().text.starts_with("shop.yaml:3: services.shop.workers: "));
   EXPECT_TRUE(shop.call("pid", long_time));
+}
+
+TEST(a_reload, gives_no_call_to_a_thread_that_is_still_in_its_constructor) {
+  awaited_value<bool> has_begun;
+  awaited_value<bool> may_end;
+  std::array<std::promise<bool>, 8> outcomes;
+  const time_point end = std::chrono::steady_clock::now() + 3 * long_time;
+  options settings = quiet();
+  node running(settings);
+  const auto make = [&](worker_context& context) {
+    if (context.path.ends_with("2")) {
+      has_begun.set(true);
+      static_cast<void>(may_end.wait_until(end));
+    }
+    return [](const int& value) { return value; };
+  };
+  const auto slow = running.add_workers("slow", make, {.blocking = true});
+  settings.services = {{"slow", "workers", "2"}};
+  ASSERT_TRUE(running.reload(settings));
+  ASSERT_TRUE(has_begun.wait_until(end));
+  for (std::promise<bool>& outcome : outcomes)
+    slow.call(1, long_time,
+              [&](const result<int>& response) { outcome.set_value(static_cast<bool>(response)); });
+  for (std::promise<bool>& outcome : outcomes) EXPECT_TRUE(outcome.get_future().get());
+  may_end.set(true);
 }
 
 TEST(an_extended_drain, lets_a_call_run_until_its_deadline) {

@@ -164,5 +164,38 @@ TEST_F(a_worker_pool, says_which_services_cannot_change) {
             texts{"services.b.workers: none -> 2 (no such service runs yet)"});
 }
 
+TEST_F(a_worker_pool, follows_the_load_between_its_bounds) {
+  at_start_ = {{"a", "min_workers", "2"}, {"a", "max_workers", "5"}};
+  const auto target = add_holding("a", {.concurrent = 2});
+  EXPECT_EQ(workers(), "12");
+  for (int value = 0; value < 10; ++value) send(target, value);
+  pass(5s);
+  EXPECT_EQ(workers(), "12345");
+  EXPECT_EQ(held_.size(), 10U);
+  for (const auto& response : held_) response(0);
+  reload({{"a", "max_workers", "4"}});
+  EXPECT_EQ(workers(), "1234");
+  pass(1min);
+  EXPECT_EQ(workers(), "1");
+}
+
+TEST_F(a_worker_pool, does_not_grow_for_calls_that_only_wait_in_free_slots) {
+  at_start_ = {{"a", "max_workers", "5"}};
+  const auto target = add_holding("a");
+  for (int value = 0; value < 10; ++value) send(target, value);
+  pass(5s);
+  EXPECT_EQ(workers(), "1");
+}
+
+TEST_F(a_worker_pool, rejects_bounds_that_cannot_hold) {
+  at_start_ = {{"a", "min_workers", "3", "shop.yaml:4"},
+               {"a", "max_workers", "2"},
+               {"b", "max_workers", "2"}};
+  EXPECT_EQ(thrown_by<std::invalid_argument>([&] { add_holding("a"); }),
+            "shop.yaml:4: services.a.min_workers: set max_workers to at least 3");
+  EXPECT_EQ(thrown_by<std::invalid_argument>([&] { add_holding("b", {.direct = true}); }),
+            "services.b.max_workers: a direct service has exactly one worker; remove the key");
+}
+
 }  // namespace
 }  // namespace troupe::test::pools

@@ -57,8 +57,10 @@ served_arguments served_arguments_of(const invocation& call) {
     if (sign == std::string::npos) call.reject("--argument is written KEY=VALUE");
     out.fields[concat({name, ".argument.", text.substr(0, sign)})] = text.substr(sign + 1);
   }
-  for (const auto& [flag, key] : http_fields{
-           {"--workers", "workers"}, {"--batch", "batch.max_size"}, {"--deadline", "deadline"}}) {
+  for (const auto& [flag, key] : http_fields{{"--workers", "workers"},
+                                             {"--max-workers", "max_workers"},
+                                             {"--batch", "batch.max_size"},
+                                             {"--deadline", "deadline"}}) {
     if (call.has(flag)) out.options.push_back({name, key, call.value(flag), flag});
   }
   return out;
@@ -95,6 +97,7 @@ parameter_list serve_parameters() {
                "A class or function, as model.py:Scorer; or a file of LightGBM or XGBoost"),
       option("--name", "NAME", "Of the service; by default that of the file"),
       option("--workers", "N", "Processes of Python, or threads for trees").between(1, 10'000),
+      option("--max-workers", "N", "Add workers under load, up to N").between(1, 10'000),
       option("--python", "PROGRAM", "By default python3 on the path"),
       option("--model", "FILE", "The data of the code, which gets its path as `model`"),
       option("--argument", "KEY=VALUE", "A further keyword for the code").repeated(),
