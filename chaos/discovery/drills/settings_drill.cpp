@@ -349,7 +349,7 @@ class settings_drill {
         {"discovery.coordinators", false, [](options& wanted) { ++wanted.discovery.coordinators; }},
         {"cache.shards", false, [](options& wanted) { ++wanted.cache.shards; }},
         {"services", false, [](options& wanted) {
-           wanted.services = {{"a", "workers", "2"}};
+           wanted.services = {{"a", "concurrent", "2"}};
          }}};
     const auto keys_of = [](const std::vector<std::string>& lines) {
       std::set<std::string> keys;
