@@ -84,6 +84,14 @@ std::shared_ptr<worker_pool> register_pool(const service_definition& definition,
   return pool;
 }
 
+// Returns their part of `max_open`. That is 0 with a dispatcher, whose present capacity the client adds itself.
+std::uint64_t set_first_workers(service_options& options, const service_connections& connections) {
+  if (!connections.calls) return requests_per_worker(options);
+  if (connections.pool) options.workers = connections.pool->target();
+  connections.calls->set_capacity(std::uint64_t{requests_per_worker(options)} * options.workers);
+  return 0;
+}
+
 }  // namespace
 
 void apply_settings(const std::vector<service_setting>& settings, service_definition& definition) {
@@ -156,10 +164,7 @@ supervised_group::prepared_service supervised_group::prepare(const service_defin
   if (place.name != definition.name) in_tree.options.objective = {};  // The service watches it.
   const bool is_shadow = place.service != own_path;
   if (!is_shadow) connections.pool = register_pool(definition, connections, starts);
-  if (connections.pool) in_tree.options.workers = connections.pool->target();
-  // A client adds the capacity of its dispatcher to `max_open`.
-  std::uint64_t running = std::uint64_t{requests_per_worker(options)} * in_tree.options.workers;
-  if (connections.calls) connections.calls->set_capacity(std::exchange(running, 0));
+  const std::uint64_t running = set_first_workers(in_tree.options, connections);
   auto client = std::make_shared<routed_service_client>(routed_service_client::dependencies{
       .name = place.branch,
       .deadline = options.deadline,

@@ -15,6 +15,12 @@ std::string with_remark(const std::string& line, std::string_view remark) {
   return remark.empty() ? line : concat({line, " (", remark, ")"});
 }
 
+// A key at the start has replaced the program's own number.
+std::string_view obstacle_in(const worker_counts& at_start, const worker_counts& wanted) {
+  const bool is_removed = at_start.workers > 0 && wanted.workers == 0 && wanted.min_workers == 0;
+  return is_removed ? "give a number to change it while the node runs" : "";
+}
+
 }  // namespace
 
 void pool_registry::add(entry added, const module_parts& node) {
@@ -57,10 +63,7 @@ void pool_registry::resize_service(const std::string& service, const worker_coun
                                    const worker_counts& wanted, reload_report& report) {
   worker_counts& current = reloaded_.try_emplace(service, at_start).first->second;
   if (current == wanted) return;
-  std::string_view obstacle;
-  // The key has replaced the program's own number.
-  if (at_start.workers > 0 && wanted.workers == 0 && wanted.min_workers == 0)
-    obstacle = "give a number to change it while the node runs";
+  std::string_view obstacle = obstacle_in(at_start, wanted);
   std::vector<std::shared_ptr<worker_pool>> pools;
   for (const entry& listed : entries_) {
     if (listed.service != service) continue;

@@ -158,8 +158,8 @@ supervised_child router_child(const tree_parts& parts, const service_definition&
   setup.spans = connections.spans;
   // Only a simulation loses messages, and it has no watchdog.
   const auto& options = definition.options;
-  setup.rules.reclaims_slots = !parts.watch || !(options.blocking || options.isolated) ||
-                               options.hang_time == duration{0};
+  setup.rules.reclaims_slots =
+      !parts.watch || !(options.blocking || options.isolated) || options.hang_time == duration{0};
   setup.rules.detached_depth = connections.requests_per_thread;
   // Keys have queues and owners, batches a planner, and the copies for a shadow a limit of their own.
   const bool is_protected = definition.unoffered_codecs.request.type == nullptr &&
