@@ -8,6 +8,7 @@
 #include <troupe/pipeline_inlet.hpp>
 #include <troupe/process.hpp>
 #include <troupe/support/number_text.hpp>
+#include <troupe/task.hpp>
 
 #include <condition_variable>
 #include <mutex>
@@ -29,7 +30,7 @@ struct costly_work {
     context.simulated_cost(cost +
                            context.random().between(100us, 500us));  // A real sleep ends that late.
     if (is_simulated) return request;
-    // The worker is `blocking` or isolated. It stands for work that ends when it is told to stop.
+    // It stands for work that holds its thread, and ends when it is told to stop.
     std::mutex unshared;
     std::unique_lock hold(unshared);
     std::condition_variable_any().wait_for(hold, context.stop(), cost, [] { return false; });
@@ -38,6 +39,14 @@ struct costly_work {
 
   duration cost;
   bool is_simulated;
+};
+
+struct coroutine_work {
+  task<document> operator()(const document& request, call_context& context) const {
+    co_return work(request, context);
+  }
+
+  costly_work work;
 };
 
 struct batched_work {
@@ -95,10 +104,7 @@ class application final : public node_module {
       : node_(node), settings_(node.settings<application_settings>()) {}
 
   void add_services(group& services) override {
-    if (settings_.has("service")) {
-      service_ = services.add_function("service", work_of(settings_.cost),
-                                       {.workers = settings_.workers, .blocking = true});
-    }
+    if (settings_.has("service")) service_ = add_service(services);
     if (settings_.has("outside"))
       outside_ = add_http_client(services, "outside", {.url = settings_.outside_url});
     for (const std::string part : {"keys", "timers", "booking"}) {
@@ -131,6 +137,17 @@ class application final : public node_module {
  private:
   [[nodiscard]] costly_work work_of(duration cost) const {
     return {cost, node_.parts.is_simulated};
+  }
+
+  [[nodiscard]] service<document, document> add_service(group& services) const {
+    const std::string& kind = settings_.worker_kind;
+    if (kind == "remote" && node_.name() == "n1")
+      return node_.find<cluster_handle>().service<document, document>("service");
+    const costly_work work = work_of(settings_.cost);
+    const service_options chosen{.workers = settings_.workers,
+                                 .blocking = kind == "blocking" || kind == "remote"};
+    if (kind == "coroutine") return services.add_function("service", coroutine_work{work}, chosen);
+    return services.add_function("service", work, chosen);
   }
 
   [[nodiscard]] bool has_started_before() const {
@@ -255,6 +272,9 @@ module_definition application_module() {
            keys::number("mixed.keys", &settings::keys, 1, 10'000, "keys of each part"),
            keys::number("mixed.workers", &settings::workers, 1, 64,
                         "workers of the part service on each node"),
+           keys::text("mixed.worker_kind", &settings::worker_kind,
+                      "of these; remote: n1 has none, and gets all requests",
+                      {"blocking", "shared", "coroutine", "remote"}),
            keys::time("mixed.cost", &settings::cost, 0s, 1min, "of one of its calls"),
            keys::time("mixed.stage_cost", &settings::stage_cost, 0s, 1min,
                       "of a call of the parts stage and batches"),

@@ -21,6 +21,7 @@ struct application_settings {
   std::uint32_t burst = 0;
   std::uint32_t keys = 10;
   std::uint32_t workers = 4;
+  std::string worker_kind = "blocking";
   duration cost = std::chrono::milliseconds(20);
   duration stage_cost = std::chrono::milliseconds(5);
   duration timer_delay = std::chrono::seconds(1);

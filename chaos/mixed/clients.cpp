@@ -68,8 +68,10 @@ class customers {
       : clients_(clients), plan_(std::move(plan)) {}
 
   void add_loads() {
-    for (const std::string& node : plan_.nodes) {
-      clients_.load(node, {.rate = plan_.rate / static_cast<double>(plan_.nodes.size()),
+    std::vector<std::string> loaded = plan_.nodes;
+    if (settings_.worker_kind == "remote") loaded.resize(1);
+    for (const std::string& node : loaded) {
+      clients_.load(node, {.rate = plan_.rate / static_cast<double>(loaded.size()),
                            .deadline = plan_.deadline,
                            .request =
                                [this](rng& random) {
