@@ -30,8 +30,12 @@ std::vector<nghttp2_nv> pairs_of(http2_session::constant_fields constants,
   constexpr std::uint8_t no_copy = NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE;
   for (const auto& [name, value] : constants)
     pairs.push_back({bytes_of(name), bytes_of(value), name.size(), value.size(), no_copy});
-  for (const auto& [name, value] : fields)
-    pairs.push_back({bytes_of(name), bytes_of(value), name.size(), value.size(), 0});
+  for (const auto& [name, value] : fields) {
+    // Ids do not repeat. They would fill HPACK's table, where each is compared with all earlier ones.
+    const std::uint8_t flags =
+        name == "x-request-id" ? NGHTTP2_NV_FLAG_NO_INDEX : NGHTTP2_NV_FLAG_NONE;
+    pairs.push_back({bytes_of(name), bytes_of(value), name.size(), value.size(), flags});
+  }
   return pairs;
 }
 
