@@ -15,11 +15,15 @@ using response_callback = std::function<void(detail::any_result)>;
 enum class destination : std::uint8_t { this_node, member_with_room, any_member };
 
 // The workers are only looked at, under their lock, if the call has company and could leave.
-destination destination_for(const local_service& local, const desired_state& desired) {
+destination destination_for(const local_service& local, const desired_state& desired,
+                            const call_attributes& attributes) {
   if (desired.draining) return destination::any_member;
   const std::uint64_t open = local.client->open_requests();
-  if (open >= (local.calls ? local.calls->capacity() : local.concurrency))
+  if (open >= (local.calls ? local.calls->capacity() : local.concurrency) &&
+      open >= desired.workers_of(local.offer.service()).capacity) {
     return destination::any_member;
+  }
+  if (!attributes.version.empty()) return destination::this_node;  // Others may lack it.
   const double threshold =
       local.spill_threshold ? local.spill_threshold->load() : local_service::never_spills;
   if (static_cast<double>(open) <= threshold) return destination::this_node;
@@ -50,11 +54,36 @@ wire::Call make_call(const std::string& service, const detail::service_codecs& c
   return call;
 }
 
+/// A call that has left although this node would have served it.
+struct spilled_call {
+  std::shared_ptr<detail::routed_service_client> local;
+  detail::outgoing_request request;
+};
+
+// Whether the way to another node is to blame, and not the service there. Only its replies have a load.
+bool has_failed_on_the_way(const wire::Reply& reply, const error& problem) {
+  if (problem.code == errc::stopping || is_conversion_error(problem)) return true;
+  return !reply.has_load() &&
+         (problem.code == errc::too_large || problem.code == errc::overloaded ||
+          problem.code == errc::unavailable);
+}
+
+void deliver_reply(const cluster_client::target& target, const wire::Reply& reply, error problem,
+                   const spilled_call* spilled, response_callback done) {
+  detail::any_result response =
+      problem ? std::move(problem) : decode(target.codecs.response, reply.payload());
+  if (done && spilled != nullptr && !response && has_failed_on_the_way(reply, response.error()))
+    return spilled->local->send(spilled->request, std::move(done));
+  detail::deliver_response(std::move(done), std::move(response), target.hub->log);
+}
+
 void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target,
                      const std::string& key, const detail::outgoing_request& request,
-                     response_callback done, destination chosen, error local_rejection = {}) {
+                     response_callback done, destination chosen,
+                     const std::shared_ptr<const spilled_call>& spilled,
+                     error local_rejection = {}) {
   auto payload = encode(target->codecs.request, request.content);
-  if (!payload) return detail::deliver_response(std::move(done), payload.error(), target->hub->log);
+  if (!payload) return deliver_reply(*target, {}, payload.error(), spilled.get(), std::move(done));
   auto call = make_call(target->service, target->codecs, request);
   call.set_key(key);
   const auto awaiting = link_to_awaiting_key(call);
@@ -62,22 +91,20 @@ void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target
   call.set_payload(*std::move(payload));
   auto spans = hop_spans::start(target->hub->traces, request.trace, call);
   // The attributes may hold what forwards a cancellation.
-  auto respond = [target, spans, awaiting, attributes = request.attributes, id = request.id,
-                  caller =
-                      detail::watched_callback(target->hub->watch.get(), request.deadline,
-                                               std::move(done))](const wire::Reply& reply) mutable {
-    auto problem = error_in(reply);
-    if (const auto job = awaiting.lock())
-      job->depends_on_key = detail::outcome_of(problem.code) == call_outcome::failed;
-    if (spans) spans->finish(problem.code);
-    auto callback = caller.take();
-    // Without a callback, the caller has had its response, and may use the receipt again.
-    if (callback && attributes && attributes->receipt) *attributes->receipt = {reply.version(), id};
-    detail::deliver_response(
-        std::move(callback),
-        problem ? std::move(problem) : decode(target->codecs.response, reply.payload()),
-        target->hub->log);
-  };
+  auto respond =
+      [target, spans, awaiting, spilled, attributes = request.attributes, id = request.id,
+       caller = detail::watched_callback(target->hub->watch.get(), request.deadline,
+                                         std::move(done))](const wire::Reply& reply) mutable {
+        auto problem = error_in(reply);
+        if (const auto job = awaiting.lock())
+          job->depends_on_key = detail::outcome_of(problem.code) == call_outcome::failed;
+        if (spans) spans->finish(problem.code);
+        auto callback = caller.take();
+        // Without a callback, the caller has had its response, and may use the receipt again.
+        if (callback && attributes && attributes->receipt)
+          *attributes->receipt = {reply.version(), id};
+        deliver_reply(*target, reply, std::move(problem), spilled.get(), std::move(callback));
+      };
   using extra = resilience::retry_budget::extra;
   target->hub->call({.call = std::move(call),
                      .deadline = request.deadline,
@@ -90,19 +117,6 @@ void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target
                      .local_rejection = std::move(local_rejection),
                      .cancel = detail::or_defaults(request.attributes).cancel,
                      .observer = std::move(spans)});
-}
-
-// The limits of the links must not fail a call that this node would have served.
-response_callback with_local_retry(std::shared_ptr<detail::routed_service_client> local,
-                                   const detail::outgoing_request& request,
-                                   response_callback done) {
-  return [local = std::move(local), request,
-          done = std::move(done)](detail::any_result response) mutable {
-    const errc code = response ? errc::none : response.error().code;
-    if (code == errc::too_large || code == errc::overloaded)
-      return local->send(std::move(request), std::move(done));
-    if (done) done(std::move(response));
-  };
 }
 
 }  // namespace
@@ -135,11 +149,14 @@ error cluster_client::try_send(detail::outgoing_request& request, response_callb
   const bool is_directed =
       !key_.empty() || !target_->calls.member.empty() || target_->calls.cancels_if_local;
   const destination chosen =
-      runs_locally && !is_directed ? destination_for(*local, *desired) : destination::any_member;
+      runs_locally && !is_directed
+          ? destination_for(*local, *desired, detail::or_defaults(request.attributes))
+          : destination::any_member;
+  std::shared_ptr<const spilled_call> spilled;
   if (chosen == destination::member_with_room)
-    done = with_local_retry(local->client, request, std::move(done));
+    spilled = std::make_shared<const spilled_call>(spilled_call{local->client, request});
   if (chosen != destination::this_node || target_->calls.hedge_after > duration{0}) {
-    send_to_cluster(target_, key_, request, std::move(done), chosen);
+    send_to_cluster(target_, key_, request, std::move(done), chosen, spilled);
     return {};
   }
   local->client->send(request, [target = target_, request, repeats = local->offer.repeatable(),
@@ -148,7 +165,7 @@ error cluster_client::try_send(detail::outgoing_request& request, response_callb
     const bool is_rejected = !response && response.error().code == errc::unavailable &&
                              response.error().retry_after > duration{0};
     if (!is_rejected || !repeats) return done(std::move(response));
-    send_to_cluster(target, {}, request, std::move(done), destination::any_member,
+    send_to_cluster(target, {}, request, std::move(done), destination::any_member, nullptr,
                     response.error());
   });
   return {};

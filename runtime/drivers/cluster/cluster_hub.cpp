@@ -60,6 +60,7 @@ service_workers desired_state::workers_of(const std::string& name) const {
     const detail::dispatcher::worker_summary workers = version.calls->summarize_workers();
     const std::uint64_t open = version.client->open_requests();
     all.count = std::max(all.count, workers.count);
+    all.capacity = std::max(all.capacity, version.calls->capacity());
     all.are_busy |= !workers.has_brisk_one &&
                     open >= counted_elsewhere + workers.suspended + std::max(workers.count, 1U);
     in_versions += open;

@@ -39,10 +39,11 @@ void throw_if(const error& problem) {
 std::string service_name_of(const std::string& path) { return path.substr(path.find('/') + 1); }
 
 // A call that cannot be repeated would be lost with the other node. A hit in a cache needs no worker, and a batch
-// takes the calls that wait.
+// takes the calls that wait. A rate limit counts on each node by itself.
 bool gains_by_spilling(const service_options& options) {
   return options.retries.attempts > 1 && options.cache.time_to_live == duration{0} &&
-         options.batch.max_size == 1;
+         options.batch.max_size == 1 && options.rate_limit.total == 0 &&
+         options.rate_limit.per_caller == 0;
 }
 
 void add_service(const std::shared_ptr<cluster_hub>& hub, const detail::service_roster* roster,

@@ -12,6 +12,10 @@ namespace {
 using detail::any_result;
 using detail::any_value;
 
+constexpr std::string_view encoding_threw = "to_proto threw: ";
+constexpr std::string_view decoding_threw = "from_proto threw: ";
+constexpr std::string_view invalid_message = "the message is no valid ";
+
 detail::shared_attributes attributes_of(const wire::Call& call, const std::stop_token& cancel) {
   call_attributes out{.caller = call.caller(),
                       .routing_key = call.routing_key(),
@@ -77,14 +81,20 @@ class singleton_runner final : public detail::any_worker {
 result<std::string> encode(const detail::codec& type, const any_value& value) try {
   return type.encode(value);
 } catch (...) {
-  return error{errc::bad_input, concat({"to_proto threw: ", text_of(std::current_exception())})};
+  return error{errc::bad_input, concat({encoding_threw, text_of(std::current_exception())})};
 }
 
 any_result decode(const detail::codec& type, const std::string& bytes) try {
   if (auto value = type.decode(bytes)) return value;
-  return error{errc::bad_input, concat({"the message is no valid ", type.message_name})};
+  return error{errc::bad_input, concat({invalid_message, type.message_name})};
 } catch (...) {
-  return error{errc::bad_input, concat({"from_proto threw: ", text_of(std::current_exception())})};
+  return error{errc::bad_input, concat({decoding_threw, text_of(std::current_exception())})};
+}
+
+bool is_conversion_error(const error& problem) {
+  return problem.code == errc::bad_input &&
+         (problem.text.starts_with(encoding_threw) || problem.text.starts_with(decoding_threw) ||
+          problem.text.starts_with(invalid_message));
 }
 
 void local_service::execute(wire::Call call, time_point deadline, key_state state,

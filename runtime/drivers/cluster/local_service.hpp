@@ -37,6 +37,8 @@ struct local_service {
 /// Return the error of a conversion that the program has written, instead of its exception.
 [[nodiscard]] result<std::string> encode(const detail::codec& type, const detail::any_value& value);
 [[nodiscard]] detail::any_result decode(const detail::codec& type, const std::string& bytes);
+/// Whether one of these two has given the error, on any node.
+[[nodiscard]] bool is_conversion_error(const error& problem);
 
 /// The supervised worker behind a singleton. It has the program's worker while the node has the lease.
 [[nodiscard]] std::unique_ptr<detail::any_worker> make_singleton_runner(

@@ -25,6 +25,8 @@ class several_nodes : public testing::Test {
       const std::string name = std::string("n").append(std::to_string(index + 1));
       const auto handle = [this, name](const text& /*request*/,
                                        call_context& context) -> result<text> {
+        ++runs_;
+        if (name == refusing_) return error{errc::too_large, "refused"};
         if (broken_.contains(name)) return error{errc::internal, "broken"};
         context.simulated_cost(name == slow_ ? 20 * cost_ : cost_);
         text response;
@@ -98,6 +100,8 @@ class several_nodes : public testing::Test {
   duration cost_ = 100ms;
   std::set<std::string> broken_;
   std::string slow_;
+  std::string refusing_;
+  int runs_ = 0;
   int successes_ = 0;
   int failures_ = 0;
   simulation world_{with_small_messages()};
@@ -141,6 +145,31 @@ TEST_F(several_nodes, serve_a_call_locally_that_is_too_large_to_spill) {
   text large;
   large.mutable_value()->resize(1U << 20U, 'x');
   EXPECT_EQ(burst(2, large), (counts{{"n1", 2}}));
+}
+
+TEST_F(several_nodes, serve_a_call_locally_that_the_other_cannot_decode) {
+  start({1, 1});
+  text invalid;
+  invalid.set_value("\xff");
+  EXPECT_EQ(burst(2, invalid), (counts{{"n1", 2}}));
+}
+
+TEST_F(several_nodes, do_not_repeat_a_spilled_call_that_its_handler_has_refused) {
+  start({1, 1});
+  refusing_ = "n2";
+  EXPECT_EQ(burst(2), (counts{{"n1", 1}, {"too_large", 1}}));
+  EXPECT_EQ(runs_, 2);
+}
+
+TEST_F(several_nodes, spill_no_call_that_names_a_version) {
+  start({1, 1}, {.version = "2.0"});
+  work_ = work_.with_attributes({.version = "2.0"});
+  EXPECT_EQ(burst(4), (counts{{"n1", 4}}));
+}
+
+TEST_F(several_nodes, spill_no_call_past_a_rate_limit) {
+  start({1, 1}, {.rate_limit = {.total = 1, .total_burst = 3}});
+  EXPECT_EQ(burst(4), (counts{{"n1", 3}, {"rate_limited", 1}}));
 }
 
 TEST_F(several_nodes, leave_a_key_with_its_busy_member) {
