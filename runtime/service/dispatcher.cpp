@@ -86,8 +86,9 @@ dispatcher::worker_summary dispatcher::summarize_workers() const {
   worker_summary summary;
   for (const auto& queue : queues_) {
     if (queue->is_ejected) continue;
-    ++summary.count;
     summary.suspended += queue->suspended;
+    if (queue->is_cordoned) continue;
+    ++summary.count;
     summary.has_brisk_one |= queue->pace.keeps_up();
   }
   return summary;
@@ -134,8 +135,8 @@ void dispatcher::wake_router(lock& hold) {
 }
 
 bool dispatcher::may_skip_tables(const worker_queue* queue) const {
-  return queue != nullptr && queue->is_quick && !needs_tables_ && transport_ &&
-         (!breaker_ || breaker_->closed_permit().generation != 0) &&
+  return queue != nullptr && queue->is_quick && !queue->is_cordoned && !needs_tables_ &&
+         transport_ && (!breaker_ || breaker_->closed_permit().generation != 0) &&
          arrivals_.size() <= max_unlisted_arrivals &&
          transport_->may_skip(*queue, *arrivals_.front());
 }
@@ -288,10 +289,25 @@ void dispatcher::list_held(held_resources& held) const {
   if (transport_) transport_->router().list_held(held);
 }
 
+void dispatcher::set_cordoned(const std::string& path, bool is_cordoned) {
+  const std::lock_guard hold(lock_);
+  cordoned_.erase(path);
+  if (is_cordoned) cordoned_.insert(path);
+  for (const auto& queue : std::ranges::equal_range(queues_, path, {}, &worker_queue::path))
+    queue->is_cordoned = is_cordoned;
+}
+
+bool dispatcher::has_unlisted_call(const std::string& path, time_point now) const {
+  const std::lock_guard hold(lock_);
+  return std::ranges::any_of(std::ranges::equal_range(queues_, path, {}, &worker_queue::path),
+                             [now](const auto& queue) { return now <= queue->unlisted_deadline; });
+}
+
 // The order is that of the paths, so that calls without company go to the first worker.
 void dispatcher::add(std::shared_ptr<worker_queue> queue) {
   const std::lock_guard hold(lock_);
   const auto position = std::ranges::upper_bound(queues_, queue->path, {}, &worker_queue::path);
+  queue->is_cordoned = cordoned_.contains(queue->path);
   queues_.insert(position, std::move(queue));
 }
 
@@ -314,6 +330,7 @@ void dispatcher::exchange(worker_queue& queue, bool has_work) {
   const bool skips = queue.shares_thread && route(hold, &queue);
   has_work = has_work || !queue.taken.empty() || queue.unlisted.call;
   if (skips && !has_work) take_arrival(queue);
+  queue.unlisted_deadline = unlisted.call ? unlisted.call->job.deadline : time_point::min();
   queue.is_awake = has_work || skips;
   if (!skips) wake_router(hold);
 }

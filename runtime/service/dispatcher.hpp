@@ -6,6 +6,7 @@
 #include <deque>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <variant>
 #include <vector>
 
@@ -82,6 +83,8 @@ struct worker_queue {
   routing::worker_index index = routing::no_worker;
   bool is_awake = false;
   bool has_ended = false;
+  bool is_cordoned = false;
+  time_point unlisted_deadline = time_point::min();  // as of its latest `exchange`
 };
 
 /// The path of the calls of one service (docs/decisions/0040-workers-route-their-own-calls.md).
@@ -95,10 +98,10 @@ struct worker_queue {
 /// Thread-safe. The lock is never held while code of the program runs, and no actor waits for a turn to route.
 class dispatcher final : public callback_guard, public std::enable_shared_from_this<dispatcher> {
  public:
-  /// Of the workers that are not ejected.
+  /// Of the workers that are neither ejected nor cordoned.
   struct worker_summary {
     std::uint32_t count = 0;
-    std::size_t suspended = 0;   // requests
+    std::size_t suspended = 0;   // requests, also at cordoned workers
     bool has_brisk_one = false;  // see `worker_pace::keeps_up`
   };
 
@@ -132,6 +135,12 @@ class dispatcher final : public callback_guard, public std::enable_shared_from_t
   void run_call(std::shared_ptr<service_call> call);
   void end(const caf::actor_addr& router);
   void list_held(held_resources& held) const;
+
+  // For the `worker_pool`.
+  /// A cordoned worker takes no unlisted call. See `worker_set::cordon`.
+  void set_cordoned(const std::string& path, bool is_cordoned);
+  /// Whether the worker has one whose deadline has not passed.
+  [[nodiscard]] bool has_unlisted_call(const std::string& path, time_point now) const;
 
   // For workers.
   void add(std::shared_ptr<worker_queue> queue);
@@ -177,6 +186,7 @@ class dispatcher final : public callback_guard, public std::enable_shared_from_t
   std::deque<std::shared_ptr<service_call>> arrivals_;
   std::vector<routing_event> inbox_;
   std::vector<std::shared_ptr<worker_queue>> queues_;
+  std::set<std::string> cordoned_;
   caf::actor_addr router_;  // null while none runs
   std::atomic<bool> is_open_ = false;
   std::atomic<std::uint64_t> capacity_ = 0;

@@ -15,6 +15,12 @@ std::string with_remark(const std::string& line, std::string_view remark) {
   return remark.empty() ? line : concat({line, " (", remark, ")"});
 }
 
+// For a service without a pool, which `add` rejects if it has bounds at the start.
+std::string with_advice(std::string_view obstacle, const worker_counts& wanted) {
+  return concat(
+      {obstacle, wanted.max_workers > 0 ? "; remove max_workers, or the next start fails" : ""});
+}
+
 // A key at the start has replaced the program's own number.
 std::string_view obstacle_in(const worker_counts& at_start, const worker_counts& wanted) {
   const bool is_removed = at_start.workers > 0 && wanted.workers == 0 && wanted.min_workers == 0;
@@ -37,7 +43,8 @@ void pool_registry::add(entry added, const module_parts& node) {
         concat({"services.", added.service, ".max_workers: ", added.obstacle, "; remove the key"}));
   } else {
     for (const std::string& line : describe_changes(added.service, *at_start, counts))
-      node.log.warn("restart_needed", {{"setting", with_remark(line, added.obstacle)}});
+      node.log.warn("restart_needed",
+                    {{"setting", with_remark(line, with_advice(added.obstacle, counts))}});
   }
   entries_.push_back(std::move(added));
 }
@@ -63,14 +70,14 @@ void pool_registry::resize_service(const std::string& service, const worker_coun
                                    const worker_counts& wanted, reload_report& report) {
   worker_counts& current = reloaded_.try_emplace(service, at_start).first->second;
   if (current == wanted) return;
-  std::string_view obstacle = obstacle_in(at_start, wanted);
+  std::string obstacle(obstacle_in(at_start, wanted));
   std::vector<std::shared_ptr<worker_pool>> pools;
   for (const entry& listed : entries_) {
     if (listed.service != service) continue;
-    if (!listed.obstacle.empty()) obstacle = listed.obstacle;
+    if (!listed.obstacle.empty()) obstacle = with_advice(listed.obstacle, wanted);
     if (auto pool = listed.pool.lock()) pools.push_back(std::move(pool));
   }
-  const std::string_view remark =
+  const std::string remark =
       pools.empty() && obstacle.empty() ? "no such service runs yet" : obstacle;
   std::vector<std::string>& lines = obstacle.empty() ? report.changed : report.needs_restart;
   for (const std::string& line : describe_changes(service, current, wanted))

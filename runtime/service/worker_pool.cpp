@@ -100,7 +100,7 @@ void worker_pool::step(routing::job_router& router) {
                                           {"to", std::to_string(wanted)}});
       present < wanted ? grow(wanted - present, routed) : shrink(present - wanted, routed, now);
     }
-    for (auto& [number, member] : workers_) advance(member, routed);
+    for (auto& [number, member] : workers_) advance(member, routed, now);
     publish_capacity();
   }
   router.continue_sending(now);  // It may call callbacks of the program.
@@ -117,7 +117,7 @@ void worker_pool::grow(std::size_t missing, routing::worker_set& routed) {
     const worker& added =
         workers_.emplace(number, worker{make_worker_(worker_id(number))}).first->second;
     deps_.starts->forget(path_of(added));
-    routed.cordon(path_of(added));
+    set_cordoned(added, true, routed);
     // Only a supervisor that ends rejects the order, and the next one gets it again.
     post_order(
         *deps_.host, supervisor_.get(), [](const error&) {}, supervision::start_child{added.child});
@@ -139,19 +139,27 @@ void worker_pool::shrink(std::size_t surplus, const routing::worker_set& routed,
     workers_.at(number).state = phase::draining;
 }
 
-void worker_pool::advance(worker& member, routing::worker_set& routed) {
+void worker_pool::advance(worker& member, routing::worker_set& routed, time_point now) {
   if (member.state == phase::starting && deps_.starts->has_started(path_of(member))) {
-    routed.uncordon(path_of(member));
+    set_cordoned(member, false, routed);
     member.state = phase::serving;
   }
   if (member.state != phase::draining) return;
-  routed.cordon(path_of(member));
-  if (routed.has_jobs(path_of(member))) return;
+  set_cordoned(member, true, routed);
+  if (routed.has_jobs(path_of(member)) || deps_.calls->has_unlisted_call(path_of(member), now))
+    return;
   member.state = phase::stopping;
   // After an error, the worker ends with its supervisor.
   post_order(
       *deps_.host, supervisor_.get(), [is_gone = member.is_gone](const error&) { *is_gone = true; },
       supervision::stop_atom::value, member.child.spec.id);
+}
+
+void worker_pool::set_cordoned(const worker& member, bool is_cordoned,
+                               routing::worker_set& routed) const {
+  const std::string path = path_of(member);
+  is_cordoned ? routed.cordon(path) : routed.uncordon(path);
+  deps_.calls->set_cordoned(path, is_cordoned);
 }
 
 void worker_pool::forget_gone() {

@@ -75,7 +75,8 @@ class worker_pool : public std::enable_shared_from_this<worker_pool> {
   // These need the lock.
   void grow(std::size_t missing, routing::worker_set& routed);
   void shrink(std::size_t surplus, const routing::worker_set& routed, time_point now);
-  void advance(worker& member, routing::worker_set& routed);
+  void advance(worker& member, routing::worker_set& routed, time_point now);
+  void set_cordoned(const worker& member, bool is_cordoned, routing::worker_set& routed) const;
   void forget_gone();
   void publish_capacity() const;
   [[nodiscard]] std::size_t count(phase state) const;

@@ -89,6 +89,9 @@ caf::actor spawn_managed_supervisor(supervisor_plan plan, spawn_context& context
   std::vector<child_listener> listeners = listeners_of(plan, context);
   auto heir = context.heir.get<supervisor_heir>();
   heir->added_children.clear();
+  std::set<std::string> planned;
+  for (const supervised_child& child : plan.children) planned.insert(child.spec.id);
+  std::erase_if(heir->children, [&](const auto& entry) { return !planned.contains(entry.first); });
   return caf::actor_cast<caf::actor>(context.system.spawn<supervisor_actor>(
       std::move(plan),
       supervisor_context{.path = context.path,

@@ -265,7 +265,8 @@ void process_driver::check(const isolation::child_status& status, time_point now
   if (!serves && now - phase_start_ >= start_time - margin)
     return begin_end({"sent no hello within start_time"});
   // A start takes processor time, which the requests that have waited for this worker need first.
-  if (serves && !std::exchange(has_added_spares_, true)) add_spares();
+  if (serves && (!std::exchange(has_added_spares_, true) || heir_->service->claim_refill()))
+    add_spares();
 }
 
 void process_driver::add_spares() try {

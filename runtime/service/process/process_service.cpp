@@ -106,6 +106,12 @@ void process_service::drop_spares() {
   const std::lock_guard hold(lock_);
   for (auto& spare : std::exchange(spares_, {}))
     parts.node.processes->monitor.dispose(std::move(spare), process_driver::stop_grace);
+  has_dropped_spares_ = true;
+}
+
+bool process_service::claim_refill() {
+  return has_dropped_spares_ && !parts.starts->current_failure() &&
+         has_dropped_spares_.exchange(false);
 }
 
 std::string process_service::objection_to(const process_hello& hello) const {

@@ -83,6 +83,8 @@ class process_service {
   [[nodiscard]] std::unique_ptr<isolation::child_process> take_process();
   void add_spares();
   void drop_spares();
+  /// True once after `drop_spares`, as soon as no worker fails to start.
+  [[nodiscard]] bool claim_refill();
   /// Returns why a process that says this cannot serve, or an empty text.
   [[nodiscard]] std::string objection_to(const process_hello& hello) const;
   void count_hello();
@@ -97,6 +99,7 @@ class process_service {
   std::shared_ptr<const isolation::held_executable> executable_ = parts.command->executable;
   std::uint64_t processes_ = 0;
   std::atomic<std::uint64_t> hellos_ = 0;
+  std::atomic<bool> has_dropped_spares_ = false;
 };
 
 /// Notes in the definition how a process of this program finds the `add` that is running. `version` is empty

@@ -1,6 +1,10 @@
 // How a running service gets more or fewer workers.
 
+#include <troupe/node.hpp>
+
+#include "runtime/service/dispatcher.hpp"
 #include "runtime/service/process/process_service.hpp"
+#include "tests/runtime/service/quiet_node.hpp"
 #include "tests/runtime/service/virtual_node.hpp"
 
 namespace troupe::test::pools {
@@ -30,6 +34,25 @@ class a_worker_pool : public virtual_node {
     return numbers;
   }
   detail::supervised_group& root() { return *services_.implementation(); }
+  std::shared_ptr<detail::dispatcher> calls() {
+    return root().environment().processes->roster.branches().at(0).calls.lock();
+  }
+  /// The service takes 250 ms to respond with the request.
+  void expect_resizes_under_load(const int_service& target) {
+    std::vector<std::shared_ptr<std::string>> responses;
+    for (const std::string expected : {"123", "1", "12"}) {
+      resize(static_cast<int>(expected.size()));
+      for (int count = 0; count < 20; ++count) {
+        pass(40ms);
+        responses.push_back(send(target, static_cast<int>(responses.size())));
+      }
+      EXPECT_EQ(workers(), expected);
+    }
+    pass(5s);
+    for (std::size_t index = 0; index < responses.size(); ++index)
+      EXPECT_EQ(*responses[index], std::to_string(index));
+    EXPECT_EQ(handled_.size(), responses.size());
+  }
   detail::service_definition fragile(const service_options& options) {
     const auto make = [this](worker_context&) {
       if (is_broken_) throw std::runtime_error("no memory");
@@ -76,6 +99,74 @@ TEST_F(a_worker_pool, lets_a_surplus_worker_finish_its_calls_and_gives_it_no_mor
   EXPECT_EQ(*second, "7");
   EXPECT_EQ(workers(), "1");
   EXPECT_EQ(handled_, (std::vector{0, 1}));
+}
+
+TEST_F(a_worker_pool, loses_and_repeats_no_call_of_a_coroutine) {
+  const auto handle = [this](const int& value, call_context& context) -> task<int> {
+    handled_.push_back(value);
+    co_await context.sleep(250ms);
+    co_return value;
+  };
+  expect_resizes_under_load(services_.add_function("a", handle, {.concurrent = 3}));
+}
+
+TEST_F(a_worker_pool, loses_and_repeats_no_call_of_a_batch) {
+  using results = std::vector<result<int>>;
+  std::size_t max_size = 0;
+  const auto handle = [&](const request_batch<int>& requests,
+                          call_context& context) -> task<results> {
+    max_size = std::max(max_size, requests.size());
+    handled_.insert(handled_.end(), requests.begin(), requests.end());
+    co_await context.sleep(250ms);
+    co_return results(requests.begin(), requests.end());
+  };
+  expect_resizes_under_load(
+      services_.add_function("a", handle, {.concurrent = 1, .batch = {.max_size = 4}}));
+  EXPECT_GT(max_size, 1U);
+}
+
+TEST_F(a_worker_pool, sees_the_unlisted_call_of_a_quick_worker_and_cordons_off_the_next) {
+  const std::string path = "services/a/workers/worker-1";
+  const auto target = services_.add_function("a", [&](const int& nanoseconds) {
+    return calls()->has_unlisted_call(path, now() + nanoseconds * 1ns) ? 1 : 0;
+  });
+  for (int count = 0; count < 40; ++count) send(target, 0);
+  EXPECT_EQ(*send(target, 1'000'000'000, 1s), "1");
+  EXPECT_EQ(*send(target, 1'000'000'001, 1s), "0");
+  EXPECT_FALSE(calls()->has_unlisted_call(path, now()));
+  calls()->set_cordoned(path, true);
+  EXPECT_EQ(*send(target, 0), "0");
+}
+
+TEST_F(a_worker_pool, reports_only_workers_that_get_calls_as_room) {
+  const auto target = add_holding("a", {.concurrent = 1});
+  reload_report report;
+  root().environment().processes->pools.resize({}, {{"a", "workers", "2"}}, report);
+  pass(100ms);
+  EXPECT_EQ(workers(), "12");
+  EXPECT_EQ(calls()->summarize_workers().count, 1U);
+  pass(100ms);
+  EXPECT_EQ(calls()->summarize_workers().count, 2U);
+  for (int value = 0; value < 2; ++value) send(target, value);
+  resize(1);
+  EXPECT_EQ(workers(), "12");
+  EXPECT_EQ(calls()->summarize_workers().count, 1U);
+}
+
+TEST_F(a_worker_pool, frees_the_state_of_a_draining_worker_whose_supervisor_restarts) {
+  std::map<char, std::weak_ptr<int>> states;
+  const auto make = [&](worker_context& context) {
+    states[context.path.back()] = context.heir.get<int>(0);
+    return [this](const int&, const troupe::reply<int>& respond) { held_.push_back(respond); };
+  };
+  const auto target = services_.add_workers("a", make, {.workers = 2, .concurrent = 1});
+  for (int value = 0; value < 2; ++value) send(target, value);
+  resize(1);
+  const auto before = states;
+  kill("a/workers");
+  pass(5s);
+  EXPECT_FALSE(before.at('1').expired());
+  EXPECT_TRUE(before.at('2').expired());
 }
 
 TEST_F(a_worker_pool, keeps_a_draining_worker_that_is_wanted_again) {
@@ -154,6 +245,9 @@ TEST_F(a_worker_pool, says_which_services_cannot_change) {
   add_holding("a", {.direct = true});
   EXPECT_EQ(resize(2).needs_restart,
             texts{"services.a.workers: none -> 2 (a direct service has exactly one worker)"});
+  EXPECT_TRUE(reload({{"a", "max_workers", "2"}})
+                  .needs_restart.at(0)
+                  .ends_with("; remove max_workers, or the next start fails)"));
   services_.remove("a");
   detail::service_definition keyed = fragile({});
   keyed.unoffered_codecs = std::exchange(keyed.codecs, {});
@@ -195,6 +289,29 @@ TEST_F(a_worker_pool, rejects_bounds_that_cannot_hold) {
             "shop.yaml:4: services.a.min_workers: set max_workers to at least 3");
   EXPECT_EQ(thrown_by<std::invalid_argument>([&] { add_holding("b", {.direct = true}); }),
             "services.b.max_workers: a direct service has exactly one worker; remove the key");
+}
+
+TEST(worker_bounds, are_checked_at_the_start_also_for_a_service_that_does_not_run) {
+  options settings = quiet();
+  settings.services = {{"a", "min_workers", "2", "shop.yaml:4"}};
+  EXPECT_EQ(thrown_by<std::runtime_error>([&] { const troupe::node started(settings); }),
+            "shop.yaml:4: services.a.min_workers: set max_workers to at least 2");
+}
+
+TEST(dropped_spares, are_refilled_once_when_the_worker_that_cannot_start_is_gone) {
+  const auto starts = std::make_shared<detail::worker_starts>();
+  detail::process_service::setup parts;
+  parts.command = std::make_shared<detail::held_command>();
+  parts.starts = starts;
+  detail::process_service processes(std::move(parts));
+  starts->note_success("worker-1");
+  EXPECT_FALSE(processes.claim_refill());
+  starts->note_failure("worker-2", "no memory");
+  processes.drop_spares();
+  EXPECT_FALSE(processes.claim_refill());
+  starts->forget("worker-2");
+  EXPECT_TRUE(processes.claim_refill());
+  EXPECT_FALSE(processes.claim_refill());
 }
 
 }  // namespace
