@@ -11,7 +11,7 @@
 
 namespace {
 
-constexpr std::int64_t second = 1'000'000'000;
+constexpr std::int64_t nanoseconds_in_second = 1'000'000'000;
 
 struct slow_clock {
   slow_clock() {
@@ -22,11 +22,13 @@ struct slow_clock {
 
   /// At most a day, so that a product with the factor cannot overflow.
   [[nodiscard]] std::int64_t since_start(const timespec& time) const {
-    return std::clamp<std::int64_t>(time.tv_sec - start.tv_sec, 0, 86'400) * second + time.tv_nsec;
+    return std::clamp<std::int64_t>(time.tv_sec - start.tv_sec, 0, 86'400) * nanoseconds_in_second +
+           time.tv_nsec;
   }
 
   [[nodiscard]] timespec after_start(std::int64_t nanoseconds) const {
-    return {start.tv_sec + nanoseconds / second, nanoseconds % second};
+    return {start.tv_sec + nanoseconds / nanoseconds_in_second,
+            nanoseconds % nanoseconds_in_second};
   }
 
   decltype(&clock_gettime) read =

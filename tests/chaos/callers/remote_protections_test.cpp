@@ -8,7 +8,7 @@ namespace troupe {
 namespace {
 
 using namespace std::chrono_literals;
-using text = google::protobuf::StringValue;
+using work_message = google::protobuf::StringValue;
 using counts = std::map<std::string, int>;
 
 class several_nodes : public testing::Test {
@@ -23,13 +23,13 @@ class several_nodes : public testing::Test {
   void start(const std::vector<std::uint32_t>& workers, service_options chosen = {}) {
     for (std::size_t index = 0; index < workers.size(); ++index) {
       const std::string name = std::string("n").append(std::to_string(index + 1));
-      const auto handle = [this, name](const text& /*request*/,
-                                       call_context& context) -> result<text> {
+      const auto handle = [this, name](const work_message& /*request*/,
+                                       call_context& context) -> result<work_message> {
         ++runs_;
         if (name == refusing_) return error{errc::too_large, "refused"};
         if (broken_.contains(name)) return error{errc::internal, "broken"};
         context.simulated_cost(name == slow_ ? 20 * cost_ : cost_);
-        text response;
+        work_message response;
         response.set_value(name);
         return response;
       };
@@ -38,7 +38,7 @@ class several_nodes : public testing::Test {
         if (chosen.workers > 0) node.add_function("work", handle, chosen);
       });
     }
-    work_ = cluster_.service<text, text>("n1", "work");
+    work_ = cluster_.service<work_message, work_message>("n1", "work");
     wait(500ms);
   }
 
@@ -47,11 +47,11 @@ class several_nodes : public testing::Test {
   }
 
   /// Returns how often each node has responded, and each error has come.
-  counts burst(int calls, const text& request = {}) {
+  counts burst(int calls, const work_message& request = {}) {
     counts outcomes;
     int open = calls;
     for (int count = 0; count < calls; ++count) {
-      work_.call(request, 1s, [&](const result<text>& response) {
+      work_.call(request, 1s, [&](const result<work_message>& response) {
         ++outcomes[response ? response->value() : std::string(to_string(response.error().code))];
         --open;
       });
@@ -63,14 +63,14 @@ class several_nodes : public testing::Test {
 
   /// Counts the responses from `counted_from` on. A call has ten times its cost.
   void run(double rate, duration counted_from, duration time) {
-    const auto count = [=, this, begin = work_.client()->now()](const text& /*request*/,
-                                                                const result<text>& response) {
+    const auto count = [=, this, begin = work_.client()->now()](
+                           const work_message& /*request*/, const result<work_message>& response) {
       const duration elapsed = work_.client()->now() - begin;
       if (elapsed >= counted_from && elapsed < time) ++(response ? successes_ : failures_);
     };
     world_.load(work_, {.rate = rate,
                         .deadline = 10 * cost_,
-                        .request = [](rng& /*random*/) { return text(); },
+                        .request = [](rng& /*random*/) { return work_message(); },
                         .on_response = count});
     const simulation_report report = world_.run(time);
     EXPECT_TRUE(report.passed()) << report;
@@ -106,7 +106,7 @@ class several_nodes : public testing::Test {
   int failures_ = 0;
   simulation world_{with_small_messages()};
   cluster_simulation cluster_{world_, 0, {}};
-  service<text, text> work_;
+  service<work_message, work_message> work_;
 };
 
 TEST_F(several_nodes, share_a_burst_that_one_cannot_serve_in_time) {
@@ -142,14 +142,14 @@ TEST_F(several_nodes, spill_nothing_to_one_that_drains) {
 
 TEST_F(several_nodes, serve_a_call_locally_that_is_too_large_to_spill) {
   start({1, 1});
-  text large;
+  work_message large;
   large.mutable_value()->resize(1U << 20U, 'x');
   EXPECT_EQ(burst(2, large), (counts{{"n1", 2}}));
 }
 
 TEST_F(several_nodes, serve_a_call_locally_that_the_other_cannot_decode) {
   start({1, 1});
-  text invalid;
+  work_message invalid;
   invalid.set_value("\xff");
   EXPECT_EQ(burst(2, invalid), (counts{{"n1", 2}}));
 }
@@ -174,7 +174,7 @@ TEST_F(several_nodes, spill_no_call_past_a_rate_limit) {
 
 TEST_F(several_nodes, leave_a_key_with_its_busy_member) {
   start({1, 1});
-  work_ = cluster_.service<text, text>("n1", "work", "tea");
+  work_ = cluster_.service<work_message, work_message>("n1", "work", "tea");
   EXPECT_EQ(burst(6).size(), 1U);
 }
 
@@ -238,7 +238,8 @@ TEST_F(several_nodes, eject_at_most_half) {
 TEST_F(several_nodes, leave_a_key_with_its_ejected_member) {
   cost_ = 1ms;
   start({0, 1, 1});
-  const service<text, text> tea = cluster_.service<text, text>("n1", "work", "tea");
+  const service<work_message, work_message> tea =
+      cluster_.service<work_message, work_message>("n1", "work", "tea");
   const std::string owner = tea.call({}, 1s)->value();
   broken_ = {owner};
   failures_of(80);
