@@ -330,7 +330,8 @@ void dispatcher::exchange(worker_queue& queue, bool has_work) {
   const bool skips = queue.shares_thread && route(hold, &queue);
   has_work = has_work || !queue.taken.empty() || queue.unlisted.call;
   if (skips && !has_work) take_arrival(queue);
-  queue.unlisted_deadline = unlisted.call ? unlisted.call->job.deadline : time_point::min();
+  queue.unlisted_deadline =
+      queue.unlisted.call ? queue.unlisted.call->job.deadline : time_point::min();
   queue.is_awake = has_work || skips;
   if (!skips) wake_router(hold);
 }
