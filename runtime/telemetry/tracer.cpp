@@ -3,16 +3,22 @@
 #include <troupe/support/mix.hpp>
 
 #include <algorithm>
+#include <array>
 
 namespace troupe::detail {
 
 using tracing::parent_place;
 
 tracer::tracer(std::shared_ptr<const thread_clock> clock, std::uint64_t seed,
-               tracing::resource process)
+               tracing::resource process, bool is_simulated)
     : clock_(std::move(clock)),
       seed_(mix_bits(seed)),
-      process_(std::make_shared<tracing::resource>(std::move(process))) {}
+      is_simulated_(is_simulated),
+      stripes_(is_simulated ? 1 : thread_stripes),
+      process_(std::make_shared<tracing::resource>(std::move(process))) {
+  for (std::uint64_t index = 0; index < stripes_.size(); ++index)
+    stripes_[index].span_count = index << 56U;
+}
 
 void tracer::configure(const tracing::sampling_rules& rules, std::size_t max_bytes) {
   set_sampling(rules);
@@ -33,14 +39,21 @@ std::shared_ptr<tracer::backlog> tracer::add_reader(std::size_t max_bytes) {
   std::erase_if(readers_, [](const auto& reader) { return reader.expired(); });
   readers_.push_back(added);
   const std::lock_guard hold(lock_);
-  max_bytes_ = std::max(max_bytes_, max_bytes);
+  max_bytes_ = std::max(max_bytes_.load(), max_bytes);
   return added;
 }
 
 const tracing::operation& tracer::operation_of(std::string_view key,
                                                const std::function<tracing::operation()>& make) {
+  stripe& own = own_stripe();
+  const std::lock_guard hold_stripe(own.lock);
+  if (const auto cached = own.operations.find(key); cached != own.operations.end())
+    return *cached->second;
   const std::lock_guard hold(lock_);
-  if (const auto known = operations_.find(key); known != operations_.end()) return known->second;
+  if (const auto known = operations_.find(key); known != operations_.end()) {
+    own.operations.emplace(known->first, &known->second);
+    return known->second;
+  }
   const bool has_room = operations_.size() < max_operations;
   tracing::operation added = has_room ? make() : tracing::operation{.name = "other"};
   added.process = process_;
@@ -49,7 +62,7 @@ const tracing::operation& tracer::operation_of(std::string_view key,
 
 std::uint64_t tracer::new_span_id() noexcept {
   return std::max<std::uint64_t>(
-      1, mix(seed_, span_count_.fetch_add(1, std::memory_order_relaxed) + 1));
+      1, mix(seed_, own_stripe().span_count.fetch_add(1, std::memory_order_relaxed) + 1));
 }
 
 std::optional<tracing::span> tracer::begin(const tracing::operation& source, trace_id& trace,
@@ -60,7 +73,6 @@ std::optional<tracing::span> tracer::begin(const tracing::operation& source, tra
       parent.origin == trace_position::source::member ? parent_place::member : parent_place::node;
   if (!parent.is_decided || parent.origin == trace_position::source::foreign) {
     place = parent.span == 0 ? parent_place::none : parent_place::foreign;
-    const std::lock_guard hold(lock_);
     trace.position = sampler_.decide(trace, source, start);
   }
   trace.position.origin = trace_position::source::node;
@@ -89,24 +101,53 @@ void tracer::record(std::span<tracing::span> ended) {
     bytes += each.bytes();
     if (observer_) observer_(each);
   }
-  const bool has_failed = std::ranges::any_of(ended, &tracing::span::has_failed);
-  const std::lock_guard hold(lock_);
-  // A flood of good requests leaves room for those that fail.
-  if (bytes_ + bytes > (has_failed ? max_bytes_ : max_bytes_ / 16 * 15)) {
+  stripe& own = own_stripe();
+  const std::lock_guard hold(own.lock);
+  if (bytes > own.free_bytes &&
+      !reserve(own, bytes, std::ranges::any_of(ended, &tracing::span::has_failed))) {
     dropped_ += ended.size();
     return;
   }
-  bytes_ += bytes;
-  const std::size_t needed = ended_.size() + ended.size();
-  if (needed > ended_.capacity())
-    ended_.reserve(std::min(2 * needed, max_bytes_ / sizeof(tracing::span)));
-  std::ranges::move(ended, std::back_inserter(ended_));
+  own.free_bytes -= bytes;
+  const std::size_t needed = own.ended.size() + ended.size();
+  if (needed > own.ended.capacity())
+    own.ended.reserve(std::min(2 * needed, max_bytes_ / sizeof(tracing::span)));
+  std::ranges::move(ended, std::back_inserter(own.ended));
 }
 
+// A flood of good requests leaves room for those that fail. All stripes together reserve at most 1/16 in advance.
+bool tracer::reserve(stripe& own, std::size_t bytes, bool has_failed) {
+  const std::size_t limit = has_failed ? max_bytes_.load() : max_bytes_ / 16 * 15;
+  const std::size_t missing = bytes - own.free_bytes;
+  const std::size_t wanted = missing + (has_failed ? 0 : limit / 16 / thread_stripes);
+  for (std::size_t reserved = reserved_bytes_; reserved + missing <= limit;) {
+    const std::size_t granted = std::min(wanted, limit - reserved);
+    if (!reserved_bytes_.compare_exchange_weak(reserved, reserved + granted)) continue;
+    own.free_bytes += granted;
+    return true;
+  }
+  return false;
+}
+
+// It holds all locks at once, since a tail sampler must not see a root before the children from other threads.
+// Only the fullest stripe gets memory back, so that idle threads keep none.
 void tracer::take(std::vector<tracing::span>& spans) {
-  const std::lock_guard hold(lock_);
-  spans.swap(ended_);
-  bytes_ = 0;
+  std::array<std::vector<tracing::span>, thread_stripes> others;
+  {
+    std::array<std::unique_lock<std::mutex>, thread_stripes> holds;
+    for (std::size_t index = 0; index < stripes_.size(); ++index)
+      holds.at(index) = std::unique_lock(stripes_[index].lock);
+    stripe& fullest = *std::ranges::max_element(
+        stripes_, {}, [](const stripe& each) { return each.ended.size(); });
+    for (std::size_t index = 0; index < stripes_.size(); ++index) {
+      stripe& each = stripes_[index];
+      each.ended.swap(&each == &fullest ? spans : others.at(index));
+      each.free_bytes = 0;
+    }
+    reserved_bytes_ = 0;
+  }
+  for (std::vector<tracing::span>& ended : std::span(others).first(stripes_.size()))
+    std::ranges::move(ended, std::back_inserter(spans));
 }
 
 void tracer::take(backlog& reader, std::vector<tracing::span>& spans) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <troupe/module/thread_clock.hpp>
+#include <troupe/support/thread_stripe.hpp>
 
 #include <atomic>
 #include <functional>
@@ -18,7 +19,7 @@ namespace troupe::detail {
 
 /// Where the parts of a node record their spans. Every node has one, which is off until a module sets the
 /// sampling by a `span_feed`. Recording never waits for that: what does not fit is dropped and
-/// counted. It may outlive the node. Thread-safe.
+/// counted. It may outlive the node. Thread-safe: each thread records into a stripe, so calls share no lock.
 class tracer : public std::enable_shared_from_this<tracer> {
  public:
   static constexpr std::size_t max_operations = 10'000;   // All further ones are called "other".
@@ -32,8 +33,10 @@ class tracer : public std::enable_shared_from_this<tracer> {
     std::atomic<std::uint64_t> dropped = 0;
   };
 
-  /// `seed` must differ between nodes, and between their starts.
-  tracer(std::shared_ptr<const thread_clock> clock, std::uint64_t seed, tracing::resource process);
+  /// `seed` must differ between nodes, and between their starts. With `is_simulated`, the ids and the order of spans
+  /// do not depend on the thread.
+  tracer(std::shared_ptr<const thread_clock> clock, std::uint64_t seed, tracing::resource process,
+         bool is_simulated = false);
 
   [[nodiscard]] const tracing::resource& process() const noexcept { return *process_; }
   /// To be called before anybody reads spans.
@@ -85,7 +88,8 @@ class tracer : public std::enable_shared_from_this<tracer> {
   void record(std::span<tracing::span> ended);
   void record(tracing::span ended) { record({&ended, 1}); }
 
-  /// Exchanges the spans since the last call for the memory of `spans`, which must be empty.
+  /// Exchanges the spans since the last call for the memory of `spans`, which must be empty. Those of one thread
+  /// keep their order, and no span comes in a later call than one that was recorded after it.
   void take(std::vector<tracing::span>& spans);
   /// The same for one of several readers. The others get copies.
   void take(backlog& reader, std::vector<tracing::span>& spans);
@@ -97,6 +101,19 @@ class tracer : public std::enable_shared_from_this<tracer> {
   [[nodiscard]] std::vector<tracing::kept_trace> take_kept(direction way, std::size_t max_count);
 
  private:
+  struct alignas(cache_line_bytes) stripe {
+    std::atomic<std::uint64_t> span_count = 0;  // It begins far from that of each other stripe.
+    std::mutex lock;                            // of all that follows
+    std::vector<tracing::span> ended;
+    std::size_t free_bytes = 0;                                        // reserved, and not used yet
+    std::map<std::string_view, const tracing::operation*> operations;  // a cache of `operations_`
+  };
+
+  [[nodiscard]] stripe& own_stripe() noexcept {
+    return stripes_[is_simulated_ ? 0 : thread_stripe()];
+  }
+  /// Raises `free_bytes` to at least `bytes`, if the limit allows it. Needs the lock of the stripe.
+  [[nodiscard]] bool reserve(stripe& own, std::size_t bytes, bool has_failed);
   [[nodiscard]] std::uint64_t new_span_id() noexcept;
   void collect() const {
     for (const auto& collector : collectors_) collector();
@@ -104,6 +121,8 @@ class tracer : public std::enable_shared_from_this<tracer> {
 
   const std::shared_ptr<const thread_clock> clock_;
   const std::uint64_t seed_;
+  const bool is_simulated_;
+  std::vector<stripe> stripes_;
   const std::shared_ptr<tracing::resource> process_;
   std::function<void(const tracing::span&)> observer_;
   std::function<void(const tracing::span&)> kept_observer_;
@@ -111,14 +130,12 @@ class tracer : public std::enable_shared_from_this<tracer> {
   std::mutex readers_lock_;  // also of their backlogs. Recording never takes it.
   std::vector<std::weak_ptr<backlog>> readers_;
   std::atomic<bool> is_on_ = false;
-  std::atomic<std::uint64_t> span_count_ = 0;
+  tracing::head_sampler sampler_;
+  std::atomic<std::size_t> max_bytes_ = 0;
+  std::atomic<std::size_t> reserved_bytes_ = 0;  // by all stripes
   std::atomic<std::uint64_t> dropped_ = 0;
   std::mutex lock_;  // of all that follows
-  tracing::head_sampler sampler_;
   std::map<std::string, tracing::operation, std::less<>> operations_;
-  std::vector<tracing::span> ended_;
-  std::size_t bytes_ = 0;
-  std::size_t max_bytes_ = 0;
   std::map<direction, std::vector<tracing::kept_trace>> kept_;
 };
 

@@ -3,6 +3,8 @@
 #include <gtest/gtest.h>
 
 #include <cmath>
+#include <set>
+#include <thread>
 
 #include "actors/tracing/export_queue.hpp"
 #include "actors/tracing/tail_sampler.hpp"
@@ -34,9 +36,11 @@ TEST(head_sampling, keeps_the_stated_ratio_by_the_id_alone) {
                                       {sampler_kind::all, 1},
                                       {sampler_kind::random, 0.01},
                                       {sampler_kind::random, 0.5}}) {
+    head_sampler sampler;
+    sampler.configure(rules);
     double kept = 0;
     for (std::uint64_t trace = 1; trace <= 100'000; ++trace)
-      kept += is_sampled_by(rules, numbered_trace(trace)) ? 1 : 0;
+      kept += sampler.decide(numbered_trace(trace), {}, {}).is_sampled ? 1 : 0;
     EXPECT_NEAR(kept, 1e5 * rules.ratio, 4 * std::sqrt(1e5 * rules.ratio * (1 - rules.ratio)));
   }
 }
@@ -188,6 +192,34 @@ TEST(a_tracer, counts_what_nobody_collects_and_leaves_room_for_failures) {
   for (int count = 0; count < 100; ++count) traces.record(span{});
   traces.record(span{.trace = {}, .code = errc::crashed});
   EXPECT_EQ(traces.dropped(), 85U);
+}
+
+TEST(a_tracer, has_one_limit_and_distinct_ids_for_all_threads) {
+  detail::tracer traces(std::make_shared<thread_clock>(), 1, {});
+  traces.configure({sampler_kind::errors}, 1600 * sizeof(span));
+  const auto record = [&] {
+    for (std::uint64_t number = 1; number <= 500; ++number) {
+      trace_id trace = numbered_trace(number);
+      const operation& source = traces.operation_of("work", [] { return operation{}; });
+      traces.record(traces.begin(source, trace, time_point(number * 10ms)).value());
+    }
+  };
+  std::vector<std::jthread> threads(4);
+  for (std::jthread& each : threads) each = std::jthread(record);
+  threads.clear();
+  std::vector<span> ended;
+  traces.take(ended);
+  std::set<std::uint64_t> ids;
+  for (const span& each : ended) ids.insert(each.id());
+  EXPECT_EQ(ids.size() + traces.dropped(), 2000U);
+  EXPECT_LE(ids.size(), 1500U);
+  EXPECT_GE(ids.size(), 1400U);
+}
+
+TEST(a_tracer, gives_a_simulation_the_same_ids_on_each_thread) {
+  const auto first_id = [] { return detail::tracer(nullptr, 1, {}, true).new_trace_id(); };
+  const trace_id expected = first_id();
+  std::thread([&] { EXPECT_TRUE(first_id() == expected); }).join();
 }
 
 TEST(a_tracer, cuts_huge_attributes_between_characters_and_counts_surplus_ones) {
