@@ -10,7 +10,7 @@ node:
   scheduler_threads: 1
   # messages that an actor may handle before it yields its thread
   max_throughput: 5
-  # how long a stop waits for running requests; if unset, `troupe node` gives calls up to 25s
+  # how long a stop waits for running requests; if unset, calls of services have up to 25s
   drain_time: 2s
   # how long the actors may take to end; those that still run are then left behind
   stop_time: 10s
@@ -70,6 +70,8 @@ http:
   writes_need_operator: false
   # web sites whose pages may use /ofrep, with commas: https://shop.example.org
   ofrep_origins: ""
+  # threads for connections; 0: one for every four node.scheduler_threads, from 1 to 16
+  event_loops: 0
 
 retry:
   # additional attempts, as a fraction of the first attempts of the last 10 s

@@ -66,10 +66,9 @@ std::optional<result<std::string>> reason_to_stop(const node& running,
 }
 
 // Returns how long the stop may wait for running calls.
-duration plan_drain(node& running, const loaded_options& settings) {
-  if (!has_default(settings, "node.drain_time")) return settings.values.node.drain_time;
-  detail::core_of(running).find_module<detail::call_drain>().extend_drain();
-  return detail::call_drain::max_extended_time;
+duration max_drain_time(const node_section& settings) {
+  return detail::call_drain::is_extended(settings) ? detail::call_drain::max_extended_time
+                                                   : settings.drain_time;
 }
 
 exit_code serve(const extension_list& extensions, invocation& call, console& io) {
@@ -90,11 +89,11 @@ exit_code serve(const extension_list& extensions, invocation& call, console& io)
                              : detail::core_of(running).reload(wanted.error()));
   }
   const auto reason = signal ? result<std::string>(*signal) : reason_to_stop(running, extensions);
-  deadline.emplace(
-      plan_drain(running, *settings) + settings->values.node.stop_time + std::chrono::seconds(5),
-      io.program_name +
-          ": a handler has not ended within node.drain_time and node.stop_time; the "
-          "node exits without it\n");
+  deadline.emplace(max_drain_time(settings->values.node) + settings->values.node.stop_time +
+                       std::chrono::seconds(5),
+                   io.program_name +
+                       ": a handler has not ended within node.drain_time and node.stop_time; the "
+                       "node exits without it\n");
   if (!reason) return report_node_failure(name, io);
   if (!*reason) throw std::runtime_error(reason->error().text);
   io.out << "stopping on " << **reason << '\n' << std::flush;

@@ -16,9 +16,9 @@ std::vector<config_key> make_keys() {
              "threads of the actor pool; 0: one for each core, as `troupe node` has by default"),
       number("node.max_throughput", slot_of<&o::node, &node_section::max_throughput>, 1, 1000,
              "messages that an actor may handle before it yields its thread"),
-      time("node.drain_time", slot_of<&o::node, &node_section::drain_time>, 0 * ms, hour,
-           "how long a stop waits for running requests; if unset, `troupe node` gives calls up to "
-           "25s"),
+      time(
+          "node.drain_time", slot_of<&o::node, &node_section::drain_time>, 0 * ms, hour,
+          "how long a stop waits for running requests; if unset, calls of services have up to 25s"),
       time("node.stop_time", slot_of<&o::node, &node_section::stop_time>, ms, hour,
            "how long the actors may take to end; those that still run are then left behind"),
       number("node.seed", slot_of<&o::node, &node_section::seed>, 0, 9007199254740992.0,
@@ -80,6 +80,8 @@ std::vector<config_key> make_keys() {
            "whether only operators and admins may store findings and the like"),
       text("http.ofrep_origins", slot_of<&o::http, &http_section::ofrep_origins>,
            "web sites whose pages may use /ofrep, with commas: https://shop.example.org"),
+      number("http.event_loops", slot_of<&o::http, &http_section::event_loops>, 0, 64,
+             "threads for connections; 0: one for every four node.scheduler_threads, from 1 to 16"),
 
       number("retry.share", slot_of<&o::retry, &retry_section::share>, 0, 1,
              "additional attempts, as a fraction of the first attempts of the last 10 s"),
@@ -133,8 +135,8 @@ std::vector<config_key> make_keys() {
            "file with the key that troupe-chaos must send"),
   };
   // These decide how threads, sockets and queues are made.
-  constexpr std::array fixed{"log.format",   "log.waiting_lines", "http.enabled",
-                             "http.address", "http.port",         "http.threads"};
+  constexpr std::array fixed{"log.format", "log.waiting_lines", "http.enabled",    "http.address",
+                             "http.port",  "http.threads",      "http.event_loops"};
   for (auto& key : all) {
     key.is_reloadable = (key.section() == "log" || key.section() == "http") &&
                         std::ranges::find(fixed, key.name) == fixed.end();

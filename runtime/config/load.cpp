@@ -58,6 +58,8 @@ class builder {
     }
     const auto index = static_cast<std::size_t>(key - keys_.data());
     loaded_.sources[index].origin = origin;
+    if (name == "node.drain_time" && !origin.starts_with("default.yaml"))
+      loaded_.values.node.extends_drain = false;
   }
 
   void apply_file(const fs::path& file) {

@@ -65,16 +65,10 @@ void set_fallback(const std::string& name, service_options& into) {
   into.fallback.service = name.empty() ? std::nullopt : std::optional(name);
 }
 
-/// Takes the values that are no members of `service_options`: texts that are converted, and `worker_counts`.
-struct other_value {
-  std::string text;
-  std::uint32_t count = 0;
-
-  option_slot slot_for(const service_key& known, service_options& into) {
-    if (known.slot != nullptr) return known.slot(into);
-    return known.store != nullptr ? option_slot(&text) : option_slot(&count);
-  }
-};
+// A key whose text is converted has no slot of its own.
+option_slot slot_for(const service_key& known, service_options& into, std::string& unconverted) {
+  return known.slot != nullptr ? known.slot(into) : option_slot(&unconverted);
+}
 
 std::vector<service_key> make_keys() {
   using o = service_options;
@@ -82,9 +76,9 @@ std::vector<service_key> make_keys() {
   constexpr auto time = measure::time;
   return {
       key("workers", slot_of<&o::workers>, count, 1, 10'000, "workers that share the requests"),
-      key("min_workers", nullptr, count, 1, 10'000,
+      key("min_workers", slot_of<&o::min_workers>, count, 1, 10'000,
           "with max_workers, the lowest number of workers; by default `workers`"),
-      key("max_workers", nullptr, count, 1, 10'000,
+      key("max_workers", slot_of<&o::max_workers>, count, 1, 10'000,
           "the number of workers follows the load, up to this"),
       flag("blocking", slot_of<&o::blocking>, "each worker has a thread of its own"),
       key("concurrent", slot_of<&o::concurrent>, count, 1, 1e6,
@@ -131,6 +125,8 @@ std::vector<service_key> make_keys() {
           "the period of max_restarts"),
       key("restarts.pause", slot_in<&o::restarts, &service_restarts::pause>, time, 0, hour,
           "pause before a worker is restarted"),
+      flag("restarts.when_ejected", slot_in<&o::restarts, &service_restarts::when_ejected>,
+           "a worker that stays ejected is restarted, and loses its members"),
       key("rate_limit.per_caller", slot_in<&o::rate_limit, &service_rate_limit::per_caller>, count,
           0, 1e9, "calls per second of one caller; 0: no limit"),
       key("rate_limit.caller_burst", slot_in<&o::rate_limit, &service_rate_limit::caller_burst>,
@@ -201,9 +197,9 @@ std::optional<std::string> apply_setting(const service_setting& setting, service
   const auto found = std::ranges::find(keys, std::string_view(setting.key),
                                        [](const service_key& known) { return known.rule.name; });
   if (found != keys.end()) {
-    other_value value;
-    const auto problem = assign(found->rule, setting.value, value.slot_for(*found, into));
-    if (!problem && found->store != nullptr) found->store(value.text, into);
+    std::string value;
+    const auto problem = assign(found->rule, setting.value, slot_for(*found, into, value));
+    if (!problem && found->store != nullptr) found->store(value, into);
     if (!problem) return std::nullopt;
     return in_quotes(setting.value) + " is not allowed: " + *problem;
   }
@@ -222,12 +218,12 @@ std::string services_page() {
       "is the default. A reload changes the first three keys.\n\n| key | allowed | meaning "
       "|\n|---|---|---|\n";
   service_options scratch;
-  other_value other;
+  std::string other;
   for (const service_key& known : service_keys()) {
     const config_key& rule = known.rule;
-    text +=
-        concat({"| `services.<name>.", rule.name, "` | ",
-                allowed_values(rule, other.slot_for(known, scratch)), " | ", rule.meaning, " |\n"});
+    text += concat({"| `services.<name>.", rule.name, "` | ",
+                    allowed_values(rule, slot_for(known, scratch, other)), " | ", rule.meaning,
+                    " |\n"});
   }
   return text;
 }

@@ -37,7 +37,6 @@ bool is_worker_count(const service_setting& setting) { return count_key_of(setti
 result<worker_counts> worker_counts_of(const std::vector<service_setting>& settings,
                                        const std::string& service) {
   worker_counts counts;
-  const service_setting* minimum = nullptr;
   for (const service_setting& setting : settings) {
     const count_key* const known = count_key_of(setting);
     if (known == nullptr || setting.service != service) continue;
@@ -45,11 +44,19 @@ result<worker_counts> worker_counts_of(const std::vector<service_setting>& setti
     if (const auto problem = apply_setting({service, "workers", setting.value}, parsed))
       return bad_count(setting, *problem);
     counts.*known->member = parsed.workers;
-    if (known->member == &worker_counts::min_workers) minimum = &setting;
   }
-  if (minimum != nullptr && counts.min_workers > counts.max_workers)
-    return bad_count(*minimum, concat({"set max_workers to at least ", minimum->value}));
   return counts;
+}
+
+result<worker_counts> override_counts(worker_counts own, const worker_counts& keys) {
+  for (const auto& [name, member] : count_keys) {
+    if (keys.*member > 0) own.*member = keys.*member;
+  }
+  if (std::max(own.min_workers, own.max_workers) > 10'000)
+    return error{errc::bad_config, "set min_workers and max_workers to at most 10000"};
+  if (own.min_workers <= own.max_workers) return own;
+  return error{errc::bad_config, concat({"min_workers needs a max_workers of at least ",
+                                         std::to_string(own.min_workers)})};
 }
 
 std::vector<std::string> describe_changes(const std::string& service, const worker_counts& before,

@@ -2,25 +2,22 @@
 
 #include <troupe/ids.hpp>
 #include <troupe/interface.hpp>
-
-#include <atomic>
+#include <troupe/options.hpp>
 
 namespace troupe::detail {
 
-/// The module whose calls a stop can await beyond `node.drain_time`. Only a command knows whether the user has chosen
-/// that time, so it is the command that extends the drain.
+/// The module whose calls a stop can await beyond `node.drain_time`.
 class call_drain : public interface {
  public:
   /// Kubernetes kills a process after 30 s by default.
   static constexpr duration max_extended_time = std::chrono::seconds(25);
 
-  void extend_drain() noexcept { is_extended_ = true; }
-  [[nodiscard]] bool is_drain_extended() const noexcept { return is_extended_; }
+  /// False if the user has chosen the drain time.
+  [[nodiscard]] static bool is_extended(const node_section& settings) {
+    return settings.extends_drain && settings.drain_time == node_section().drain_time;
+  }
   /// Blocks until each call has its response, which its deadline enforces, or `until` is reached.
   virtual void await_calls(time_point until) = 0;
-
- private:
-  std::atomic<bool> is_extended_ = false;
 };
 
 }  // namespace troupe::detail

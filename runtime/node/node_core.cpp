@@ -107,7 +107,7 @@ node_core::node_core(options settings, const std::vector<module_factory>& module
   }
   parts_.traces = std::make_shared<tracer>(
       tree_.clock(), hooks.simulated ? hooks.simulated->boot : tree_.new_seed(),
-      tracing::resource{.program = "troupe", .node = parts_.settings.node.name});
+      tracing::resource{"troupe", parts_.settings.node.name}, parts_.is_simulated);
   parts_.traces->observe_kept([metrics = std::weak_ptr(telemetry_.metrics)](const auto& kept) {
     if (const auto alive = metrics.lock()) alive->exemplars().add(kept);
   });
@@ -373,14 +373,14 @@ void node_core::stop() {
     time_point drained = begun + parts_.settings.node.drain_time;
     stop_step(modules_, log, [&](node_module* module) { module->prepare_stop(drained); });
     const duration left_to_close = drained - tree_.clock()->now();
-    auto* const calls = find_module_if_present<call_drain>(modules_);
-    const bool is_extended = calls != nullptr && calls->is_drain_extended();
-    if (is_extended) drained = begun + call_drain::max_extended_time;
+    const bool is_extended = !parts_.is_simulated && call_drain::is_extended(parts_.settings.node);
+    auto* const calls = is_extended ? find_module_if_present<call_drain>(modules_) : nullptr;
+    if (calls != nullptr) drained = begun + call_drain::max_extended_time;
     // Requests that the server has accepted may not have reached their modules yet.
     auto* const server = http_.server();
     if (server != nullptr) server->drain(drained);
     const bool was_ready = tree_.begin_stop() && has_started_;
-    if (is_extended) {
+    if (calls != nullptr) {
       calls->await_calls(drained);
       drained = std::min(drained, tree_.clock()->now() + left_to_close);
     }

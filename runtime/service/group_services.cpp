@@ -4,6 +4,7 @@
 #include <troupe/support/text.hpp>
 
 #include <stdexcept>
+#include <tuple>
 
 #include "messages/versions.hpp"
 #include "runtime/config/service_keys.hpp"
@@ -71,16 +72,21 @@ std::shared_ptr<worker_pool> register_pool(const service_definition& definition,
     obstacle = "a keyed service or a singleton keeps the workers with which it has started";
   } else {
     pool = std::make_shared<worker_pool>(
-        worker_pool::dependencies{.default_workers = definition.options.workers,
-                                  .requests_per_worker = requests_per_worker(definition.options),
+        worker_pool::dependencies{.requests_per_worker = requests_per_worker(definition.options),
                                   .host = connections.host,
                                   .calls = connections.calls,
                                   .starts = starts,
                                   .started = connections.started,
                                   .log = parts.log});
   }
+  const service_options& options = definition.options;
   connections.node.processes->pools.add(
-      {.service = definition.name, .lifetime = starts, .pool = pool, .obstacle = obstacle}, parts);
+      {.service = definition.name,
+       .lifetime = starts,
+       .pool = pool,
+       .obstacle = obstacle,
+       .own = {options.workers, options.min_workers, options.max_workers}},
+      parts);
   return pool;
 }
 
@@ -96,6 +102,7 @@ std::uint64_t set_first_workers(service_options& options, const service_connecti
 
 void apply_settings(const std::vector<service_setting>& settings, service_definition& definition) {
   if (is_keeper(definition)) return;
+  const std::pair own_bounds{definition.options.min_workers, definition.options.max_workers};
   for (const auto& setting : settings) {
     if (setting.service != definition.name) continue;
     if (const auto problem = apply_setting(setting, definition.options)) {
@@ -103,6 +110,8 @@ void apply_settings(const std::vector<service_setting>& settings, service_defini
                                   setting.key + ": " + *problem);
     }
   }
+  // The `pool_registry` applies these two keys, so that a reload can return to the program's bounds.
+  std::tie(definition.options.min_workers, definition.options.max_workers) = own_bounds;
 }
 
 // It must be there already, so fallbacks cannot form a circle.

@@ -27,6 +27,14 @@ std::string_view obstacle_in(const worker_counts& at_start, const worker_counts&
   return is_removed ? "give a number to change it while the node runs" : "";
 }
 
+void report_counts(const std::vector<std::string>& changes, const std::string& obstacle,
+                   bool is_running, reload_report& report) {
+  const std::string remark =
+      !is_running && obstacle.empty() ? "no such service runs yet" : obstacle;
+  std::vector<std::string>& lines = obstacle.empty() ? report.changed : report.needs_restart;
+  for (const std::string& line : changes) lines.push_back(with_remark(line, remark));
+}
+
 }  // namespace
 
 void pool_registry::add(entry added, const module_parts& node) {
@@ -36,11 +44,15 @@ void pool_registry::add(entry added, const module_parts& node) {
   forget_ended();
   const auto reloaded = reloaded_.find(added.service);
   const worker_counts counts = reloaded == reloaded_.end() ? *at_start : reloaded->second;
-  if (const auto pool = added.pool.lock()) {
-    pool->configure(counts);
-  } else if (at_start->max_workers > 0) {
+  const auto pool = added.pool.lock();
+  const result<worker_counts> in_force = override_counts(added.own, pool ? counts : *at_start);
+  if (!in_force)
+    throw std::invalid_argument(concat({"services.", added.service, ": ", in_force.error().text}));
+  if (pool) {
+    pool->configure(*in_force);
+  } else if (in_force->max_workers > 0) {
     throw std::invalid_argument(
-        concat({"services.", added.service, ".max_workers: ", added.obstacle, "; remove the key"}));
+        concat({"services.", added.service, ".max_workers: ", added.obstacle, "; remove it"}));
   } else {
     for (const std::string& line : describe_changes(added.service, *at_start, counts))
       node.log.warn("restart_needed",
@@ -71,20 +83,21 @@ void pool_registry::resize_service(const std::string& service, const worker_coun
   worker_counts& current = reloaded_.try_emplace(service, at_start).first->second;
   if (current == wanted) return;
   std::string obstacle(obstacle_in(at_start, wanted));
-  std::vector<std::shared_ptr<worker_pool>> pools;
+  std::vector<std::pair<std::shared_ptr<worker_pool>, worker_counts>> pools;
   for (const entry& listed : entries_) {
     if (listed.service != service) continue;
     if (!listed.obstacle.empty()) obstacle = with_advice(listed.obstacle, wanted);
-    if (auto pool = listed.pool.lock()) pools.push_back(std::move(pool));
+    const result<worker_counts> counts = override_counts(listed.own, wanted);
+    if (!counts) {
+      obstacle = concat({counts.error().text, ", or the next start fails"});
+    } else if (auto pool = listed.pool.lock()) {
+      pools.emplace_back(std::move(pool), *counts);
+    }
   }
-  const std::string remark =
-      pools.empty() && obstacle.empty() ? "no such service runs yet" : obstacle;
-  std::vector<std::string>& lines = obstacle.empty() ? report.changed : report.needs_restart;
-  for (const std::string& line : describe_changes(service, current, wanted))
-    lines.push_back(with_remark(line, remark));
+  report_counts(describe_changes(service, current, wanted), obstacle, !pools.empty(), report);
   if (!obstacle.empty()) return;
   current = wanted;
-  for (const auto& pool : pools) pool->configure(wanted);
+  for (const auto& [pool, counts] : pools) pool->configure(counts);
 }
 
 void pool_registry::forget_ended() {

@@ -21,9 +21,10 @@ class pool_registry {
     std::weak_ptr<const void> lifetime;
     std::weak_ptr<worker_pool> pool;
     std::string_view obstacle;  // why it has no pool, or empty
+    worker_counts own;          // for the keys that are not set
   };
 
-  /// Configures the pool. Throws std::invalid_argument if the keys of the service are not allowed.
+  /// Configures the pool. Throws std::invalid_argument if the numbers of the service are not allowed.
   void add(entry added, const module_parts& node);
   /// See `worker_resizer`.
   void resize(const std::vector<service_setting>& at_start,

@@ -183,13 +183,6 @@ std::optional<error> service_module::order_breaker(std::string_view dependency,
 }
 
 std::unique_ptr<node_module> make_service_module(const node_context& node) {
-  // Each reload would reject such bounds. A flag or the program may add `max_workers` after the files are loaded.
-  const std::vector<service_setting>& settings = node.parts.settings.services;
-  for (const service_setting& setting : settings) {
-    if (setting.key != "min_workers") continue;
-    if (const auto counts = worker_counts_of(settings, setting.service); !counts)
-      throw std::runtime_error(counts.error().text);
-  }
   return std::make_unique<service_module>(node);
 }
 

@@ -13,7 +13,7 @@ namespace troupe::detail {
 
 void worker_pool::configure(const worker_counts& counts) {
   std::unique_lock hold(lock_);
-  const std::uint32_t workers = counts.workers > 0 ? counts.workers : deps_.default_workers;
+  const std::uint32_t workers = counts.workers;
   const std::uint32_t max_workers = counts.max_workers > 0 ? counts.max_workers : workers;
   const std::uint32_t min_workers =
       counts.min_workers > 0 ? counts.min_workers : std::min(workers, max_workers);
@@ -100,7 +100,7 @@ void worker_pool::step(routing::job_router& router) {
                                           {"to", std::to_string(wanted)}});
       present < wanted ? grow(wanted - present, routed) : shrink(present - wanted, routed, now);
     }
-    for (auto& [number, member] : workers_) advance(member, routed, now);
+    for (auto& [number, member] : workers_) advance(member, routed);
     publish_capacity();
   }
   router.continue_sending(now);  // It may call callbacks of the program.
@@ -139,15 +139,14 @@ void worker_pool::shrink(std::size_t surplus, const routing::worker_set& routed,
     workers_.at(number).state = phase::draining;
 }
 
-void worker_pool::advance(worker& member, routing::worker_set& routed, time_point now) {
+void worker_pool::advance(worker& member, routing::worker_set& routed) {
   if (member.state == phase::starting && deps_.starts->has_started(path_of(member))) {
     set_cordoned(member, false, routed);
     member.state = phase::serving;
   }
   if (member.state != phase::draining) return;
   set_cordoned(member, true, routed);
-  if (routed.has_jobs(path_of(member)) || deps_.calls->has_unlisted_call(path_of(member), now))
-    return;
+  if (routed.has_jobs(path_of(member))) return;
   member.state = phase::stopping;
   // After an error, the worker ends with its supervisor.
   post_order(

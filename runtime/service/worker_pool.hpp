@@ -31,7 +31,6 @@ class worker_pool : public std::enable_shared_from_this<worker_pool> {
   using child_factory = std::function<supervision::supervised_child(const std::string& id)>;
 
   struct dependencies {
-    std::uint32_t default_workers = 1;  // while no key is set
     std::uint64_t requests_per_worker = 1;
     std::shared_ptr<service_host> host;
     std::shared_ptr<dispatcher> calls;
@@ -46,7 +45,7 @@ class worker_pool : public std::enable_shared_from_this<worker_pool> {
     return "worker-" + std::to_string(number);
   }
 
-  /// To be called first, and at each change of the keys.
+  /// To be called first, and at each change of the keys, with the result of `override_counts`.
   void configure(const worker_counts& counts);
   [[nodiscard]] std::uint32_t target() const;
   /// Takes over the first workers, and returns the spawn function of their supervisor. To be called once.
@@ -75,7 +74,7 @@ class worker_pool : public std::enable_shared_from_this<worker_pool> {
   // These need the lock.
   void grow(std::size_t missing, routing::worker_set& routed);
   void shrink(std::size_t surplus, const routing::worker_set& routed, time_point now);
-  void advance(worker& member, routing::worker_set& routed, time_point now);
+  void advance(worker& member, routing::worker_set& routed);
   void set_cordoned(const worker& member, bool is_cordoned, routing::worker_set& routed) const;
   void forget_gone();
   void publish_capacity() const;

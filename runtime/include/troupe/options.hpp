@@ -30,11 +30,14 @@ struct node_section {
   std::string name = "troupe";
   std::uint32_t scheduler_threads = 1;  // CAF pool: 1 when embedded, 2 or more for a server
   std::uint32_t max_throughput = 5;     // messages an actor may handle before it yields its thread
-  // How long a stop waits for running requests.
+  // How long a stop waits for running requests; see also `extends_drain`.
   std::chrono::nanoseconds drain_time = std::chrono::seconds(2);
   // How long the supervision tree may take to end. Actors that have not ended are left behind.
   std::chrono::nanoseconds stop_time = std::chrono::seconds(10);
   std::uint64_t seed = 1;  // root of all random numbers of the runtime
+  // While `drain_time` has its default, a stop lets calls of services run until their deadlines, for up to 25 s.
+  // Not a key: `load_options` clears it if `node.drain_time` is set. Simulated nodes ignore it.
+  bool extends_drain = true;
 };
 
 struct log_section {
@@ -75,6 +78,8 @@ struct http_section {
   std::string client_header;  // header in which a trusted proxy names the client
   bool writes_need_operator = false;  // whether viewers and callers without a token store nothing
   std::string ofrep_origins = {};     // web sites that may use /ofrep, with commas between them
+  // Threads that serve the connections. 0: one for every four `node.scheduler_threads`, from 1 to 16.
+  std::uint32_t event_loops = 0;
 };
 
 struct discovery_section {

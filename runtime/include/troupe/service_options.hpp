@@ -51,6 +51,9 @@ struct service_restarts {
   std::uint32_t max_restarts = 1000;
   duration period = std::chrono::seconds(10);
   duration pause{0};  // before the first restart of a worker; it doubles with each further one
+  // A worker that is not `isolated` and is still ejected after a pause finishes its open requests and is restarted,
+  // so it loses its members. The pause is 1 s, and doubles with each such restart in a row, up to 30 s.
+  bool when_ejected = false;
 };
 
 /// Rejects calls with `rate_limited`. Rates are in calls per second; 0 means no limit. A burst is the
@@ -189,6 +192,10 @@ struct service_options {
   bool isolated = false;
   service_isolation isolation = {};
   service_batch batch = {};
+  // With `max_workers`, the number of workers begins at `workers` and follows the load between these bounds, which
+  // are at most 10,000. Keyed services, singletons and `direct` services can have none.
+  std::uint32_t min_workers = 0;  // 0: `workers`
+  std::uint32_t max_workers = 0;  // 0: the number is fixed
 };
 
 }  // namespace troupe

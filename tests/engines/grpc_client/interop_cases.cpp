@@ -199,7 +199,9 @@ TEST_P(grpc_go, any_call_waits_for_a_third_connection_and_the_node_ends_with_a_c
   EXPECT_TRUE(client.call(order("reject two connections"), 1min));
   EXPECT_TRUE(unary().call({}, 1min));
   {
-    node ending(settings());
+    options brief = settings();
+    brief.node.drain_time = 100ms;
+    node ending(brief);
     begin(add_grpc_client<outgoing, incoming>(ending, "open", "grpc.testing.TestService/UnaryCall",
                                               {.server = server()}),
           order("hang"));

@@ -66,6 +66,13 @@ TEST_F(config_loading, without_files_the_built_in_values_are_used) {
   EXPECT_EQ(loaded.values.config_folder, "");
 }
 
+TEST_F(config_loading, a_drain_time_of_the_user_holds_even_if_it_equals_the_default) {
+  write("default.yaml", "node:\n  drain_time: 2s\n");
+  EXPECT_TRUE(load().values.node.extends_drain);
+  request_.user_file = write("shop.yaml", "node:\n  drain_time: 2s\n");
+  EXPECT_FALSE(load().values.node.extends_drain);
+}
+
 TEST_F(config_loading, each_source_overrides_the_earlier_ones) {
   EXPECT_EQ(origin(load(), "http.port"), "default.yaml:2");
   EXPECT_EQ(load().values.config_folder, folder_.string());

@@ -8,6 +8,7 @@ namespace troupe::test {
 inline options quiet() {
   options settings;
   settings.log.level = "off";
+  settings.node.extends_drain = false;  // Tests leave calls open that have `long_time`.
   return settings;
 }
 

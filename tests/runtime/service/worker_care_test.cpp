@@ -106,18 +106,22 @@ TEST(a_reload, gives_no_call_to_a_thread_that_is_still_in_its_constructor) {
   may_end.set(true);
 }
 
-TEST(an_extended_drain, lets_a_call_run_until_its_deadline) {
-  options settings = quiet();
-  settings.node.drain_time = 0s;
+TEST(a_drain, is_not_extended_if_its_time_was_chosen) {
+  EXPECT_FALSE(detail::call_drain::is_extended({.drain_time = 2001ms}));
+  EXPECT_FALSE(detail::call_drain::is_extended({.extends_drain = false}));
+}
+
+TEST(a_drain, lets_a_call_run_until_its_deadline_by_default) {
+  options settings;
+  settings.log.level = "off";
   std::promise<errc> outcome;
   node running(settings);
   const auto mute = running.add_function(
       "mute",
       [held = std::vector<troupe::reply<int>>()](
           const int&, const troupe::reply<int>& respond) mutable { held.push_back(respond); });
-  mute.call(1, 200ms,
+  mute.call(1, settings.node.drain_time + 300ms,
             [&](const result<int>& response) { outcome.set_value(response.error().code); });
-  detail::core_of(running).find_module<detail::call_drain>().extend_drain();
   running.stop();
   EXPECT_EQ(outcome.get_future().get(), errc::deadline_exceeded);
 }

@@ -125,19 +125,6 @@ TEST_F(a_worker_pool, loses_and_repeats_no_call_of_a_batch) {
   EXPECT_GT(max_size, 1U);
 }
 
-TEST_F(a_worker_pool, sees_the_unlisted_call_of_a_quick_worker_and_cordons_off_the_next) {
-  const std::string path = "services/a/workers/worker-1";
-  const auto target = services_.add_function("a", [&](const int& nanoseconds) {
-    return calls()->has_unlisted_call(path, now() + nanoseconds * 1ns) ? 1 : 0;
-  });
-  for (int count = 0; count < 40; ++count) send(target, 0);
-  EXPECT_EQ(*send(target, 1'000'000'000, 1s), "1");
-  EXPECT_EQ(*send(target, 1'000'000'001, 1s), "0");
-  EXPECT_FALSE(calls()->has_unlisted_call(path, now()));
-  calls()->set_cordoned(path, true);
-  EXPECT_EQ(*send(target, 0), "0");
-}
-
 TEST_F(a_worker_pool, reports_only_workers_that_get_calls_as_room) {
   const auto target = add_holding("a", {.concurrent = 1});
   reload_report report;
@@ -282,20 +269,30 @@ TEST_F(a_worker_pool, does_not_grow_for_calls_that_only_wait_in_free_slots) {
 }
 
 TEST_F(a_worker_pool, rejects_bounds_that_cannot_hold) {
-  at_start_ = {{"a", "min_workers", "3", "shop.yaml:4"},
-               {"a", "max_workers", "2"},
-               {"b", "max_workers", "2"}};
+  at_start_ = {{"a", "min_workers", "3"}, {"a", "max_workers", "2"}, {"b", "max_workers", "2"}};
   EXPECT_EQ(thrown_by<std::invalid_argument>([&] { add_holding("a"); }),
-            "shop.yaml:4: services.a.min_workers: set max_workers to at least 3");
+            "services.a: min_workers needs a max_workers of at least 3");
   EXPECT_EQ(thrown_by<std::invalid_argument>([&] { add_holding("b", {.direct = true}); }),
-            "services.b.max_workers: a direct service has exactly one worker; remove the key");
+            "services.b.max_workers: a direct service has exactly one worker; remove it");
+  EXPECT_EQ(thrown_by<std::invalid_argument>([&] { add_holding("c", {.min_workers = 1}); }),
+            "services.c: min_workers needs a max_workers of at least 1");
+  EXPECT_THROW(add_holding("d", {.direct = true, .max_workers = 2}), std::invalid_argument);
+  EXPECT_THROW(add_holding("e", {.max_workers = 10'001}), std::invalid_argument);
+  EXPECT_NO_THROW(add_holding("f", {.max_workers = 10'000}));
 }
 
-TEST(worker_bounds, are_checked_at_the_start_also_for_a_service_that_does_not_run) {
-  options settings = quiet();
-  settings.services = {{"a", "min_workers", "2", "shop.yaml:4"}};
-  EXPECT_EQ(thrown_by<std::runtime_error>([&] { const troupe::node started(settings); }),
-            "shop.yaml:4: services.a.min_workers: set max_workers to at least 2");
+TEST_F(a_worker_pool, has_the_bounds_of_the_program_where_no_key_overrides_them) {
+  at_start_ = {{"a", "min_workers", "2"}};
+  add_holding("a", {.min_workers = 3, .max_workers = 4});
+  EXPECT_EQ(workers(), "12");
+  EXPECT_EQ(reload({{"a", "min_workers", "5"}}).needs_restart,
+            texts{"services.a.min_workers: 2 -> 5 (min_workers needs a max_workers of at least 5, "
+                  "or the next start fails)"});
+  EXPECT_EQ(workers(), "12");
+  reload({});
+  EXPECT_EQ(workers(), "123");
+  reload({{"a", "min_workers", "4"}});
+  EXPECT_EQ(workers(), "1234");
 }
 
 TEST(dropped_spares, are_refilled_once_when_the_worker_that_cannot_start_is_gone) {
