@@ -4,6 +4,8 @@
 
 #include <chrono>
 #include <cstdint>
+#include <memory>
+#include <mutex>
 #include <string>
 #include <utility>
 #include <vector>
@@ -22,6 +24,7 @@ struct request_summary {
 
 /// Writes one line for each request. Of the successful ones it writes only `max_per_second`,
 /// and the next line says how many were skipped. Errors and privileged requests are always written.
+/// Copies share the rate. Thread-safe.
 class access_log {
  public:
   explicit access_log(logger log) : log_(std::move(log)) {}
@@ -30,7 +33,10 @@ class access_log {
              std::uint32_t max_per_second, time_point now) {
     const auto level = status < 400 ? log_level::info : log_level::warn;
     if (!log_.wants(level)) return;
+    std::unique_lock hold(rate_->lock);
     if (status < 400 && !request.is_privileged && !take_sample(max_per_second, now)) return;
+    const std::uint64_t skipped = std::exchange(rate_->skipped, 0);
+    hold.unlock();
     const auto microseconds = std::chrono::duration_cast<std::chrono::microseconds>(elapsed);
     std::vector<log_field> fields{{"method", request.method},
                                   {"path", request.path},
@@ -38,25 +44,30 @@ class access_log {
                                   {"duration_us", std::to_string(microseconds.count())},
                                   {"client", request.client}};
     if (!request.user.empty()) fields.push_back({"user", request.user});
-    if (skipped_ > 0) fields.push_back({"skipped", std::to_string(std::exchange(skipped_, 0))});
+    if (skipped > 0) fields.push_back({"skipped", std::to_string(skipped)});
     log_.write(level, "http_request", fields, request.ids);
   }
 
  private:
+  struct rate {
+    std::mutex lock;  // because all event loops write
+    time_point second_end = time_point::min();
+    std::uint64_t written = 0;  // in the current second
+    std::uint64_t skipped = 0;  // since the last line
+  };
+
   bool take_sample(std::uint32_t max_per_second, time_point now) {
-    if (now >= second_end_) {
-      second_end_ = now + std::chrono::seconds(1);
-      written_ = 0;
+    if (now >= rate_->second_end) {
+      rate_->second_end = now + std::chrono::seconds(1);
+      rate_->written = 0;
     }
-    const bool has_room = written_ < max_per_second;
-    ++(has_room ? written_ : skipped_);
+    const bool has_room = rate_->written < max_per_second;
+    ++(has_room ? rate_->written : rate_->skipped);
     return has_room;
   }
 
   logger log_;
-  time_point second_end_ = time_point::min();
-  std::uint64_t written_ = 0;  // in the current second
-  std::uint64_t skipped_ = 0;  // since the last line
+  std::shared_ptr<rate> rate_ = std::make_shared<rate>();
 };
 
 }  // namespace troupe::http

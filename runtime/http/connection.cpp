@@ -183,8 +183,8 @@ void connection::dispatch(time_point now) {
   request_->client = client_of(summary());
   held_bytes_ = reader_.request().body.size();
   const auto limits = limits_of(route->executor, server_.settings);
-  if (const auto problem =
-          server_.slots[route->executor].acquire(request_->client, held_bytes_, limits)) {
+  if (const auto problem = server_.group->acquire(
+          server_.loop, {route->executor, request_->client, held_bytes_}, limits)) {
     if (route->on_overload) route->on_overload();
     return respond(error_response(problem), now);
   }
@@ -274,7 +274,8 @@ void connection::respond(const http_response& response, time_point now) {
 // Every request ends here.
 void connection::record(int status, time_point now) {
   if (phase_ == phase::handling)
-    server_.slots[request_->route->executor].release(request_->client, held_bytes_);
+    server_.group->release(server_.loop,
+                           {request_->route->executor, request_->client, held_bytes_});
   const auto elapsed = now - request_->began;
   server_.metrics.count_response(request_->route.get(), status, elapsed);
   server_.log.write(summary(), status, elapsed, server_.settings.access_log_rate, now);

@@ -47,6 +47,11 @@ void connection_table::remove(connection_id id) {
   deadlines_.erase({time_point{}, id});
 }
 
+std::size_t connection_table::connections_of(const std::string& address) const {
+  const auto found = addresses_.find(address);
+  return found == addresses_.end() ? 0 : found->second.connections;
+}
+
 std::optional<connection_id> connection_table::overdue(time_point now) const {
   if (deadlines_.empty() || deadlines_.begin()->first > now) return std::nullopt;
   return deadlines_.begin()->second;
@@ -55,8 +60,10 @@ std::optional<connection_id> connection_table::overdue(time_point now) const {
 std::optional<connection_id> connection_table::excess_connection(const std::string& address,
                                                                  std::size_t max_per_address,
                                                                  std::size_t max_total) const {
-  const auto& [connections, waiting] = addresses_.at(address);
-  if (connections > max_per_address && !waiting.empty()) return waiting.begin()->second;
+  if (connections_of(address) > max_per_address) {
+    const by_time& waiting = addresses_.at(address).waiting;
+    if (!waiting.empty()) return waiting.begin()->second;
+  }
   if (entries_.size() > max_total && !waiting_.empty()) return waiting_.begin()->second;
   return std::nullopt;
 }

@@ -35,6 +35,9 @@ class connection_table {
   void remove(connection_id id);
 
   [[nodiscard]] std::uint64_t bytes() const noexcept { return bytes_; }
+  [[nodiscard]] std::size_t size() const noexcept { return entries_.size(); }
+  [[nodiscard]] std::size_t connections_of(const std::string& address) const;
+  [[nodiscard]] const usage& usage_of(connection_id id) const { return entries_.at(id).used; }
 
   /// The connection whose deadline came first, if one has come.
   [[nodiscard]] std::optional<connection_id> overdue(time_point now) const;

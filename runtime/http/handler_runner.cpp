@@ -17,10 +17,10 @@
 
 namespace troupe::http {
 
-/// The threads of all executors. Thread-safe.
+/// The threads of all executors, as one event loop uses them. Thread-safe.
 class handler_runner::executors : public std::enable_shared_from_this<executors> {
  public:
-  executors(std::uint32_t work_threads, loop_poster post_to_loop)
+  executors(std::uint32_t work_threads, loop_poster post_to_loop, const executors* sibling)
       : post_elsewhere_([post = std::move(post_to_loop)](http_executor, thread_pool::task work) {
           post(std::move(work));
         }),
@@ -29,7 +29,10 @@ class handler_runner::executors : public std::enable_shared_from_this<executors>
                    {http_executor::status, 2},
                    {http_executor::control, 2},
                    {http_executor::work, work_threads}},
-        max_deferred_(64) {}
+        shared_(sibling != nullptr ? sibling->shared_ : std::make_shared<shared_part>()),
+        max_deferred_(64) {
+    if (sibling != nullptr) shared_->has_several_loops = true;
+  }
 
   explicit executors(task_poster post) : post_elsewhere_(std::move(post)) {}
 
@@ -38,8 +41,8 @@ class handler_runner::executors : public std::enable_shared_from_this<executors>
   void start(http_executor executor) {
     const auto threads = unstarted_.find(executor);
     if (threads == unstarted_.end()) return;
-    const std::unique_lock hold(lock_);
-    if (!has_stopped_) pools_.try_emplace(executor, threads->second);
+    const std::unique_lock hold(shared_->lock);
+    if (!shared_->has_stopped) shared_->pools.try_emplace(executor, threads->second);
     unstarted_.erase(threads);
   }
 
@@ -47,10 +50,10 @@ class handler_runner::executors : public std::enable_shared_from_this<executors>
   void post(http_executor executor, thread_pool::task&& work,
             std::optional<std::stop_token> stop = {}) {
     std::vector<thread_pool::task> abandoned;  // they end after the lock is released
-    const std::shared_lock hold(lock_);
-    if (has_stopped_) return;
-    const auto pool = pools_.find(executor);
-    if (pool == pools_.end()) return post_elsewhere_(executor, std::move(work));
+    const std::shared_lock hold(shared_->lock);
+    if (shared_->has_stopped) return;
+    const auto pool = shared_->pools.find(executor);
+    if (pool == shared_->pools.end()) return post_elsewhere_(executor, std::move(work));
     abandoned = pool->second.post({std::move(work), std::move(stop)});
   }
 
@@ -74,7 +77,7 @@ class handler_runner::executors : public std::enable_shared_from_this<executors>
 
   /// The event loop runs the task at its next `run_deferred`. It is woken only if too many wait.
   void defer(thread_pool::task work) {
-    if (has_stopped_) return;
+    if (shared_->has_stopped) return;
     std::unique_lock hold(deferred_lock_);
     deferred_.push_back(std::move(work));
     if (deferred_.size() <= max_deferred_) return;
@@ -89,18 +92,33 @@ class handler_runner::executors : public std::enable_shared_from_this<executors>
     for (const thread_pool::task& work : tasks) work();
   }
 
+  /// Handlers of `http_executor::event_loop` may rely on running one at a time, however many loops there are.
+  [[nodiscard]] std::unique_lock<std::mutex> take_turn(http_executor executor) {
+    if (executor != http_executor::event_loop || !shared_->has_several_loops) return {};
+    return std::unique_lock(shared_->turn_lock);
+  }
+
   void stop() {
     decltype(batches_) dropped;  // Their tasks own this object.
     // The pools end after the lock is released, because their tasks may call `post`.
     std::map<http_executor, thread_pool> ending;
-    const std::unique_lock hold(lock_);
-    ending.swap(pools_);
-    has_stopped_ = true;
+    const std::unique_lock hold(shared_->lock);
+    ending.swap(shared_->pools);
+    shared_->has_stopped = true;
     const std::lock_guard hold_batches(batch_lock_);
     dropped.swap(batches_);
   }
 
  private:
+  /// What all event loops of a server have in common.
+  struct shared_part {
+    std::shared_mutex lock;
+    std::atomic<bool> has_stopped = false;
+    std::map<http_executor, thread_pool> pools;
+    bool has_several_loops = false;  // is set before any loop runs
+    std::mutex turn_lock;
+  };
+
   struct batch {
     std::deque<thread_pool::queued_task> waiting;
     std::weak_ptr<const void> carrier;  // It expires if the task is lost for lack of memory.
@@ -116,11 +134,9 @@ class handler_runner::executors : public std::enable_shared_from_this<executors>
 
   std::mutex batch_lock_;  // because the event loop fills a batch that a handler's thread takes
   std::map<const http_route*, batch> batches_;  // that have not begun
-  std::shared_mutex lock_;
-  std::atomic<bool> has_stopped_ = false;
   task_poster post_elsewhere_;  // for executors without a pool
   std::map<http_executor, std::uint32_t> unstarted_;  // the numbers of their threads
-  std::map<http_executor, thread_pool> pools_;
+  const std::shared_ptr<shared_part> shared_ = std::make_shared<shared_part>();
   std::mutex deferred_lock_;  // because any thread adds the tasks that the event loop takes
   std::vector<thread_pool::task> deferred_;
   const std::size_t max_deferred_ = 0;
@@ -201,6 +217,7 @@ class handler_runner::exchange final : public detail::http_exchange,
   void guard(const Work& work) {
     unless_memory_is_out([&] {
       try {
+        const auto turn = executors_->take_turn(route_->executor);
         work();
       } catch (const std::bad_alloc&) {
         log_.error("http_out_of_memory", {{"path", route_->path}}, ids_);
@@ -250,8 +267,11 @@ class handler_runner::exchange final : public detail::http_exchange,
   std::atomic<bool> is_delivered_ = false;
 };
 
-handler_runner::handler_runner(std::uint32_t work_threads, loop_poster post_to_loop, logger log)
-    : executors_(std::make_shared<executors>(work_threads, std::move(post_to_loop))),
+handler_runner::handler_runner(std::uint32_t work_threads, loop_poster post_to_loop, logger log,
+                               const handler_runner* sibling)
+    : executors_(
+          std::make_shared<executors>(work_threads, std::move(post_to_loop),
+                                      sibling != nullptr ? sibling->executors_.get() : nullptr)),
       log_(std::move(log)) {}
 
 handler_runner::handler_runner(task_poster post, logger log)

@@ -10,7 +10,8 @@
 
 namespace troupe::http {
 
-/// The metrics of the HTTP server. `define` is thread-safe; the rest is for the event loop.
+/// The metrics of the HTTP server. `define` is thread-safe; the rest is for one event loop.
+/// Each loop has a copy, and all copies count in the same series.
 class http_metrics {
  public:
   explicit http_metrics(telemetry::metrics& metrics)

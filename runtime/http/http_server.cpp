@@ -9,11 +9,13 @@
 
 #include <poll.h>
 
+#include <algorithm>
 #include <future>
 #include <new>
 #include <thread>
 #include <unordered_map>
 #include <utility>
+#include <vector>
 
 #include "runtime/http/client_socket.hpp"
 #include "runtime/http/handler_runner.hpp"
@@ -25,43 +27,68 @@ namespace asio = boost::asio;
 
 namespace {
 
+class event_loop;
+
+/// The event loops of a server, and what they share. The first one accepts all connections.
+struct loop_set {
+  loop_set(std::size_t count, const logger& sink);
+  ~loop_set();  // ends all threads first, because the loops post to each other
+
+  std::shared_ptr<loop_group> group;
+  access_log log;
+  // Each task on its way to another loop has a copy, so this counts them even if one is lost.
+  std::shared_ptr<const bool> in_transit = std::make_shared<bool>();
+  std::vector<std::unique_ptr<event_loop>> loops;
+};
+
 class event_loop final : public server_io {
  public:
   using clock = std::chrono::steady_clock;
 
-  event_loop(const server_config& config, const http_server::dependencies& deps)
+  /// The caller appends it to `all`.
+  event_loop(const server_config& config, const http_server::dependencies& deps,
+             const loop_set& all)
       : deps_(deps),
+        all_(all),
+        metrics_(deps.metrics),
         tls_(config.tls),
         state_({.io = *this,
                 .routes = deps.routes,
-                .metrics = deps.metrics,
-                .log = access_log(deps.log),
+                .metrics = metrics_,
+                .log = all.log,
                 .assign_ids = deps.assign_ids,
                 .settings = config.settings,
                 .access = {config.settings, config.tokens},
-                .traces = deps.traces}),
+                .traces = deps.traces,
+                .group = all.group,
+                .loop = all.loops.size(),
+                .post_to_loop = std::bind_front(&event_loop::post_to_loop, this)}),
         handlers_(
             config.settings.threads, [this](auto task) { asio::post(context_, std::move(task)); },
-            deps.log) {}
+            deps.log, all.loops.empty() ? nullptr : &all.loops.front()->handlers_) {}
 
-  ~event_loop() override { context_.stop(); }
   event_loop(const event_loop&) = delete;
   event_loop& operator=(const event_loop&) = delete;
 
-  /// Throws boost::system::system_error if the address cannot be used.
-  void listen(const std::string& address, std::uint16_t port) {
+  /// Returns the port. Throws boost::system::system_error if the address cannot be used.
+  std::uint16_t listen(const std::string& address, std::uint16_t port) {
     const asio::ip::tcp::endpoint endpoint(asio::ip::make_address(address), port);
     listener_ = asio::ip::tcp::acceptor(context_, endpoint);
     close_on_exec(listener_.native_handle());
     listener_.set_option(asio::ip::tcp::no_delay(true));  // accepted sockets inherit it
     listener_.non_blocking(true);
-    port_ = listener_.local_endpoint().port();
     wait_for_clients();
-    tick();
+    return listener_.local_endpoint().port();
+  }
+
+  void start() {
     thread_ = std::jthread([this] { run(); });
   }
 
-  [[nodiscard]] std::uint16_t port() const noexcept { return port_; }
+  void join() {
+    context_.stop();
+    if (thread_.joinable()) thread_.join();
+  }
 
   void configure(const server_config& config) {
     call([&] {
@@ -70,20 +97,27 @@ class event_loop final : public server_io {
     });
   }
 
-  void drain(time_point until) {
+  void drain() {
     call([this] { state_.drain(); });
-    wait_until([this] { return state_.open_work() == 0; }, until);
   }
 
-  void stop(duration timeout) {
-    const auto has_ended = [this] { return state_.connections() == 0; };
+  void stop() {
     call([this] {
       listener_.close();
       state_.stop(clock::now());
     });
-    wait_until(has_ended, clock::now() + timeout);
+  }
+
+  void abandon_handlers() {
     call([this] { state_.abandon_handlers(clock::now()); });
-    wait_until(has_ended, clock::now() + connection::linger_time);
+  }
+
+  void wait_for_responses(time_point until) {
+    wait_until([this] { return state_.open_work() == 0; }, until);
+  }
+
+  void wait_for_disconnects(time_point until) {
+    wait_until([this] { return state_.connections() == 0; }, until);
   }
 
  private:
@@ -92,6 +126,8 @@ class event_loop final : public server_io {
   // After this many new or overdue connections, the others get their turn.
   static constexpr int batch_size = 16;
   static constexpr duration batch_pause = std::chrono::milliseconds(2);
+  // A task in transit may stand for a connection above the limits. With this many, none is accepted.
+  static constexpr long max_in_transit = 64;
 
   void receive(connection_id id) override { sockets_.at(id)->receive(); }
   void send(connection_id id, std::string bytes) override {
@@ -109,6 +145,13 @@ class event_loop final : public server_io {
     handlers_.run(route, std::move(request), {responded, expire_at});
   }
 
+  void post_to_loop(std::size_t index, loop_task task) {
+    event_loop& target = *all_.loops[index];
+    asio::post(target.context_, [&target, task = std::move(task), counted = all_.in_transit] {
+      task(target.state_, clock::now());
+    });
+  }
+
   // A child process that inherited a socket would keep it open after the server has closed it.
   static void close_on_exec(int descriptor) { ::fcntl(descriptor, F_SETFD, FD_CLOEXEC); }
 
@@ -123,7 +166,10 @@ class event_loop final : public server_io {
   void accept_clients() {
     if (!listener_.is_open()) return;
     for (int count = 0; count < batch_size; ++count) {
-      tcp_socket socket(context_);
+      is_backlogged_ = all_.in_transit.use_count() > max_in_transit;
+      if (is_backlogged_) return tick_after(batch_pause);
+      event_loop& target = *all_.loops[next_loop_];
+      tcp_socket socket(target.context_);
       asio::ip::tcp::endpoint peer;
       boost::system::error_code failure;
       listener_.accept(socket, peer, failure);
@@ -136,14 +182,28 @@ class event_loop final : public server_io {
         return;
       }
       close_on_exec(socket.native_handle());
-      const auto id = ++last_id_;
-      sockets_[id] = std::make_shared<client_socket>(
-          std::move(socket), client_socket::dependencies{
-                                 .id = id, .state = state_, .metrics = deps_.metrics, .tls = tls_});
-      state_.accepted(id, peer.address().to_string(), clock::now());
-      if (!is_ticking_) tick_after(tick_period);
+      next_loop_ = (next_loop_ + 1) % all_.loops.size();
+      hand_over(target, std::move(socket), peer.address());
     }
     wait_for_clients();
+  }
+
+  void hand_over(event_loop& target, tcp_socket socket, const asio::ip::address& peer) {
+    const time_point now = clock::now();
+    if (&target == this) return serve(std::move(socket), peer, now);
+    asio::post(target.context_, [&target, socket = std::move(socket), peer, now,
+                                 counted = all_.in_transit]() mutable {
+      target.serve(std::move(socket), peer, now);
+    });
+  }
+
+  void serve(tcp_socket socket, const asio::ip::address& peer, time_point accepted) {
+    const auto id = ++last_id_;
+    sockets_[id] = std::make_shared<client_socket>(
+        std::move(socket),
+        client_socket::dependencies{.id = id, .state = state_, .metrics = metrics_, .tls = tls_});
+    state_.accepted(id, peer.to_string(), accepted);
+    if (!is_ticking_) tick_after(tick_period);
   }
 
   void tick() {
@@ -152,8 +212,10 @@ class event_loop final : public server_io {
     while (expired < batch_size && state_.expire_next(clock::now())) ++expired;
     if (!is_waiting_for_clients_) accept_clients();
     // Without connections, nothing can expire.
-    is_ticking_ = state_.connections() > 0 || !is_waiting_for_clients_ || waiter_.ended;
-    if (is_ticking_) tick_after(expired == batch_size ? batch_pause : tick_period);
+    is_ticking_ = state_.connections() > 0 || (listener_.is_open() && !is_waiting_for_clients_) ||
+                  waiter_.ended;
+    if (is_ticking_)
+      tick_after(expired == batch_size || is_backlogged_ ? batch_pause : tick_period);
   }
 
   void tick_after(duration pause) {
@@ -179,7 +241,7 @@ class event_loop final : public server_io {
     ended->get_future().wait();
   }
 
-  // Without memory, all connections give way. Their clients try again, and the process lives on.
+  // Without memory, all its connections give way. Their clients try again, and the process lives on.
   void run() {
     for (bool has_failed = false; !context_.stopped(); has_failed = true) {
       try {
@@ -197,7 +259,10 @@ class event_loop final : public server_io {
 
   // The exception may have ended the chain of ticks, or that of accepting.
   void start_again() {
-    deps_.log.error("http_out_of_memory", {{"consequence", "all connections were closed"}});
+    const char* consequence = all_.loops.size() == 1
+                                  ? "all connections were closed"
+                                  : "the connections of one event loop were closed";
+    deps_.log.error("http_out_of_memory", {{"consequence", consequence}});
     tick();
   }
 
@@ -216,6 +281,8 @@ class event_loop final : public server_io {
   };
 
   const http_server::dependencies deps_;
+  const loop_set& all_;
+  http_metrics metrics_;
   asio::io_context context_{1};
   // Without it, the loop would end when the port is closed and no timer runs.
   asio::executor_work_guard<asio::io_context::executor_type> keeps_running_{context_.get_executor()};
@@ -224,34 +291,54 @@ class event_loop final : public server_io {
   std::shared_ptr<asio::ssl::context> tls_;
   std::unordered_map<connection_id, std::shared_ptr<client_socket>> sockets_;
   connection_id last_id_ = 0;
-  std::uint16_t port_ = 0;
+  std::size_t next_loop_ = 0;  // that gets a connection
+  bool is_backlogged_ = false;
   bool is_waiting_for_clients_ = false;
   bool is_ticking_ = false;
   waiter waiter_;
   server_state state_;
   handler_runner handlers_;
-  std::jthread thread_;  // the last member, so that it ends first
+  std::jthread thread_;
 };
+
+loop_set::loop_set(std::size_t count, const logger& sink)
+    : group(std::make_shared<loop_group>(count)), log(sink) {}
+
+loop_set::~loop_set() {
+  for (const auto& loop : loops) loop->join();
+}
 
 class socket_server final : public http_server {
  public:
-  explicit socket_server(std::unique_ptr<event_loop> loop)
-      : loop_(std::move(loop)), port_(loop_->port()) {}
+  socket_server(std::unique_ptr<loop_set> all, std::uint16_t port)
+      : all_(std::move(all)), port_(port) {}
   ~socket_server() override { stop(std::chrono::seconds(1)); }
 
   [[nodiscard]] std::uint16_t port() const noexcept override { return port_; }
   void configure(const server_config& config) override {
-    if (loop_) loop_->configure(config);
+    if (!all_) return;
+    for (const auto& loop : all_->loops) loop->configure(config);
   }
   void drain(time_point until) override {
-    if (loop_) loop_->drain(until);
+    if (!all_) return;
+    for (const auto& loop : all_->loops) loop->drain();
+    for (const auto& loop : all_->loops) loop->wait_for_responses(until);
   }
   void stop(duration timeout) final {
-    if (const auto loop = std::move(loop_)) loop->stop(timeout);
+    const auto all = std::move(all_);
+    if (!all) return;
+    const auto wait_for_disconnects = [&](time_point until) {
+      for (const auto& loop : all->loops) loop->wait_for_disconnects(until);
+    };
+    // The first loop closes the port, so no other gets a connection after its own `stop`.
+    for (const auto& loop : all->loops) loop->stop();
+    wait_for_disconnects(event_loop::clock::now() + timeout);
+    for (const auto& loop : all->loops) loop->abandon_handlers();
+    wait_for_disconnects(event_loop::clock::now() + connection::linger_time);
   }
 
  private:
-  std::unique_ptr<event_loop> loop_;  // null after `stop`
+  std::unique_ptr<loop_set> all_;  // null after `stop`
   std::uint16_t port_;
 };
 
@@ -260,9 +347,13 @@ class socket_server final : public http_server {
 result<std::unique_ptr<http_server>> http_server::start(const server_config& config,
                                                         const dependencies& deps) {
   const auto& settings = config.settings;
-  auto loop = std::make_unique<event_loop>(config, deps);
+  const std::size_t count = std::max(settings.event_loops, 1U);
+  auto all = std::make_unique<loop_set>(count, deps.log);
+  while (all->loops.size() < count)
+    all->loops.push_back(std::make_unique<event_loop>(config, deps, *all));
+  std::uint16_t port = 0;
   try {
-    loop->listen(settings.address, settings.port);
+    port = all->loops.front()->listen(settings.address, settings.port);
   } catch (const boost::system::system_error& thrown) {
     const auto* advice = thrown.code() == asio::error::address_in_use
                              ? "; stop the other process or choose another http.port (0: any free)"
@@ -271,7 +362,8 @@ result<std::unique_ptr<http_server>> http_server::start(const server_config& con
                  concat({"http: cannot listen on ", format_address(settings.address, settings.port),
                          ": ", thrown.code().message(), advice})};
   }
-  return std::unique_ptr<http_server>(std::make_unique<socket_server>(std::move(loop)));
+  for (const auto& loop : all->loops) loop->start();
+  return std::unique_ptr<http_server>(std::make_unique<socket_server>(std::move(all), port));
 }
 
 }  // namespace troupe::http

@@ -14,8 +14,8 @@
 
 namespace troupe::http {
 
-/// Serves a table of routes on one port. One thread, the event loop, serves all connections and never
-/// waits for any of them. `server_state` makes its decisions, and docs/reference/http.md describes them.
+/// Serves a table of routes on one port. Each connection belongs to one of `http.event_loops` threads (0 means
+/// one), which never waits for it. `server_state` makes the decisions, and docs/reference/http.md describes them.
 ///
 /// `configure`, `drain` and `stop` must not be called at the same time, nor by a handler.
 class http_server : public interface {

@@ -33,8 +33,8 @@ class request_slots {
       return {errc::overloaded,
               "open requests take as much memory as they may (http.buffer_bytes)"};
     }
+    ++by_client_[client.value];  // first, because it may throw
     body_bytes_ += body_bytes;
-    ++by_client_[client.value];
     ++total_;
     return {};
   }
@@ -44,6 +44,14 @@ class request_slots {
     if (--by_client_.at(client.value) == 0) by_client_.erase(client.value);
     --total_;
     body_bytes_ -= body_bytes;
+  }
+
+  /// Releases all slots of `part`, each of which was also acquired here.
+  void release(const request_slots& part) {
+    for (const auto& [client, count] : part.by_client_)
+      if ((by_client_.at(client) -= count) == 0) by_client_.erase(client);
+    total_ -= part.total_;
+    body_bytes_ -= part.body_bytes_;
   }
 
   [[nodiscard]] std::uint32_t used() const noexcept { return total_; }

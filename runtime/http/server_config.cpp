@@ -6,6 +6,7 @@
 #include <boost/asio/ssl/context.hpp>
 
 #include <algorithm>
+#include <thread>
 
 #include "runtime/grpc/server/http2_session.hpp"
 #include "runtime/http/access_policy.hpp"
@@ -90,6 +91,12 @@ http_section fit_limits(http_section settings, std::uint64_t max_files) {
   return settings;
 }
 
+std::uint32_t event_loop_count(const http_section& settings, std::uint32_t scheduler_threads) {
+  if (settings.event_loops > 0) return settings.event_loops;
+  if (scheduler_threads == 0) scheduler_threads = std::thread::hardware_concurrency();
+  return std::clamp(scheduler_threads / 4, 1U, 16U);
+}
+
 result<server_config> load_server_config(const http_section& settings) {
   const auto kind = kind_of_address(settings.address);
   if (kind == address_kind::invalid) {
@@ -103,6 +110,7 @@ result<server_config> load_server_config(const http_section& settings) {
                 " without authentication: set http.token_file, or use 127.0.0.1"})};
   }
   if (settings.threads == 0) return error{errc::bad_config, "http.threads: at least 1"};
+  if (settings.event_loops > 64) return error{errc::bad_config, "http.event_loops: at most 64"};
   if (settings.buffer_bytes / 2 < settings.body_limit_bytes) {
     return error{errc::bad_config,
                  "http.buffer_bytes must be at least twice http.body_limit_bytes"};

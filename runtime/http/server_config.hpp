@@ -32,4 +32,9 @@ struct server_config {
 /// and so that requests at handlers never occupy all connections.
 [[nodiscard]] http_section fit_limits(http_section settings, std::uint64_t max_files);
 
+/// `http.event_loops`, or if that is 0, one for every four scheduler threads, from 1 to 16.
+/// `scheduler_threads` is 0 for one on each core.
+[[nodiscard]] std::uint32_t event_loop_count(const http_section& settings,
+                                             std::uint32_t scheduler_threads);
+
 }  // namespace troupe::http

@@ -5,14 +5,14 @@
 
 #include <cstdint>
 #include <functional>
-#include <map>
+#include <memory>
 #include <string>
 
 #include "runtime/http/access_log.hpp"
 #include "runtime/http/access_policy.hpp"
 #include "runtime/http/connection_table.hpp"
 #include "runtime/http/http_metrics.hpp"
-#include "runtime/http/request_slots.hpp"
+#include "runtime/http/loop_group.hpp"
 #include "runtime/http/route_table.hpp"
 
 namespace troupe::http {
@@ -39,7 +39,10 @@ enum class server_phase : std::uint8_t {
   stopping   // No further request is read.
 };
 
-/// What all connections of a server share.
+class server_state;
+using loop_task = std::function<void(server_state&, time_point)>;
+
+/// What all connections of an event loop share.
 struct server_context {
   server_io& io;
   const route_table& routes;
@@ -48,9 +51,11 @@ struct server_context {
   std::function<void(request_id&, trace_id&)> assign_ids;  // generates those that are missing
   http_section settings;
   access_policy access;
-  std::map<http_executor, request_slots> slots = {};
   server_phase phase = server_phase::serving;
   std::shared_ptr<detail::tracer> traces = {};
+  std::shared_ptr<loop_group> group = std::make_shared<loop_group>(1);
+  std::size_t loop = 0;                                           // its index in the group
+  std::function<void(std::size_t, loop_task)> post_to_loop = {};  // another one of the group
 };
 
 }  // namespace troupe::http

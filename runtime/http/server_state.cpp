@@ -14,6 +14,12 @@ bool has_grpc_methods(const route_table& routes) {
   return http2_factory.load() != nullptr && std::ranges::any_of(routes.all(), is_method);
 }
 
+void report_gauge_part(prometheus::Gauge& sum, std::uint64_t& reported, std::uint64_t current) {
+  if (current > reported) sum.Increment(static_cast<double>(current - reported));
+  if (current < reported) sum.Decrement(static_cast<double>(reported - current));
+  reported = current;
+}
+
 }  // namespace
 
 struct server_state::http2_part {
@@ -27,7 +33,9 @@ struct server_state::http2_part {
 };
 
 server_state::server_state(server_context context)
-    : context_(std::move(context)), http2_(std::make_unique<http2_part>()) {
+    : context_(std::move(context)),
+      http2_(std::make_unique<http2_part>()),
+      table_(context_.group->table_of(context_.loop)) {
   context_.metrics.max_connections.Set(context_.settings.max_connections);
 }
 
@@ -43,6 +51,11 @@ void server_state::configure(const http_section& settings, token_set tokens) {
   context_.metrics.max_connections.Set(settings.max_connections);
 }
 
+void server_state::update_gauges() {
+  report_gauge_part(context_.metrics.connections, reported_connections_, connections());
+  report_gauge_part(context_.metrics.buffered_bytes, reported_bytes_, table_.bytes());
+}
+
 // Every change of a connection passes through here, so the table always knows what it holds.
 template <class Connections, class Event>
 bool server_state::apply_in(Connections& all, connection_id id, Event event) {
@@ -50,13 +63,13 @@ bool server_state::apply_in(Connections& all, connection_id id, Event event) {
   if (found == all.end()) return false;
   event(found->second);
   if (found->second.is_closed()) {
-    table_.remove(id);
+    context_.group->change_table(context_.loop, [&](auto& table) { table.remove(id); });
     all.erase(found);
   } else {
-    table_.update(id, found->second.usage());
+    const connection_table::usage used = found->second.usage();
+    context_.group->change_table(context_.loop, [&](auto& table) { table.update(id, used); });
   }
-  context_.metrics.connections.Set(static_cast<double>(connections()));
-  context_.metrics.buffered_bytes.Set(static_cast<double>(table_.bytes()));
+  update_gauges();
   return true;
 }
 
@@ -75,23 +88,43 @@ void server_state::apply_where(Condition condition, Event event) {
 
 void server_state::accepted(connection_id id, const std::string& address, time_point now) {
   connections_.try_emplace(id, id, address, context_, now);
-  table_.add(id, address);
+  context_.group->change_table(context_.loop, [&](auto& table) { table.add(id, address); });
   apply(id, [](auto&) {});  // enters its deadline into the table, and updates the gauges
+  limit_connections(address, now);
+}
+
+// Only its own loop can evict a connection. That loop chooses anew, because by then the connection may
+// be at a handler, or another one may have left. The same holds for `limit_bytes`.
+void server_state::limit_connections(const std::string& address, time_point now) {
   const auto& limits = context_.settings;
+  const auto hold = context_.group->lock_evictions();
   const auto excess =
-      table_.excess_connection(address, limits.client_connections, limits.max_connections);
+      context_.group->excess_connection(address, limits.client_connections, limits.max_connections);
   if (!excess) return;
-  apply(*excess, [&](auto& victim) {
+  if (excess->loop != context_.loop) {
+    return context_.post_to_loop(excess->loop, [address](server_state& owner, time_point later) {
+      owner.limit_connections(address, later);
+    });
+  }
+  apply(excess->id, [&](auto& victim) {
     victim.evict(now);
     victim.broken(now);  // its file descriptor is needed at once
   });
 }
 
-void server_state::limit_bytes(std::optional<connection_id> spared, time_point now) {
-  while (table_.bytes() > context_.settings.buffer_bytes) {
-    const auto largest = table_.largest(spared);
+void server_state::limit_bytes(std::optional<loop_group::location> spared, time_point now) {
+  loop_group& group = *context_.group;
+  if (group.bytes() <= context_.settings.buffer_bytes) return;
+  const auto hold = group.lock_evictions();
+  while (group.bytes() > context_.settings.buffer_bytes) {
+    const auto largest = group.largest(spared);
     if (!largest) return;
-    apply(*largest, [&](auto& victim) { victim.evict(now); });
+    if (largest->loop != context_.loop) {
+      return context_.post_to_loop(largest->loop, [spared](server_state& owner, time_point later) {
+        owner.limit_bytes(spared, later);
+      });
+    }
+    apply(largest->id, [&](auto& victim) { victim.evict(now); });
   }
 }
 
@@ -127,7 +160,8 @@ void server_state::responded(connection_id id, const http_response& response, ti
   } else {
     apply_in(connections_, id, [&](connection& target) { target.responded(response, now); });
   }
-  limit_bytes(id, now);  // its client has had no chance to read yet
+  // Its client has had no chance to read yet.
+  limit_bytes(loop_group::location{context_.loop, id}, now);
 }
 
 void server_state::expire_at(connection_id id, time_point deadline, time_point now) {
@@ -145,9 +179,14 @@ bool server_state::expire_next(time_point now) {
   return overdue.has_value();
 }
 
+std::size_t server_state::open_work() const {
+  const loop_group::slot_map& slots = context_.group->slots_of(context_.loop);
+  return slots.contains(http_executor::work) ? slots.at(http_executor::work).used() : 0;
+}
+
 server_state::held_by_requests server_state::held() const {
   held_by_requests out;
-  for (const auto& [executor, slots] : context_.slots) {
+  for (const auto& [executor, slots] : context_.group->slots_of(context_.loop)) {
     out.slots += slots.used();
     out.body_bytes += slots.body_bytes();
   }
@@ -160,10 +199,8 @@ void server_state::drop_connections() {
   connections_.clear();
   http2_->connections.clear();
   http2_->directory.calls.clear();
-  table_ = {};
-  context_.slots.clear();
-  context_.metrics.connections.Set(0);
-  context_.metrics.buffered_bytes.Set(0);
+  context_.group->clear(context_.loop);
+  update_gauges();
 }
 
 void server_state::drain() {

@@ -12,6 +12,8 @@ namespace troupe::http {
 /// All decisions of the HTTP server: it passes each event to its `connection` or `http2_connection`, and
 /// keeps the limits that connections share. It has no socket, thread or clock, so tests play it in virtual
 /// time. Events of a connection that it has closed are ignored.
+///
+/// Each event loop has one, for its own connections. The limits are those of its `loop_group`.
 class server_state {
  public:
   explicit server_state(server_context context);
@@ -50,7 +52,7 @@ class server_state {
 
   [[nodiscard]] std::size_t connections() const noexcept;
   /// The requests at the handlers of `http_executor::work`.
-  [[nodiscard]] std::size_t open_work() { return context_.slots[http_executor::work].used(); }
+  [[nodiscard]] std::size_t open_work() const;
 
   /// What the requests at all handlers hold.
   struct held_by_requests {
@@ -69,12 +71,17 @@ class server_state {
   template <class Condition, class Event>
   void apply_where(Condition condition, Event event);
   void stop_http2(bool may_finish, time_point now);
-  void limit_bytes(std::optional<connection_id> spared, time_point now);
+  void limit_connections(const std::string& address, time_point now);
+  void limit_bytes(std::optional<loop_group::location> spared, time_point now);
+  void update_gauges();
 
   server_context context_;
   std::map<connection_id, connection> connections_;
   std::unique_ptr<http2_part> http2_;  // never null
-  connection_table table_;
+  const connection_table& table_;      // is changed through the group
+  // What this loop has added to the gauges.
+  std::uint64_t reported_connections_ = 0;
+  std::uint64_t reported_bytes_ = 0;
 };
 
 }  // namespace troupe::http

@@ -43,8 +43,10 @@ result<http::server_config> node_http::load(const http_section& settings) const 
   return http::load_server_config(settings);
 }
 
-void node_http::start(const http_section& settings, std::shared_ptr<tracer> traces) {
+void node_http::start(const http_section& settings, std::shared_ptr<tracer> traces,
+                      std::uint32_t scheduler_threads) {
   config_ = value_or_throw(load(settings));
+  config_.settings.event_loops = http::event_loop_count(settings, scheduler_threads);
   server_ = value_or_throw(start_server_(
       config_, {.routes = routes_,
                 .metrics = metrics_,

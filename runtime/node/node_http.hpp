@@ -24,7 +24,8 @@ class node_http {
   [[nodiscard]] const http::route_table& routes() const noexcept { return routes_; }
 
   /// Creates the token file if it is missing, and listens. Throws std::runtime_error if that fails.
-  void start(const http_section& settings, std::shared_ptr<tracer> traces = {});
+  void start(const http_section& settings, std::shared_ptr<tracer> traces = {},
+             std::uint32_t scheduler_threads = 1);
   /// Null before `start`.
   [[nodiscard]] http::http_server* server() const noexcept { return server_.get(); }
 

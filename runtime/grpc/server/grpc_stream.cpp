@@ -214,15 +214,15 @@ bool grpc_stream::acquire_slot(connection_id call, std::uint64_t bytes) {
                                     : route_->executor,
                     .client = client_of(*summary_),
                     .bytes = bytes};
-  request_slots& slots = around_.server.slots[wanted.executor];
-  if (slot_) slots.release(slot_->client, slot_->bytes);
-  const error problem =
-      slots.acquire(wanted.client, bytes, limits_of(wanted.executor, around_.server.settings));
+  const server_context& server = around_.server;
+  const loop_group::slot claim{wanted.executor, wanted.client, bytes};
+  const request_slots::limits max = limits_of(wanted.executor, server.settings);
+  const error problem = slot_ ? server.group->resize(server.loop, claim, slot_->bytes, max)
+                              : server.group->acquire(server.loop, claim, max);
   if (!problem) {
     slot_ = wanted;
     return true;
   }
-  if (slot_) static_cast<void>(slots.acquire(slot_->client, slot_->bytes, {}));  // has no limit
   if (route_->on_overload) route_->on_overload();
   abort({grpc_code_of(problem.code), problem.text});
   return false;
@@ -230,7 +230,7 @@ bool grpc_stream::acquire_slot(connection_id call, std::uint64_t bytes) {
 
 void grpc_stream::release_slot() {
   const slot held = std::exchange(slot_, std::nullopt).value();
-  around_.server.slots[held.executor].release(held.client, held.bytes);
+  around_.server.group->release(around_.server.loop, {held.executor, held.client, held.bytes});
   around_.directory.calls.erase(held.call);
 }
 

@@ -29,7 +29,7 @@ http2_connection::http2_connection(connection_id id, std::string address, server
               .now = now},
       quiet_since_(now),
       counting_since_(now) {
-  if (!directory.has_flooded(around_.address, now)) return;
+  if (!server.group->floods.has_flooded(around_.address, now)) return;
   server.metrics.evictions.Increment();
   session_->end_for_load();
 }
@@ -88,7 +88,7 @@ void http2_connection::stream_closed(stream_id stream, bool has_error) {
   if (head_began_ && head_began_->first == stream) head_began_.reset();
   if ((has_error || !call->has_status()) &&
       (++resets_ > max_resets_per_second ||
-       !around_.directory.count_reset(around_.address, around_.now)))
+       !around_.server.group->floods.count_reset(around_.address, around_.now)))
     session_->end_for_load();
   call->closed();
   forget_if_over(stream);
@@ -122,7 +122,7 @@ void http2_connection::received(std::string_view bytes, time_point now) {
   flush();
   if (was_flooded || !session_->is_flooded()) return;
   around_.server.metrics.evictions.Increment();
-  around_.directory.count_flood(around_.address, now);
+  around_.server.group->floods.count_flood(around_.address, now);
 }
 
 void http2_connection::flush() {

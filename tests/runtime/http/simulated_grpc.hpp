@@ -31,7 +31,8 @@ class simulated_grpc : public server_io {
     bool is_closed = false;
   };
 
-  simulated_grpc() {
+  simulated_grpc() : simulated_grpc(loop_membership{}) {}
+  explicit simulated_grpc(loop_membership joined) : membership(std::move(joined)) {
     const auto echo = [](const grpc_call_ptr& call) { call->reply(call->request().body); };
     const auto hold = [this](const grpc_call_ptr& call) { held.push_back(call); };
     add({.name = "t/Echo", .handler = echo});
@@ -115,13 +116,17 @@ class simulated_grpc : public server_io {
   http_metrics metrics{registry};
   std::shared_ptr<telemetry::memory_log> log = std::make_shared<telemetry::memory_log>();
   std::vector<grpc_call_ptr> held;
+  loop_membership membership;
   server_state state{{.io = *this,
                       .routes = routes,
                       .metrics = metrics,
                       .log = access_log(logger(log)),
                       .assign_ids = [](request_id& id, trace_id&) { id = id ? id : request_id{7}; },
                       .settings = settings,
-                      .access = {settings, {}}}};
+                      .access = {settings, {}},
+                      .group = membership.group,
+                      .loop = membership.loop,
+                      .post_to_loop = membership.post_to_loop}};
 
  private:
   static void chat(const grpc_call_ptr& call) {

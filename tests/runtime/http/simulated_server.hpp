@@ -16,6 +16,13 @@ inline void require(bool holds, const char* rule) {
   if (!holds) throw std::logic_error(rule);
 }
 
+/// Makes a simulated server one of several event loops. See `server_context`.
+struct loop_membership {
+  std::shared_ptr<loop_group> group = std::make_shared<loop_group>(1);
+  std::size_t loop = 0;
+  std::function<void(std::size_t, loop_task)> post_to_loop = {};
+};
+
 /// The decisions of a server in virtual time. The test plays the clients, the network and the handlers.
 /// It throws if the server breaks a rule of `server_io`.
 ///
@@ -35,7 +42,8 @@ class simulated_server : public server_io {
     bool is_closed = false;
   };
 
-  simulated_server() {
+  simulated_server() : simulated_server(loop_membership{}) {}
+  explicit simulated_server(loop_membership joined) : membership(std::move(joined)) {
     const auto add = [this](const char* method, const char* path, http_access access,
                             http_executor executor) {
       http_route route{.method = method,
@@ -122,13 +130,17 @@ class simulated_server : public server_io {
   telemetry::metrics registry;
   http_metrics metrics{registry};
   std::shared_ptr<telemetry::memory_log> log = std::make_shared<telemetry::memory_log>();
+  loop_membership membership;
   server_state state{{.io = *this,
                       .routes = routes,
                       .metrics = metrics,
                       .log = access_log(logger(log)),
                       .assign_ids = [](request_id& id, trace_id&) { id = id ? id : request_id{7}; },
                       .settings = settings,
-                      .access = {settings, {}}}};
+                      .access = {settings, {}},
+                      .group = membership.group,
+                      .loop = membership.loop,
+                      .post_to_loop = membership.post_to_loop}};
 
  private:
   bool step(connection_id id, peer& client) {
