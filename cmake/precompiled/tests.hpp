@@ -20,7 +20,6 @@
 
 #include "cmake/precompiled/modules.hpp"
 #include "runtime/node/node_core.hpp"
-#include "runtime/service/supervised_group.hpp"
 
 namespace troupe::precompiled {
 

@@ -27,26 +27,38 @@ call_table::call_table(std::shared_ptr<const chain> interceptors, detail::resume
       links_(chain_->links.size()),
       held_limit_(held_limit) {}
 
-call_table::step call_table::open(request_id id, time_point deadline,
-                                  detail::call_content&& content, time_point now) {
-  if (free_.empty()) {
-    free_.push_back(static_cast<std::uint32_t>(calls_.size()));
-    calls_.emplace_back().response.type_ = chain_->context.target.response_type;
-    notes_.resize(calls_.size() * links_.size());
-  }
-  const std::uint32_t index = free_.back();
-  free_.pop_back();
-  call_record& record = calls_[index];
+void call_table::grow() {
+  free_.push_back(static_cast<std::uint32_t>(calls_.size()));
+  calls_.emplace_back().response.type_ = chain_->context.target.response_type;
+  notes_.resize(calls_.size() * links_.size());
+}
+
+void call_table::fill(call_record& record, request_id id, time_point deadline,
+                      detail::call_content& content, time_point arrival) {
   intercepted_call& call = record.call;
   call.target_ = &chain_->context.target;
   call.resume_ = &resume_;
-  call.key_ = {.serial = ++last_serial_, .index = index};
   call.attributes_ = std::move(content.attributes);
   call.request_ = std::move(content.request);
   call.ids_ = {id, content.trace};
   call.deadline_ = deadline;
-  call.arrival_ = now;
+  call.arrival_ = arrival;
   record.response.was_accepted_ = false;
+}
+
+intercepted_call& call_table::describe(std::uint32_t index, request_id id, time_point deadline,
+                                       detail::call_content&& content, time_point arrival) {
+  call_record& record = calls_[index];
+  fill(record, id, deadline, content, arrival);
+  record.entered = static_cast<std::uint32_t>(links_.size());
+  return view_for(record, record.entered - 1, arrival);
+}
+
+call_table::step call_table::open(request_id id, time_point deadline,
+                                  detail::call_content&& content, time_point now) {
+  const std::uint32_t index = reserve();
+  call_record& record = calls_[index];
+  fill(record, id, deadline, content, now);
   return content.is_internal ? step{index, record.reached = phase::passed}
                              : run_before(record, now);
 }

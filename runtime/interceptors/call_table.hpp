@@ -55,6 +55,23 @@ class call_table {
   }
   [[nodiscard]] step open(request_id id, time_point deadline, detail::call_content&& content,
                           time_point now);
+  /// Opens a call that has passed without being shown to the interceptors. Either `forget` follows, or
+  /// `describe` and `finish`.
+  [[nodiscard]] std::uint32_t reserve() {
+    if (free_.empty()) grow();
+    const std::uint32_t index = free_.back();
+    free_.pop_back();
+    calls_[index].call.key_ = {.serial = ++last_serial_, .index = index};
+    calls_[index].reached = phase::passed;
+    return index;
+  }
+  void forget(std::uint32_t index) {
+    calls_[index].reached = phase::free;
+    free_.push_back(index);
+  }
+  /// Makes the `after` of each interceptor due. Returns the call as the last of them would have seen it, for its note.
+  intercepted_call& describe(std::uint32_t index, request_id id, time_point deadline,
+                             detail::call_content&& content, time_point arrival);
   /// Returns `nullopt` if the call is not held at that interceptor any more.
   [[nodiscard]] std::optional<step> resume(detail::held_call_key key, interception decision,
                                            time_point now);
@@ -103,6 +120,9 @@ class call_table {
     time_point next_tick = time_point::max();
   };
 
+  void grow();
+  void fill(call_record& record, request_id id, time_point deadline, detail::call_content& content,
+            time_point arrival);
   [[nodiscard]] step run_before(call_record& record, time_point now);
   [[nodiscard]] bool run_after(call_record& record, time_point now);
   [[nodiscard]] step end(call_record& record, error failure, time_point now);

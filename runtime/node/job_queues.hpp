@@ -14,6 +14,8 @@
 
 #include <troupe/ids.hpp>
 
+#include "runtime/shared/spin_lock.hpp"
+
 namespace troupe::detail {
 
 /// The jobs of a fixed set of threads.
@@ -92,7 +94,7 @@ class job_queues {
 
  private:
   struct alignas(64) own_queue {  // a cache line of its own
-    std::mutex lock;              // may be locked while `lock_` is held, not the other way round
+    spin_lock lock;               // may be locked while `lock_` is held, not the other way round
     std::deque<Job*> jobs;
     std::uint64_t added = 0;  // in all
     std::uint32_t turns = 0;  // calls of `next`; only the thread itself uses it, without the lock

@@ -207,7 +207,7 @@ void node_core::start_http() {
       }
     }
   }
-  http_.start(parts_.settings.http, parts_.traces);
+  http_.start(parts_.settings.http, parts_.traces, parts_.settings.node.scheduler_threads);
 }
 
 // The server reads the latest route only once the node has started.

@@ -32,14 +32,24 @@ void watchdog::run() {
     hold.unlock();
     const time_point due = check(std::chrono::steady_clock::now());
     hold.lock();
-    next_check_ = std::min(next_check_, due);
-    while (!is_stopped_ && std::chrono::steady_clock::now() < next_check_)
-      changed_.wait_until(hold, time_point(next_check_));
+    next_check_ = std::min(next_check_.load(), due);
+    while (!is_stopped_ && std::chrono::steady_clock::now() < next_check_.load())
+      changed_.wait_until(hold, next_check_.load());
   }
 }
 
-std::uint32_t watchdog::add_call(time_point deadline, callback&& done,
-                                 const std::shared_ptr<callback_guard>* guard) {
+void watchdog::add_calls(const std::shared_ptr<watched_calls>& added) {
+  const std::lock_guard hold(lock_);
+  services_.push_back(added);
+}
+
+void watchdog::check_by(time_point due) {
+  const std::lock_guard hold(lock_);
+  next_check_ = std::min(next_check_.load(), due);
+  changed_.notify_one();
+}
+
+std::uint32_t watchdog::add_call(time_point deadline, callback&& done) {
   const std::lock_guard hold(lock_);
   if (free_.empty()) {
     free_.push_back(static_cast<std::uint32_t>(calls_.size()));
@@ -47,15 +57,14 @@ std::uint32_t watchdog::add_call(time_point deadline, callback&& done,
   }
   const std::uint32_t index = free_.back();
   free_.pop_back();
-  if (deadline < next_check_ - held_grace) {
+  if (deadline < next_check_.load() - held_grace) {
     // The router gets its time also for a call whose deadline had passed before.
     if (thread_.joinable()) deadline = std::max(deadline, std::chrono::steady_clock::now());
-    next_check_ = std::min(next_check_, deadline + held_grace);
+    next_check_ = std::min(next_check_.load(), deadline + held_grace);
     changed_.notify_one();
   }
   calls_[index].deadline = deadline;
   calls_[index].done.swap(done);
-  calls_[index].guard = guard;
   return index;
 }
 
@@ -97,26 +106,29 @@ time_point watchdog::check(time_point now) {
 
 // Returns the earliest deadline of the calls that stay open.
 time_point watchdog::end_calls(time_point latest_deadline, const error& reason) {
-  std::vector<std::pair<callback, std::shared_ptr<callback_guard>>> ended;
+  std::vector<callback> ended;
   time_point next_deadline = time_point::max();
   std::unique_lock hold(lock_);
   for (open_call& call : calls_) {
     if (call.done && call.deadline <= latest_deadline) {
-      ended.emplace_back(std::move(call.done), call.guard == nullptr ? nullptr : *call.guard);
+      ended.push_back(std::move(call.done));
       call = {};
     }
     next_deadline = std::min(next_deadline, call.deadline);
   }
+  std::erase_if(services_, [](const auto& service) { return service.expired(); });
+  const std::vector<std::weak_ptr<watched_calls>> services = services_;
   hold.unlock();
-  for (const auto& [caller, guard] : ended) {
-    const auto respond = [&, &done = caller] {
-      try {
-        done(reason);
-      } catch (...) {
-        log_.error("callback_threw", {{"reason", text_of(std::current_exception())}});
-      }
-    };
-    guard ? guard->run_alone(respond) : respond();
+  for (const callback& done : ended) {
+    try {
+      done(reason);
+    } catch (...) {
+      log_.error("callback_threw", {{"reason", text_of(std::current_exception())}});
+    }
+  }
+  for (const auto& service : services) {
+    if (const auto alive = service.lock())
+      next_deadline = std::min(next_deadline, alive->end_calls(latest_deadline, reason));
   }
   return next_deadline;
 }

@@ -30,11 +30,11 @@ struct worker_activity {
   std::atomic<time_point> deadline = idle;
 };
 
-/// Keeps a callback that the watchdog calls apart from the others of its service.
-class callback_guard : public interface {
+/// The open calls of one service, as the watchdog sees them.
+class watched_calls : public interface {
  public:
-  /// `function` must not throw.
-  virtual void run_alone(const std::function<void()>& function) = 0;
+  /// Ends those whose deadline is not after `latest_deadline`. Returns the earliest deadline of the others.
+  virtual time_point end_calls(time_point latest_deadline, const error& reason) = 0;
 };
 
 /// A thread beside the actors of a node that keeps the promises which they cannot keep while code of the
@@ -67,10 +67,15 @@ class watchdog {
   /// Ends the thread, and the calls that are left with `stopping`.
   void stop();
 
-  /// Keeps the callback of a call. `take` must follow exactly once, with the returned index. `guard` must
-  /// exist until then.
-  [[nodiscard]] std::uint32_t add_call(time_point deadline, callback&& done,
-                                       const std::shared_ptr<callback_guard>* guard = nullptr);
+  /// Watches them for as long as the object exists. `expect` must follow each call that is added to it.
+  void add_calls(const std::shared_ptr<watched_calls>& added);
+  void expect(time_point deadline) {
+    if (deadline < next_check_.load() - held_grace) check_by(deadline + held_grace);
+  }
+
+  /// Keeps the callback of a call that has not reached a local service. `take` must follow exactly once, with the
+  /// returned index.
+  [[nodiscard]] std::uint32_t add_call(time_point deadline, callback&& done);
   /// Returns the callback, which is empty if the watchdog has called it.
   [[nodiscard]] callback take(std::uint32_t index);
 
@@ -90,7 +95,6 @@ class watchdog {
   struct open_call {
     time_point deadline = time_point::max();
     callback done = {};
-    const std::shared_ptr<callback_guard>* guard = nullptr;
   };
   struct watched_worker {
     enum class phase : std::uint8_t { running, told_to_stop, given_up };
@@ -101,6 +105,7 @@ class watchdog {
   };
 
   void run();
+  void check_by(time_point due);
   void check_pool(time_point now);
   /// Returns whether a handler holds a shared thread.
   [[nodiscard]] bool check_workers(time_point now);
@@ -117,7 +122,8 @@ class watchdog {
   std::vector<open_call> calls_;
   std::vector<std::uint32_t> free_;  // indexes of `calls_`
   std::vector<watched_worker> new_workers_;
-  time_point next_check_ = time_point::max();
+  std::vector<std::weak_ptr<watched_calls>> services_;
+  std::atomic<time_point> next_check_ = time_point::max();  // is written under the lock
   bool is_stopped_ = false;
   std::thread thread_;
 

@@ -53,17 +53,27 @@ job_router::~job_router() {
   if (deps_.metrics) deps_.metrics->end_incarnation();
 }
 
+inline job_router::open_job& job_router::add_job(std::uint32_t call,
+                                                 const call_attributes* attributes) {
+  if (call >= open_jobs_.size()) open_jobs_.resize(call + 1);
+  open_job& entry = open_jobs_[call];
+  if (attributes != nullptr && attributes->cancel.stop_possible()) {
+    entry.on_cancel = std::make_unique<cancel_callback>(
+        attributes->cancel, cancellation{&resume_, calls_.cancellation_key(call)});
+  }
+  return entry;
+}
+
+inline void job_router::link(std::uint32_t call, job_key admitted) {
+  if (admitted.index >= call_of_.size()) call_of_.resize(admitted.index + 1);
+  call_of_[admitted.index] = call;
+  open_jobs_[call].admitted = admitted;
+}
+
 void job_router::accept(const job_spec& job, detail::call_content&& content, time_point now) {
   const call_attributes* const attributes = content.attributes.get();
   const auto step = calls_.open(job.id, job.deadline, std::move(content), now);
-  if (step.index >= open_jobs_.size()) open_jobs_.resize(step.index + 1);
-  auto& entry = open_jobs_[step.index];
-  entry.spec = job;
-  if (attributes != nullptr && attributes->cancel.stop_possible()) {
-    entry.on_cancel = std::make_unique<cancel_callback>(
-        attributes->cancel,
-        [this, key = calls_.cancellation_key(step.index)] { resume_(key, {}); });
-  }
+  add_job(step.index, attributes).spec = job;
   execute(step, now);
   send_waiting(now);
   arm(now);
@@ -87,32 +97,37 @@ void job_router::count_cached_answer() {
   publish_metrics();
 }
 
-void job_router::count_unlisted_answer(time_point now) {
-  table_.count_unlisted_answer(now);
-  if (deps_.metrics) deps_.metrics->publish(router_metrics::answered, table_.counters().answered);
+dispatch job_router::start(const job_spec& job, const call_attributes* attributes, time_point now) {
+  const dispatch sent = table_.start(job, now);
+  if (!sent.attempt) return sent;
+  const std::uint32_t call = calls_.reserve();
+  add_job(call, attributes);
+  link(call, sent.job);
+  if (const auto delay = alarm_.set(job.deadline, now, routing_table::min_check_delay))
+    transport_.wake_after(*delay);
+  if (deps_.metrics) deps_.metrics->publish(router_metrics::in_flight, table_.open());
+  return sent;
 }
 
-std::optional<dispatch> job_router::adopt(const job_spec& job, detail::call_content&& content,
-                                          worker_index index, const caf::error& reason,
-                                          time_point arrival) {
-  const auto [call, reached] = calls_.open(job.id, job.deadline, std::move(content), arrival);
-  if (call >= open_jobs_.size()) open_jobs_.resize(call + 1);
-  if (reached != call_table::phase::passed) {
-    if (reached == call_table::phase::held)
-      static_cast<void>(calls_.cancel(calls_.cancellation_key(call), to_error(reason), arrival));
-    deliver_error(call, reason);
-    return std::nullopt;
+void job_router::succeed(const dispatch& sent, time_point now) {
+  const std::uint32_t call = call_of_[sent.job.index];
+  static_cast<void>(table_.answered(sent, routing_table::answer::result, now));
+  open_jobs_[call].on_cancel.reset();
+  if (spans_.is_open(call)) {
+    spans_.end_attempt(call, sent.attempt, errc::none, false, now);
+    spans_.end(call, calls_, now);
   }
-  const dispatch sent = table_.adopt(job, index, read_clock(), arrival);
-  if (sent.job.index >= call_of_.size()) call_of_.resize(sent.job.index + 1);
-  call_of_[sent.job.index] = call;
-  return sent;
+  calls_.forget(call);
+  if (!deps_.metrics) return;
+  deps_.metrics->publish(router_metrics::answered, table_.counters().answered);
+  deps_.metrics->publish(router_metrics::in_flight, table_.open() - table_.waiting());
 }
 
 void job_router::answered(const dispatch& sent, detail::any_value&& value, time_point now) {
   end_attempt(sent, errc::none, false, now);
   if (table_.answered(sent, routing_table::answer::result, now)) {
     const auto call = call_of_[sent.job.index];
+    transport_.describe(call, calls_);
     const bool is_replaced = calls_.finish(call, {}, std::move(value), true, now);
     is_replaced ? deliver_intercepted(call) : deliver_value(call, false);
     if (table_.waiting() == 0) return;  // The delivery has published the metrics.
@@ -261,9 +276,7 @@ void job_router::execute(call_table::step step, time_point now) {
         verdict == routing_table::admission::shed ? shed_error() : rejection(verdict);
     return fail(step.index, to_error(reason), reason, false, now);
   }
-  if (key.index >= call_of_.size()) call_of_.resize(key.index + 1);
-  call_of_[key.index] = step.index;
-  open_jobs_[step.index].admitted = key;
+  link(step.index, key);
 }
 
 void job_router::send_waiting(time_point now) {
@@ -353,6 +366,7 @@ void job_router::deliver_intercepted(std::uint32_t call) {
 // Interceptors see `failure`. The caller gets `original` unless they replace it.
 void job_router::fail(std::uint32_t call, error failure, const caf::error& original,
                       bool was_accepted, time_point now) {
+  transport_.describe(call, calls_);
   const bool is_replaced = calls_.finish(call, std::move(failure), nullptr, was_accepted, now);
   is_replaced ? deliver_intercepted(call) : deliver_error(call, original);
 }

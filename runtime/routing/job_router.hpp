@@ -19,6 +19,8 @@ class job_transport : public interface {
   /// Exactly one of these two ends each call. `is_intercepted` means that the value is no worker's.
   virtual void respond(std::uint32_t call, detail::any_value value, bool is_intercepted) = 0;
   virtual void fail(std::uint32_t call, const caf::error& reason) = 0;
+  /// Is called before the interceptors see the end of a call. See `job_router::start` and `call_table::describe`.
+  virtual void describe(std::uint32_t /*call*/, interceptors::call_table& /*table*/) {}
   /// Must lead to a call of `tick`.
   virtual void wake_after(duration delay) = 0;
 };
@@ -45,14 +47,12 @@ class job_router {
   void resume(resumed_call call);
   void count_cached_answer();
 
-  // See `routing_table`. `adopt` returns `nullopt` if it has failed the call with `reason`.
-  [[nodiscard]] bool may_skip(const content_hash& content, time_point now) const {
-    return table_.may_skip(content, now);
-  }
-  void count_unlisted_answer(time_point now);
-  [[nodiscard]] std::optional<dispatch> adopt(const job_spec& job, detail::call_content&& content,
-                                              worker_index index, const caf::error& reason,
-                                              time_point arrival);
+  /// In place of `accept`, for a transport that knows that the interceptors would only count the call. Does nothing,
+  /// and returns no attempt, unless a worker is free. The transport sends the attempt.
+  [[nodiscard]] dispatch start(const job_spec& job, const call_attributes* attributes,
+                               time_point now);
+  /// In place of `answered`, for such a call while it is open. The transport counts it, responds, and continues sending.
+  void succeed(const dispatch& sent, time_point now);
 
   /// Returns `nullopt` if the job has ended.
   [[nodiscard]] std::optional<std::uint32_t> call_of(const dispatch& sent) const {
@@ -99,7 +99,13 @@ class job_router {
   void list_held(held_resources& held) const;
 
  private:
-  using cancel_callback = std::stop_callback<std::function<void()>>;
+  struct cancellation {
+    const detail::resume_function* resume;
+    detail::held_call_key key;
+
+    void operator()() const { (*resume)(key, {}); }
+  };
+  using cancel_callback = std::stop_callback<cancellation>;
 
   struct open_job {
     job_spec spec;
@@ -107,6 +113,8 @@ class job_router {
     std::unique_ptr<cancel_callback> on_cancel;
   };
 
+  open_job& add_job(std::uint32_t call, const call_attributes* attributes);
+  void link(std::uint32_t call, job_key admitted);
   void cancel(detail::held_call_key key, time_point now);
   void execute(interceptors::call_table::step step, time_point now);
   void send_waiting(time_point now);

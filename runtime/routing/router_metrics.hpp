@@ -48,6 +48,8 @@ class router_metrics {
     put(totals_[metric], previous_totals_[metric] + of_incarnation);
   }
 
+  void publish(level metric, std::uint64_t current) noexcept { put(levels_[metric], current); }
+
   /// Ends an incarnation: sets the levels to 0 and lets the next incarnation continue the totals.
   void end_incarnation() noexcept {
     for (std::size_t i = 0; i < totals; ++i) previous_totals_[i] = read(static_cast<total>(i));

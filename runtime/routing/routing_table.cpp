@@ -34,21 +34,22 @@ routing_table::admission_result routing_table::admit(const job_spec& spec, time_
   return {verdict, job.key};
 }
 
-void routing_table::count_unlisted_answer(time_point now) {
+[[gnu::flatten]] dispatch routing_table::start(const job_spec& spec, time_point now) {
+  if (waiting() > 0 || stopping_ || spec.hedge || spec.deadline <= now ||
+      quarantine_.holds(spec.content, now)) {
+    return {};
+  }
+  const placement lane = lane_of(spec);
+  const auto worker = workers_at(now).least_loaded(lane, now);
+  if (!worker || shedder_.rejects(spec.deadline - now, 0, open(), now)) return {};
+  job_record& job = jobs_.add(spec, lane);
+  job.arrival = now;
+  const attempt first = workers_.assign(*worker);
+  jobs_.start(job, first, now);
+  workers_.record_start(first, now);
   retry_budget_.first_attempt(now);
   ++counters_.accepted;
-  ++counters_.answered;
-}
-
-dispatch routing_table::adopt(const job_spec& spec, worker_index worker, time_point now,
-                              time_point arrival) {
-  auto& job = jobs_.add(spec, placement::pool);
-  job.spec.hedge = false;
-  job.arrival = arrival;
-  jobs_.start(job, {.worker = worker, .sequence = UINT64_MAX}, arrival);  // of no incarnation
-  retry_budget_.first_attempt(now);
-  ++counters_.accepted;
-  return {job.key, job.primary};
+  return {job.key, first};
 }
 
 placement routing_table::lane_of(const job_spec& spec) const {
@@ -150,15 +151,14 @@ std::vector<job_key> routing_table::sweep(time_point now) {
 }
 
 time_point routing_table::next_check(time_point now) const {
-  constexpr duration min_delay = std::chrono::milliseconds(1);
   if (jobs_.open() == 0) return time_point::max();
-  // Waiting jobs are checked every `min_delay`, because their worker may be pausing after a loss.
+  // Waiting jobs are checked every `min_check_delay`, because their worker may be pausing after a loss.
   time_point due = now;
   if (jobs_.waiting() == 0) due = std::min(jobs_.next_deadline(), hedges_.next_due());
-  return std::min(std::max(due, now + min_delay), pauses_.next_due());
+  return std::min(std::max(due, now + min_check_delay), pauses_.next_due());
 }
 
-bool routing_table::answered(const dispatch& sent, answer kind, time_point now) {
+[[gnu::flatten]] bool routing_table::answered(const dispatch& sent, answer kind, time_point now) {
   auto* job = release_slot(sent);
   workers_.record_answer(sent.attempt);
   if (job == nullptr) return false;

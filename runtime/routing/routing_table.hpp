@@ -60,6 +60,8 @@ namespace troupe::routing {
 /// twice at the same time.
 class routing_table {
  public:
+  static constexpr duration min_check_delay = std::chrono::milliseconds(1);
+
   enum class admission : std::uint8_t {
     accepted,
     overloaded,   // as many jobs wait as may
@@ -110,6 +112,9 @@ class routing_table {
 
   [[nodiscard]] admission_result admit(const job_spec& spec, time_point now);
 
+  /// `admit` and `next` in one step. Does nothing, and returns no attempt, unless the job can leave at once.
+  [[nodiscard]] dispatch start(const job_spec& spec, time_point now);
+
   /// Returns the next job that can leave the queue. Call it until it returns `nullopt`.
   [[nodiscard]] std::optional<dispatch> next(time_point now);
   /// Returns the next job to send to a second worker. Call it until it returns `nullopt`.
@@ -136,16 +141,6 @@ class routing_table {
   [[nodiscard]] std::vector<job_key> down(const std::string& path, incarnation_id incarnation,
                                           bool will_restart);
   [[nodiscard]] std::vector<job_key> supervisor_gone(std::string_view supervisor_path);
-
-  // A worker may run a job that was never admitted, and so has no record, if nothing would hold it back.
-  [[nodiscard]] bool may_skip(const content_hash& content, time_point now) const {
-    return !stopping_ && jobs_.waiting() == 0 && workers_.are_all_healthy() &&
-           !quarantine_.holds(content, now);
-  }
-  void count_unlisted_answer(time_point now);
-  /// Gives such a job its record, for `answered` or `lost`. Its attempt has no slot.
-  [[nodiscard]] dispatch adopt(const job_spec& spec, worker_index worker, time_point now,
-                               time_point arrival = {});
 
   // These take the place of `next` if all jobs are of one lane and leave in batches. A batch takes one slot, that
   // of the job with the latest deadline. Each of its jobs is then `answered` or `lost`, or all are `split`.

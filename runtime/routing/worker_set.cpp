@@ -132,14 +132,14 @@ bool worker_set::all_gone() const {
 }
 
 bool worker_set::takes_job(worker_index worker, placement lane, time_point now) const {
-  return workers_[worker].is_ready(lane, now) && !workers_[worker].slots.full() &&
+  return workers_[worker].has_room(lane, now) &&
          (monitor_ == nullptr || !monitor_->is_busy(worker, now));
 }
 
 std::optional<worker_index> worker_set::least_loaded(placement lane, time_point now,
                                                      bool is_urgent) const {
   using rank = outlier_detector::rank;
-  if (preferred_ < workers_.size() && are_all_healthy() && takes_job(preferred_, lane, now))
+  if (preferred_ < workers_.size() && are_all_healthy() && workers_[preferred_].has_room(lane, now))
     return preferred_;
   if (!has_workers(lane)) lane = lane == placement::pool ? placement::detached : placement::pool;
   std::optional<worker_index> best;

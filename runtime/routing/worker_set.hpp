@@ -121,8 +121,8 @@ class worker_set {
     [[nodiscard]] bool serves() const noexcept {
       return state == worker_state::running && !is_cordoned;
     }
-    [[nodiscard]] bool is_ready(placement wanted, time_point now) const noexcept {
-      return serves() && lane == wanted && now >= pause_end;
+    [[nodiscard]] bool has_room(placement wanted, time_point now) const noexcept {
+      return serves() && lane == wanted && now >= pause_end && !slots.full();
     }
   };
 

@@ -35,6 +35,7 @@ void worker_slots::release_overdue(std::uint64_t sequence) {
 }
 
 void worker_slots::release_overdue_until(std::uint64_t sequence) {
+  if (overdue_.empty()) return;
   // Deadlines differ, so attempts do not become overdue in the order in which they were sent.
   const auto was_passed = [sequence](const auto& overdue) { return overdue.sequence <= sequence; };
   taken_ -= static_cast<std::uint32_t>(std::erase_if(overdue_, was_passed));

@@ -1,7 +1,7 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
+#include <vector>
 
 #include <troupe/ids.hpp>
 
@@ -51,7 +51,7 @@ class worker_slots {
     std::uint64_t sequence = 0;
     time_point since;
   };
-  std::deque<overdue_attempt> overdue_;
+  std::vector<overdue_attempt> overdue_;
   time_point last_reclaim_;
 };
 

@@ -1,12 +1,17 @@
+# The path of a call. In a larger unit the compiler would reach its limit for inlining.
+troupe_actor_library(troupe_calls
+  SOURCES service_client.cpp open_calls.cpp dispatcher.cpp dispatcher_transport.cpp dispatcher_batches.cpp
+          breaker_gate.cpp service_worker_actor.cpp service_worker_turns.cpp service_metrics.cpp service_fallback.cpp
+          task_frame.cpp worker_api.cpp
+  LIBRARIES troupe_node troupe_actors_breaker)
+
 # The public interface of a node, and the services of the program that embeds it.
 troupe_actor_library(troupe_runtime
   SOURCES node_api.cpp group_api.cpp caf_api.cpp service_module.cpp supervised_group.cpp service_branch.cpp
-          service_client.cpp dispatcher.cpp dispatcher_transport.cpp breaker_gate.cpp service_worker_actor.cpp
-          policy_branch.cpp service_worker_turns.cpp blocking_pool.cpp keeper.cpp on_demand.cpp
-          service_policies.cpp service_metrics.cpp service_fallback.cpp task_frame.cpp worker_api.cpp group_services.cpp
-          routed_versions.cpp hosted_service.cpp batch_job.cpp dispatcher_batches.cpp fault_agent.cpp harness_link.cpp
-          process/process_api.cpp process/process_service.cpp process/process_relay.cpp process/process_requests.cpp
+          policy_branch.cpp blocking_pool.cpp keeper.cpp on_demand.cpp service_policies.cpp group_services.cpp
+          routed_versions.cpp hosted_service.cpp batch_job.cpp fault_agent.cpp harness_link.cpp process/process_api.cpp
+          process/process_service.cpp process/process_relay.cpp process/process_requests.cpp
           process/process_worker_actor.cpp process/process_child.cpp process/inert_group.cpp process/process_driver.cpp
           service_roster.cpp worker_pool.cpp pool_registry.cpp
-  LIBRARIES troupe_isolation troupe_node troupe_actors_breaker)
+  LIBRARIES troupe_calls troupe_isolation troupe_node troupe_actors_breaker)
 target_compile_features(troupe_runtime PUBLIC cxx_std_20)  # for programs that link an installed copy

@@ -37,9 +37,13 @@ breaker_gate::breaker_gate(std::string service, const service_options& options,
       metrics_(
           std::make_shared<resilience::circuit_breaker_metrics>(registry.registry(), service_)) {}
 
+void breaker_gate::note_permit(intercepted_call& call, const breaker_permit& permit) {
+  call.set_note(permit_note{permit, call.now()});
+}
+
 interception breaker_gate::before(intercepted_call& call) {
   const breaker_permit permit = closed_permit();
-  call.set_note(permit_note{permit, call.now()});
+  note_permit(call, permit);
   if (permit.generation != 0) return interception::pass();
   lock hold(lock_);
   const breaker_view& view = published_.view;

@@ -36,6 +36,8 @@ class breaker_gate final : public interceptor, public std::enable_shared_from_th
 
   /// The permit of each call that may pass at once. Otherwise its generation is 0.
   [[nodiscard]] breaker_permit closed_permit() const noexcept { return {closed_generation_}; }
+  /// In place of `before`, for a call that has passed with such a permit.
+  static void note_permit(intercepted_call& call, const breaker_permit& permit);
   void count(const breaker_permit& permit, const any_value& request, errc outcome, duration elapsed,
              time_point now);
 

@@ -16,8 +16,6 @@ namespace {
 // Callbacks that call again could keep a thread routing for ever.
 constexpr int max_rounds = 4;
 constexpr std::size_t max_searched_workers = 8;
-// A longer queue belongs into the tables, which keep its deadlines and show it in the metrics.
-constexpr std::size_t max_unlisted_arrivals = 64;
 
 template <class Item>
 void move_all(std::vector<Item>& from, std::vector<Item>& to) {
@@ -33,10 +31,11 @@ ended_attempt<caf::error> dropped(const assigned_attempt& attempt) {
 
 void lose(service_call& call) { call.respond(to_error(caf::sec::request_receiver_down)); }
 
-void unlock_and_wake(std::unique_lock<std::mutex>& hold, const caf::actor_addr& guarded) {
-  const auto alive = caf::actor_cast<caf::strong_actor_ptr>(guarded);
-  hold.unlock();
-  if (alive) wake(*alive->get());
+bool only_counts(const service_policies& policies) {
+  if (policies.batch_counts || !policies.chain) return false;
+  const auto& links = policies.chain->links;
+  return links.size() == (policies.breaker ? 2U : 1U) && links.front().code == policies.metrics &&
+         (!policies.breaker || links.back().code == policies.breaker);
 }
 
 }  // namespace
@@ -46,8 +45,18 @@ void wake(caf::abstract_actor& actor) {
                 current_unit(actor.home_system()));
 }
 
+void worker_queue::wake(std::unique_lock<spin_lock>* hold) {
+  auto alive = is_woken.exchange(true) ? nullptr : caf::actor_cast<caf::strong_actor_ptr>(worker);
+  const auto schedule_idle = schedule;
+  if (hold != nullptr) hold->unlock();
+  if (!alive) return;
+  caf::execution_unit* const unit = current_unit(*alive->home_system);
+  if (unit != nullptr && schedule_idle != nullptr) schedule_idle(alive, *unit);
+  if (alive) detail::wake(*alive->get());
+}
+
 dispatcher::dispatcher(const service_policies& policies)
-    : needs_tables_(policies.max_held > 0 || policies.batch_counts),
+    : only_counts_(only_counts(policies)),
       metrics_(policies.metrics),
       breaker_(policies.breaker),
       batch_options_(policies.batch),
@@ -69,7 +78,7 @@ void dispatcher::submit(std::shared_ptr<service_call>&& call) {
     if (!queue->shares_thread || queue->is_awake || !queue->is_free) continue;
     queue->is_awake = true;
     woken_to_route_ = queue.get();
-    return unlock_and_wake(hold, queue->worker);
+    return queue->wake(&hold);
   }
   wake_router(hold);
 }
@@ -131,90 +140,77 @@ void dispatcher::post(routing_event event) {
 void dispatcher::wake_router(lock& hold) {
   if (is_routing_ || (inbox_.empty() && arrivals_.empty())) return;
   if (!router_) route(hold, nullptr);
-  if (router_ && !std::exchange(is_router_woken_, true)) unlock_and_wake(hold, router_);
+  if (!router_ || std::exchange(is_router_woken_, true)) return;
+  const auto alive = caf::actor_cast<caf::strong_actor_ptr>(router_);
+  hold.unlock();
+  if (alive) wake(*alive->get());
 }
 
-bool dispatcher::may_skip_tables(const worker_queue* queue) const {
-  return queue != nullptr && queue->is_quick && !queue->is_cordoned && !needs_tables_ &&
-         transport_ && (!breaker_ || breaker_->closed_permit().generation != 0) &&
-         arrivals_.size() <= max_unlisted_arrivals &&
-         transport_->may_skip(*queue, *arrivals_.front());
-}
-
-bool dispatcher::route(lock& hold, worker_queue* queue) {
-  if (is_routing_) return false;
-  for (int round = 0;; ++round) {
-    const bool skips = !arrivals_.empty() && may_skip_tables(queue);
-    if (inbox_.empty() && (skips || arrivals_.empty())) return skips;
-    if (round >= max_rounds && router_) return false;
-    routing_worker_ = queue;
-    if (!skips) list_arrivals();
-    run_round(hold);
+void dispatcher::route(lock& hold, worker_queue* queue) {
+  for (int round = 0; !is_routing_ && (round < max_rounds || !router_); ++round) {
+    if (inbox_.empty() && arrivals_.empty()) return;
+    if (!inbox_.empty()) round_.swap(inbox_);
+    round_calls_.swap(arrivals_);
+    begin_round(hold, queue);
+    for (routing_event& event : round_) execute(event);
+    round_.clear();
+    accept_round_calls();
+    end_round(hold);
   }
 }
 
-void dispatcher::list_arrivals() {
-  for (; !arrivals_.empty(); arrivals_.pop_front())
-    inbox_.emplace_back(std::move(arrivals_.front()));
-}
-
-void dispatcher::send_waiting_calls() {
-  inbox_.emplace_back([this] {
-    if (transport_) transport_->router().continue_sending(transport_->router().read_clock());
-  });
-}
-
-// Calls that arrive together, and those that wait when a batch ends, can then share a batch.
-void dispatcher::end_round_with_batches() {
-  inbox_.emplace_back([this] {
-    if (transport_) transport_->send_batches();
-  });
-}
-
-void dispatcher::run_round(lock& hold) {
-  const bool keeps_calls = routing_worker_ != nullptr && routing_worker_->is_quick;
-  if (transport_)
-    transport_->router().prefer(keeps_calls ? routing_worker_->index : routing::no_worker);
-  if (batch_metrics_) end_round_with_batches();
-  round_.swap(inbox_);
+inline void dispatcher::begin_round(lock& hold, worker_queue* queue) {
+  routing_worker_ = queue;
+  const bool keeps_calls = queue != nullptr && queue->is_quick;
+  if (transport_) transport_->router().prefer(keeps_calls ? queue->index : routing::no_worker);
   is_routing_ = true;
   hold.unlock();
-  for (routing_event& event : round_) execute(event);
-  round_.clear();
+}
+
+inline void dispatcher::end_round(lock& hold) {
   hold.lock();
   is_routing_ = is_stuck_ = false;
 }
 
-void dispatcher::finish(unlisted_call& ended) {
-  const std::shared_ptr<service_call> call = std::move(ended.call);
-  if (transport_) {
-    const duration elapsed = ended.end - call->job.sent;
-    if (breaker_) breaker_->count(ended.permit, call->job.request, errc::none, elapsed, ended.end);
-    metrics_->count(errc::none, elapsed);
-    transport_->router().count_unlisted_answer(ended.end);
+inline void dispatcher::accept_round_calls() {
+  time_point now;
+  for (std::shared_ptr<service_call>& call : round_calls_) {
+    try {
+      if (transport_ && now == time_point{}) now = transport_->router().read_clock();
+      if (!transport_) {
+        lose(*call);
+      } else if (!transport_->accept(std::move(call), now)) {
+        now = {};
+      }
+    } catch (...) {
+      crash();
+    }
   }
-  call->respond(std::move(ended.value));
-}
-
-void dispatcher::fail_unlisted(worker_queue& queue, caf::error reason) {
-  queue.reports.emplace_back(
-      [this, failed = std::exchange(queue.unlisted, {}), reason = std::move(reason)] {
-        if (failed.epoch != epoch_) return failed.call->respond(to_error(reason));
-        transport_->adopt(failed, reason);
-      });
+  if (routing_worker_ != nullptr)
+    routing_worker_->now = round_calls_.size() == 1 ? now : time_point{};
+  round_calls_.clear();
+  if (!batch_metrics_ || !transport_) return;
+  // Calls that arrive together, and those that wait when a batch ends, can share a batch.
+  routing_event last = [this] { transport_->send_batches(); };
+  execute(last);
 }
 
 void dispatcher::execute(routing_event& event) try {
   if (auto* call = std::get_if<std::shared_ptr<service_call>>(&event)) {
-    transport_ ? transport_->accept(std::move(*call)) : lose(**call);
+    if (!transport_) return lose(**call);
+    transport_->accept(std::move(*call), transport_->router().read_clock());
   } else if (auto* answer = std::get_if<ended_attempt<any_value>>(&event)) {
-    if (answer->ticket.epoch == epoch_) transport_->receive(*answer);
+    if (answer->ticket.epoch == epoch_) transport_->receive(*answer, {});
   } else if (const auto* failure = std::get_if<ended_attempt<caf::error>>(&event)) {
     if (failure->ticket.epoch == epoch_) transport_->receive(*failure);
   } else {
     std::get<std::function<void()>>(event)();
   }
 } catch (...) {
+  crash();
+}
+
+void dispatcher::crash() {
   if (!transport_) std::terminate();  // There was no memory for one.
   transport_->crash(std::current_exception());
 }
@@ -229,7 +225,7 @@ void dispatcher::assign(worker_queue* queue, assigned_attempt&& attempt) {
     return;
   }
   queue->assigned.push_back(std::move(attempt));
-  if (!std::exchange(queue->is_awake, true)) unlock_and_wake(hold, queue->worker);
+  if (!std::exchange(queue->is_awake, true)) queue->wake(&hold);
 }
 
 void dispatcher::begin(const caf::actor_addr& router, routing::router_setup setup,
@@ -254,7 +250,7 @@ void dispatcher::run(const caf::actor_addr& router,
   lock hold(lock_);
   if (router != router_) return;
   if (order) {
-    list_arrivals();
+    std::ranges::move(std::exchange(arrivals_, {}), std::back_inserter(inbox_));
     inbox_.emplace_back([this, order = std::move(order)] { order(transport_->router()); });
   } else {
     is_router_woken_ = false;
@@ -297,12 +293,6 @@ void dispatcher::set_cordoned(const std::string& path, bool is_cordoned) {
     queue->is_cordoned = is_cordoned;
 }
 
-bool dispatcher::has_unlisted_call(const std::string& path, time_point now) const {
-  const std::lock_guard hold(lock_);
-  return std::ranges::any_of(std::ranges::equal_range(queues_, path, {}, &worker_queue::path),
-                             [now](const auto& queue) { return now <= queue->unlisted_deadline; });
-}
-
 // The order is that of the paths, so that calls without company go to the first worker.
 void dispatcher::add(std::shared_ptr<worker_queue> queue) {
   const std::lock_guard hold(lock_);
@@ -311,37 +301,38 @@ void dispatcher::add(std::shared_ptr<worker_queue> queue) {
   queues_.insert(position, std::move(queue));
 }
 
-void dispatcher::exchange(worker_queue& queue, bool has_work) {
-  unlisted_call& unlisted = queue.unlisted;
-  lock hold(lock_);
-  if (unlisted.value && (is_routing_ || !inbox_.empty())) {
-    inbox_.emplace_back([this, ended = std::move(unlisted)]() mutable { finish(ended); });
-  } else if (unlisted.value) {
-    is_routing_ = true;
-    hold.unlock();
-    finish(unlisted);
-    hold.lock();
-    is_routing_ = is_stuck_ = false;
-  }
+void dispatcher::collect_reports(worker_queue& queue) {
+  if (queue.answer.outcome) inbox_.emplace_back(std::move(queue.answer));
   move_all(queue.reports, inbox_);
-  if (queue.pace.set_through(queue.through)) send_waiting_calls();
-  move_all(queue.assigned, queue.taken);
-  if (woken_to_route_ == &queue) woken_to_route_ = nullptr;
-  const bool skips = queue.shares_thread && route(hold, &queue);
-  has_work = has_work || !queue.taken.empty() || queue.unlisted.call;
-  if (skips && !has_work) take_arrival(queue);
-  queue.unlisted_deadline =
-      queue.unlisted.call ? queue.unlisted.call->job.deadline : time_point::min();
-  queue.is_awake = has_work || skips;
-  if (!skips) wake_router(hold);
 }
 
-void dispatcher::take_arrival(worker_queue& queue) {
-  queue.unlisted.call.swap(arrivals_.front());
-  arrivals_.pop_front();
-  queue.unlisted.epoch = epoch_;
-  queue.unlisted.worker = queue.index;
-  if (breaker_) queue.unlisted.permit = breaker_->closed_permit();
+void dispatcher::exchange(worker_queue& queue, bool has_work) {
+  const bool is_awaited = queue.pace.set_through(queue.through);
+  lock hold(lock_);
+  if (!queue.assigned.empty()) move_all(queue.assigned, queue.taken);
+  if (woken_to_route_ == &queue) woken_to_route_ = nullptr;
+  if (!queue.reports.empty() || !inbox_.empty() || is_routing_ || !queue.shares_thread ||
+      batch_metrics_) {
+    collect_reports(queue);
+  } else if (queue.answer.outcome) {
+    begin_round(hold, &queue);
+    try {
+      if (queue.answer.ticket.epoch == epoch_) transport_->receive(queue.answer, queue.now);
+    } catch (...) {
+      crash();
+    }
+    queue.answer.outcome = nullptr;
+    queue.now = {};
+    end_round(hold);
+  }
+  if (is_awaited) {
+    inbox_.emplace_back([this] {
+      if (transport_) transport_->router().continue_sending(transport_->router().read_clock());
+    });
+  }
+  if (queue.shares_thread) route(hold, &queue);
+  queue.is_awake = has_work || !queue.taken.empty();
+  if (!inbox_.empty() || !arrivals_.empty()) wake_router(hold);
 }
 
 void dispatcher::announce(worker_queue& queue, placement runs_on) {
@@ -373,8 +364,7 @@ void dispatcher::remove(worker_queue& queue) {
   if (woken_to_route_ == &queue) woken_to_route_ = nullptr;
   move_all(queue.assigned, queue.taken);
   for (const assigned_attempt& attempt : queue.taken) queue.reports.emplace_back(dropped(attempt));
-  move_all(queue.reports, inbox_);
-  if (queue.unlisted.call) arrivals_.push_front(std::move(queue.unlisted.call));
+  collect_reports(queue);
   wake_router(hold);
 }
 

@@ -3,7 +3,6 @@
 #include <troupe/module/router.hpp>
 
 #include <atomic>
-#include <deque>
 #include <memory>
 #include <mutex>
 #include <set>
@@ -15,6 +14,7 @@
 #include "runtime/service/service_job.hpp"
 #include "runtime/service/service_policies.hpp"
 #include "runtime/service/worker_pace.hpp"
+#include "runtime/shared/spin_lock.hpp"
 
 namespace troupe::routing {
 class job_router;
@@ -25,7 +25,7 @@ namespace troupe::detail {
 /// Names an attempt, also over the restarts of its router.
 struct attempt_ticket {
   routing::dispatch sent;
-  std::uint64_t epoch = 0;  // 0 for an `unlisted_call`
+  std::uint64_t epoch = 0;
 };
 
 struct assigned_attempt {
@@ -37,16 +37,6 @@ template <class Outcome>
 struct ended_attempt {
   attempt_ticket ticket;
   Outcome outcome;
-};
-
-/// A call that a worker has taken without a record in the tables of the router. It gets one if it fails.
-struct unlisted_call {
-  std::shared_ptr<service_call> call = {};
-  std::uint64_t epoch = 0;
-  routing::worker_index worker = 0;
-  breaker_permit permit = {};
-  any_value value = {};  // once it has succeeded
-  time_point end = {};
 };
 
 using routing_event = std::variant<std::shared_ptr<service_call>, ended_attempt<any_value>,
@@ -61,6 +51,9 @@ struct worker_queue {
         shares_thread(is_on_pool),
         log(context.log) {}
 
+  /// Makes the worker take a turn. For any thread. It releases `hold`, which may be what keeps this object alive.
+  void wake(std::unique_lock<spin_lock>* hold = nullptr);
+
   const std::string path;
   const incarnation_id incarnation;
   const caf::actor_addr worker;
@@ -69,12 +62,17 @@ struct worker_queue {
   std::atomic<bool> is_free = false;       // It has started, and runs no code of the program.
   std::atomic<std::size_t> suspended = 0;  // requests that it has begun, and responds to later
   std::atomic<bool> is_ejected = false;    // The worker is woken when this changes.
+  std::atomic<bool> is_woken = false;      // The worker resets it before that turn.
+  // Schedules an idle worker without a message, and takes the reference if so. It is set before `add`, or stays null.
+  void (*schedule)(caf::strong_actor_ptr& actor, caf::execution_unit& unit) = nullptr;
   worker_pace pace;
 
   // Only the worker's thread uses these.
   std::vector<assigned_attempt> taken = {};
   std::vector<routing_event> reports = {};
-  unlisted_call unlisted = {};
+  ended_attempt<any_value> answer = {};  // If it has a value, it precedes the reports.
+  time_point now =
+      {};  // a reading of the clock after which no code of the program has run, or empty
   std::uint64_t through = UINT64_MAX;  // see `worker_pace`; with this value it is never busy
   bool is_quick = false;  // To wake another worker would cost more than to keep the next calls.
 
@@ -84,19 +82,16 @@ struct worker_queue {
   bool is_awake = false;
   bool has_ended = false;
   bool is_cordoned = false;
-  time_point unlisted_deadline = time_point::min();  // as of its latest `exchange`
 };
 
 /// The path of the calls of one service (docs/decisions/0040-workers-route-their-own-calls.md).
 ///
 /// Calls, results and orders wait here. One thread at a time *routes*: it passes these events to the
 /// `job_router`, which runs the interceptors, assigns attempts and calls the callbacks. That thread is a worker
-/// between two requests, or else the router's actor. Messages only wake them.
-///
-/// A quick worker takes a call that no interceptor, trace or cancellation needs straight from the arrivals.
+/// between two requests, or else the router's actor. docs/design/architecture.md has the states of a call.
 ///
 /// Thread-safe. The lock is never held while code of the program runs, and no actor waits for a turn to route.
-class dispatcher final : public callback_guard, public std::enable_shared_from_this<dispatcher> {
+class dispatcher final : public std::enable_shared_from_this<dispatcher> {
  public:
   /// Of the workers that are neither ejected nor cordoned.
   struct worker_summary {
@@ -106,7 +101,7 @@ class dispatcher final : public callback_guard, public std::enable_shared_from_t
   };
 
   explicit dispatcher(const service_policies& policies);
-  ~dispatcher() override;
+  ~dispatcher();
   dispatcher(const dispatcher&) = delete;
   dispatcher& operator=(const dispatcher&) = delete;
 
@@ -123,8 +118,8 @@ class dispatcher final : public callback_guard, public std::enable_shared_from_t
   [[nodiscard]] worker_summary summarize_workers() const;
   /// Their paths.
   [[nodiscard]] std::vector<std::string> ejected_workers() const;
-  /// Waits a moment for its turn, but not for a callback that hangs.
-  void run_alone(const std::function<void()>& function) override;
+  /// Waits a moment for its turn, but not for a callback that hangs. The function must not throw.
+  void run_alone(const std::function<void()>& function);
 
   // For the router's actor and its supervisor.
   /// See `routing_table::protect`.
@@ -137,18 +132,14 @@ class dispatcher final : public callback_guard, public std::enable_shared_from_t
   void list_held(held_resources& held) const;
 
   // For the `worker_pool`.
-  /// A cordoned worker takes no unlisted call. See `worker_set::cordon`.
+  /// A cordoned worker counts as no room. See `worker_set::cordon`.
   void set_cordoned(const std::string& path, bool is_cordoned);
-  /// Whether the worker has one whose deadline has not passed.
-  [[nodiscard]] bool has_unlisted_call(const std::string& path, time_point now) const;
 
   // For workers.
   void add(std::shared_ptr<worker_queue> queue);
-  /// Hands in results, routes if it may, and adds to `taken` or `unlisted`. If these stay empty and `has_work` is
+  /// Hands in results, routes if it may, and adds to `taken`. If that stays empty and `has_work` is
   /// false, the worker is woken for its next attempt.
   void exchange(worker_queue& queue, bool has_work);
-  /// Adds the failure of the unlisted call to `reports`.
-  void fail_unlisted(worker_queue& queue, caf::error reason);
   /// For a worker whose supervisor gives it no placement: from its next `exchange` on, it is assigned attempts.
   void announce(worker_queue& queue, placement runs_on);
   /// Until such a worker is announced, the router does not wait for it.
@@ -160,30 +151,28 @@ class dispatcher final : public callback_guard, public std::enable_shared_from_t
 
  private:
   class transport;
-  using lock = std::unique_lock<std::mutex>;
+  using lock = std::unique_lock<spin_lock>;
 
   void post(routing_event event);
   void assign(worker_queue* queue, assigned_attempt&& attempt);
-  /// Returns whether it has left the arrivals to this worker.
-  bool route(lock& hold, worker_queue* queue);
-  void list_arrivals();
-  void send_waiting_calls();
-  void end_round_with_batches();
-  void run_round(lock& hold);
-  [[nodiscard]] bool may_skip_tables(const worker_queue* queue) const;
-  void take_arrival(worker_queue& queue);
-  void finish(unlisted_call& ended);
+  void collect_reports(worker_queue& queue);
+  void route(lock& hold, worker_queue* queue);
+  void begin_round(lock& hold, worker_queue* queue);
+  void end_round(lock& hold);
+  void accept_round_calls();
   void execute(routing_event& event);
+  /// Handles the current exception.
+  void crash();
   void wake_router(lock& hold);
 
-  const bool needs_tables_;  // It has batches, or interceptors besides the next two.
+  const bool only_counts_;  // It has no batches, and no interceptors but the next two.
   const std::shared_ptr<service_metrics> metrics_;
   const std::shared_ptr<breaker_gate> breaker_;  // may be null
   const service_batch batch_options_;
   const std::shared_ptr<batch_metrics> batch_metrics_;  // null without batches
 
-  mutable std::mutex lock_;
-  std::deque<std::shared_ptr<service_call>> arrivals_;
+  mutable spin_lock lock_;
+  std::vector<std::shared_ptr<service_call>> arrivals_;
   std::vector<routing_event> inbox_;
   std::vector<std::shared_ptr<worker_queue>> queues_;
   std::set<std::string> cordoned_;
@@ -197,6 +186,7 @@ class dispatcher final : public callback_guard, public std::enable_shared_from_t
 
   // Only the thread that routes uses these.
   std::vector<routing_event> round_;
+  std::vector<std::shared_ptr<service_call>> round_calls_;
 
   worker_queue* routing_worker_ = nullptr;
   std::uint64_t epoch_ = 0;  // counts the incarnations of the router

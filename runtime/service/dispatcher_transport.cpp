@@ -35,6 +35,7 @@ dispatcher::transport::transport(dispatcher& owner, const caf::actor_addr& actor
     : owner_(owner),
       actor_(actor),
       time_(setup.time),
+      repeats_requests_(setup.rules.kills_limit > 1),
       router_(actor.home_system(), *this, std::move(setup),
               [weak = owner.weak_from_this(), epoch = owner.epoch_](held_call_key key,
                                                                     interception decision) {
@@ -49,37 +50,37 @@ dispatcher::transport::transport(dispatcher& owner, const caf::actor_addr& actor
     router_.use_batches({owner.batch_options_.max_size, owner.batch_options_.max_wait});
 }
 
-std::uint32_t dispatcher::transport::keep(std::shared_ptr<service_call> call) {
+bool dispatcher::transport::accept(std::shared_ptr<service_call>&& call, time_point now) {
   const std::uint32_t index = router_.next_call();
   if (index >= calls_.size()) calls_.resize(index + 1);
+  service_call& record = *call;
   calls_[index].swap(call);
-  return index;
+  service_job& job = record.job;
+  if (router_.spans().is_on()) router_.spans().begin(index, job.trace, std::min(job.sent, now));
+  if (owner_.breaker_) record.permit = owner_.breaker_->closed_permit();
+  if (owner_.only_counts_ && job.request && (!owner_.breaker_ || record.permit.generation != 0)) {
+    if (const auto sent = router_.start(spec_of(job), job.attributes.get(), now); sent.attempt) {
+      record.has_bypassed = true;
+      record.routed = now;
+      send(index, sent, now);
+      return true;
+    }
+  }
+  router_.accept(spec_of(job), content_of(job), now);
+  return false;
 }
 
-void dispatcher::transport::accept(std::shared_ptr<service_call>&& call) {
-  const time_point now = router_.read_clock();
-  service_job& job = call->job;
-  const std::uint32_t index = keep(std::move(call));
-  if (router_.spans().is_on()) router_.spans().begin(index, job.trace, std::min(job.sent, now));
-  router_.accept(spec_of(job), content_of(job), now);
+void dispatcher::transport::describe(std::uint32_t call, interceptors::call_table& table) {
+  const service_call& record = *calls_[call];
+  if (!record.has_bypassed) return;
+  const service_job& job = record.job;
+  intercepted_call& seen =
+      table.describe(call, job.id, job.deadline, content_of(job), record.routed);
+  if (owner_.breaker_) breaker_gate::note_permit(seen, record.permit);
 }
 
 bool dispatcher::transport::gets_messages(routing::worker_index index) const {
   return links_[index].is_decorated && needs_messages(router_.worker(index).handle);
-}
-
-bool dispatcher::transport::may_skip(const worker_queue& queue, const service_call& call) const {
-  return call.is_plain && queue.index < links_.size() &&
-         links_[queue.index].queue.get() == &queue && !gets_messages(queue.index) &&
-         router_.may_skip(call.job.content, call.job.sent);
-}
-
-void dispatcher::transport::adopt(const unlisted_call& unlisted, const caf::error& reason) {
-  const service_job& job = unlisted.call->job;
-  keep(unlisted.call);
-  if (const auto sent =
-          router_.adopt(spec_of(job), content_of(job), unlisted.worker, reason, job.sent))
-    failed(*sent, reason);
 }
 
 // A handler may have kept the timer of the router from its thread.
@@ -88,10 +89,21 @@ void dispatcher::transport::expire_if_late(const routing::dispatch& sent, time_p
   if (call && now > calls_[*call]->job.deadline) router_.expire(now);
 }
 
-void dispatcher::transport::answered(const routing::dispatch& sent, any_value&& value) {
-  const time_point now = router_.read_clock();
-  expire_if_late(sent, now);
-  router_.answered(sent, std::move(value), now);
+void dispatcher::transport::answered(const routing::dispatch& sent, any_value&& value,
+                                     time_point now) {
+  if (now == time_point{}) now = router_.read_clock();
+  const auto index = router_.call_of(sent);
+  if (!index || !calls_[*index]->has_bypassed || !value || now > calls_[*index]->job.deadline) {
+    expire_if_late(sent, now);
+    return router_.answered(sent, std::move(value), now);
+  }
+  const service_call& record = *calls_[*index];
+  if (owner_.breaker_)
+    owner_.breaker_->count(record.permit, record.job.request, errc::none, now - record.routed, now);
+  owner_.metrics_->count(errc::none, now - std::min(record.job.sent, record.routed));
+  router_.succeed(sent, now);
+  std::exchange(calls_[*index], {})->respond(std::move(value));
+  if (router_.waiting() > 0) router_.continue_sending(now);
 }
 
 void dispatcher::transport::failed(const routing::dispatch& sent, const caf::error& reason) {
@@ -144,7 +156,7 @@ void dispatcher::transport::set_ejected(routing::worker_index index, bool is_eje
   } else {
     queue->log.info("worker_readmitted", {{"worker", queue->path}});
   }
-  if (const auto alive = caf::actor_cast<caf::strong_actor_ptr>(queue->worker)) wake(*alive->get());
+  queue->wake();
 }
 
 void dispatcher::transport::send(std::uint32_t call, const routing::dispatch& sent,
@@ -155,8 +167,13 @@ void dispatcher::transport::send(std::uint32_t call, const routing::dispatch& se
 std::shared_ptr<const service_job> dispatcher::transport::job_of(std::uint32_t call,
                                                                  const routing::dispatch& sent,
                                                                  time_point now) {
+  if (router_.spans().is_open(call)) return traced_job_of(call, sent, now);
+  return {calls_[call], &calls_[call]->job};
+}
+
+std::shared_ptr<const service_job> dispatcher::transport::traced_job_of(
+    std::uint32_t call, const routing::dispatch& sent, time_point now) {
   routing::call_spans& spans = router_.spans();
-  if (!spans.is_open(call)) return {calls_[call], &calls_[call]->job};
   auto traced = std::make_shared<service_job>(calls_[call]->job);
   traced->trace = spans.begin_attempt(call, sent.attempt, now);
   traced->begun = std::make_shared<std::atomic<time_point>>(time_point::max());
@@ -174,13 +191,18 @@ void dispatcher::transport::pass_on(assigned_attempt&& attempt) {
 void dispatcher::transport::send_message(const caf::actor& worker,
                                          const assigned_attempt& attempt) {
   const auto report = [owner = owner_.shared_from_this(), ticket = attempt.ticket,
-                       request = attempt.job->request](caf::type_erased_tuple* content) {
+                       request = attempt.job->request,
+                       repeats = repeats_requests_](caf::type_erased_tuple* content) {
     if (content == nullptr) return;  // Only the deadline ends a call whose message was lost.
     if (content->match_elements<caf::error>())
       return owner->post(ended_attempt<caf::error>{ticket, content->get_as<caf::error>(0)});
     if (!content->match_elements<service_response>() ||
         content->get_as<service_response>(0).request != request) {
-      return owner->post(ended_attempt<caf::error>{ticket, caf::sec::request_receiver_down});
+      // The worker may have executed the request all the same.
+      return owner->post(ended_attempt<caf::error>{
+          ticket, repeats ? caf::make_error(caf::sec::request_receiver_down)
+                          : make_error(errc::unavailable,
+                                       "the worker sent a response that is not of this request")});
     }
     owner->post(ended_attempt<any_value>{ticket, content->get_as<service_response>(0).value});
   };

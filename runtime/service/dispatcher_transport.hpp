@@ -12,12 +12,12 @@ class dispatcher::transport final : private routing::job_transport,
   transport(dispatcher& owner, const caf::actor_addr& actor, routing::router_setup setup,
             bool is_protected);
 
-  void accept(std::shared_ptr<service_call>&& call);
-  [[nodiscard]] bool may_skip(const worker_queue& queue, const service_call& call) const;
-  void adopt(const unlisted_call& unlisted, const caf::error& reason);
-  void receive(ended_attempt<any_value>& answer) {
+  /// Returns true if no code of the program has run.
+  bool accept(std::shared_ptr<service_call>&& call, time_point now);
+  /// `now` may be empty.
+  void receive(ended_attempt<any_value>& answer, time_point now) {
     if (owner_.batch_metrics_) return batch_answered(answer.ticket.sent, answer.outcome);
-    answered(answer.ticket.sent, std::move(answer.outcome));
+    answered(answer.ticket.sent, std::move(answer.outcome), now);
   }
   void receive(const ended_attempt<caf::error>& failure) {
     if (owner_.batch_metrics_) return batch_failed(failure.ticket.sent, failure.outcome);
@@ -45,17 +45,17 @@ class dispatcher::transport final : private routing::job_transport,
   void send(std::uint32_t call, const routing::dispatch& sent, time_point now) override;
   void respond(std::uint32_t call, any_value value, bool is_intercepted) override;
   void fail(std::uint32_t call, const caf::error& reason) override;
+  void describe(std::uint32_t call, interceptors::call_table& table) override;
   void wake_after(duration delay) override;
   [[nodiscard]] bool is_busy(routing::worker_index index, time_point now) override;
   void set_ejected(routing::worker_index index, bool is_ejected) override;
 
-  void answered(const routing::dispatch& sent, any_value&& value);
+  void answered(const routing::dispatch& sent, any_value&& value, time_point now = {});
   void failed(const routing::dispatch& sent, const caf::error& reason);
   // In a service with batches, a ticket names the member that has the slot.
   void batch_answered(const routing::dispatch& leader, const any_value& value);
   void batch_failed(const routing::dispatch& leader, const caf::error& reason);
 
-  std::uint32_t keep(std::shared_ptr<service_call> call);
   [[nodiscard]] bool gets_messages(routing::worker_index index) const;
   void link(routing::worker_index index);
   /// Null if the worker has ended.
@@ -64,6 +64,9 @@ class dispatcher::transport final : private routing::job_transport,
   [[nodiscard]] std::shared_ptr<const service_job> job_of(std::uint32_t call,
                                                           const routing::dispatch& sent,
                                                           time_point now);
+  [[nodiscard]] std::shared_ptr<const service_job> traced_job_of(std::uint32_t call,
+                                                                 const routing::dispatch& sent,
+                                                                 time_point now);
   void pass_on(assigned_attempt&& attempt);
   void send_batch(std::vector<routing::dispatch> members, time_point now);
   [[nodiscard]] running_batch take_batch(const routing::dispatch& leader);
@@ -74,6 +77,7 @@ class dispatcher::transport final : private routing::job_transport,
   dispatcher& owner_;
   const caf::actor_addr actor_;
   const actor_clock time_;
+  const bool repeats_requests_;
   std::vector<std::shared_ptr<service_call>> calls_;  // by their index
   std::vector<worker_link> links_;                    // by `worker_index`
   std::vector<std::vector<running_batch>> batches_;   // likewise

@@ -103,6 +103,9 @@ supervised_child worker_child(const tree_parts& parts, const service_definition&
   std::optional<duration> quick_time;
   if (!blocks)
     quick_time = std::chrono::microseconds(parts.settings.node.scheduler_threads == 1 ? 50 : 2);
+  const auto ejections = definition.options.restarts.when_ejected
+                             ? std::make_shared<std::atomic<std::uint32_t>>()
+                             : nullptr;
   auto child = leaf_child(
       parts, id,
       [factory, host = connections.host, log = parts.log, traces = parts.traces, runs_on,
@@ -110,12 +113,12 @@ supervised_child worker_child(const tree_parts& parts, const service_definition&
        timer_time = std::min<duration>(definition.options.deadline, std::chrono::years(1)),
        hang_time = definition.options.direct ? duration{0} : definition.options.hang_time,
        on_hang = definition.on_hang, calls = connections.calls, quick_time, site = connections.site,
-       thread = definition.options.thread,
+       thread = definition.options.thread, ejections,
        repeats = definition.options.retries.attempts > 1](spawn_context& context) {
         const bool has_own_thread =
             runs_on == placement::detached && !context.environment->single_threaded;
         factory->check_last_start(has_own_thread);
-        return spawn_on<actor_base<service_worker_state>>(
+        return spawn_on<scheduled_worker>(
             context, runs_on, thread,
             service_worker_state::dependencies{
                 .make_worker = [factory](worker_context& worker) { return factory->make(worker); },
@@ -137,7 +140,9 @@ supervised_child worker_child(const tree_parts& parts, const service_definition&
                 .traces = traces,
                 .calls = calls,
                 .quick_time = quick_time,
-                .site = site});
+                .site = site,
+                .schedule = has_own_thread ? nullptr : &scheduled_worker::schedule,
+                .ejections = ejections});
       },
       runs_on);
   return child;

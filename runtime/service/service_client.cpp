@@ -12,6 +12,7 @@
 #include "runtime/service/dispatcher.hpp"
 #include "runtime/service/fault_seam.hpp"
 #include "runtime/service/keyed_work.hpp"
+#include "runtime/service/open_calls.hpp"
 
 namespace troupe::detail {
 
@@ -51,16 +52,6 @@ thread_local std::deque<std::function<void()>> early_responses;
 // These need no construction, which each use would have to check.
 thread_local bool is_sending = false;
 thread_local bool has_early_responses = false;
-
-// The callback belongs to the embedding program. If it throws, that must not end the router that
-// delivers the response.
-void invoke(const std::function<void(any_result)>& done, any_result&& response, const logger& log) {
-  try {
-    if (done) done(std::move(response));
-  } catch (...) {
-    log.error("callback_threw", {{"reason", text_of(std::current_exception())}});
-  }
-}
 
 template <class Delivery>
 void deliver(Delivery delivery) {
@@ -126,13 +117,20 @@ void hosted_client::send(outgoing_request request, std::function<void(any_result
 
 void deliver_response(std::function<void(any_result)> done, any_result response, logger log) {
   deliver([done = std::move(done), response = std::move(response), log = std::move(log)] {
-    invoke(done, any_result(response), log);
+    invoke_callback(done, any_result(response), log);
   });
 }
 
 routed_service_client::routed_service_client(dependencies deps)
     : hosted_client(deps.host, deps.deadline, deps.log), deps_(std::move(deps)) {
-  account_->guard = deps_.calls;
+  const std::shared_ptr<watchdog> watch = deps_.host->watch();
+  open_ = std::make_shared<open_calls>(deps_.open_in_node, watch, deps_.calls, deps_.log);
+  if (watch) watch->add_calls(open_);
+}
+
+std::uint64_t routed_service_client::open_requests() const {
+  const versioned_calls* versions = versions_.load(std::memory_order_acquire);
+  return versions != nullptr ? versions->open_requests() : open_->size();
 }
 
 error routed_service_client::try_send(outgoing_request& request,
@@ -143,7 +141,7 @@ error routed_service_client::try_send(outgoing_request& request,
   if (auto* versions = versions_.load(std::memory_order_acquire))
     return versions->send(request, done);
   const bool is_nested = static_cast<bool>(request.id);
-  if (request.attributes) {
+  if (request.attributes && (!request.attributes->version.empty() || request.attributes->receipt)) {
     if (auto problem = name_version(request)) return problem;
   }
   if (!deps_.fallback) return send_to_router(request, done, is_nested);
@@ -172,7 +170,7 @@ error routed_service_client::name_version(outgoing_request& request) const {
 
 std::shared_ptr<routed_service_client> routed_service_client::twin() const {
   auto out = std::make_shared<routed_service_client>(deps_);
-  out->account_ = account_;
+  out->open_ = open_;
   return out;
 }
 
@@ -207,32 +205,34 @@ error routed_service_client::invalidate_locally(const any_value& request) {
 
 class routed_service_client::open_call final : public service_call {
  public:
+  // The router gets its time also for a call whose deadline had passed before.
   template <class Make>
-  open_call(Make make, const std::shared_ptr<account>& counted,
+  open_call(Make make, const std::shared_ptr<open_calls>& list,
             std::function<void(any_result)>&& done)
-      : service_call(make),
-        account_(counted),
-        caller_(counted->watch.get(), job.deadline, std::move(done), &counted->guard) {
-    account_->in_node->add();
-    account_->in_service.add();
+      : service_call(make), list_(list), entry_{std::move(done), std::max(job.deadline, job.sent)} {
+    list_->add(entry_);
   }
+  ~open_call() override {
+    if (list_) list_->remove(entry_);
+  }
+  open_call(const open_call&) = delete;
+  open_call& operator=(const open_call&) = delete;
 
   void respond(any_result&& response) override {
-    if (!is_sending) return finish(*account_, caller_.take(), std::move(response));
-    deliver([open = account_, done = caller_.take(), response]() mutable {
-      finish(*open, done, std::move(response));
-    });
+    const std::shared_ptr<open_calls> list = std::move(list_);
+    list->remove(entry_);
+    if (is_sending) {
+      return deliver([list, done = std::move(entry_.done), response]() mutable {
+        list->finish(done, std::move(response));
+      });
+    }
+    list->finish(entry_.done, std::move(response));
+    entry_.done = nullptr;
   }
 
  private:
-  static void finish(account& open, const watchdog::callback& done, any_result&& response) {
-    open.in_service.remove();  // first, because the caller may send its next request at once
-    invoke(done, std::move(response), open.log);
-    open.in_node->remove();
-  }
-
-  const std::shared_ptr<account> account_;
-  watched_callback caller_;
+  std::shared_ptr<open_calls> list_;  // until the response
+  open_calls::entry entry_;
 };
 
 error routed_service_client::send_to_router(outgoing_request& request,
@@ -245,8 +245,7 @@ error routed_service_client::send_to_router(outgoing_request& request,
   if (receiver && !*receiver) {
     return reject(request, {errc::unavailable, "the service '" + deps_.name + "' does not run"});
   }
-  if (account_->in_service.value() >=
-      deps_.max_open + (deps_.calls ? deps_.calls->capacity() : 0)) {
+  if (open_->size() >= deps_.max_open + (deps_.calls ? deps_.calls->capacity() : 0)) {
     return reject(request,
                   {errc::overloaded, "as many requests wait for a worker as may (waiting_limit)",
                    std::chrono::milliseconds(100)});
@@ -258,10 +257,7 @@ error routed_service_client::send_to_router(outgoing_request& request,
     return {errc::crashed, "work_id threw: " + text_of(std::current_exception())};
   }
   host.assign_ids(request.id, request.trace);
-  const bool is_traced = deps_.traces && deps_.traces->wants(request.trace);
-  if (is_traced && !deps_.calls) trace_call(request, done);
-  const bool is_plain =
-      !is_traced && !(request.attributes && request.attributes->cancel.stop_possible());
+  if (!deps_.calls && deps_.traces && deps_.traces->wants(request.trace)) trace_call(request, done);
   const auto make_job = [&] {
     return service_job{.id = request.id,
                        .trace = request.trace,
@@ -274,8 +270,7 @@ error routed_service_client::send_to_router(outgoing_request& request,
                        .sent = now()};
   };
   std::shared_ptr<service_call> call =
-      std::make_shared<open_call>(make_job, account_, std::move(done));
-  call->is_plain = is_plain;
+      std::make_shared<open_call>(make_job, open_, std::move(done));
   if (!receiver || (deps_.calls && !needs_messages(*receiver))) {
     deps_.calls->submit(std::move(call));
     return {};

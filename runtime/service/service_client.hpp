@@ -16,6 +16,7 @@
 namespace troupe::detail {
 
 class dispatcher;
+class open_calls;
 
 /// The current actor of one part of the tree. It is a weak reference, so that an actor that has ended
 /// is destroyed and its heir gets its state. Thread-safe.
@@ -64,13 +65,12 @@ class versioned_calls : public interface {
 class watched_callback {
  public:
   /// `watch` may be null, and must outlive the call of `take`.
-  watched_callback(watchdog* watch, time_point deadline, watchdog::callback&& done,
-                   const std::shared_ptr<callback_guard>* guard = nullptr)
+  watched_callback(watchdog* watch, time_point deadline, watchdog::callback&& done)
       : watch_(watch) {
     if (watch == nullptr) {
       done_ = std::move(done);
     } else {
-      index_ = watch->add_call(deadline, std::move(done), guard);
+      index_ = watch->add_call(deadline, std::move(done));
     }
   }
 
@@ -142,11 +142,7 @@ class routed_service_client final : public hosted_client {
   [[nodiscard]] error invalidate(const any_value& request) override;
   [[nodiscard]] error invalidate_locally(const any_value& request);
 
-  [[nodiscard]] std::uint64_t open_requests() const {
-    const versioned_calls* versions = versions_.load(std::memory_order_acquire);
-    return versions != nullptr ? versions->open_requests() : account_->in_service.value();
-  }
-
+  [[nodiscard]] std::uint64_t open_requests() const;
   /// Those open requests that a worker has begun, and responds to later.
   [[nodiscard]] std::size_t suspended_requests() const;
 
@@ -165,19 +161,6 @@ class routed_service_client final : public hosted_client {
  private:
   class open_call;
 
-  /// What each open call needs at its end.
-  struct account {
-    account(std::shared_ptr<open_request_count> node_count, std::shared_ptr<watchdog> node_watch,
-            logger node_log)
-        : in_node(std::move(node_count)), watch(std::move(node_watch)), log(std::move(node_log)) {}
-
-    open_request_count in_service;
-    const std::shared_ptr<open_request_count> in_node;
-    const std::shared_ptr<watchdog> watch;
-    const logger log;
-    std::shared_ptr<callback_guard> guard;
-  };
-
   // The metrics belong to the node, so this needs a permit.
   void count_failure() const {
     if (deps_.metrics) deps_.metrics->count_failure();
@@ -191,8 +174,7 @@ class routed_service_client final : public hosted_client {
   [[nodiscard]] error name_version(outgoing_request& request) const;
 
   const dependencies deps_;
-  std::shared_ptr<account> account_ =
-      std::make_shared<account>(deps_.open_in_node, deps_.host->watch(), deps_.log);
+  std::shared_ptr<open_calls> open_;
   std::shared_ptr<versioned_calls> owned_versions_;
   std::atomic<versioned_calls*> versions_ = nullptr;
 };

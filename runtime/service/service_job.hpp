@@ -1,5 +1,6 @@
 #pragma once
 
+#include <troupe/breaker_state.hpp>
 #include <troupe/ids.hpp>
 #include <troupe/module/caf.hpp>
 #include <troupe/worker.hpp>
@@ -41,7 +42,10 @@ class service_call : public interface {
   virtual void respond(any_result&& response) = 0;
 
   service_job job;
-  bool is_plain = false;  // It is not traced, and cannot be cancelled.
+  // The thread that routes sets these if a worker was free, and no interceptor has seen the call.
+  bool has_bypassed = false;
+  time_point routed;
+  breaker_permit permit = {};
 };
 
 /// Tells a worker or a router to look at its `dispatcher`.
@@ -55,7 +59,10 @@ struct posted_function {
 
 /// The response to an earlier request of a worker.
 struct finished_request {
-  std::uint64_t key = 0;
+  finished_request(std::uint64_t its_key, any_result&& outcome)
+      : key(its_key), response(std::move(outcome)) {}
+
+  std::uint64_t key;
   any_result response;
 };
 
@@ -64,4 +71,3 @@ struct finished_request {
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::detail::service_job)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::detail::service_response)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::detail::posted_function)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::detail::finished_request)

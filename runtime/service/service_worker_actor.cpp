@@ -2,6 +2,7 @@
 
 #include <troupe/module/actor_base.hpp>
 #include <troupe/module/external_request.hpp>
+#include <troupe/resilience/retry_backoff.hpp>
 
 #include <algorithm>
 #include <atomic>
@@ -19,13 +20,13 @@ class service_worker_state::scope final : public task_scope {
         std::shared_ptr<service_host> host)
       : task_scope(context.seed + context.incarnation, state.stop_.get_token(), context.log),
         owner(&state),
-        worker_(state.self_->address()),
+        queue_(state.queue_),
         host_(std::move(host)) {}
 
   [[nodiscard]] time_point now() const override { return host_->now(); }
   void simulate_cost(duration cost) override { host_->simulate_cost(cost); }
   void post(std::uint64_t open_request_key, std::function<void()> function) override {
-    send(posted_function{std::move(function), open_request_key});
+    if (posts.add({std::move(function), open_request_key})) queue_->wake();
   }
   std::uint64_t start_timer(timer_order order) override {
     if (owner == nullptr) return 0;
@@ -40,26 +41,20 @@ class service_worker_state::scope final : public task_scope {
     if (owner != nullptr) owner->timers_.clear();
   }
 
-  template <class Message>
-  void send(Message message) const {
-    const auto worker = caf::actor_cast<caf::strong_actor_ptr>(worker_);
-    if (!worker) return;
-    worker->enqueue(
-        caf::make_mailbox_element(nullptr, caf::make_message_id(), {}, std::move(message)),
-        current_unit(*worker->home_system));
-  }
-
-  /// A message to itself could wait behind the worker's next requests.
-  void finish(finished_request finished) const {
-    if (of_thread != this) return send(std::move(finished));
-    owner->finished_.push_back(std::move(finished));
+  /// On the worker's own thread, a posted function could wait behind its next requests.
+  void finish(std::uint64_t key, any_result&& response) {
+    if (of_thread == this)
+      return static_cast<void>(owner->finished_.emplace_back(key, std::move(response)));
+    post(0, [this, key, response = std::move(response)]() mutable {
+      owner->finished_.emplace_back(key, std::move(response));
+    });
   }
 
   service_worker_state* owner;  // null once the worker has ended
   static inline thread_local const scope* of_thread = nullptr;  // whose handler it runs
 
  private:
-  const caf::actor_addr worker_;
+  const std::shared_ptr<worker_queue> queue_;
   const std::shared_ptr<service_host> host_;
 };
 
@@ -115,7 +110,7 @@ class response_message final : public late_response {
 
   void deliver(any_result response) override {
     if (delivered_.exchange(true)) return;
-    scope_->finish({key_, std::move(response)});
+    scope_->finish(key_, std::move(response));
   }
 
  private:
@@ -134,14 +129,17 @@ service_worker_state::service_worker_state(handle::pointer self, dependencies de
       seam_(host_->seam_of(deps.context.path, self->address())),
       site_(std::move(deps.site)),
       supervisor_stop_(deps.context.stop, [this] { stop_.request_stop(); }),
+      queue_(std::make_shared<worker_queue>(deps.context, self->address(), !deps.has_own_thread)),
       scope_(std::make_shared<scope>(*this, deps.context, host_)),
+      posts_(scope_->posts),
       timer_time_(deps.timer_time),
       repeats_begun_requests_(deps.repeats_begun_requests),
       calls_(std::move(deps.calls)),
-      queue_(std::make_shared<worker_queue>(deps.context, self->address(), !deps.has_own_thread)),
       max_quick_time_(deps.quick_time.value_or(duration::min())),
       drain_time_(deps.hang_time > duration{0} ? deps.hang_time : std::chrono::years(1)),
-      time_(std::move(deps.time)) {
+      time_(std::move(deps.time)),
+      ejections_(std::move(deps.ejections)) {
+  queue_->schedule = deps.schedule;
   queue_->through = 0;
   scope_->as_caller = std::move(deps.as_caller);
   scope_->traces = std::move(deps.traces);
@@ -160,6 +158,7 @@ service_worker_state::service_worker_state(handle::pointer self, dependencies de
     }
   } catch (...) {
     scope_->owner = nullptr;
+    posts_.close();
     throw;
   }
   if (calls_) calls_->add(queue_);
@@ -193,8 +192,7 @@ void service_worker_state::watch(dependencies& deps) {
 // A request that the worker answers later may never be answered.
 void service_worker_state::set_timer() {
   constexpr duration min_delay = std::chrono::milliseconds(1);
-  const auto due =
-      std::min({open_.next_due().value_or(time_point::max()), timers_.next_due(), drain_end_});
+  const auto due = std::min({open_.next_due(), timers_.next_due(), drain_end_});
   if (due == time_point::max() || !has_started_) return;
   if (const auto delay = alarm_.set(due, time_.now(self_), min_delay)) {
     time_.send_after(self_, *delay, tick_atom::value);
@@ -209,10 +207,12 @@ service_worker_state::~service_worker_state() {
       repeats_begun_requests_
           ? caf::make_error(caf::sec::request_receiver_down)
           : make_error(errc::unavailable, "the worker ended before it responded");
-  while (const auto key = open_.first_due(time_point::max())) open_.answer(*key, reason);
+  open_.answer_due(time_point::max(), reason);
   std::ranges::move(batch_, std::back_inserter(queue_->taken));
   if (calls_) calls_->remove(*queue_);
   queue_->taken.clear();
+  worker_.reset();
+  posts_.close();
 }
 
 // Handles the current exception. The request with this key gets the error by which the router knows the culprit.
@@ -225,16 +225,38 @@ void service_worker_state::fail(std::uint64_t key, request_id request, bool is_o
                       {request, {}});
   }
   open_.answer(key, crash_error(thrown, request, true));
-  if (isolating != nullptr) return isolating->discard(key);
+  if (isolating != nullptr) {
+    set_timer();  // The request may have lowered `next_due`.
+    return isolating->discard(key);
+  }
   if (!crash_) crash_ = crash_error(thrown, request, static_cast<bool>(request));
-  drain_end_ = std::min(drain_end_, time_.now(self_) + (drains ? drain_time_ : duration{0}));
+  drain(drains ? drain_time_ : duration{0});
+}
+
+void service_worker_state::plan_restart() {
+  using namespace std::chrono_literals;
+  is_restart_planned_ = true;
+  const time_point now = host_->now();
+  if (now - start_ >= 1min) *ejections_ = 0;
+  const auto restart = [this](call_context&) {
+    is_restart_planned_ = crash_ || queue_->is_ejected;
+    if (crash_ || !is_restart_planned_) return;
+    crash_ = make_error(errc::unavailable, "it was ejected (restarts.when_ejected)");
+    drain(std::chrono::years(1));
+  };
+  scope_->start_timer(
+      {.due = now + resilience::exponential_backoff(1s, 30s, ++*ejections_), .call = restart});
+}
+
+void service_worker_state::drain(duration max_time) {
+  drain_end_ = std::min(drain_end_, time_.now(self_) + max_time);
   if (end_if_due()) return;
   calls_->retire(*queue_);
   set_timer();
 }
 
 bool service_worker_state::end_if_due() {
-  if (!crash_ || (!open_.empty() && time_.now(self_) < drain_end_)) return false;
+  if (!crash_ || (open_.size() > 0 && time_.now(self_) < drain_end_)) return false;
   if (!pauses_for_cost()) self_->quit(*crash_);
   return true;
 }
@@ -255,10 +277,11 @@ std::optional<any_result> service_worker_state::handle_request(const service_job
   const call_scope in_call(call);
   std::uint64_t key = 0;
   const auto later = [&] {
+    const bool is_earliest = job.deadline < open_.next_due();
     key = open_.add(target_of(job, ticket), job.deadline);
     context.set_open_request_key(key);
     queue_->suspended.store(open_.size(), std::memory_order_relaxed);
-    set_timer();
+    if (is_earliest) set_timer();
     return std::make_shared<response_message<scope>>(scope_, key, job);
   };
   bool has_begun = false;
@@ -280,8 +303,8 @@ std::optional<any_result> service_worker_state::handle_request(const service_job
   }
 }
 
-void service_worker_state::run_later_work(std::uint64_t key, const std::function<void()>& work) {
-  const auto now = host_->now();
+void service_worker_state::run_later_work(std::uint64_t key, const std::function<void()>& work,
+                                          time_point now) {
   try {
     const running_handler running(
         *this, now, std::max(open_.deadline_of(key).value_or(now), now + timer_time_));
@@ -300,7 +323,8 @@ void service_worker_state::run_timers() {
     call_context context(id, trace, host_->now() + timer_time_, scope_);
     running_call call = context.as_running();
     const call_scope in_call(call);
-    run_later_work(order->open_request_key, [&] { order->call(context); });
+    run_later_work(
+        order->open_request_key, [&] { order->call(context); }, host_->now());
     if (end_if_due()) return;
   }
 }
@@ -314,19 +338,16 @@ service_worker_state::handle::behavior_type service_worker_state::make_behavior(
       [this](wake_atom) { take_turn(); },
       [this](const service_job& job) { return handle_message(job); },
       [this](const posted_function& function) {
-        run_later_work(function.open_request_key, function.call);
-        hand_in();
-      },
-      [this](finished_request& finished) {
-        if (!open_.contains(finished.key)) return;  // its deadline has passed
-        finish(finished);
+        run_later_work(function.open_request_key, function.call, host_->now());
         hand_in();
       },
       [this](tick_atom) {
         const auto now = time_.now(self_);
         static_cast<void>(alarm_.rang(now));
         run_timers();
-        open_.sweep(now);
+        if (open_.next_due() <= now)
+          open_.answer_due(now,
+                           make_error(errc::deadline_exceeded, "no answer before the deadline"));
         set_timer();
         hand_in();
       },

@@ -1,25 +1,26 @@
 #pragma once
 
 #include <troupe/handler.hpp>
+#include <troupe/module/actor_base.hpp>
 #include <troupe/module/actor_clock.hpp>
 #include <troupe/module/alarm.hpp>
 #include <troupe/module/held_resources.hpp>
-#include <troupe/module/open_requests.hpp>
 
 #include <memory>
 
 #include "runtime/node/watchdog.hpp"
 #include "runtime/service/dispatcher.hpp"
+#include "runtime/service/posted_functions.hpp"
 #include "runtime/service/service_host.hpp"
 #include "runtime/service/service_job.hpp"
+#include "runtime/service/suspended_requests.hpp"
 #include "runtime/service/timer_table.hpp"
 
 namespace troupe::detail {
 
-using service_worker_actor =
-    caf::typed_actor<caf::replies_to<service_job>::with<service_response>,
-                     caf::reacts_to<posted_function>, caf::reacts_to<finished_request>,
-                     caf::reacts_to<tick_atom>, caf::reacts_to<wake_atom>>;
+using service_worker_actor = caf::typed_actor<caf::replies_to<service_job>::with<service_response>,
+                                              caf::reacts_to<posted_function>,
+                                              caf::reacts_to<tick_atom>, caf::reacts_to<wake_atom>>;
 
 /// The scope of a worker, as its coroutines know it.
 class task_scope : public worker_scope {
@@ -27,6 +28,7 @@ class task_scope : public worker_scope {
   using worker_scope::worker_scope;
 
   bool has_failed_task = false;  // The exception that is on its way has ended a coroutine.
+  posted_functions posts;
 };
 
 /// One worker of a service. It passes requests to the worker object of the embedding program.
@@ -55,6 +57,9 @@ class service_worker_state {
     // Up to this time for a request, another worker would be of no use. `nullopt` for `blocking` ones.
     std::optional<duration> quick_time = {};
     code_site site = {};
+    decltype(worker_queue::schedule) schedule = nullptr;
+    // The ejections in a row, over all incarnations. Null without `service_restarts::when_ejected`.
+    std::shared_ptr<std::atomic<std::uint32_t>> ejections = {};
   };
 
   service_worker_state(handle::pointer self, dependencies deps);
@@ -63,29 +68,44 @@ class service_worker_state {
   service_worker_state& operator=(const service_worker_state&) = delete;
 
   handle::behavior_type make_behavior();
+  /// What the worker does when it is woken.
+  void take_turn();
   void list_held(held_resources& held) const { held.add("requests", open_.size()); }
 
  private:
   class scope;
   class running_handler;
 
+  struct message_sender {
+    caf::response_promise promise;
+    any_value request;
+  };
   /// Where the response to a request goes: to the dispatcher, or else to the sender of its message.
   struct response_target {
     service_worker_state* worker = nullptr;
     attempt_ticket ticket = {};
-    caf::response_promise promise = {};
-    any_value request = {};
+    std::unique_ptr<message_sender> sender = {};
 
-    void deliver(any_value value);
-    void deliver(caf::error reason);
+    void deliver(any_value&& value) const;
+    void deliver(caf::error reason) const;
   };
 
   [[nodiscard]] static caf::error failure(error reason);
-  void take_turn();
+  /// Returns false if the worker pauses or has ended.
+  bool run_posts(duration& elapsed);
+  void run_requests(int count, duration elapsed);
+  [[nodiscard]] time_point read_clock() const {
+    return seam_ || queue_->now == time_point{} ? host_->now() : queue_->now;
+  }
+  /// Is called after code of the program, and returns its time.
+  duration measure(time_point start);
+  void report(const attempt_ticket& ticket, any_value&& value);
+  void plan_restart();
   void hand_in();
   void finish(finished_request& finished);
   /// Answers what the worker has finished on its own thread. Returns false if it pauses or has ended.
-  bool settle();
+  bool settle() { return (!seam_ && !crash_ && finished_.empty()) || settle_all(); }
+  bool settle_all();
   /// Returns true if simulated work has to pass first. The worker then goes on with its next turn.
   bool pauses_for_cost();
   [[nodiscard]] duration run_attempt(const service_job& job, const attempt_ticket& ticket);
@@ -94,11 +114,13 @@ class service_worker_state {
   std::optional<any_result> handle_request(const service_job& job, const attempt_ticket* ticket,
                                            time_point now);
   [[nodiscard]] response_target target_of(const service_job& job, const attempt_ticket* ticket);
-  void run_later_work(std::uint64_t key, const std::function<void()>& work);
+  void run_later_work(std::uint64_t key, const std::function<void()>& work, time_point now);
   void run_timers();
   void watch(dependencies& deps);
   void set_timer();
   void fail(std::uint64_t key, request_id request, bool is_of_request);
+  /// After `crash_` is set: the worker begins no request, and ends with its last open one.
+  void drain(duration max_time);
   /// Ends a worker that has failed and need not wait any more. Returns whether it has ended.
   bool end_if_due();
 
@@ -111,7 +133,10 @@ class service_worker_state {
   // The supervisor and the watchdog can tell the worker to stop.
   std::stop_source stop_;
   std::stop_callback<std::function<void()>> supervisor_stop_;
+  const std::shared_ptr<worker_queue> queue_;
   std::shared_ptr<scope> scope_;
+  posted_functions& posts_;
+  bool has_run_posts_ = false;                 // since requests have last had their turn
   std::shared_ptr<worker_activity> activity_;  // null without a watchdog
   const duration timer_time_;
   timer_table timers_;
@@ -119,10 +144,9 @@ class service_worker_state {
   std::unique_ptr<any_worker> worker_;
   std::function<void()> create_;  // until the thread of the worker runs
   bool repeats_begun_requests_;
-  open_requests<response_target> open_;  // answered later
+  suspended_requests<response_target> open_;
   std::vector<finished_request> finished_;  // see `settle`
   const std::shared_ptr<dispatcher> calls_;
-  std::shared_ptr<worker_queue> queue_;
   std::vector<assigned_attempt> batch_;  // from `queue_->taken`; the next one is the last
   const duration max_quick_time_;
   std::uint64_t quick_requests_ = 0;  // in a row
@@ -131,6 +155,23 @@ class service_worker_state {
   time_point drain_end_ = time_point::max();
   actor_clock time_;
   alarm alarm_;
+  const std::shared_ptr<std::atomic<std::uint32_t>> ejections_;
+  const time_point start_ = host_->now();
+  bool is_restart_planned_ = false;
+};
+
+/// The actor of such a worker. On the pool it can take a turn without a message: whoever unblocks its empty mailbox
+/// schedules it, as the sender of a first message would (docs/decisions/0057-one-call-path.md).
+class scheduled_worker : public actor_base<service_worker_state> {
+ public:
+  using actor_base::actor_base;
+
+  /// See `worker_queue::schedule`.
+  static void schedule(caf::strong_actor_ptr& actor, caf::execution_unit& unit);
+  resume_result resume(caf::execution_unit* unit, std::size_t throughput) override;
+
+ private:
+  std::atomic<bool> owes_turn_ = false;
 };
 
 }  // namespace troupe::detail

@@ -17,16 +17,13 @@ constexpr duration max_short_run = std::chrono::microseconds(100);  // see `work
 // After this many quick responses in a row, a worker keeps the calls that it routes.
 constexpr std::uint32_t min_quick_requests = 32;
 
-void record_pause(worker_queue& queue, duration simulated_cost) {
-  if (simulated_cost > max_short_run) queue.pace.record_run(false);
+// A worker with a thread of its own must see the order to end before its next request.
+int requests_in_turn(const worker_queue& queue) {
+  return queue.shares_thread ? max_turn_requests : 1;
 }
 
-// Returns how many requests the worker may begin. After a pause it only ends the turn in which that work began.
-int begin_turn(worker_queue& queue, bool has_paused) {
-  // A worker with a thread of its own must see the order to end before its next request.
-  if (!has_paused) return queue.shares_thread ? max_turn_requests : 1;
-  queue.is_free = true;
-  return 0;
+bool has_results(const worker_queue& queue) {
+  return queue.answer.outcome || !queue.reports.empty();
 }
 
 }  // namespace
@@ -37,21 +34,30 @@ caf::error service_worker_state::failure(error reason) {
   return make_error(reason);
 }
 
-void service_worker_state::response_target::deliver(any_value value) {
-  if (worker == nullptr) return promise.deliver(service_response{request, std::move(value)});
-  worker->queue_->reports.emplace_back(ended_attempt<any_value>{ticket, std::move(value)});
+inline void service_worker_state::report(const attempt_ticket& ticket, any_value&& value) {
+  if (value && !queue_->answer.outcome && queue_->reports.empty()) {
+    queue_->answer.ticket = ticket;
+    queue_->answer.outcome.swap(value);
+  } else {
+    queue_->reports.emplace_back(ended_attempt<any_value>{ticket, std::move(value)});
+  }
 }
 
-void service_worker_state::response_target::deliver(caf::error reason) {
-  if (worker == nullptr) return promise.deliver(std::move(reason));
-  if (ticket.epoch == 0) return worker->calls_->fail_unlisted(*worker->queue_, std::move(reason));
+void service_worker_state::response_target::deliver(any_value&& value) const {
+  if (sender) return sender->promise.deliver(service_response{sender->request, std::move(value)});
+  worker->report(ticket, std::move(value));
+}
+
+void service_worker_state::response_target::deliver(caf::error reason) const {
+  if (sender) return sender->promise.deliver(std::move(reason));
   worker->queue_->reports.emplace_back(ended_attempt<caf::error>{ticket, std::move(reason)});
 }
 
 service_worker_state::response_target service_worker_state::target_of(
     const service_job& job, const attempt_ticket* ticket) {
   if (ticket != nullptr) return {.worker = this, .ticket = *ticket};
-  return {.promise = self_->make_response_promise(), .request = job.request};
+  return {.sender = std::make_unique<message_sender>(
+              message_sender{self_->make_response_promise(), job.request})};
 }
 
 // The message is urgent, so that the worker responds before it looks at what has come meanwhile.
@@ -72,62 +78,84 @@ void service_worker_state::finish(finished_request& finished) {
   }
 }
 
-bool service_worker_state::settle() {
+bool service_worker_state::settle_all() {
   if (pauses_for_cost()) return false;
   if (crash_ && end_if_due()) return false;
   if (finished_.empty()) return true;
-  for (finished_request& finished : finished_) {
-    if (open_.contains(finished.key)) finish(finished);
-  }
+  for (finished_request& finished : finished_) finish(finished);
   finished_.clear();
   queue_->suspended.store(open_.size(), std::memory_order_relaxed);
   return !end_if_due();
 }
 
 void service_worker_state::take_turn() {
-  if (is_pausing_) record_pause(*queue_, host_->now() - pause_start_);
-  int requests_left = begin_turn(*queue_, std::exchange(is_pausing_, false));
-  for (duration elapsed{0}; settle() && calls_; --requests_left) {
-    calls_->exchange(*queue_, !batch_.empty());
-    if (batch_.empty() && !queue_->taken.empty()) {
-      batch_.swap(queue_->taken);
-      std::ranges::reverse(batch_);
+  queue_->now = {};
+  if (std::exchange(is_pausing_, false)) {  // It only ends the turn in which that work began.
+    if (host_->now() - pause_start_ > max_short_run) queue_->pace.record_run(false);
+    queue_->is_free = true;
+    if (has_run_posts_) queue_->wake();
+    return run_requests(0, duration{0});
+  }
+  queue_->is_woken = false;
+  if (ejections_ && !is_restart_planned_ && queue_->is_ejected) plan_restart();
+  posts_.collect();
+  duration elapsed{0};
+  if (posts_.has_next() && !std::exchange(has_run_posts_, true) && !run_posts(elapsed)) return;
+  has_run_posts_ = false;
+  run_requests(requests_in_turn(*queue_), std::min(elapsed, max_turn_time / 2));
+}
+
+bool service_worker_state::run_posts(duration& elapsed) {
+  for (;;) {
+    const time_point start = read_clock();
+    {
+      const posted_function function = posts_.next();
+      run_later_work(function.open_request_key, function.call, start);
     }
-    const service_call* const unlisted = queue_->unlisted.call.get();
-    if (unlisted == nullptr && batch_.empty()) return;
-    if (requests_left == 0 || elapsed >= max_turn_time) return wake(*self_);
-    if (unlisted != nullptr) {
-      elapsed += run_attempt(unlisted->job, {});
-    } else {
-      elapsed += run_attempt(*batch_.back().job, batch_.back().ticket);
-      batch_.pop_back();
-      ++queue_->through;
-    }
+    elapsed += measure(start);
+    if (!settle()) return false;
+    if (!posts_.has_next() || elapsed >= max_turn_time) return true;
+    if (calls_ && has_results(*queue_)) calls_->exchange(*queue_, true);
   }
 }
 
-// A handler responds at once either always or never, so one that responds later gets no unlisted call.
-duration service_worker_state::run_attempt(const service_job& job, const attempt_ticket& ticket) {
-  const time_point start = host_->now();
-  std::optional<any_result> response = handle_request(job, &ticket, start);
-  const time_point end = host_->now();
-  if (response && *response && **response) ++quick_requests_;
-  if (end - start > max_quick_time_) quick_requests_ = 0;
-  queue_->is_quick = quick_requests_ >= min_quick_requests;
-  queue_->pace.record_run(end - start <= max_short_run);
-  if (!response) return end - start;
-  if (!*response) {
-    target_of(job, &ticket).deliver(failure(response->error()));
-  } else if (ticket.epoch != 0) {
-    queue_->reports.emplace_back(ended_attempt<any_value>{ticket, **std::move(response)});
-  } else if (end > job.deadline) {
-    calls_->fail_unlisted(*queue_,
-                          make_error(errc::deadline_exceeded, "no answer before the deadline"));
-  } else {
-    queue_->unlisted.value.swap(**response);
-    queue_->unlisted.end = end;
+void service_worker_state::run_requests(int count, duration elapsed) {
+  for (; settle() && calls_; --count) {
+    calls_->exchange(*queue_, !batch_.empty());
+    if (batch_.empty()) {
+      if (queue_->taken.empty()) break;
+      batch_.swap(queue_->taken);
+      std::ranges::reverse(batch_);
+    }
+    if (count == 0 || elapsed >= max_turn_time) return queue_->wake();
+    elapsed += run_attempt(*batch_.back().job, batch_.back().ticket);
+    batch_.pop_back();
+    ++queue_->through;
   }
+  if (posts_.has_next()) queue_->wake();
+}
+
+inline duration service_worker_state::measure(time_point start) {
+  const time_point end = host_->now();
+  queue_->now = seam_ ? time_point{} : end;
   return end - start;
+}
+
+inline duration service_worker_state::run_attempt(const service_job& job,
+                                                  const attempt_ticket& ticket) {
+  const time_point start = read_clock();
+  std::optional<any_result> response = handle_request(job, &ticket, start);
+  const duration elapsed = measure(start);
+  if (response && *response) {
+    if (**response) ++quick_requests_;
+    report(ticket, **std::move(response));
+  } else if (response) {
+    target_of(job, &ticket).deliver(failure(response->error()));
+  }
+  if (elapsed > max_quick_time_) quick_requests_ = 0;
+  queue_->is_quick = quick_requests_ >= min_quick_requests;
+  queue_->pace.record_run(elapsed <= max_short_run);
+  return elapsed;
 }
 
 caf::result<service_response> service_worker_state::handle_message(const service_job& job) {
@@ -140,7 +168,34 @@ caf::result<service_response> service_worker_state::handle_message(const service
 
 void service_worker_state::hand_in() {
   queue_->suspended.store(open_.size(), std::memory_order_relaxed);
-  if (settle() && !queue_->reports.empty()) take_turn();
+  queue_->now = {};
+  if (settle() && has_results(*queue_)) run_requests(requests_in_turn(*queue_), duration{0});
+}
+
+void scheduled_worker::schedule(caf::strong_actor_ptr& actor, caf::execution_unit& unit) {
+  // NOLINTBEGIN(cppcoreguidelines-pro-type-static-cast-downcast): it is this class, once its constructor has ended
+  if (!static_cast<caf::scheduled_actor*>(actor->get())->mailbox().try_unblock()) return;
+  auto* const self = static_cast<scheduled_worker*>(actor->get());
+  // NOLINTEND(cppcoreguidelines-pro-type-static-cast-downcast)
+  self->owes_turn_.store(true, std::memory_order_relaxed);
+  actor.release();
+  unit.exec_later(self);
+}
+
+caf::resumable::resume_result scheduled_worker::resume(caf::execution_unit* unit,
+                                                       std::size_t throughput) {
+  if (!owes_turn_.load(std::memory_order_relaxed)) return actor_base::resume(unit, throughput);
+  owes_turn_.store(false, std::memory_order_relaxed);
+  take_over(this);
+  context(unit);
+  try {
+    current_state()->take_turn();
+  } catch (...) {
+    quit(crash_error(std::current_exception(), {}, false));
+  }
+  if (!has_behavior() && finalize()) return done;
+  hand_over(this);
+  return mailbox().try_block() ? awaiting_message : resume_later;
 }
 
 }  // namespace troupe::detail

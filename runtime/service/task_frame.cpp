@@ -65,9 +65,9 @@ void wait_until(time_point end, const std::shared_ptr<suspension::state>& wait,
 std::function<void(any_result)> resumer_of(std::shared_ptr<suspension::state> wait) {
   const call_context& context = wait->frame->context();
   return [wait = std::move(wait), scope = context.scope(),
-          key = context.open_request_key()](any_result response) mutable {
-    scope->post(key, [wait = std::move(wait), response = std::move(response)]() mutable {
-      wait->response = std::move(response);
+          key = context.open_request_key()](any_result&& response) mutable {
+    wait->response.emplace(std::move(response));
+    scope->post(key, [wait = std::move(wait)] {
       if (auto* caller = std::exchange(wait->frame, nullptr)) caller->resume();
     });
   };
@@ -91,9 +91,9 @@ class callback_response final : public late_response {
 
 }  // namespace
 
-bool task_frame::start(const call_context& inherited, std::function<void()> on_end) {
+bool task_frame::start(const call_context& inherited, std::function<void()>&& on_end) {
   context_ = &inherited;
-  if (max_time) {
+  if (max_time && (!is_call || is_shielded)) {
     const time_point end = deadline_after(inherited.now(), *max_time);
     const shared_attributes attributes = inherited.nested_attributes();
     own_context_ =
@@ -103,7 +103,7 @@ bool task_frame::start(const call_context& inherited, std::function<void()> on_e
   }
   call_ = inherited.as_running();
   run();
-  on_end_ = std::move(on_end);
+  on_end_.swap(on_end);
   return handle.done();
 }
 
@@ -114,7 +114,7 @@ void task_frame::run() {
 
 void task_frame::resume() {
   run();
-  if (handle.done()) std::exchange(on_end_, {})();
+  if (handle.done()) std::function<void()>(std::move(on_end_))();
 }
 
 void task_frame::interrupt(error reason) {
@@ -123,20 +123,23 @@ void task_frame::interrupt(error reason) {
 }
 
 void awaited_sleep::begin(task_frame& frame) {
-  state_ = std::make_shared<state>(state{.frame = &frame});
+  state_ = std::make_shared<state>(frame);
   wait_until(frame.context().now() + std::max(time_, duration{1}), state_,
              "the deadline ended a sleep");
 }
 
 void awaited_call::begin(task_frame& frame) {
-  state_ = std::make_shared<state>(state{.frame = &frame});
-  const awaiting_key awaiting(frame.context().key().get());
-  client_->send(nested_request(std::move(request_), frame.context(), attributes_),
-                resumer_of(state_));
+  state_ = std::make_shared<state>(frame);
+  const call_context& context = frame.context();
+  const awaiting_key awaiting(context.key().get());
+  outgoing_request request = nested_request(std::move(call_->request), context, call_->attributes);
+  if (frame.max_time)
+    request.deadline = std::min(request.deadline, deadline_after(context.now(), *frame.max_time));
+  call_->client->send(std::move(request), resumer_of(state_));
 }
 
 void awaited_reply::begin(task_frame& frame) {
-  state_ = std::make_shared<state>(state{.frame = &frame});
+  state_ = std::make_shared<state>(frame);
   const call_context& context = frame.context();
   wait_until(time_point::max(), state_, "no callback before the deadline");
   if (!context.cancelled() && context.now() < context.deadline())
@@ -144,6 +147,7 @@ void awaited_reply::begin(task_frame& frame) {
 }
 
 bool task_join::begin(task_frame& parent) {
+  parent_ = &parent;
   const call_context& inherited = parent.context();
   for (runner& each : children_) {
     if (wins_ != nullptr) {
@@ -154,8 +158,8 @@ bool task_join::begin(task_frame& parent) {
                                      merged(own, inherited.nested_attributes()));
     }
     task_frame* const frame = each.frame.get();
-    const auto on_end = [this, &parent, frame] {
-      if (count_end(*frame)) parent.resume();
+    const auto on_end = [this, frame] {
+      if (count_end(*frame)) parent_->resume();
     };
     if (frame->start(each.context ? *each.context : inherited, on_end) && count_end(*frame))
       return true;

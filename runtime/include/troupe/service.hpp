@@ -68,9 +68,9 @@ constexpr bool is_copyable() {
   return std::is_copy_constructible_v<T>;
 }
 
-template <class Response>
-[[nodiscard]] result<Response> typed(any_result response) {
-  if (!response) return std::move(response).error();
+template <class Response, class AnyResult = any_result>
+[[nodiscard]] result<Response> typed(AnyResult&& response) {
+  if (!response) return std::forward<AnyResult>(response).error();
   const auto& value = *static_cast<const Response*>(response->get());
   if constexpr (is_copyable<Response>()) {
     return value;  // Others may read the same response.
@@ -87,13 +87,13 @@ template <class Response>
           .deadline = context.deadline(),
           .id = context.id(),
           .trace = context.trace(),
-          .attributes = merged(attributes, context.nested_attributes())};
+          .attributes = attributes ? merged(attributes, context.nested_attributes())
+                                   : context.nested_attributes()};
 }
 
 template <class Response>
-task<Response> call_task(awaited_call call) {
-  any_result response = co_await std::move(call);
-  co_return typed<Response>(std::move(response));
+task<Response> call_task(planned_call call) {
+  co_return typed<Response>(co_await awaited_call(call));
 }
 
 template <class Service>
@@ -150,19 +150,18 @@ class service {
             std::function<void(result<Response>)> done) const {
     call(std::move(request), detail::deadline_after(client_->now(), max_time), {}, std::move(done));
   }
+  /// The same for a lambda, which then needs no `std::function` of its own.
+  template <class Done>
+  requires std::is_class_v<Done> && std::is_invocable_v<Done&, result<Response>>
+  void call(Request request, time_limit max_time, Done done) const {
+    send(request, detail::deadline_after(client_->now(), max_time), {}, done);
+  }
 
   /// Like the second function, for a request that entered the node in another way, for example by an
   /// HTTP route: the call has its deadline and its ids.
   void call(Request request, time_point deadline, const log_context& ids,
             std::function<void(result<Response>)> done) const {
-    client_->send({.content = detail::to_any(std::move(request)),
-                   .deadline = deadline,
-                   .id = ids.request,
-                   .trace = ids.trace,
-                   .attributes = attributes_},
-                  [done = std::move(done)](detail::any_result response) {
-                    done(detail::typed<Response>(std::move(response)));
-                  });
+    send(request, deadline, ids, done);
   }
 
   /// For workers that are `blocking`: like the first function, with the deadline and the ids of the
@@ -215,7 +214,23 @@ class service {
 
  private:
   task<Response> task_of(Request request) const {
-    return detail::call_task<Response>({client_, detail::to_any(std::move(request)), attributes_});
+    auto out =
+        detail::call_task<Response>({client_, detail::to_any(std::move(request)), attributes_});
+    out.frame()->is_call = true;
+    return out;
+  }
+
+  /// Moves from `request` and `done`.
+  template <class Done>
+  void send(Request& request, time_point deadline, const log_context& ids, Done& done) const {
+    client_->send({.content = detail::to_any(std::move(request)),
+                   .deadline = deadline,
+                   .id = ids.request,
+                   .trace = ids.trace,
+                   .attributes = attributes_},
+                  [done = std::move(done)](const detail::any_result& response) mutable {
+                    static_cast<void>(done(detail::typed<Response>(response)));
+                  });
   }
   [[nodiscard]] detail::outgoing_request part_of(Request request,
                                                  const call_context& context) const {

@@ -94,7 +94,10 @@ namespace detail {
 template <class... T>
 class all_of_tuple : public task_join {
  public:
-  explicit all_of_tuple(task<T>... tasks) { (add(std::move(tasks.frame())), ...); }
+  explicit all_of_tuple(task<T>... tasks) {
+    reserve(sizeof...(T));
+    (add(std::move(tasks.frame())), ...);
+  }
   auto await_resume() {
     rethrow_any();
     return results(std::index_sequence_for<T...>());
@@ -111,6 +114,7 @@ template <class T>
 class all_of_vector : public task_join {
  public:
   explicit all_of_vector(std::vector<task<T>> tasks) {
+    reserve(tasks.size());
     for (task<T>& each : tasks) add(std::move(each.frame()));
   }
   auto await_resume() {

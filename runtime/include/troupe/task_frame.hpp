@@ -46,7 +46,7 @@ class task_frame {
 
   /// Returns true if the task has ended without a wait. Otherwise `on_end` is called later; it may
   /// destroy the frame. `inherited` must outlive the frame.
-  [[nodiscard]] bool start(const call_context& inherited, std::function<void()> on_end);
+  [[nodiscard]] bool start(const call_context& inherited, std::function<void()>&& on_end);
   void resume();
   /// Ends the task where it waits.
   void interrupt(error reason);
@@ -57,6 +57,7 @@ class task_frame {
   error interruption;
   std::optional<duration> max_time;  // see `task::within`
   bool is_shielded = false;
+  bool is_call = false;  // It awaits one `awaited_call` and nothing else, which applies `max_time`.
 
  private:
   void run();
@@ -76,9 +77,11 @@ using owned_frame = std::unique_ptr<task_frame, frame_deleter>;
 class suspension : public awaitable {
  public:
   struct state {
-    task_frame* frame = nullptr;  // null once the wait has ended
-    std::optional<any_result> response = {};
-    std::shared_ptr<void> cleanup = {};  // is released when the wait ends
+    explicit state(task_frame& waiting) : frame(&waiting) {}
+
+    task_frame* frame;                   // null once the wait has ended
+    std::optional<any_result> response;  // Any thread sets it, and then posts the resumption.
+    std::shared_ptr<void> cleanup;       // is released when the wait ends
   };
 
   suspension() = default;
@@ -87,7 +90,9 @@ class suspension : public awaitable {
   suspension& operator=(const suspension&) = delete;
   suspension& operator=(suspension&&) = delete;
   ~suspension() {
-    if (state_) *state_ = {};
+    if (!state_) return;
+    state_->frame = nullptr;
+    state_->cleanup.reset();
   }
 
  protected:
@@ -115,25 +120,26 @@ inline awaited_sleep task_frame::await_transform(sleep_time time) {
 
 class service_client;
 
+struct planned_call {
+  std::shared_ptr<service_client> client;
+  any_value request;
+  shared_attributes attributes;
+};
+
 class awaited_call : public suspension {
  public:
-  awaited_call(std::shared_ptr<service_client> client, any_value request,
-               shared_attributes attributes)
-      : client_(std::move(client)),
-        request_(std::move(request)),
-        attributes_(std::move(attributes)) {}
+  explicit awaited_call(planned_call& call) : call_(&call) {}
+
   template <class Promise>
   void await_suspend(std::coroutine_handle<Promise> awaiting) {
     begin(awaiting.promise());
   }
-  any_result await_resume() { return std::move(state_->response).value(); }
+  any_result&& await_resume() { return std::move(state_->response).value(); }
 
  private:
   void begin(task_frame& frame);
 
-  std::shared_ptr<service_client> client_;
-  any_value request_;
-  shared_attributes attributes_;
+  planned_call* call_;
 };
 
 /// Waits until another library responds. `start` hands it the means.
@@ -164,6 +170,7 @@ class task_join : public awaitable {
  protected:
   explicit task_join(bool (*wins)(task_frame&) = nullptr) : wins_(wins) {}
 
+  void reserve(std::size_t count) { children_.reserve(count); }
   void add(owned_frame added) { children_.push_back({.frame = std::move(added)}); }
   [[nodiscard]] std::size_t size() const noexcept { return children_.size(); }
   [[nodiscard]] task_frame& child(std::size_t index) const { return *children_[index].frame; }
@@ -186,6 +193,7 @@ class task_join : public awaitable {
   bool (*wins_)(task_frame&);
   std::vector<runner> children_;
   std::size_t ended_ = 0;
+  task_frame* parent_ = nullptr;
   task_frame* last_ = nullptr;
 };
 
@@ -201,7 +209,9 @@ class task_set {
   };
   using position = std::list<handler>::iterator;
 
-  [[nodiscard]] position add(handler added) { return open_.insert(open_.end(), std::move(added)); }
+  [[nodiscard]] position add(handler&& added) {
+    return open_.insert(open_.end(), std::move(added));
+  }
   /// An exception of the handler leaves this function, or the one that resumes it.
   void start(position added);
   [[nodiscard]] bool empty() const noexcept { return open_.empty(); }

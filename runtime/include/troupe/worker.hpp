@@ -203,7 +203,8 @@ class call_context {
     return scope_;
   }
   [[nodiscard]] detail::shared_attributes nested_attributes() const {
-    return scope_ ? detail::merged(attributes_, scope_->as_caller) : attributes_;
+    if (!scope_ || (attributes_ && !attributes_->caller.empty())) return attributes_;
+    return attributes_ ? detail::merged(attributes_, scope_->as_caller) : scope_->as_caller;
   }
   [[nodiscard]] detail::running_call as_running() const noexcept {
     return {{id_, trace()}, scope_ ? scope_->traces.get() : nullptr};

@@ -60,7 +60,10 @@ process_worker_state::handle::behavior_type process_worker_state::make_behavior(
   if (heir_->failed_starts > 1) service_.calls->give_up(*queue_, heir_->last_failure);
   driver_ = std::make_unique<process_driver>(self_, heir_, queue_,
                                              pause_after_failures(heir_->failed_starts));
-  return {[this](wake_atom) { take_turn({}); },
+  return {[this](wake_atom) {
+            queue_->is_woken = false;
+            take_turn({});
+          },
           [this](const posted_function& function) { take_turn(function.call); }};
 }
 

@@ -195,6 +195,10 @@ class actor_base : public State::handle::base, public mailbox_gauge, public reso
     return base::resume(unit, throughput);
   }
 
+  void initialize() override {
+    base::initialize();
+    hand_over(this);
+  }
   bool cleanup(caf::error&& reason, caf::execution_unit* unit) override {
     take_over(this);
     return base::cleanup(std::move(reason), unit);
@@ -203,6 +207,8 @@ class actor_base : public State::handle::base, public mailbox_gauge, public reso
 
  protected:
   behavior_type make_behavior() override { return state_->make_behavior(); }
+  /// Null once the actor has ended.
+  [[nodiscard]] State* current_state() noexcept { return state_ ? &*state_ : nullptr; }
 
  private:
   caf::error describe_crash(const std::exception_ptr& thrown) {

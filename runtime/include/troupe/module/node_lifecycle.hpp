@@ -2,7 +2,9 @@
 
 #include <troupe/error.hpp>
 #include <troupe/result.hpp>
+#include <troupe/support/thread_stripe.hpp>
 
+#include <array>
 #include <atomic>
 #include <mutex>
 #include <shared_mutex>
@@ -23,7 +25,7 @@ class node_lifecycle {
   /// Returns an error unless the node is ready. Never blocks, so that the callbacks of metrics may
   /// call it: others hold a permit while they define metrics.
   [[nodiscard]] result<permit> enter() const {
-    permit hold(mutex_, std::try_to_lock);  // fails only while the node stops
+    permit hold(own_mutex(), std::try_to_lock);  // fails only while the node stops
     if (gave_up_) return error{errc::unavailable, "the node's tree of actors has given up"};
     if (stopping_ || !hold) return error{errc::stopping, "the node is stopping"};
     if (!started_) return error{errc::unavailable, "the node is starting"};
@@ -49,7 +51,7 @@ class node_lifecycle {
 
   /// A permit for a call that belongs to a request which was accepted before the stop began.
   [[nodiscard]] result<permit> enter_nested() const {
-    permit hold(mutex_);
+    permit hold(own_mutex());
     if (gave_up_) return error{errc::unavailable, "the node's tree of actors has given up"};
     if (closed_) return error{errc::stopping, "the node is stopping"};
     return result<permit>(std::move(hold));
@@ -60,18 +62,30 @@ class node_lifecycle {
   bool begin_stop() {
     const bool was_ready = ready();
     stopping_ = true;  // before the lock: new readers could otherwise keep it for ever
-    const std::unique_lock alone(mutex_);
+    wait_for_permits();
     return was_ready;
   }
 
   /// Gives no more permits at all, and waits until all are released.
   void close() {
     closed_ = true;
-    const std::unique_lock alone(mutex_);
+    wait_for_permits();
   }
 
  private:
-  mutable std::shared_mutex mutex_;
+  struct stripe {
+    std::shared_mutex mutex;
+    std::array<char, detail::cache_line_bytes> padding = {};
+  };
+
+  [[nodiscard]] std::shared_mutex& own_mutex() const noexcept {
+    return stripes_[detail::thread_stripe()].mutex;
+  }
+  void wait_for_permits() {
+    for (stripe& each : stripes_) const std::unique_lock alone(each.mutex);
+  }
+
+  mutable std::array<stripe, detail::thread_stripes> stripes_;
   // Each is set once and never reset.
   std::atomic<bool> started_ = false;
   std::atomic<bool> stopping_ = false;
