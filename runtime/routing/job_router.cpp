@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "runtime/routing/router_metrics.hpp"
 #include "runtime/routing/too_little_time.hpp"
 
 namespace troupe::routing {
@@ -53,23 +52,6 @@ job_router::~job_router() {
   if (deps_.metrics) deps_.metrics->end_incarnation();
 }
 
-inline job_router::open_job& job_router::add_job(std::uint32_t call,
-                                                 const call_attributes* attributes) {
-  if (call >= open_jobs_.size()) open_jobs_.resize(call + 1);
-  open_job& entry = open_jobs_[call];
-  if (attributes != nullptr && attributes->cancel.stop_possible()) {
-    entry.on_cancel = std::make_unique<cancel_callback>(
-        attributes->cancel, cancellation{&resume_, calls_.cancellation_key(call)});
-  }
-  return entry;
-}
-
-inline void job_router::link(std::uint32_t call, job_key admitted) {
-  if (admitted.index >= call_of_.size()) call_of_.resize(admitted.index + 1);
-  call_of_[admitted.index] = call;
-  open_jobs_[call].admitted = admitted;
-}
-
 void job_router::accept(const job_spec& job, detail::call_content&& content, time_point now) {
   const call_attributes* const attributes = content.attributes.get();
   const auto step = calls_.open(job.id, job.deadline, std::move(content), now);
@@ -95,32 +77,6 @@ void job_router::resume(resumed_call call) {
 void job_router::count_cached_answer() {
   ++cached_answers_;
   publish_metrics();
-}
-
-dispatch job_router::start(const job_spec& job, const call_attributes* attributes, time_point now) {
-  const dispatch sent = table_.start(job, now);
-  if (!sent.attempt) return sent;
-  const std::uint32_t call = calls_.reserve();
-  add_job(call, attributes);
-  link(call, sent.job);
-  if (const auto delay = alarm_.set(job.deadline, now, routing_table::min_check_delay))
-    transport_.wake_after(*delay);
-  if (deps_.metrics) deps_.metrics->publish(router_metrics::in_flight, table_.open());
-  return sent;
-}
-
-void job_router::succeed(const dispatch& sent, time_point now) {
-  const std::uint32_t call = call_of_[sent.job.index];
-  static_cast<void>(table_.answered(sent, routing_table::answer::result, now));
-  open_jobs_[call].on_cancel.reset();
-  if (spans_.is_open(call)) {
-    spans_.end_attempt(call, sent.attempt, errc::none, false, now);
-    spans_.end(call, calls_, now);
-  }
-  calls_.forget(call);
-  if (!deps_.metrics) return;
-  deps_.metrics->publish(router_metrics::answered, table_.counters().answered);
-  deps_.metrics->publish(router_metrics::in_flight, table_.open() - table_.waiting());
 }
 
 void job_router::answered(const dispatch& sent, detail::any_value&& value, time_point now) {

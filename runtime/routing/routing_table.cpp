@@ -183,7 +183,7 @@ void routing_table::record_answer(job_record& job, const attempt& ended, answer 
   workers_.record_end(ended, kind == answer::result ? success : of_error, run_time, now);
 }
 
-void routing_table::record_miss(job_record& job, time_point now) {
+[[gnu::noinline]] void routing_table::record_miss(job_record& job, time_point now) {
   using enum outlier_detector::outcome;
   if (!is_protected_) return;
   const bool is_excused = shedder_.record_miss(job, now);

@@ -22,12 +22,12 @@ void worker_slots::release() {
   --taken_;
 }
 
-void worker_slots::mark_overdue(std::uint64_t sequence, time_point now) {
+[[gnu::noinline]] void worker_slots::mark_overdue(std::uint64_t sequence, time_point now) {
   if (taken_ == overdue_.size()) throw std::logic_error("an attempt without a slot is overdue");
   overdue_.push_back({sequence, now});
 }
 
-void worker_slots::release_overdue(std::uint64_t sequence) {
+[[gnu::noinline]] void worker_slots::release_overdue(std::uint64_t sequence) {
   const auto found = std::ranges::find(overdue_, sequence, &overdue_attempt::sequence);
   if (found == overdue_.end()) return;
   overdue_.erase(found);

@@ -134,7 +134,7 @@ void breaker_gate::count(const breaker_permit& permit, const any_value& request,
   }
 }
 
-bool breaker_gate::is_repeated(const any_value& request) {
+[[gnu::noinline]] bool breaker_gate::is_repeated(const any_value& request) {
   const auto* keyed = envelope_of<key_envelope>(request);
   if (keyed == nullptr) return false;
   if (keyed->depends_on_key) return true;
@@ -143,8 +143,8 @@ bool breaker_gate::is_repeated(const any_value& request) {
   return !bad_keys_.emplace(std::hash<std::string>()(keyed->key), counted_calls_).second;
 }
 
-void breaker_gate::report(const breaker_permit& permit, call_sample sample, bool is_bad,
-                          time_point now) {
+[[gnu::noinline]] void breaker_gate::report(const breaker_permit& permit, call_sample sample,
+                                            bool is_bad, time_point now) {
   metrics_->ended(call_outcome::succeeded, std::exchange(skipped_calls_, 0));
   lock hold(lock_);
   if (permit.probe != 0 || (!batch_.calls.empty() && batch_.generation != permit.generation))

@@ -29,7 +29,9 @@ ended_attempt<caf::error> dropped(const assigned_attempt& attempt) {
   return {attempt.ticket, caf::sec::request_receiver_down};
 }
 
-void lose(service_call& call) { call.respond(to_error(caf::sec::request_receiver_down)); }
+[[gnu::noinline]] void lose(service_call& call) {
+  call.respond(to_error(caf::sec::request_receiver_down));
+}
 
 bool only_counts(const service_policies& policies) {
   if (policies.batch_counts || !policies.chain) return false;
@@ -40,12 +42,12 @@ bool only_counts(const service_policies& policies) {
 
 }  // namespace
 
-void wake(caf::abstract_actor& actor) {
+[[gnu::noinline]] void wake(caf::abstract_actor& actor) {
   actor.enqueue(caf::make_mailbox_element(nullptr, caf::make_message_id(), {}, wake_atom::value),
                 current_unit(actor.home_system()));
 }
 
-void worker_queue::wake(std::unique_lock<spin_lock>* hold) {
+[[gnu::flatten, gnu::noinline]] void worker_queue::wake(std::unique_lock<spin_lock>* hold) {
   auto alive = is_woken.exchange(true) ? nullptr : caf::actor_cast<caf::strong_actor_ptr>(worker);
   const auto schedule_idle = schedule;
   if (hold != nullptr) hold->unlock();
@@ -137,7 +139,7 @@ void dispatcher::post(routing_event event) {
 }
 
 // May release the lock.
-void dispatcher::wake_router(lock& hold) {
+[[gnu::noinline]] void dispatcher::wake_router(lock& hold) {
   if (is_routing_ || (inbox_.empty() && arrivals_.empty())) return;
   if (!router_) route(hold, nullptr);
   if (!router_ || std::exchange(is_router_woken_, true)) return;
@@ -146,7 +148,7 @@ void dispatcher::wake_router(lock& hold) {
   if (alive) wake(*alive->get());
 }
 
-void dispatcher::route(lock& hold, worker_queue* queue) {
+[[gnu::flatten, gnu::noinline]] void dispatcher::route(lock& hold, worker_queue* queue) {
   for (int round = 0; !is_routing_ && (round < max_rounds || !router_); ++round) {
     if (inbox_.empty() && arrivals_.empty()) return;
     if (!inbox_.empty()) round_.swap(inbox_);
@@ -195,7 +197,7 @@ inline void dispatcher::accept_round_calls() {
   execute(last);
 }
 
-void dispatcher::execute(routing_event& event) try {
+[[gnu::noinline]] void dispatcher::execute(routing_event& event) try {
   if (auto* call = std::get_if<std::shared_ptr<service_call>>(&event)) {
     if (!transport_) return lose(**call);
     transport_->accept(std::move(*call), transport_->router().read_clock());
@@ -210,7 +212,7 @@ void dispatcher::execute(routing_event& event) try {
   crash();
 }
 
-void dispatcher::crash() {
+[[gnu::noinline]] void dispatcher::crash() {
   if (!transport_) std::terminate();  // There was no memory for one.
   transport_->crash(std::current_exception());
 }
@@ -301,12 +303,12 @@ void dispatcher::add(std::shared_ptr<worker_queue> queue) {
   queues_.insert(position, std::move(queue));
 }
 
-void dispatcher::collect_reports(worker_queue& queue) {
+[[gnu::noinline]] void dispatcher::collect_reports(worker_queue& queue) {
   if (queue.answer.outcome) inbox_.emplace_back(std::move(queue.answer));
   move_all(queue.reports, inbox_);
 }
 
-void dispatcher::exchange(worker_queue& queue, bool has_work) {
+[[gnu::flatten, gnu::noinline]] void dispatcher::exchange(worker_queue& queue, bool has_work) {
   const bool is_awaited = queue.pace.set_through(queue.through);
   lock hold(lock_);
   if (!queue.assigned.empty()) move_all(queue.assigned, queue.taken);
@@ -330,7 +332,10 @@ void dispatcher::exchange(worker_queue& queue, bool has_work) {
       if (transport_) transport_->router().continue_sending(transport_->router().read_clock());
     });
   }
-  if (queue.shares_thread) route(hold, &queue);
+  // A quick worker will be back in a moment, and then routes many calls at once.
+  queue.is_awake = true;
+  if (has_work && queue.is_quick && inbox_.empty()) return;
+  if (queue.shares_thread && (!inbox_.empty() || !arrivals_.empty())) route(hold, &queue);
   queue.is_awake = has_work || !queue.taken.empty();
   if (!inbox_.empty() || !arrivals_.empty()) wake_router(hold);
 }

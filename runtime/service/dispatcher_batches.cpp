@@ -75,8 +75,8 @@ void dispatcher::transport::measure(const running_batch& ended) {
   owner_.batch_metrics_->seconds.Observe(as_seconds(now - ended.start));
 }
 
-void dispatcher::transport::batch_answered(const routing::dispatch& leader,
-                                           const any_value& value) {
+[[gnu::noinline]] void dispatcher::transport::batch_answered(const routing::dispatch& leader,
+                                                             const any_value& value) {
   const running_batch ended = take_batch(leader);
   measure(ended);
   const auto& results = *static_cast<const any_results*>(value.get());

@@ -123,7 +123,7 @@ void dispatcher::transport::crash(const std::exception_ptr& thrown) const {
     caf::anon_send(alive, caf::exit_msg{nullptr, crash_error(thrown, {}, false)});
 }
 
-void dispatcher::transport::link(routing::worker_index index) {
+[[gnu::noinline]] void dispatcher::transport::link(routing::worker_index index) {
   if (index >= links_.size()) links_.resize(index + 1);
   const child_up& worker = router_.worker(index);
   if (const auto& old = links_[index].queue) old->is_ejected = false;  // Its thread may hang on.
@@ -171,7 +171,7 @@ std::shared_ptr<const service_job> dispatcher::transport::job_of(std::uint32_t c
   return {calls_[call], &calls_[call]->job};
 }
 
-std::shared_ptr<const service_job> dispatcher::transport::traced_job_of(
+[[gnu::noinline]] std::shared_ptr<const service_job> dispatcher::transport::traced_job_of(
     std::uint32_t call, const routing::dispatch& sent, time_point now) {
   routing::call_spans& spans = router_.spans();
   auto traced = std::make_shared<service_job>(calls_[call]->job);
@@ -188,8 +188,8 @@ void dispatcher::transport::pass_on(assigned_attempt&& attempt) {
   owner_.assign(queue, std::move(attempt));
 }
 
-void dispatcher::transport::send_message(const caf::actor& worker,
-                                         const assigned_attempt& attempt) {
+[[gnu::noinline]] void dispatcher::transport::send_message(const caf::actor& worker,
+                                                           const assigned_attempt& attempt) {
   const auto report = [owner = owner_.shared_from_this(), ticket = attempt.ticket,
                        request = attempt.job->request,
                        repeats = repeats_requests_](caf::type_erased_tuple* content) {

@@ -33,6 +33,14 @@ any_result response_in(caf::type_erased_tuple* content, const void* request) {
   return error{errc::unavailable, "the request was lost: the service was stopped or restarted"};
 }
 
+[[gnu::noinline]] void send_as_message(const caf::actor& receiver,
+                                       const std::shared_ptr<service_call>& call) {
+  auto respond = [call, sent = call->job.request.get()](caf::type_erased_tuple* content) {
+    call->respond(response_in(content, sent));
+  };
+  send_request(receiver.home_system(), receiver, std::move(respond), std::move(call->job));
+}
+
 class missing_client final : public service_client {
  public:
   [[nodiscard]] time_point now() const override { return {}; }
@@ -54,7 +62,7 @@ thread_local bool is_sending = false;
 thread_local bool has_early_responses = false;
 
 template <class Delivery>
-void deliver(Delivery delivery) {
+[[gnu::noinline]] void deliver(Delivery delivery) {
   if (is_sending) {
     early_responses.emplace_back(std::move(delivery));
     has_early_responses = true;
@@ -218,7 +226,7 @@ class routed_service_client::open_call final : public service_call {
   open_call(const open_call&) = delete;
   open_call& operator=(const open_call&) = delete;
 
-  void respond(any_result&& response) override {
+  [[gnu::flatten]] void respond(any_result&& response) override {
     const std::shared_ptr<open_calls> list = std::move(list_);
     list->remove(entry_);
     if (is_sending) {
@@ -235,8 +243,9 @@ class routed_service_client::open_call final : public service_call {
   open_calls::entry entry_;
 };
 
-error routed_service_client::send_to_router(outgoing_request& request,
-                                            std::function<void(any_result)>& done, bool is_nested) {
+[[gnu::flatten]] error routed_service_client::send_to_router(outgoing_request& request,
+                                                             std::function<void(any_result)>& done,
+                                                             bool is_nested) {
   auto& host = *deps_.host;
   const auto permit = is_nested ? host.enter_nested() : host.enter();
   if (!permit) return permit.error();
@@ -267,7 +276,7 @@ error routed_service_client::send_to_router(outgoing_request& request,
                        .hedge = deps_.hedges,
                        .request = std::move(request.content),
                        .attributes = std::move(request.attributes),
-                       .sent = now()};
+                       .sent = request.sent == time_point{} ? now() : request.sent};
   };
   std::shared_ptr<service_call> call =
       std::make_shared<open_call>(make_job, open_, std::move(done));
@@ -275,14 +284,12 @@ error routed_service_client::send_to_router(outgoing_request& request,
     deps_.calls->submit(std::move(call));
     return {};
   }
-  auto respond = [call, sent = call->job.request.get()](caf::type_erased_tuple* content) {
-    call->respond(response_in(content, sent));
-  };
-  send_request(host.system(), *receiver, std::move(respond), std::move(call->job));
+  send_as_message(*receiver, call);
   return {};
 }
 
-error routed_service_client::reject(const outgoing_request& request, error reason) const {
+[[gnu::noinline]] error routed_service_client::reject(const outgoing_request& request,
+                                                      error reason) const {
   count_failure();
   if (!deps_.traces || !deps_.traces->wants(request.trace)) return reason;
   trace_id trace = request.trace;
@@ -297,8 +304,8 @@ error routed_service_client::reject(const outgoing_request& request, error reaso
   return reason;
 }
 
-void routed_service_client::trace_call(outgoing_request& request,
-                                       std::function<void(any_result)>& done) const {
+[[gnu::noinline]] void routed_service_client::trace_call(
+    outgoing_request& request, std::function<void(any_result)>& done) const {
   const auto& source = routing::call_operation({deps_.traces, deps_.span_name, deps_.version});
   auto begun = deps_.traces->begin(source, request.trace, now());
   if (!begun) return;

@@ -66,6 +66,7 @@ void fallback_path::fall_back(outgoing_request request, error failure, callback 
     failures_.Increment();
     return done(std::move(failure));
   }
+  request.sent = {};  // The other service is not to blame for the time so far.
   other_->send(std::move(request), [self = shared_from_this(), failure = std::move(failure),
                                     done = std::move(done)](any_result response) mutable {
     (response ? self->other_responses_ : self->failures_).Increment();

@@ -37,7 +37,8 @@ call_outcome outcome_of(errc code) {
 
 service_metrics::service_metrics(const std::string& service, duration promised_latency,
                                  telemetry::metrics& metrics)
-    : promised_latency_(promised_latency),
+    : registry_(metrics),
+      promised_latency_(promised_latency),
       seconds_(metrics.latency("troupe_service_seconds",
                                "Time from the arrival of a request at its service to the response",
                                {{"service", service}})),
@@ -57,11 +58,27 @@ interception service_metrics::after(const intercepted_call& call, const call_res
 }
 
 void service_metrics::count(errc code, duration elapsed) {
+  if (code == errc::none && (promised_latency_ == duration{0} || elapsed <= promised_latency_)) {
+    std::unique_lock hold(backlog_->lock);
+    backlog_->times.observe(elapsed);
+    if (++backlog_->calls > 1) return;
+    hold.unlock();
+    return hand_over_later();
+  }
   if (code != errc::none && !counts_as_failed(code)) return;
   seconds_.Observe(std::chrono::duration<double>(elapsed).count());
-  if (code != errc::none) return count_failure();
-  const bool is_late = promised_latency_ > duration{0} && elapsed > promised_latency_;
-  (is_late ? late_ : good_).Increment();
+  (code == errc::none ? late_ : failed_).Increment();
+}
+
+[[gnu::noinline]] void service_metrics::hand_over_later() {
+  registry_.before_next_read([counted = backlog_, &seconds = seconds_, &good = good_] {
+    std::unique_lock hold(counted->lock);
+    latency_histogram times = std::exchange(counted->times, {});
+    const std::uint64_t calls = std::exchange(counted->calls, 0);
+    hold.unlock();
+    telemetry::flush(times, seconds);
+    good.Increment(static_cast<double>(calls));
+  });
 }
 
 }  // namespace troupe::detail

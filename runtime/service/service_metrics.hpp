@@ -5,6 +5,7 @@
 
 #include <string>
 
+#include "runtime/shared/spin_lock.hpp"
 #include "runtime/telemetry/metrics.hpp"
 
 namespace troupe::detail {
@@ -26,6 +27,17 @@ class service_metrics final : public interceptor {
   void count_failure() { failed_.Increment(); }
 
  private:
+  /// The times of the good calls that the registry does not have yet.
+  struct backlog {
+    spin_lock lock;
+    latency_histogram times;
+    std::uint64_t calls = 0;
+  };
+
+  void hand_over_later();
+
+  telemetry::metrics& registry_;
+  const std::shared_ptr<backlog> backlog_ = std::make_shared<backlog>();
   const duration promised_latency_;
   prometheus::Histogram& seconds_;
   prometheus::Counter& good_;

@@ -216,7 +216,8 @@ service_worker_state::~service_worker_state() {
 }
 
 // Handles the current exception. The request with this key gets the error by which the router knows the culprit.
-void service_worker_state::fail(std::uint64_t key, request_id request, bool is_of_request) {
+[[gnu::noinline]] void service_worker_state::fail(std::uint64_t key, request_id request,
+                                                  bool is_of_request) {
   const std::exception_ptr thrown = std::current_exception();
   const bool drains = std::exchange(scope_->has_failed_task, false) && calls_;
   auto* const isolating = is_of_request ? dynamic_cast<isolating_worker*>(worker_.get()) : nullptr;
@@ -255,7 +256,7 @@ void service_worker_state::drain(duration max_time) {
   set_timer();
 }
 
-bool service_worker_state::end_if_due() {
+[[gnu::noinline]] bool service_worker_state::end_if_due() {
   if (!crash_ || (open_.size() > 0 && time_.now(self_) < drain_end_)) return false;
   if (!pauses_for_cost()) self_->quit(*crash_);
   return true;

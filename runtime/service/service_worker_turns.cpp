@@ -29,7 +29,7 @@ bool has_results(const worker_queue& queue) {
 }  // namespace
 
 // CAF would take an error without a code for a success without a value.
-caf::error service_worker_state::failure(error reason) {
+[[gnu::noinline]] caf::error service_worker_state::failure(error reason) {
   if (!reason) reason = {errc::internal, "the worker responded with an error without a code"};
   return make_error(reason);
 }
@@ -48,7 +48,7 @@ void service_worker_state::response_target::deliver(any_value&& value) const {
   worker->report(ticket, std::move(value));
 }
 
-void service_worker_state::response_target::deliver(caf::error reason) const {
+[[gnu::noinline]] void service_worker_state::response_target::deliver(caf::error reason) const {
   if (sender) return sender->promise.deliver(std::move(reason));
   worker->queue_->reports.emplace_back(ended_attempt<caf::error>{ticket, std::move(reason)});
 }
@@ -61,7 +61,7 @@ service_worker_state::response_target service_worker_state::target_of(
 }
 
 // The message is urgent, so that the worker responds before it looks at what has come meanwhile.
-bool service_worker_state::pauses_for_cost() {
+[[gnu::noinline]] bool service_worker_state::pauses_for_cost() {
   if (!seam_ || !seam_->owes_time()) return false;
   queue_->is_free = false;
   if (std::exchange(is_pausing_, true)) return true;
@@ -78,7 +78,7 @@ void service_worker_state::finish(finished_request& finished) {
   }
 }
 
-bool service_worker_state::settle_all() {
+[[gnu::flatten, gnu::noinline]] bool service_worker_state::settle_all() {
   if (pauses_for_cost()) return false;
   if (crash_ && end_if_due()) return false;
   if (finished_.empty()) return true;
@@ -105,7 +105,7 @@ void service_worker_state::take_turn() {
   run_requests(requests_in_turn(*queue_), std::min(elapsed, max_turn_time / 2));
 }
 
-bool service_worker_state::run_posts(duration& elapsed) {
+[[gnu::flatten, gnu::noinline]] bool service_worker_state::run_posts(duration& elapsed) {
   for (;;) {
     const time_point start = read_clock();
     {
@@ -119,7 +119,8 @@ bool service_worker_state::run_posts(duration& elapsed) {
   }
 }
 
-void service_worker_state::run_requests(int count, duration elapsed) {
+[[gnu::flatten, gnu::noinline]] void service_worker_state::run_requests(int count,
+                                                                        duration elapsed) {
   for (; settle() && calls_; --count) {
     calls_->exchange(*queue_, !batch_.empty());
     if (batch_.empty()) {

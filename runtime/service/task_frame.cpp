@@ -133,8 +133,10 @@ void awaited_call::begin(task_frame& frame) {
   const call_context& context = frame.context();
   const awaiting_key awaiting(context.key().get());
   outgoing_request request = nested_request(std::move(call_->request), context, call_->attributes);
-  if (frame.max_time)
-    request.deadline = std::min(request.deadline, deadline_after(context.now(), *frame.max_time));
+  if (frame.max_time) {
+    request.sent = context.now();
+    request.deadline = std::min(request.deadline, deadline_after(request.sent, *frame.max_time));
+  }
   call_->client->send(std::move(request), resumer_of(state_));
 }
 

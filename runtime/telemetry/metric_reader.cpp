@@ -143,6 +143,7 @@ const metric_reader::family* metric_reader::find_family(const std::string& name,
 }
 
 std::optional<metric_sample> metric_reader::read(const objective& objective) {
+  metrics_->catch_up();
   const auto metric_family = find_family(objective.metric.name, objective.kind);
   if (metric_family == nullptr) return std::nullopt;
   metric_sample out;

@@ -42,7 +42,7 @@ metrics::metrics() : exemplars_(std::make_shared<exemplar_table>()) {}
 
 prometheus::Counter& metrics::counter(const std::string& name, const std::string& help,
                                       const prometheus::Labels& labels) {
-  return prometheus::BuildCounter().Name(name).Help(help).Register(registry_).Add(labels);
+  return prometheus::BuildCounter().Name(name).Help(help).Register(registry()).Add(labels);
 }
 
 prometheus::Gauge& metrics::gauge(const std::string& name, const std::string& help,
@@ -94,6 +94,17 @@ void metrics::remove_series(std::string_view prefix, const label_values& labels)
   }
 }
 
+void metrics::before_next_read(std::function<void()> hand_over) {
+  const std::lock_guard lock(pending_lock_);
+  pending_.push_back(std::move(hand_over));
+}
+
+void metrics::catch_up() const noexcept {
+  const std::lock_guard lock(pending_lock_);
+  for (const auto& hand_over : pending_) hand_over();
+  pending_.clear();
+}
+
 void metrics::remove_callbacks() {
   const std::lock_guard lock(mutex_);
   callback_families_.clear();
@@ -128,6 +139,7 @@ void metrics::visit_samples(std::string_view name, const sample_visitor& visit) 
 }
 
 std::vector<prometheus::MetricFamily> metrics::collect(const name_filter& wanted) const {
+  catch_up();
   auto families = registry_.Collect();
   if (wanted) std::erase_if(families, [&](const auto& family) { return !wanted(family.name); });
   const std::lock_guard lock(mutex_);

@@ -65,7 +65,15 @@ class metrics final : public metric_registry {
   [[nodiscard]] std::string text_with_exemplars() const;
   [[nodiscard]] exemplar_table& exemplars() const noexcept { return *exemplars_; }
 
-  [[nodiscard]] prometheus::Registry& registry() noexcept override { return registry_; }
+  [[nodiscard]] prometheus::Registry& registry() noexcept override {
+    catch_up();
+    return registry_;
+  }
+
+  /// Calls the function once, before metrics are next read. It hands over what its owner has counted in plain numbers.
+  void before_next_read(std::function<void()> hand_over);
+  /// For readers that keep a metric or a family.
+  void catch_up() const noexcept;
 
   /// Hides the family of this name, now and later. Returns where the program defines the one in its place.
   [[nodiscard]] metrics& replace(const std::string& name);
@@ -82,6 +90,9 @@ class metrics final : public metric_registry {
                     const prometheus::Labels& labels);
 
   prometheus::Registry registry_;
+  mutable std::mutex
+      pending_lock_;  // is also held while they run, so that no reader overtakes them
+  mutable std::vector<std::function<void()>> pending_;
   mutable std::mutex mutex_;
   std::vector<callback_family> callback_families_;
   std::shared_ptr<exemplar_table> exemplars_;

@@ -126,7 +126,7 @@ class http_responder {
 /// The threads on which a handler runs. Each executor has a queue and limits of its own, so the
 /// requests of one never wait for those of another.
 enum class http_executor : std::uint8_t {
-  event_loop,  // the thread that serves all connections: the handler must return in microseconds
+  event_loop,  // a thread that serves many connections: the handler must return in microseconds
   metrics,     // one thread that is reserved for /metrics
   status,      // two threads for what operators read
   control,     // two threads for what operators order

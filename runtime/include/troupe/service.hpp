@@ -27,6 +27,7 @@ struct outgoing_request {
   request_id id = {};
   trace_id trace = {};
   shared_attributes attributes = {};
+  time_point sent = {};  // if the caller has just read the clock
 };
 
 /// Sends requests to one service. It stays valid over restarts, and after the service was removed
@@ -148,13 +149,14 @@ class service {
   /// either. Its exceptions are logged.
   void call(Request request, time_limit max_time,
             std::function<void(result<Response>)> done) const {
-    call(std::move(request), detail::deadline_after(client_->now(), max_time), {}, std::move(done));
+    call<decltype(done)>(std::move(request), max_time, std::move(done));
   }
   /// The same for a lambda, which then needs no `std::function` of its own.
   template <class Done>
   requires std::is_class_v<Done> && std::is_invocable_v<Done&, result<Response>>
   void call(Request request, time_limit max_time, Done done) const {
-    send(request, detail::deadline_after(client_->now(), max_time), {}, done);
+    const time_point now = client_->now();
+    send(request, detail::deadline_after(now, max_time), {}, done, now);
   }
 
   /// Like the second function, for a request that entered the node in another way, for example by an
@@ -222,12 +224,14 @@ class service {
 
   /// Moves from `request` and `done`.
   template <class Done>
-  void send(Request& request, time_point deadline, const log_context& ids, Done& done) const {
+  void send(Request& request, time_point deadline, const log_context& ids, Done& done,
+            time_point now = {}) const {
     client_->send({.content = detail::to_any(std::move(request)),
                    .deadline = deadline,
                    .id = ids.request,
                    .trace = ids.trace,
-                   .attributes = attributes_},
+                   .attributes = attributes_,
+                   .sent = now},
                   [done = std::move(done)](const detail::any_result& response) mutable {
                     static_cast<void>(done(detail::typed<Response>(response)));
                   });
