@@ -35,6 +35,11 @@ class call_spans {
   void read_start_by(std::uint32_t call, start_reader read) {
     calls_[call].running.back().start = std::move(read);
   }
+  /// Removes the only running attempt, which has not begun.
+  void withdraw_attempt(std::uint32_t call) {
+    calls_[call].running.pop_back();
+    calls_[call].spans.pop_back();
+  }
   /// A worker may also return `crashed` for a service that it has called.
   void end_attempt(std::uint32_t call, const attempt& sent, errc code, bool has_crashed,
                    time_point now);

@@ -182,6 +182,13 @@ void job_router::workers_gone(const children_gone& event) {
   publish_metrics();
 }
 
+void job_router::recall(const attempt& last_kept) {
+  for (const job_key job : table_.recall(last_kept)) {
+    if (spans_.is_open(call_of_[job.index])) spans_.withdraw_attempt(call_of_[job.index]);
+  }
+  arm(read_clock());
+}
+
 void job_router::tick() {
   const auto now = read_clock();
   static_cast<void>(alarm_.rang(now));

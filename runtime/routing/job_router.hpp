@@ -87,10 +87,18 @@ class job_router {
   /// See `routing_table::workers_at`. `continue_sending` must follow a change.
   [[nodiscard]] worker_set& workers_at(time_point now) { return table_.workers_at(now); }
   [[nodiscard]] std::size_t waiting() const noexcept { return table_.waiting(); }
+  /// See `routing_table::recall`. `continue_sending` must follow.
+  void recall(const attempt& last_kept);
+  /// Makes sure of a `tick` at this time or before.
+  void tick_by(time_point due, time_point now) {
+    if (const auto delay = alarm_.set(due, now, routing_table::min_check_delay))
+      transport_.wake_after(*delay);
+  }
   void tick();
   void stop();
 
   [[nodiscard]] const child_up& worker(worker_index index) const { return workers_[index]; }
+  [[nodiscard]] bool has_siblings() const noexcept { return workers_.size() > 1; }
   [[nodiscard]] bool has_interceptors() const noexcept { return calls_.has_interceptors(); }
   [[nodiscard]] call_spans& spans() noexcept { return spans_; }
   [[nodiscard]] time_point read_clock() const {
@@ -175,15 +183,14 @@ inline dispatch job_router::start(const job_spec& job, const call_attributes* at
   const std::uint32_t call = calls_.reserve();
   add_job(call, attributes);
   link(call, sent.job);
-  if (const auto delay = alarm_.set(job.deadline, now, routing_table::min_check_delay))
-    transport_.wake_after(*delay);
+  tick_by(job.deadline, now);
   if (deps_.metrics) deps_.metrics->publish(router_metrics::in_flight, table_.open());
   return sent;
 }
 
 inline void job_router::succeed(const dispatch& sent, time_point now) {
   const std::uint32_t call = call_of_[sent.job.index];
-  static_cast<void>(table_.answered(sent, routing_table::answer::result, now));
+  table_.succeeded(sent, now);
   open_jobs_[call].on_cancel.reset();
   if (spans_.is_open(call)) {
     spans_.end_attempt(call, sent.attempt, errc::none, false, now);

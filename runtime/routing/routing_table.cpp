@@ -128,6 +128,24 @@ std::optional<dispatch> routing_table::next_hedge(time_point now) {
   return std::nullopt;
 }
 
+std::vector<job_key> routing_table::recall(const attempt& last_kept) {
+  std::vector<job_key> recalled = jobs_.open_jobs();
+  std::erase_if(recalled, [&](job_key key) {
+    const attempt& sent = jobs_.find(key)->primary;
+    return sent.worker != last_kept.worker || sent.incarnation != last_kept.incarnation ||
+           sent.sequence <= last_kept.sequence;
+  });
+  for (const job_key key : recalled) {
+    job_record& job = *jobs_.find(key);
+    const attempt sent = job.primary;
+    workers_.release(sent);
+    jobs_.drop_attempt(job, sent);
+    --job.attempts;
+    queue_.add(job.lane, key);
+  }
+  return recalled;
+}
+
 // To search the queue for each cancelled job would take quadratic time.
 void routing_table::cancel(job_key job, time_point now) {
   const bool was_waiting = jobs_.find(job)->is_waiting();
@@ -158,7 +176,16 @@ time_point routing_table::next_check(time_point now) const {
   return std::min(std::max(due, now + min_check_delay), pauses_.next_due());
 }
 
-[[gnu::flatten]] bool routing_table::answered(const dispatch& sent, answer kind, time_point now) {
+[[gnu::flatten]] void routing_table::succeeded(const dispatch& sent, time_point now) {
+  job_record& job = *jobs_.find(sent.job);
+  workers_.release(sent.attempt);
+  workers_.record_answer(sent.attempt);
+  if (is_protected_) record_answer(job, sent.attempt, answer::result, now);
+  ++counters_.answered;
+  jobs_.remove(sent.job);
+}
+
+bool routing_table::answered(const dispatch& sent, answer kind, time_point now) {
   auto* job = release_slot(sent);
   workers_.record_answer(sent.attempt);
   if (job == nullptr) return false;
@@ -183,7 +210,7 @@ void routing_table::record_answer(job_record& job, const attempt& ended, answer 
   workers_.record_end(ended, kind == answer::result ? success : of_error, run_time, now);
 }
 
-[[gnu::noinline]] void routing_table::record_miss(job_record& job, time_point now) {
+void routing_table::record_miss(job_record& job, time_point now) {
   using enum outlier_detector::outcome;
   if (!is_protected_) return;
   const bool is_excused = shedder_.record_miss(job, now);

@@ -119,6 +119,10 @@ class routing_table {
   [[nodiscard]] std::optional<dispatch> next(time_point now);
   /// Returns the next job to send to a second worker. Call it until it returns `nullopt`.
   [[nodiscard]] std::optional<dispatch> next_hedge(time_point now);
+  /// The jobs whose attempts were sent to the same worker after this one wait again, as if they had not left. The worker
+  /// must neither begin nor answer them. Not for hedges and batches.
+  [[nodiscard]] std::vector<job_key> recall(const attempt& last_kept);
+
   /// Ends an open job that nobody waits for. It counts as abandoned.
   void cancel(job_key job, time_point now);
   /// Ends all jobs whose deadline has passed, and returns their keys.
@@ -130,6 +134,9 @@ class routing_table {
   /// Records the answer of a worker. Returns true if the job was still open, so that the answer
   /// must be delivered.
   [[nodiscard]] bool answered(const dispatch& sent, answer kind, time_point now);
+  /// The same for the result of an open job that `start` has sent.
+  void succeeded(const dispatch& sent, time_point now);
+
   /// Records that a worker died before it answered a job. `jitter` is a random number from U(0, 1)
   /// for the pause before a job that killed its worker is sent again.
   [[nodiscard]] fate lost(const dispatch& sent, loss cause, std::string_view reason, time_point now,

@@ -178,6 +178,7 @@ void worker_set::release(const attempt& ended) {
 }
 
 void worker_set::mark_overdue(const attempt& unanswered, time_point now) {
+  may_have_overdue_ = true;
   if (auto* worker = find(unanswered)) worker->slots.mark_overdue(unanswered.sequence, now);
 }
 
@@ -186,7 +187,11 @@ void worker_set::release_overdue(const attempt& ended) {
 }
 
 void worker_set::reclaim_overdue(time_point now) {
-  for (auto& worker : workers_) worker.slots.reclaim_overdue(now);
+  if (!std::exchange(may_have_overdue_, false)) return;
+  for (auto& worker : workers_) {
+    worker.slots.reclaim_overdue(now);
+    may_have_overdue_ |= worker.slots.in_use() < worker.slots.taken();
+  }
 }
 
 void worker_set::record_end(const attempt& ended, outlier_detector::outcome result,

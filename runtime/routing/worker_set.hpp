@@ -137,6 +137,7 @@ class worker_set {
   std::vector<worker_record> workers_;
   std::set<std::string> cordoned_;
   std::uint64_t last_sequence_ = 0;
+  bool may_have_overdue_ = false;
   worker_index preferred_ = no_worker;
   worker_monitor* monitor_ = nullptr;
   outlier_detector outliers_{0};

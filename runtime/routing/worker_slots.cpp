@@ -22,7 +22,7 @@ void worker_slots::release() {
   --taken_;
 }
 
-[[gnu::noinline]] void worker_slots::mark_overdue(std::uint64_t sequence, time_point now) {
+void worker_slots::mark_overdue(std::uint64_t sequence, time_point now) {
   if (taken_ == overdue_.size()) throw std::logic_error("an attempt without a slot is overdue");
   overdue_.push_back({sequence, now});
 }

@@ -33,6 +33,15 @@ ended_attempt<caf::error> dropped(const assigned_attempt& attempt) {
   call.respond(to_error(caf::sec::request_receiver_down));
 }
 
+bool is_recalled(const worker_queue& queue, std::uint64_t sequence) {
+  return sequence <= queue.recalled && sequence > queue.claimed;
+}
+
+void claim(worker_queue& queue, std::uint64_t sequence) {
+  queue.skips_next = is_recalled(queue, sequence);
+  if (!queue.skips_next) queue.claimed = sequence;
+}
+
 bool only_counts(const service_policies& policies) {
   if (policies.batch_counts || !policies.chain) return false;
   const auto& links = policies.chain->links;
@@ -261,6 +270,10 @@ void dispatcher::run(const caf::actor_addr& router,
   wake_router(hold);
 }
 
+void dispatcher::tick(const caf::actor_addr& router) {
+  run(router, [this](routing::job_router&) { transport_->tick(); });
+}
+
 void dispatcher::run_call(std::shared_ptr<service_call> call) {
   lock hold(lock_);
   arrivals_.push_back(std::move(call));
@@ -334,9 +347,11 @@ void dispatcher::add(std::shared_ptr<worker_queue> queue) {
   }
   // A quick worker will be back in a moment, and then routes many calls at once.
   queue.is_awake = true;
-  if (has_work && queue.is_quick && inbox_.empty()) return;
+  if (has_work && queue.is_quick && inbox_.empty()) return claim(queue, queue.next);
   if (queue.shares_thread && (!inbox_.empty() || !arrivals_.empty())) route(hold, &queue);
   queue.is_awake = has_work || !queue.taken.empty();
+  if (queue.is_awake)
+    claim(queue, has_work ? queue.next : queue.taken.front().ticket.sent.attempt.sequence);
   if (!inbox_.empty() || !arrivals_.empty()) wake_router(hold);
 }
 
@@ -365,10 +380,14 @@ void dispatcher::retire(worker_queue& queue) {
 void dispatcher::remove(worker_queue& queue) {
   lock hold(lock_);
   queue.has_ended = true;
+  queue.is_free = false;
   std::erase_if(queues_, [&](const auto& each) { return each.get() == &queue; });
   if (woken_to_route_ == &queue) woken_to_route_ = nullptr;
   move_all(queue.assigned, queue.taken);
-  for (const assigned_attempt& attempt : queue.taken) queue.reports.emplace_back(dropped(attempt));
+  for (const assigned_attempt& attempt : queue.taken) {
+    if (!is_recalled(queue, attempt.ticket.sent.attempt.sequence))
+      queue.reports.emplace_back(dropped(attempt));
+  }
   collect_reports(queue);
   wake_router(hold);
 }

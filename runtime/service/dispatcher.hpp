@@ -65,6 +65,7 @@ struct worker_queue {
   std::atomic<bool> is_woken = false;      // The worker resets it before that turn.
   // Schedules an idle worker without a message, and takes the reference if so. It is set before `add`, or stays null.
   void (*schedule)(caf::strong_actor_ptr& actor, caf::execution_unit& unit) = nullptr;
+  bool can_skip = false;  // It heeds `skips_next`. This is set before `add`, too.
   worker_pace pace;
 
   // Only the worker's thread uses these.
@@ -74,11 +75,17 @@ struct worker_queue {
   time_point now =
       {};  // a reading of the clock after which no code of the program has run, or empty
   std::uint64_t through = UINT64_MAX;  // see `worker_pace`; with this value it is never busy
+  std::uint64_t next =
+      0;  // the `attempt::sequence` that it would begin next, if that has left `taken`
+  bool skips_next = false;  // after `exchange`: its next attempt was recalled
   bool is_quick = false;  // To wake another worker would cost more than to keep the next calls.
 
   // The dispatcher's lock guards these.
   std::vector<assigned_attempt> assigned = {};
   routing::worker_index index = routing::no_worker;
+  // It may have begun the attempts up to the first of these sequences, and must skip the others up to the second.
+  std::uint64_t claimed = 0;
+  std::uint64_t recalled = 0;
   bool is_awake = false;
   bool has_ended = false;
   bool is_cordoned = false;
@@ -127,6 +134,7 @@ class dispatcher final : public std::enable_shared_from_this<dispatcher> {
   void publish(const caf::actor& decorated);
   /// Routes, and executes the order unless it is empty.
   void run(const caf::actor_addr& router, std::function<void(routing::job_router&)> order = {});
+  void tick(const caf::actor_addr& router);
   void run_call(std::shared_ptr<service_call> call);
   void end(const caf::actor_addr& router);
   void list_held(held_resources& held) const;

@@ -12,6 +12,8 @@ namespace troupe::detail {
 
 namespace {
 
+constexpr duration recall_period = std::chrono::milliseconds(5);
+
 routing::job_spec spec_of(const service_job& job) {
   return {.id = job.id,
           .cost = job.cost,
@@ -36,6 +38,7 @@ dispatcher::transport::transport(dispatcher& owner, const caf::actor_addr& actor
       actor_(actor),
       time_(setup.time),
       repeats_requests_(setup.rules.kills_limit > 1),
+      is_protected_(is_protected),
       router_(actor.home_system(), *this, std::move(setup),
               [weak = owner.weak_from_this(), epoch = owner.epoch_](held_call_key key,
                                                                     interception decision) {
@@ -132,6 +135,7 @@ void dispatcher::transport::crash(const std::exception_ptr& thrown) const {
   for (const auto& queue : owner_.queues_) {
     if (queue->incarnation != worker.incarnation || queue->path != worker.path) continue;
     queue->index = index;
+    queue->recalled = 0;  // Each router has sequences of its own.
     links_[index] = {worker.incarnation, queue, worker.handle.address() != queue->worker};
   }
 }
@@ -162,6 +166,35 @@ void dispatcher::transport::set_ejected(routing::worker_index index, bool is_eje
 void dispatcher::transport::send(std::uint32_t call, const routing::dispatch& sent,
                                  time_point now) {
   pass_on({job_of(call, sent, now), {sent, owner_.epoch_}});
+  if (may_recall(links_[sent.attempt.worker])) router_.tick_by(now + recall_period, now);
+}
+
+bool dispatcher::transport::may_recall(const worker_link& worker) const {
+  return router_.has_siblings() && is_protected_ && worker.queue && worker.queue->can_skip &&
+         worker.queue->pace.has_backlog() && worker.last_assigned > 0;
+}
+
+void dispatcher::transport::tick() {
+  router_.tick();
+  const time_point now = router_.read_clock();
+  for (routing::worker_index index = 0; index < links_.size(); ++index) {
+    if (!may_recall(links_[index])) continue;
+    worker_queue& queue = *links_[index].queue;
+    !queue.is_free&& queue.pace.is_busy(now) ? recall(index)
+                                             : router_.tick_by(now + recall_period, now);
+  }
+}
+
+void dispatcher::transport::recall(routing::worker_index index) {
+  worker_link& worker = links_[index];
+  const std::uint64_t last_assigned = std::exchange(worker.last_assigned, 0);
+  lock hold(owner_.lock_);
+  const std::uint64_t claimed = worker.queue->claimed;
+  if (worker.queue->has_ended || worker.last_message > claimed) return;
+  worker.queue->recalled = last_assigned;
+  hold.unlock();
+  router_.recall({index, worker.incarnation, claimed});
+  router_.continue_sending(router_.read_clock());
 }
 
 std::shared_ptr<const service_job> dispatcher::transport::job_of(std::uint32_t call,
@@ -184,7 +217,12 @@ std::shared_ptr<const service_job> dispatcher::transport::job_of(std::uint32_t c
 void dispatcher::transport::pass_on(assigned_attempt&& attempt) {
   const routing::worker_index index = attempt.ticket.sent.attempt.worker;
   worker_queue* const queue = queue_of(index);
-  if (gets_messages(index)) return send_message(router_.worker(index).handle, attempt);
+  const std::uint64_t sequence = attempt.ticket.sent.attempt.sequence;
+  if (gets_messages(index)) {
+    links_[index].last_message = sequence;
+    return send_message(router_.worker(index).handle, attempt);
+  }
+  links_[index].last_assigned = sequence;
   owner_.assign(queue, std::move(attempt));
 }
 

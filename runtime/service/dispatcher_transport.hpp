@@ -24,6 +24,8 @@ class dispatcher::transport final : private routing::job_transport,
     failed(failure.ticket.sent, failure.outcome);
   }
   void send_batches();
+  /// Also gives others the attempts that wait at a worker which stands still.
+  void tick();
   /// Makes the supervisor replace the router, after a broken invariant.
   void crash(const std::exception_ptr& thrown) const;
 
@@ -34,6 +36,8 @@ class dispatcher::transport final : private routing::job_transport,
     incarnation_id incarnation;
     std::shared_ptr<worker_queue> queue = {};  // null if the worker had ended
     bool is_decorated = false;
+    std::uint64_t last_assigned = 0;  // its `attempt::sequence`; 0 after a recall
+    std::uint64_t last_message = 0;
   };
 
   struct running_batch {
@@ -57,6 +61,8 @@ class dispatcher::transport final : private routing::job_transport,
   void batch_failed(const routing::dispatch& leader, const caf::error& reason);
 
   [[nodiscard]] bool gets_messages(routing::worker_index index) const;
+  [[nodiscard]] bool may_recall(const worker_link& worker) const;
+  void recall(routing::worker_index index);
   void link(routing::worker_index index);
   /// Null if the worker has ended.
   [[nodiscard]] worker_queue* queue_of(routing::worker_index index);
@@ -78,6 +84,7 @@ class dispatcher::transport final : private routing::job_transport,
   const caf::actor_addr actor_;
   const actor_clock time_;
   const bool repeats_requests_;
+  const bool is_protected_;
   std::vector<std::shared_ptr<service_call>> calls_;  // by their index
   std::vector<worker_link> links_;                    // by `worker_index`
   std::vector<std::vector<running_batch>> batches_;   // likewise

@@ -141,8 +141,8 @@ std::uint64_t routed_service_client::open_requests() const {
   return versions != nullptr ? versions->open_requests() : open_->size();
 }
 
-error routed_service_client::try_send(outgoing_request& request,
-                                      std::function<void(any_result)>& done) {
+[[gnu::flatten]] error routed_service_client::try_send(outgoing_request& request,
+                                                       std::function<void(any_result)>& done) {
   if (request.attributes) {
     if (auto problem = check_attributes(request.attributes)) return problem;
   }
@@ -152,7 +152,12 @@ error routed_service_client::try_send(outgoing_request& request,
   if (request.attributes && (!request.attributes->version.empty() || request.attributes->receipt)) {
     if (auto problem = name_version(request)) return problem;
   }
-  if (!deps_.fallback) return send_to_router(request, done, is_nested);
+  return deps_.fallback ? send_with_fallback(request, done, is_nested)
+                        : send_to_router(request, done, is_nested);
+}
+
+[[gnu::noinline]] error routed_service_client::send_with_fallback(
+    outgoing_request& request, std::function<void(any_result)>& done, bool is_nested) {
   deps_.host->assign_ids(request.id, request.trace);
   cover_by_fallback(request, done);
   if (auto problem = send_to_router(request, done, is_nested)) {
@@ -161,7 +166,7 @@ error routed_service_client::try_send(outgoing_request& request,
   return {};
 }
 
-error routed_service_client::name_version(outgoing_request& request) const {
+[[gnu::noinline]] error routed_service_client::name_version(outgoing_request& request) const {
   const call_attributes& attributes = *request.attributes;
   const std::string& pinned = attributes.version;
   if (!pinned.empty() && pinned != deps_.version && pinned != best_version) {
@@ -274,9 +279,11 @@ class routed_service_client::open_call final : public service_call {
                        .cost = deps_.cost,
                        .content = {work_id, work_id},
                        .hedge = deps_.hedges,
+                       .is_batch = false,
                        .request = std::move(request.content),
                        .attributes = std::move(request.attributes),
-                       .sent = request.sent == time_point{} ? now() : request.sent};
+                       .sent = request.sent == time_point{} ? now() : request.sent,
+                       .begun = nullptr};
   };
   std::shared_ptr<service_call> call =
       std::make_shared<open_call>(make_job, open_, std::move(done));

@@ -167,6 +167,8 @@ class routed_service_client final : public hosted_client {
   }
   [[nodiscard]] error try_send(outgoing_request& request,
                                std::function<void(any_result)>& done) override;
+  [[nodiscard]] error send_with_fallback(outgoing_request& request,
+                                         std::function<void(any_result)>& done, bool is_nested);
   /// Counts and traces a call that does not reach the router.
   [[nodiscard]] error reject(const outgoing_request& request, error reason) const;
   /// For a service without a router.

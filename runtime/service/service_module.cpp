@@ -79,7 +79,7 @@ class threaded_host final : public service_host {
   const std::shared_ptr<simulated_work> work_;  // null outside of simulations
   fault_agent* const agent_ = fault_agent::of_this_process();
   const std::shared_ptr<watchdog> watch_;
-  request_id_generator ids_;
+  alignas(cache_line_bytes) request_id_generator ids_;  // Each call reads the members above.
   const std::uint64_t entropy_;
 };
 

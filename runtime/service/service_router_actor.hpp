@@ -47,7 +47,7 @@ class service_router_state {
     plan_step();
     return {
         [this](wake_atom) { calls_->run(address_); },
-        [this](tick_atom) { calls_->run(address_, &job_router::tick); },
+        [this](tick_atom) { calls_->tick(address_); },
         [this](resize_atom) { plan_step(); },
         [this](step_atom) { take_step(); },
         [this](const child_up& event) { announce(&job_router::worker_up, event); },

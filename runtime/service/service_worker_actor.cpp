@@ -140,6 +140,7 @@ service_worker_state::service_worker_state(handle::pointer self, dependencies de
       time_(std::move(deps.time)),
       ejections_(std::move(deps.ejections)) {
   queue_->schedule = deps.schedule;
+  queue_->can_skip = deps.quick_time.has_value();
   queue_->through = 0;
   scope_->as_caller = std::move(deps.as_caller);
   scope_->traces = std::move(deps.traces);

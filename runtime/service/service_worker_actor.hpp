@@ -101,6 +101,7 @@ class service_worker_state {
   duration measure(time_point start);
   void report(const attempt_ticket& ticket, any_value&& value);
   void plan_restart();
+  void exchange();
   void hand_in();
   void finish(finished_request& finished);
   /// Answers what the worker has finished on its own thread. Returns false if it pauses or has ended.

@@ -88,6 +88,11 @@ void service_worker_state::finish(finished_request& finished) {
   return !end_if_due();
 }
 
+inline void service_worker_state::exchange() {
+  if (!batch_.empty()) queue_->next = batch_.back().ticket.sent.attempt.sequence;
+  calls_->exchange(*queue_, !batch_.empty());
+}
+
 void service_worker_state::take_turn() {
   queue_->now = {};
   if (std::exchange(is_pausing_, false)) {  // It only ends the turn in which that work began.
@@ -115,21 +120,21 @@ void service_worker_state::take_turn() {
     elapsed += measure(start);
     if (!settle()) return false;
     if (!posts_.has_next() || elapsed >= max_turn_time) return true;
-    if (calls_ && has_results(*queue_)) calls_->exchange(*queue_, true);
+    if (calls_ && has_results(*queue_)) exchange();
   }
 }
 
 [[gnu::flatten, gnu::noinline]] void service_worker_state::run_requests(int count,
                                                                         duration elapsed) {
   for (; settle() && calls_; --count) {
-    calls_->exchange(*queue_, !batch_.empty());
+    exchange();
     if (batch_.empty()) {
       if (queue_->taken.empty()) break;
       batch_.swap(queue_->taken);
       std::ranges::reverse(batch_);
     }
     if (count == 0 || elapsed >= max_turn_time) return queue_->wake();
-    elapsed += run_attempt(*batch_.back().job, batch_.back().ticket);
+    if (!queue_->skips_next) elapsed += run_attempt(*batch_.back().job, batch_.back().ticket);
     batch_.pop_back();
     ++queue_->through;
   }

@@ -128,7 +128,7 @@ void awaited_sleep::begin(task_frame& frame) {
              "the deadline ended a sleep");
 }
 
-void awaited_call::begin(task_frame& frame) {
+[[gnu::flatten]] void awaited_call::begin(task_frame& frame) {
   state_ = std::make_shared<state>(frame);
   const call_context& context = frame.context();
   const awaiting_key awaiting(context.key().get());

@@ -28,6 +28,10 @@ class worker_pace {
 
   // For the thread that routes.
   void record_assignment() noexcept { ++assigned_; }
+  /// Whether an attempt waits behind another one.
+  [[nodiscard]] bool has_backlog() const noexcept {
+    return assigned_ > 0 && assigned_ - 1 > through_;
+  }
   [[nodiscard]] bool is_busy(time_point now) noexcept {
     const std::uint64_t through = through_;
     if (through >= assigned_ || through != seen_through_) last_progress_ = now;

@@ -122,6 +122,22 @@ TEST_P(a_protected_service, lets_no_call_wait_behind_a_long_one) {
   EXPECT_TRUE(run(4s).errors.empty());
 }
 
+TEST_P(a_protected_service, takes_back_the_calls_that_a_fast_worker_got_behind_a_long_one) {
+  int successes = 0;
+  const auto burst = [&](int calls) {
+    for (int count = 0; count < calls; ++count)
+      work_.call(0, 20ms, [&](const result<double>& response) { successes += response ? 1 : 0; });
+  };
+  for (int round = 0; round < 10; ++round) world_.at(round * 10ms, [&] { burst(20); });
+  world_.at(1s, [&] {
+    work_.call(500, 1s, [](const result<double>& response) { EXPECT_TRUE(response); });
+    burst(20);
+  });
+  world_.at(2s, [&] { burst(20); });
+  run(3s);
+  EXPECT_EQ(successes, 240);
+}
+
 TEST_P(a_protected_service, keeps_the_worker_of_a_caller_with_long_calls_in_a_loop) {
   duration longest_wait{0};
   const std::function<void(double)> loop = [&, end = now() + 5s](double request) {
@@ -143,6 +159,28 @@ TEST_P(a_protected_service, outlasts_a_worker_that_fails) {
 TEST_P(a_protected_service, outlasts_a_worker_that_is_slow) {
   expect_to_outlast("target: '*/costly/workers/worker-3', delay: 1s");
 }
+
+/// Returns how many workers were made for a service of four, whose first one fails each call.
+int workers_made(bool restarts_when_ejected) {
+  int made = 0;
+  simulation world({.records_traces = false});
+  const auto make = [&](worker_context& /*context*/) {
+    return
+        [is_broken = ++made == 1](const double& request, call_context& context) -> result<double> {
+          if (is_broken) return error{errc::internal, "broken"};
+          return spend(request, context);
+        };
+  };
+  const costly_service work = world.node("a").add_workers(
+      "costly", make, {.workers = 4, .restarts = {.when_ejected = restarts_when_ejected}});
+  world.load(work, {.rate = 24, .request = [](rng& /*random*/) { return 100.0; }});
+  static_cast<void>(world.run(15s));
+  return made;
+}
+
+TEST(an_ejected_worker, keeps_its_members_by_default) { EXPECT_EQ(workers_made(false), 4); }
+
+TEST(an_ejected_worker, is_restarted_with_the_option) { EXPECT_EQ(workers_made(true), 5); }
 
 INSTANTIATE_TEST_SUITE_P(with, a_protected_service,
                          testing::Values("shared", "blocking", "coroutine"),

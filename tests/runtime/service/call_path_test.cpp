@@ -1,4 +1,4 @@
-// Workers route their own calls, and quick ones take them without a record. No caller can tell.
+// Workers route their own calls, and quick ones keep them. No caller can tell.
 
 #include <numeric>
 
@@ -94,6 +94,14 @@ TEST_F(call_path, errors_of_a_quick_worker_open_the_breaker_at_its_threshold) {
   const auto target = add_quick();
   for (int count = 0; count < 50; ++count) ASSERT_EQ(*send(target, failing), "internal: failed");
   EXPECT_TRUE(contains(*send(target, 0), "circuit breaker"));
+}
+
+TEST_F(call_path, a_running_call_counts_as_in_flight) {
+  const std::string gauge = "troupe_router_in_flight{router=\"services/a\"}";
+  const auto target =
+      services_.add_function("a", [&](const int&) { return static_cast<int>(metric(gauge)); });
+  for (int count = 0; count < 40; ++count) ASSERT_EQ(*send(target, 0), "1");
+  EXPECT_EQ(metric(gauge), 0);
 }
 
 TEST_F(call_path, no_call_overtakes_the_report_that_opens_the_breaker) {

@@ -69,6 +69,35 @@ TEST_P(call_threads, interceptors_run_one_at_a_time) {
   EXPECT_EQ(calls, chains * chain_length);
 }
 
+TEST(a_worker_that_stands_still, gives_back_its_other_calls_and_none_runs_twice) {
+  constexpr int burst = 20;
+  std::latch others_ended(burst);
+  std::latch held_ended(1);
+  std::atomic<int> runs = 0;
+  options settings;
+  settings.log.level = "off";
+  settings.node.scheduler_threads = 4;
+  node running(settings);
+  const auto handle = [&](const int& value) {
+    if (value < 0) others_ended.wait();
+    return runs += std::abs(value);
+  };
+  const auto target = running.add_function("a", handle, {.workers = 2});
+  for (int count = 0; count < 200; ++count) ASSERT_TRUE(target.call(0, 1min));
+  target.call(0, 1min, [&](const result<int>& /*response*/) {
+    target.call(-1, 1min, [&](const result<int>& /*held*/) { held_ended.count_down(); });
+    for (int count = 0; count < burst; ++count) {
+      target.call(1, 20s, [&](const result<int>& other) {
+        EXPECT_TRUE(other);
+        others_ended.count_down();
+      });
+    }
+  });
+  held_ended.wait();
+  running.stop();
+  EXPECT_EQ(runs, burst + 1);
+}
+
 INSTANTIATE_TEST_SUITE_P(on, call_threads, testing::Values(1U, 4U));
 
 }  // namespace

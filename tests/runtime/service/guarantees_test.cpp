@@ -189,7 +189,7 @@ std::uint64_t call_until_a_stop(rng& random, std::uint64_t max_calls) {
   const auto frames = std::make_shared<int>();
   {
     options settings = quiet();
-    settings.node.scheduler_threads = 2;
+    settings.node.scheduler_threads = 4;
     settings.node.drain_time = random.chance(0.5) ? 0s : 2s;
     node running(settings);
     const service_options rules{
