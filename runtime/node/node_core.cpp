@@ -13,9 +13,8 @@
 #include "runtime/node/health.hpp"
 #include "runtime/node/node_metrics.hpp"
 #include "runtime/node/node_routes.hpp"
-#include "runtime/node/scheduler.hpp"
+#include "runtime/node/node_watchdog.hpp"
 #include "runtime/node/sla_branch.hpp"
-#include "runtime/node/watchdog.hpp"
 #include "runtime/node/worker_process.hpp"
 #include "runtime/node/worker_resizer.hpp"
 #include "runtime/page/page_routes.hpp"
@@ -102,8 +101,7 @@ node_core::node_core(options settings, const std::vector<module_factory>& module
   parts_.outside = tree_.surroundings().outside;
   if (!hooks.simulated && !order_of_this_process()) {
     report_fatal_signals(parts_.settings.log);
-    parts_.watch = std::make_shared<watchdog>(
-        telemetry_.log, std::bind_front(run_on_pool, std::ref(tree_.system())));
+    parts_.watch = make_watchdog(telemetry_, tree_.system());
   }
   parts_.traces = std::make_shared<tracer>(
       tree_.clock(), hooks.simulated ? hooks.simulated->boot : tree_.new_seed(),

@@ -143,6 +143,7 @@ std::vector<job_key> routing_table::recall(const attempt& last_kept) {
     --job.attempts;
     queue_.add(job.lane, key);
   }
+  workers_.release_overdue_after(last_kept);
   return recalled;
 }
 

@@ -186,6 +186,10 @@ void worker_set::release_overdue(const attempt& ended) {
   if (auto* worker = find(ended)) worker->slots.release_overdue(ended.sequence);
 }
 
+void worker_set::release_overdue_after(const attempt& last_kept) {
+  if (auto* worker = find(last_kept)) worker->slots.release_overdue_after(last_kept.sequence);
+}
+
 void worker_set::reclaim_overdue(time_point now) {
   if (!std::exchange(may_have_overdue_, false)) return;
   for (auto& worker : workers_) {

@@ -94,6 +94,7 @@ class worker_set {
   void release(const attempt& ended);
   void mark_overdue(const attempt& unanswered, time_point now);
   void release_overdue(const attempt& ended);
+  void release_overdue_after(const attempt& last_kept);
   void reclaim_overdue(time_point now);
 
   /// Records that the worker lives, and has passed all attempts that were sent before this one.

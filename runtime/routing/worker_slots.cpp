@@ -41,6 +41,11 @@ void worker_slots::release_overdue_until(std::uint64_t sequence) {
   taken_ -= static_cast<std::uint32_t>(std::erase_if(overdue_, was_passed));
 }
 
+void worker_slots::release_overdue_after(std::uint64_t sequence) {
+  const auto is_skipped = [sequence](const auto& overdue) { return overdue.sequence > sequence; };
+  taken_ -= static_cast<std::uint32_t>(std::erase_if(overdue_, is_skipped));
+}
+
 void worker_slots::reclaim_overdue(time_point now) {
   while (!overdue_.empty()) {
     const auto due = std::max(last_reclaim_, overdue_.front().since) + reclaim_period;

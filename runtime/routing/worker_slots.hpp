@@ -40,6 +40,9 @@ class worker_slots {
   /// Releases the slots of overdue attempts that were not sent after `sequence`, which the worker
   /// has answered.
   void release_overdue_until(std::uint64_t sequence);
+  /// Releases those of the others, which the worker will skip.
+  void release_overdue_after(std::uint64_t sequence);
+
   /// Takes the slots of the oldest overdue attempts, one for each second that has passed.
   void reclaim_overdue(time_point now);
 

@@ -135,7 +135,6 @@ void dispatcher::transport::crash(const std::exception_ptr& thrown) const {
   for (const auto& queue : owner_.queues_) {
     if (queue->incarnation != worker.incarnation || queue->path != worker.path) continue;
     queue->index = index;
-    queue->recalled = 0;  // Each router has sequences of its own.
     links_[index] = {worker.incarnation, queue, worker.handle.address() != queue->worker};
   }
 }
@@ -171,7 +170,8 @@ void dispatcher::transport::send(std::uint32_t call, const routing::dispatch& se
 
 bool dispatcher::transport::may_recall(const worker_link& worker) const {
   return router_.has_siblings() && is_protected_ && worker.queue && worker.queue->can_skip &&
-         worker.queue->pace.has_backlog() && worker.last_assigned > 0;
+         worker.queue->pace.backlog() > (worker.queue->is_free ? 1U : 0U) &&
+         worker.last_assigned > 0;
 }
 
 void dispatcher::transport::tick() {

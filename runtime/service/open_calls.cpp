@@ -14,14 +14,21 @@ void invoke_callback(const watchdog::callback& done, any_result&& response, cons
   }
 }
 
+std::uint64_t open_calls::awaited() {
+  const std::lock_guard hold(lock_);
+  return size() - ended_;
+}
+
 time_point open_calls::end_calls(time_point latest_deadline, const error& reason) {
   std::vector<watchdog::callback> ended;
   time_point next_deadline = time_point::max();
   std::unique_lock hold(lock_);
   for (entry* call = first_; call != nullptr; call = call->next) {
-    if (!call->done) continue;
+    if (call->has_ended) continue;
     if (call->deadline <= latest_deadline) {
       ended.emplace_back().swap(call->done);
+      call->has_ended = true;
+      ++ended_;
     } else {
       next_deadline = std::min(next_deadline, call->deadline);
     }

@@ -23,6 +23,7 @@ class open_calls final : public watched_calls {
     time_point deadline;
     entry* next = nullptr;
     entry** link = nullptr;  // the pointer to it
+    bool has_ended = false;
   };
 
   /// `watch` and `calls` may be null.
@@ -45,6 +46,7 @@ class open_calls final : public watched_calls {
   }
   void remove(entry& call) {
     const std::lock_guard hold(lock_);
+    if (call.has_ended) --ended_;
     *call.link = call.next;
     (call.next == nullptr ? end_ : call.next->link) = call.link;
     size_.store(size() - 1, std::memory_order_relaxed);
@@ -58,6 +60,8 @@ class open_calls final : public watched_calls {
   [[nodiscard]] std::uint64_t size() const noexcept {
     return size_.load(std::memory_order_relaxed);
   }
+  /// Those whose callers still wait, since the watchdog has not ended them.
+  [[nodiscard]] std::uint64_t awaited();
   time_point end_calls(time_point latest_deadline, const error& reason) override;
 
  private:
@@ -66,6 +70,7 @@ class open_calls final : public watched_calls {
   const std::shared_ptr<dispatcher> calls_;
   const logger log_;
   spin_lock lock_;
+  std::uint64_t ended_ = 0;
   entry* first_ = nullptr;
   entry** end_ = &first_;
   std::atomic<std::uint64_t> size_ = 0;

@@ -138,7 +138,7 @@ routed_service_client::routed_service_client(dependencies deps)
 
 std::uint64_t routed_service_client::open_requests() const {
   const versioned_calls* versions = versions_.load(std::memory_order_acquire);
-  return versions != nullptr ? versions->open_requests() : open_->size();
+  return versions != nullptr ? versions->open_requests() : open_->awaited();
 }
 
 [[gnu::flatten]] error routed_service_client::try_send(outgoing_request& request,
@@ -226,7 +226,7 @@ class routed_service_client::open_call final : public service_call {
     list_->add(entry_);
   }
   ~open_call() override {
-    if (list_) list_->remove(entry_);
+    if (list_) lose();
   }
   open_call(const open_call&) = delete;
   open_call& operator=(const open_call&) = delete;
@@ -244,6 +244,8 @@ class routed_service_client::open_call final : public service_call {
   }
 
  private:
+  [[gnu::noinline]] void lose() { respond(response_in(nullptr, nullptr)); }
+
   std::shared_ptr<open_calls> list_;  // until the response
   open_calls::entry entry_;
 };

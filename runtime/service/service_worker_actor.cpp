@@ -26,7 +26,14 @@ class service_worker_state::scope final : public task_scope {
   [[nodiscard]] time_point now() const override { return host_->now(); }
   void simulate_cost(duration cost) override { host_->simulate_cost(cost); }
   void post(std::uint64_t open_request_key, std::function<void()> function) override {
-    if (posts.add({std::move(function), open_request_key})) queue_->wake();
+    if (!is_direct) {
+      if (posts.add({std::move(function), open_request_key})) queue_->wake();
+    } else if (const auto worker = caf::actor_cast<caf::strong_actor_ptr>(queue_->worker)) {
+      worker->enqueue(
+          caf::make_mailbox_element(nullptr, caf::make_message_id(), {},
+                                    posted_function{std::move(function), open_request_key}),
+          current_unit(*worker->home_system));
+    }
   }
   std::uint64_t start_timer(timer_order order) override {
     if (owner == nullptr) return 0;
@@ -51,6 +58,8 @@ class service_worker_state::scope final : public task_scope {
   }
 
   service_worker_state* owner;  // null once the worker has ended
+  bool is_direct =
+      false;  // Its requests are messages, and posted functions keep their order with them.
   static inline thread_local const scope* of_thread = nullptr;  // whose handler it runs
 
  private:
@@ -142,6 +151,7 @@ service_worker_state::service_worker_state(handle::pointer self, dependencies de
   queue_->schedule = deps.schedule;
   queue_->can_skip = deps.quick_time.has_value();
   queue_->through = 0;
+  scope_->is_direct = !calls_;
   scope_->as_caller = std::move(deps.as_caller);
   scope_->traces = std::move(deps.traces);
   deps.context.stop = stop_.get_token();

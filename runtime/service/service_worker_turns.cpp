@@ -101,11 +101,14 @@ void service_worker_state::take_turn() {
     if (has_run_posts_) queue_->wake();
     return run_requests(0, duration{0});
   }
+  const bool defers_posts =
+      has_run_posts_ || queue_->calls_came_first.load(std::memory_order_relaxed);
   queue_->is_woken = false;
   if (ejections_ && !is_restart_planned_ && queue_->is_ejected) plan_restart();
   posts_.collect();
   duration elapsed{0};
-  if (posts_.has_next() && !std::exchange(has_run_posts_, true) && !run_posts(elapsed)) return;
+  has_run_posts_ = posts_.has_next() && !defers_posts;
+  if (has_run_posts_ && !run_posts(elapsed)) return;
   has_run_posts_ = false;
   run_requests(requests_in_turn(*queue_), std::min(elapsed, max_turn_time / 2));
 }

@@ -2,6 +2,7 @@
 
 #include <troupe/module/dispatch.hpp>
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 
@@ -28,9 +29,9 @@ class worker_pace {
 
   // For the thread that routes.
   void record_assignment() noexcept { ++assigned_; }
-  /// Whether an attempt waits behind another one.
-  [[nodiscard]] bool has_backlog() const noexcept {
-    return assigned_ > 0 && assigned_ - 1 > through_;
+  /// The attempts that it is not through with.
+  [[nodiscard]] std::uint64_t backlog() const noexcept {
+    return assigned_ - std::min(assigned_, through_.load());
   }
   [[nodiscard]] bool is_busy(time_point now) noexcept {
     const std::uint64_t through = through_;
