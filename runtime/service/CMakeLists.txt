@@ -1,6 +1,6 @@
 # The path of a call. In a larger unit the compiler would reach its limit for inlining.
 troupe_actor_library(troupe_calls
-  SOURCES service_client.cpp open_calls.cpp dispatcher.cpp dispatcher_transport.cpp dispatcher_batches.cpp
+  SOURCES service_client.cpp caller_list.cpp dispatcher.cpp dispatcher_transport.cpp dispatcher_batches.cpp
           breaker_gate.cpp service_worker_actor.cpp service_worker_turns.cpp service_metrics.cpp service_fallback.cpp
           task_frame.cpp worker_api.cpp worker_queue.cpp
   LIBRARIES troupe_node troupe_actors_breaker)

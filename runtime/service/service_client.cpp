@@ -9,10 +9,10 @@
 
 #include "messages/versions.hpp"
 #include "runtime/routing/call_spans.hpp"
+#include "runtime/service/caller_list.hpp"
 #include "runtime/service/dispatcher.hpp"
 #include "runtime/service/fault_seam.hpp"
 #include "runtime/service/keyed_work.hpp"
-#include "runtime/service/open_calls.hpp"
 
 namespace troupe::detail {
 
@@ -132,7 +132,7 @@ void deliver_response(std::function<void(any_result)> done, any_result response,
 routed_service_client::routed_service_client(dependencies deps)
     : hosted_client(deps.host, deps.deadline, deps.log), deps_(std::move(deps)) {
   const std::shared_ptr<watchdog> watch = deps_.host->watch();
-  open_ = std::make_shared<open_calls>(deps_.open_in_node, watch, deps_.calls, deps_.log);
+  open_ = std::make_shared<caller_list>(deps_.open_in_node, watch, deps_.calls, deps_.log);
   if (watch) watch->add_calls(open_);
 }
 
@@ -220,7 +220,7 @@ class routed_service_client::open_call final : public service_call {
  public:
   // The router gets its time also for a call whose deadline had passed before.
   template <class Make>
-  open_call(Make make, const std::shared_ptr<open_calls>& list,
+  open_call(Make make, const std::shared_ptr<caller_list>& list,
             std::function<void(any_result)>&& done)
       : service_call(make), list_(list), entry_{std::move(done), std::max(job.deadline, job.sent)} {
     list_->add(entry_);
@@ -232,7 +232,7 @@ class routed_service_client::open_call final : public service_call {
   open_call& operator=(const open_call&) = delete;
 
   [[gnu::flatten]] void respond(any_result&& response) override {
-    const std::shared_ptr<open_calls> list = std::move(list_);
+    const std::shared_ptr<caller_list> list = std::move(list_);
     list->remove(entry_);
     if (is_sending) {
       return deliver([list, done = std::move(entry_.done), response]() mutable {
@@ -246,8 +246,8 @@ class routed_service_client::open_call final : public service_call {
  private:
   [[gnu::noinline]] void lose() { respond(response_in(nullptr, nullptr)); }
 
-  std::shared_ptr<open_calls> list_;  // until the response
-  open_calls::entry entry_;
+  std::shared_ptr<caller_list> list_;  // until the response
+  caller_list::entry entry_;
 };
 
 [[gnu::flatten]] error routed_service_client::send_to_router(outgoing_request& request,

@@ -16,7 +16,7 @@
 namespace troupe::detail {
 
 class dispatcher;
-class open_calls;
+class caller_list;
 
 /// The current actor of one part of the tree. It is a weak reference, so that an actor that has ended
 /// is destroyed and its heir gets its state. Thread-safe.
@@ -176,7 +176,7 @@ class routed_service_client final : public hosted_client {
   [[nodiscard]] error name_version(outgoing_request& request) const;
 
   const dependencies deps_;
-  std::shared_ptr<open_calls> open_;
+  std::shared_ptr<caller_list> open_;
   std::shared_ptr<versioned_calls> owned_versions_;
   std::atomic<versioned_calls*> versions_ = nullptr;
 };

@@ -1,4 +1,4 @@
-#include "runtime/service/open_calls.hpp"
+#include "runtime/service/caller_list.hpp"
 
 #include <troupe/module/actor_base.hpp>
 
@@ -14,12 +14,12 @@ void invoke_callback(const watchdog::callback& done, any_result&& response, cons
   }
 }
 
-std::uint64_t open_calls::awaited() {
+std::uint64_t caller_list::awaited() {
   const std::lock_guard hold(lock_);
   return size() - ended_;
 }
 
-time_point open_calls::end_calls(time_point latest_deadline, const error& reason) {
+time_point caller_list::end_calls(time_point latest_deadline, const error& reason) {
   std::vector<watchdog::callback> ended;
   time_point next_deadline = time_point::max();
   std::unique_lock hold(lock_);

@@ -15,7 +15,7 @@ class dispatcher;
 void invoke_callback(const watchdog::callback& done, any_result&& response, const logger& log);
 
 /// The calls of one service that have no response yet. Thread-safe.
-class open_calls final : public watched_calls {
+class caller_list final : public watched_calls {
  public:
   /// A part of the record of a call. Between `add` and `remove`, the watchdog may take its callback.
   struct entry {
@@ -27,8 +27,8 @@ class open_calls final : public watched_calls {
   };
 
   /// `watch` and `calls` may be null.
-  open_calls(std::shared_ptr<open_request_count> in_node, std::shared_ptr<watchdog> watch,
-             std::shared_ptr<dispatcher> calls, logger log)
+  caller_list(std::shared_ptr<open_request_count> in_node, std::shared_ptr<watchdog> watch,
+              std::shared_ptr<dispatcher> calls, logger log)
       : in_node_(std::move(in_node)),
         watch_(std::move(watch)),
         calls_(std::move(calls)),
