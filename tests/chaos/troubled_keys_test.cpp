@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 #include <nlohmann/json.hpp>
 
+#include "runtime/drivers/store/shared_state.hpp"
 #include "tests/support/contains.hpp"
 
 namespace troupe {
@@ -170,6 +171,34 @@ TEST_F(troubled_keys, two_requests_that_cross_are_a_circle_and_two_that_meet_are
   key("b").call(word(">a"), 1h, keep);
   wait(1s);
   EXPECT_TRUE(contains(errors, "these keys wait for each other"));
+}
+
+using durable_keys = troubled_keys;
+
+TEST_F(durable_keys, with_64_callers_a_call_costs_at_most_an_eighth_of_a_commit) {
+  start(1);
+  int calls = 0;
+  const auto call_each_key = [&] {
+    for (int caller = 0; caller < 64; ++caller) {
+      key(std::to_string(caller)).call(word("fine"), 1s, [&](const result<word_message>& response) {
+        calls += response ? 1 : 0;
+      });
+    }
+  };
+  call_each_key();  // The first call also claims the key.
+  wait(1s);
+  calls = 0;
+  int commits = 0;  // Each use of the database is one statement here.
+  const auto shared = cluster_->handle("n1").store().implementation();
+  shared->pool.observe([&commits](duration, duration) { ++commits; });
+  world_.inject("store_stall", "delay: 5ms");
+  for (int round = 1; round <= 5; ++round) world_.at(round * 200ms, call_each_key);
+  EXPECT_TRUE(world_.run(2s).passed());
+  shared->pool.observe({});
+  RecordProperty("commits", commits);
+  EXPECT_EQ(calls, 320);
+  EXPECT_GE(commits, 5);
+  EXPECT_LE(commits, calls / 8);
 }
 
 using cluster_caches = troubled_keys;

@@ -1,5 +1,5 @@
 # The decisions of a node about its cluster, which the simulator drives as well.
-troupe_library(troupe_cluster_state SOURCES cluster_state.cpp store_requests.cpp member_outliers.cpp
+troupe_library(troupe_cluster_state SOURCES cluster_state.cpp store_requests.cpp group_commit.cpp member_outliers.cpp
   LIBRARIES troupe_core_cluster troupe_store_core)
 target_link_libraries(troupe_cluster_state PRIVATE troupe_routing_core)
 troupe_library(troupe_cluster_tls SOURCES tls.cpp certificates.cpp LIBRARIES troupe_core_cluster troupe_http_rules OpenSSL::SSL)

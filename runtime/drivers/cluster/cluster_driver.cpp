@@ -16,6 +16,8 @@ cluster_driver::cluster_driver(dependencies deps)
     : actor_(std::move(deps.actor)),
       hub_(std::move(deps.hub)),
       metrics_(std::move(deps.metrics)),
+      key_writes_({.commit = std::bind_front(&cluster_driver::commit_group, this),
+                   .now = [this] { return state_.context().now; }}),
       state_({.settings = hub_->settings,
               .peers = deps.peers,
               .services = *this,
@@ -125,9 +127,19 @@ void cluster_driver::set_spill_threshold(const std::string& name, double calls_p
   if (service != nullptr && service->spill_threshold) *service->spill_threshold = calls_per_worker;
 }
 
+void cluster_driver::commit_group(std::vector<store_request> writes, lease_store::callback done) {
+  const auto shared = hub_->store.implementation();
+  hub_->store_threads.run<store_response>(
+      2 * shared->settings.timeout,
+      [shared, writes = std::move(writes)] { return write_keys_in(shared->pool, writes); },
+      on_actor(std::move(done)));
+}
+
 void cluster_driver::execute(store_request request, lease_store::callback done) {
   using action = store_request::action;
   const auto shared = hub_->store.implementation();
+  if (group_commit::accepts(request))
+    return key_writes_.submit(std::move(request), 2 * shared->settings.timeout, std::move(done));
   const auto lease_time = hub_->settings.lease_time;
   const auto* service = desired_->find(request.lease);
   const auto slot = service == nullptr ? nullptr : service->lease;

@@ -7,6 +7,7 @@
 
 #include "runtime/drivers/cluster/cluster_hub.hpp"
 #include "runtime/drivers/cluster/cluster_metrics.hpp"
+#include "runtime/drivers/cluster/group_commit.hpp"
 
 namespace troupe::cluster {
 
@@ -43,6 +44,7 @@ class cluster_driver final : private local_services, private lease_store {
  private:
   void apply_desired_state();
   void publish(time_point time);
+  void commit_group(std::vector<store_request> writes, lease_store::callback done);
   template <class Callback>
   auto on_actor(Callback done);
 
@@ -60,6 +62,7 @@ class cluster_driver final : private local_services, private lease_store {
   const std::shared_ptr<cluster_hub> hub_;
   published<desired_state>::version desired_ = std::make_shared<desired_state>();
   cluster_metrics metrics_;
+  group_commit key_writes_;
   cluster_state state_;
   const std::string owner_;  // of its leases
   alarm alarm_;

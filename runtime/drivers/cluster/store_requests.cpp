@@ -43,4 +43,24 @@ result<store_response> execute_in(store::database& pool, const store_request& re
   });
 }
 
+result<store_response> write_keys_in(store::database& pool,
+                                     const std::vector<store_request>& writes) {
+  std::vector<store::leased_value> values;
+  for (const store_request& write : writes) {
+    const store::lease_term term{write.lease, write.fencing};
+    values.push_back({term, "state", {write.value}});
+    if (write.timers) values.push_back({term, "timers", {*write.timers}});
+  }
+  return pool.query([&](store::sql_connection& connection) {
+    try {
+      store::write_leased_values(connection, values);
+    } catch (const store::sql_error& failure) {
+      if (failure.code != errc::fenced || writes.size() == 1) throw;
+      // The pool counts fenced writes by their text. This one counts when it is repeated alone.
+      throw store::sql_error(errc::fenced, "a key of the group has another owner");
+    }
+    return store_response{};
+  });
+}
+
 }  // namespace troupe::cluster

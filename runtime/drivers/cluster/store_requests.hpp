@@ -10,4 +10,8 @@ namespace troupe::cluster {
 [[nodiscard]] result<store_response> execute_in(store::database& pool, const store_request& request,
                                                 const std::string& owner, duration lease_time);
 
+/// Executes `write_key` requests of different keys in one commit. After `fenced`, none is written.
+[[nodiscard]] result<store_response> write_keys_in(store::database& pool,
+                                                   const std::vector<store_request>& writes);
+
 }  // namespace troupe::cluster

@@ -2,6 +2,9 @@
 
 #include <troupe/support/text.hpp>
 
+#include <algorithm>
+#include <tuple>
+
 namespace troupe::store {
 namespace {
 
@@ -64,6 +67,26 @@ void write_values(sql_connection& connection, const lease_term& term,
       ON CONFLICT (lease, key) DO UPDATE SET value = excluded.value, fencing = excluded.fencing)",
                      {term.name, number_of(term), values[0].first, blob{values[0].second},
                       values[1].first, blob{values[1].second}});
+}
+
+void write_leased_values(sql_connection& connection, std::vector<leased_value> values) {
+  // All nodes lock rows in the same order, so that they cannot deadlock.
+  std::ranges::sort(values, {},
+                    [](const leased_value& row) { return std::tie(row.term.name, row.key); });
+  std::string statement = "INSERT INTO troupe_values (lease, key, value, fencing) VALUES ";
+  std::vector<sql_value> parameters;
+  const auto parameter = [&parameters](const auto& value) {
+    parameters.emplace_back(value);
+    return concat({"$", std::to_string(parameters.size())});
+  };
+  for (const leased_value& row : values) {
+    if (!parameters.empty()) statement += ", ";
+    statement += concat({"(", parameter(row.term.name), ", ", parameter(row.key), ", ",
+                         parameter(row.value), ", ", parameter(number_of(row.term)), ")"});
+  }
+  statement +=
+      " ON CONFLICT (lease, key) DO UPDATE SET value = excluded.value, fencing = excluded.fencing";
+  connection.execute_list(statement, parameters);
 }
 
 // No trigger checks a deletion, so the statement does. If nothing was deleted, the lease tells why.

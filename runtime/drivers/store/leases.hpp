@@ -16,6 +16,12 @@ struct lease_term {
   std::uint64_t fencing = 0;
 };
 
+struct leased_value {
+  lease_term term;
+  std::string key;
+  blob value;
+};
+
 /// Returns a new fencing number, also if `owner` has the lease already. With the time 0, anybody may take
 /// the lease at any moment.
 [[nodiscard]] std::uint64_t acquire_lease(sql_connection& connection, const std::string& name,
@@ -28,6 +34,8 @@ void write_value(sql_connection& connection, const lease_term& term, const std::
 /// Writes two values at once.
 void write_values(sql_connection& connection, const lease_term& term,
                   const std::array<std::pair<std::string, std::string>, 2>& values);
+/// Writes 1 to 8,000 different values of any leases. If one of them is fenced, none is written.
+void write_leased_values(sql_connection& connection, std::vector<leased_value> values);
 /// Deletes all values of the lease. The lease stays, so that its numbers never begin again.
 void erase_values(sql_connection& connection, const lease_term& term);
 /// Returns the leases whose names begin with `prefix` and whose value of `key` is not empty, each with that

@@ -1,0 +1,133 @@
+#include "runtime/drivers/cluster/group_commit.hpp"
+
+#include "runtime/drivers/cluster/store_requests.hpp"
+#include "tests/runtime/store/store_fixture.hpp"
+
+namespace troupe::cluster {
+namespace {
+
+using namespace std::chrono_literals;
+using codes = std::vector<errc>;
+
+store_request key_write(const std::string& key, const std::string& state = "new") {
+  return {.kind = store_request::action::write_key, .lease = key, .fencing = 1, .value = state};
+}
+
+/// The test ends each commit. At first, that of the key "first" is open.
+struct held_commits {
+  held_commits() {
+    writes.submit(key_write("first"), 4s, [](const auto&) {});
+  }
+
+  void submit(store_request request) {
+    writes.submit(std::move(request), 4s, [this](const result<store_response>& response) {
+      responses.push_back(response ? errc::none : response.error().code);
+    });
+  }
+  void finish(const result<store_response>& response = store_response{}) {
+    open.at(0).second(response);
+    open.pop_front();
+  }
+  [[nodiscard]] const std::vector<store_request>& running() const { return open.at(0).first; }
+
+  time_point now;
+  codes responses;
+  std::deque<std::pair<std::vector<store_request>, lease_store::callback>> open;
+  group_commit writes{
+      {.commit = [this](auto requests, auto done) { open.emplace_back(requests, done); },
+       .now = [this] { return now; }}};
+};
+
+class commit_groups : public testing::Test, protected held_commits {};
+
+TEST_F(commit_groups, up_to_64_writes_share_a_commit_and_respond_only_after_it) {
+  for (int key = 0; key < 65; ++key) submit(key_write(std::to_string(key)));
+  EXPECT_EQ(open.size(), 1U);
+  finish();
+  EXPECT_EQ(running().size(), 64U);
+  EXPECT_EQ(responses, codes{});
+  finish();
+  EXPECT_EQ(responses, codes(64, errc::none));
+  EXPECT_EQ(running().at(0).lease, "64");
+}
+
+TEST_F(commit_groups, a_group_has_up_to_256_kib_and_each_of_its_writes_up_to_64_kib) {
+  store_request large = key_write("a", std::string(65'536, 'x'));
+  for (const char* key : {"a", "b", "c", "d"}) submit(key_write(key, large.value));
+  submit(key_write("e", "x"));
+  finish();
+  EXPECT_EQ(running().size(), 4U);
+  EXPECT_TRUE(group_commit::accepts(large));
+  large.timers = "x";
+  EXPECT_FALSE(group_commit::accepts(large));
+}
+
+TEST_F(commit_groups, two_writes_of_a_key_commit_in_their_order) {
+  for (const char* state : {"1", "2"}) submit(key_write("a", state));
+  for (const char* state : {"1", "2"}) {
+    finish();
+    ASSERT_EQ(running().size(), 1U);
+    EXPECT_EQ(running()[0].value, state);
+  }
+}
+
+TEST_F(commit_groups, a_group_with_an_unknown_outcome_fails_whole_and_is_not_repeated) {
+  for (const char* key : {"a", "b"}) submit(key_write(key));
+  finish();
+  finish(error{errc::unavailable, "the response was lost"});
+  EXPECT_EQ(responses, codes(2, errc::unavailable));
+  EXPECT_TRUE(open.empty());
+}
+
+TEST_F(commit_groups, a_write_that_has_waited_for_its_limit_is_not_begun) {
+  submit(key_write("a"));
+  now += 1ms;
+  submit(key_write("b"));
+  now += 3999ms;
+  finish();
+  EXPECT_EQ(responses, codes{errc::unavailable});
+  EXPECT_EQ(running().at(0).lease, "b");
+}
+
+class stored_groups : public store::any_store, protected held_commits {
+ protected:
+  /// Returns the number of statements.
+  int write_three_keys(const std::string& state) {
+    store_request timed = key_write("c", state);
+    timed.timers = "at " + state;
+    for (const auto& request : {timed, key_write("b", state), key_write("a", state)})
+      submit(request);
+    finish();
+    int statements = 0;
+    for (; !open.empty(); ++statements)
+      finish(write_keys_in(store.implementation()->pool, running()));
+    return statements;
+  }
+  [[nodiscard]] std::string values() const {
+    return join(*sql("SELECT value FROM troupe_values ORDER BY lease, key"), ", ",
+                [](const auto& row) { return row.at(0); });
+  }
+};
+
+TEST_P(stored_groups, a_group_is_one_statement_and_a_fenced_key_in_it_fails_alone) {
+  for (const char* key : {"a", "b", "c"}) ASSERT_TRUE(store.acquire(key, "node", 1h));
+  EXPECT_EQ(write_three_keys("1"), 1);
+  EXPECT_EQ(std::exchange(responses, {}), codes(3, errc::none));
+  EXPECT_EQ(values(), "1, 1, 1, at 1");
+
+  ASSERT_TRUE(store.acquire("b", "node", 1h));
+  EXPECT_FALSE(write_keys_in(store.implementation()->pool, {key_write("a"), key_write("b")}));
+  EXPECT_EQ(values(), "1, 1, 1, at 1");
+
+  writes.submit(key_write("first"), 4s, [](const auto&) {});
+  EXPECT_EQ(write_three_keys("2"), 4);
+  EXPECT_EQ(responses, (codes{errc::none, errc::fenced, errc::none}));
+  EXPECT_EQ(values(), "2, 1, 2, at 2");
+  EXPECT_EQ(store.status().fenced_writes, 1U);
+}
+
+INSTANTIATE_TEST_SUITE_P(engines, stored_groups, testing::Values("sqlite", "postgresql"),
+                         [](const auto& engine) { return engine.param; });
+
+}  // namespace
+}  // namespace troupe::cluster
