@@ -95,11 +95,26 @@ void outgoing_calls::cancel(std::uint64_t id) {
   finish(open, failure({errc::cancelled, "the call was cancelled"}));
 }
 
+// A node that joins learns the kind of a service only while the call waits.
+error outgoing_calls::resolve_key(open_call& open) {
+  wire::Call& call = *open.frame.mutable_call();
+  if (!open.request.uses_routing_key || !call.key().empty()) return {};
+  const auto* placement = directory_.find(call.service());
+  if (placement == nullptr || !is_keyed(*placement->providers.front().offer)) return {};
+  if (call.routing_key().empty()) {
+    return no_route(open, errc::bad_input,
+                    "needs a key: send the metadata x-routing-key with 1 to 512 bytes");
+  }
+  call.set_key(call.routing_key());
+  return {};
+}
+
 // The call has no attempt under way.
 void outgoing_calls::dispatch(open_call& open) {
   const auto& request = open.request;
   const auto& service = open.frame.call().service();
   if (context_.now >= request.deadline) return set_due(open, request.deadline);
+  if (const error problem = resolve_key(open)) return finish(open, failure(problem));
   const auto chosen = choose(open);
   if (!chosen) {
     const bool is_unknown =

@@ -34,6 +34,7 @@ struct call_request {
   bool may_be_relayed = true;
   bool prefers_local = false;  // This node has a free worker for it.
   bool spills = false;  // It would wait on this node, and leaves only for a member with room.
+  bool uses_routing_key = false;  // as its key, if it has none and the service is keyed
   // The service on this node has rejected it. That is the reply if no other member can take it.
   error local_rejection = {};
   std::stop_token cancel = {};  // It may be stopped only within `cluster_state::run`.
@@ -119,6 +120,7 @@ class outgoing_calls {
 
   void send_invalidation(const wire::Call& order);
   void cancel(std::uint64_t id);
+  [[nodiscard]] error resolve_key(open_call& open);
   void dispatch(open_call& open);
   bool try_extra_attempt(open_call& open, resilience::retry_budget::extra kind);
   [[nodiscard]] error send(open_call& open, const route& chosen);

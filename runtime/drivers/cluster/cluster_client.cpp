@@ -114,6 +114,7 @@ void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target
                      .cancels_if_local = target->calls.cancels_if_local,
                      .prefers_local = chosen == destination::this_node,
                      .spills = chosen == destination::member_with_room,
+                     .uses_routing_key = target->uses_routing_key,
                      .local_rejection = std::move(local_rejection),
                      .cancel = detail::or_defaults(request.attributes).cancel,
                      .observer = std::move(spans)});
@@ -191,6 +192,12 @@ error invalidate_elsewhere(const cluster_hub& hub, const std::string& service,
   const bool is_posted = hub.post(
       {[call = std::move(call)](cluster_state& state) { state.outgoing().invalidate(call); }});
   return is_posted ? error{} : error{errc::unavailable, "the links of this node do not run"};
+}
+
+std::shared_ptr<detail::service_client> cluster_client::by_routing_key() const {
+  auto routed = std::make_shared<target>(*target_);
+  routed->uses_routing_key = true;
+  return std::make_shared<cluster_client>(std::move(routed), key_);
 }
 
 void cluster_client::count_rejection() {

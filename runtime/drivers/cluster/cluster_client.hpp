@@ -1,19 +1,23 @@
 #pragma once
 
 #include "runtime/drivers/cluster/cluster_hub.hpp"
+#include "runtime/http/routing_key_client.hpp"
 #include "runtime/service/draining_client.hpp"
 
 namespace troupe::cluster {
 
 /// The client behind a `cluster_service`. A call that a free worker of this node can take is neither
 /// encoded nor seen by the cluster's actor.
-class cluster_client final : public detail::hosted_client, public detail::draining_client {
+class cluster_client final : public detail::hosted_client,
+                             public detail::draining_client,
+                             public http::routing_key_client {
  public:
   struct target {
     std::shared_ptr<const cluster_hub> hub;
     std::string service;
     detail::service_codecs codecs;
     call_options calls;
+    bool uses_routing_key = false;  // see `by_routing_key`
   };
 
   explicit cluster_client(std::shared_ptr<const target> called, std::string key = {})
@@ -27,6 +31,7 @@ class cluster_client final : public detail::hosted_client, public detail::draini
   [[nodiscard]] std::shared_ptr<detail::open_request_count> awaited_calls() const override {
     return target_->hub->open_calls;
   }
+  [[nodiscard]] std::shared_ptr<detail::service_client> by_routing_key() const override;
   void count_rejection() override;
   [[nodiscard]] error invalidate(const detail::any_value& request) override;
 

@@ -13,6 +13,7 @@
 
 #include "runtime/grpc/server/grpc_channel.hpp"
 #include "runtime/grpc/server/nghttp2_server.hpp"
+#include "runtime/http/routing_key_client.hpp"
 
 namespace troupe {
 namespace {
@@ -233,11 +234,14 @@ http_route grpc_route(grpc_method method) {
 
 http_route detail::grpc_service_route(const std::string& name, const protobuf_service& target,
                                       duration max_time) {
+  protobuf_service routed = target;
+  if (const auto* client = dynamic_cast<const http::routing_key_client*>(target.client.get()))
+    routed.client = client->by_routing_key();
   http_route route =
       grpc_route({.name = name,
                   .description = "Calls a service.",
                   .max_time = std::min<duration>(max_time, std::chrono::years(1)),
-                  .handler = std::bind_front(call_service_by_grpc, target),
+                  .handler = std::bind_front(call_service_by_grpc, std::move(routed)),
                   .on_overload = [client = target.client] { client->count_rejection(); },
                   .awaits_services = target.is_missing});
   check_against_proto(name, target);
