@@ -98,6 +98,8 @@ class job_router {
   void stop();
 
   [[nodiscard]] const child_up& worker(worker_index index) const { return workers_[index]; }
+  /// Suspects count too.
+  [[nodiscard]] bool has_outliers() const noexcept { return table_.has_outliers(); }
   [[nodiscard]] bool has_siblings() const noexcept { return workers_.size() > 1; }
   [[nodiscard]] bool has_interceptors() const noexcept { return calls_.has_interceptors(); }
   [[nodiscard]] call_spans& spans() noexcept { return spans_; }

@@ -12,6 +12,8 @@ constexpr std::uint64_t min_outcomes = 4;
 constexpr double min_excess_rate = 0.25;
 constexpr double min_g_statistic = 30;  // Chance gives this once in 20 million tests.
 constexpr std::uint32_t min_bad_probes = 2;
+constexpr duration first_rest = std::chrono::milliseconds(1);
+constexpr duration max_rest = 64 * first_rest;
 constexpr int slow_factor = 5;
 constexpr duration min_slow_time = std::chrono::milliseconds(20);
 constexpr std::size_t min_lots = 4;  // With half of the jobs, a suspect could open the breaker.
@@ -45,7 +47,10 @@ void outlier_detector::change(worker_record& worker, health state) {
 outlier_detector::rank outlier_detector::rank_of(worker_index worker, time_point now) const {
   const worker_record& record = workers_[worker];
   if (record.state == health::healthy) return rank::healthy;
-  if (record.state == health::suspect) return worker == on_trial_ ? rank::on_trial : rank::resting;
+  if (record.state == health::suspect) {
+    if (worker == on_trial_) return rank::on_trial;
+    return now < record.rest_end && has_healthy_worker() ? rank::last_resort : rank::resting;
+  }
   // The siblings of an accused worker may all hang.
   const duration patience = record.state == health::accused ? first_ejection : duration{0};
   if (record.has_yielded || now >= record.next_probe + patience) return rank::on_trial;
@@ -77,6 +82,7 @@ bool outlier_detector::record_end(const attempt& ended, outcome result, duration
     return false;
   }
   worker.has_failed = result == outcome::failure;
+  plan_rest(worker, now);
   const bool is_bad = worker.has_failed || is_slow(run_time);
   const bool was_ejected = is_ejected(ended.worker);
   if (is_probe) {
@@ -87,6 +93,20 @@ bool outlier_detector::record_end(const attempt& ended, outcome result, duration
     if (worker.state == health::accused) accuse(worker, now);
   }
   return was_ejected != is_ejected(ended.worker);
+}
+
+bool outlier_detector::has_healthy_worker() const {
+  return std::ranges::any_of(workers_, [](const worker_record& worker) {
+    return worker.state == health::healthy && !worker.is_excluded;
+  });
+}
+
+// A worker that fails at once would empty the queue before its siblings have answered one job.
+void outlier_detector::plan_rest(worker_record& worker, time_point now) {
+  worker.failures = worker.has_failed ? worker.failures + 1 : 0;
+  worker.rest_end = worker.failures < 2 ? time_point{}
+                                        : now + resilience::exponential_backoff(
+                                                    first_rest, max_rest, worker.failures - 1);
 }
 
 void outlier_detector::accuse(worker_record& worker, time_point now) {

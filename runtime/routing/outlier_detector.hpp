@@ -61,11 +61,15 @@ class outlier_detector {
     bool has_yielded = false;      // A healthy sibling has got a job in its place.
     bool has_failed = false;       // at its latest job; otherwise it is only slow
     bool is_excluded = false;
+    std::uint32_t failures = 0;  // in a row
+    time_point rest_end = {};
   };
 
   [[nodiscard]] bool is_slow(duration run_time);
   void count(worker_record& worker, bool is_bad);
   [[nodiscard]] health judge(const worker_record& suspect, bool was_bad) const;
+  [[nodiscard]] bool has_healthy_worker() const;
+  static void plan_rest(worker_record& worker, time_point now);
   static void accuse(worker_record& worker, time_point now);
   void end_probe(worker_record& worker, bool is_bad, time_point now);
   void change(worker_record& worker, health state);

@@ -176,6 +176,7 @@ class routing_table {
   [[nodiscard]] bool is_open(job_key job) const { return jobs_.find(job) != nullptr; }
   [[nodiscard]] std::size_t waiting() const noexcept { return jobs_.waiting(); }
   [[nodiscard]] std::size_t open() const noexcept { return jobs_.open(); }
+  [[nodiscard]] bool has_outliers() const noexcept { return !workers_.are_all_healthy(); }
   [[nodiscard]] std::size_t workers_up() const { return workers_.running(); }
   [[nodiscard]] std::uint32_t slots_in_use() const { return workers_.slots_in_use(); }
   [[nodiscard]] const router_counters& counters() const noexcept { return counters_; }

@@ -1,6 +1,5 @@
 #include "runtime/service/dispatcher.hpp"
 
-
 #include <algorithm>
 #include <span>
 #include <thread>

@@ -73,6 +73,21 @@ class a_protected_service : public testing::TestWithParam<std::string> {
     EXPECT_LE(failures, successes / 100) << report;
   }
 
+  void expect_to_outlast_in_bursts(const std::string& from) {
+    world_.inject("sick_worker", "target: '*/costly/workers/worker-1', from: " + from);
+    const auto count = [this](const result<double>& response) {
+      ++codes_[response ? errc::none : response.error().code];
+    };
+    for (int burst = 1; burst <= 10; ++burst) {
+      world_.at(burst * 10ms, [this, count] {
+        for (int call = 0; call < 60; ++call) work_.call(0, 1s, count);
+      });
+    }
+    run(1s);
+    EXPECT_GT(codes_[errc::internal], 0);
+    EXPECT_EQ(codes_[errc::unavailable], 0) << "the breaker has opened";
+  }
+
   [[nodiscard]] time_point now() const { return work_.client()->now(); }
 
   void expect_ejection_at(duration time, bool is_expected) {
@@ -156,31 +171,39 @@ TEST_P(a_protected_service, outlasts_a_worker_that_fails) {
   expect_to_outlast("target: '*/costly/workers/worker-1'");
 }
 
+TEST_P(a_protected_service, outlasts_a_worker_that_fails_bursts_from_the_start) {
+  expect_to_outlast_in_bursts("0s");
+}
+
+TEST_P(a_protected_service, outlasts_a_fast_worker_that_begins_to_fail_bursts) {
+  expect_to_outlast_in_bursts("45ms");
+}
+
 TEST_P(a_protected_service, outlasts_a_worker_that_is_slow) {
   expect_to_outlast("target: '*/costly/workers/worker-3', delay: 1s");
 }
 
 /// Returns how many workers were made for a service of four, whose first one fails each call.
-int workers_made(bool restarts_when_ejected) {
-  int made = 0;
+int count_workers(bool restarts_when_ejected) {
+  int workers = 0;
   simulation world({.records_traces = false});
   const auto make = [&](worker_context& /*context*/) {
-    return
-        [is_broken = ++made == 1](const double& request, call_context& context) -> result<double> {
-          if (is_broken) return error{errc::internal, "broken"};
-          return spend(request, context);
-        };
+    return [is_broken = ++workers == 1](const double& request,
+                                        call_context& context) -> result<double> {
+      if (is_broken) return error{errc::internal, "broken"};
+      return spend(request, context);
+    };
   };
   const costly_service work = world.node("a").add_workers(
       "costly", make, {.workers = 4, .restarts = {.when_ejected = restarts_when_ejected}});
   world.load(work, {.rate = 24, .request = [](rng& /*random*/) { return 100.0; }});
   static_cast<void>(world.run(15s));
-  return made;
+  return workers;
 }
 
-TEST(an_ejected_worker, keeps_its_members_by_default) { EXPECT_EQ(workers_made(false), 4); }
+TEST(an_ejected_worker, keeps_its_members_by_default) { EXPECT_EQ(count_workers(false), 4); }
 
-TEST(an_ejected_worker, is_restarted_with_the_option) { EXPECT_EQ(workers_made(true), 5); }
+TEST(an_ejected_worker, is_restarted_with_the_option) { EXPECT_EQ(count_workers(true), 5); }
 
 INSTANTIATE_TEST_SUITE_P(with, a_protected_service,
                          testing::Values("shared", "blocking", "coroutine"),
