@@ -36,6 +36,7 @@ class connection_table {
 
   [[nodiscard]] std::uint64_t bytes() const noexcept { return bytes_; }
   [[nodiscard]] std::size_t size() const noexcept { return entries_.size(); }
+  [[nodiscard]] std::size_t addresses() const noexcept { return addresses_.size(); }
   [[nodiscard]] std::size_t connections_of(const std::string& address) const;
   [[nodiscard]] const usage& usage_of(connection_id id) const { return entries_.at(id).used; }
 

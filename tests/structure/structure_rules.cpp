@@ -92,9 +92,9 @@ bool in_actor_modules(std::string_view path) {
 bool outside_cli(std::string_view path) {
   return in_product(path) && path.find("/cli/") == std::string_view::npos;
 }
-/// There, to hold a thread is the fault that is injected.
-bool outside_fault_agent(std::string_view path) {
-  return path != "runtime/service/fault_agent.cpp";
+/// To hold a thread is the fault that the agent injects, and what a contended lock is for.
+bool must_not_sleep(std::string_view path) {
+  return path != "runtime/service/fault_agent.cpp" && path != "runtime/shared/spin_lock.hpp";
 }
 bool everywhere(std::string_view) { return true; }
 
@@ -109,7 +109,7 @@ constexpr std::string_view no_print =
     "only runtime/cli and chaos/cli print: return the text, or log it";
 
 constexpr std::array banned{
-    banned_word{"sleep_for", no_sleep, outside_fault_agent},
+    banned_word{"sleep_for", no_sleep, must_not_sleep},
     banned_word{"sleep_until", no_sleep, everywhere},
     banned_word{"usleep", no_sleep, everywhere},
     banned_word{"nanosleep", no_sleep, everywhere},

@@ -96,8 +96,9 @@ TEST(http_connection_table, chooses_the_same_connections_as_a_search_over_all) {
 TEST(http_connection_table, forgets_an_address_with_its_last_connection) {
   connection_table table;
   table.add(1, "a");
+  EXPECT_EQ(table.addresses(), 1U);
   table.remove(1);
-  EXPECT_THROW(static_cast<void>(table.excess_connection("a", 1, 1)), std::out_of_range);
+  EXPECT_EQ(table.addresses(), 0U);
 }
 
 TEST(http_request_slots, each_limit_is_exact_and_a_rejection_takes_nothing) {
