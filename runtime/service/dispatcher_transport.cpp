@@ -116,13 +116,14 @@ void dispatcher::transport::failed(const routing::dispatch& sent, const caf::err
   const bool blames_worker =
       outcome_of(failure.code) == call_outcome::failed && !routing::had_too_little_time(failure);
   using answer = routing::routing_table::answer;
-  const bool had_outliers = router_.has_outliers();
   router_.failed(sent, reason,
                  call && envelope_of<key_envelope>(calls_[*call]->job.request) != nullptr,
                  blames_worker ? answer::error : answer::rejection);
-  // A quick worker may have kept a whole burst.
-  if (!had_outliers && router_.has_outliers() && may_recall(links_[sent.attempt.worker]))
-    recall(sent.attempt.worker);
+  // A worker that fails gets no calls ahead. It may have a whole burst already.
+  const worker_link& worker = links_[sent.attempt.worker];
+  if (!blames_worker || !router_.has_outliers() || !worker.queue) return;
+  worker.queue->pace.record_run(false);
+  if (may_recall(worker)) recall(sent.attempt.worker);
 }
 
 void dispatcher::transport::crash(const std::exception_ptr& thrown) const {
