@@ -46,6 +46,14 @@ def count_instructions(name: str, profiles: Path | None) -> float:
     return int(count[1]) / (CALLERS * workload.calls)
 
 
+def lowest_count(name: str, profiles: Path | None) -> float:
+    """A busy machine can only add instructions, those of timers. So a count above the limit is taken up to three times."""
+    counts = [count_instructions(name, profiles)]
+    while len(counts) < 3 and min(counts) > WORKLOADS[name].limit:
+        counts.append(count_instructions(name, profiles))
+    return min(counts)
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("workloads", nargs="*", default=WORKLOADS, help=", ".join(WORKLOADS))
@@ -57,7 +65,7 @@ def main() -> int:
         arguments.profiles.mkdir(parents=True, exist_ok=True)
     passes = True
     for name in arguments.workloads:
-        count, limit = count_instructions(name, arguments.profiles), WORKLOADS[name].limit
+        count, limit = lowest_count(name, arguments.profiles), WORKLOADS[name].limit
         print(f"{name:14}{count:8,.0f} instructions, {'within' if count <= limit else 'ABOVE'} {limit:,}", flush=True)
         passes &= count <= limit
     return 0 if passes else 1

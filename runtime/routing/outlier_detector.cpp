@@ -12,6 +12,7 @@ constexpr std::uint64_t min_outcomes = 4;
 constexpr double min_excess_rate = 0.25;
 constexpr double min_g_statistic = 30;  // Chance gives this once in 20 million tests.
 constexpr std::uint32_t min_bad_probes = 2;
+constexpr std::uint32_t failures_to_rest = 8;
 constexpr duration first_rest = std::chrono::milliseconds(1);
 constexpr duration max_rest = 64 * first_rest;
 constexpr int slow_factor = 5;
@@ -82,6 +83,8 @@ bool outlier_detector::record_end(const attempt& ended, outcome result, duration
     return false;
   }
   worker.has_failed = result == outcome::failure;
+  if (worker.failures < failures_to_rest && all_.successes >= worker.next_strike)
+    worker.failures = 0;  // The siblings keep up with it.
   plan_rest(worker, now);
   const bool is_bad = worker.has_failed || is_slow(run_time);
   const bool was_ejected = is_ejected(ended.worker);
@@ -104,9 +107,10 @@ bool outlier_detector::has_healthy_worker() const {
 // A worker that fails at once would empty the queue before its siblings have answered one job.
 void outlier_detector::plan_rest(worker_record& worker, time_point now) {
   worker.failures = worker.has_failed ? worker.failures + 1 : 0;
-  worker.rest_end = worker.failures < 2 ? time_point{}
-                                        : now + resilience::exponential_backoff(
-                                                    first_rest, max_rest, worker.failures - 1);
+  worker.rest_end = worker.failures < failures_to_rest
+                        ? time_point{}
+                        : now + resilience::exponential_backoff(
+                                    first_rest, max_rest, worker.failures - failures_to_rest + 1);
 }
 
 void outlier_detector::accuse(worker_record& worker, time_point now) {

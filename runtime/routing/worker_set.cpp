@@ -136,6 +136,17 @@ bool worker_set::takes_job(worker_index worker, placement lane, time_point now) 
          (monitor_ == nullptr || !monitor_->is_busy(worker, now));
 }
 
+// A suspect that has a thread would otherwise take a whole burst before its siblings have begun.
+bool worker_set::awaits_healthy_worker(time_point now) const {
+  if (are_all_healthy()) return false;
+  for (worker_index index = 0; index < workers_.size(); ++index) {
+    if (outliers_.rank_of(index, now) == outlier_detector::rank::healthy &&
+        monitor_->is_about_to_begin(index))
+      return true;
+  }
+  return false;
+}
+
 std::optional<worker_index> worker_set::least_loaded(placement lane, time_point now,
                                                      bool is_urgent) const {
   using rank = outlier_detector::rank;
@@ -144,7 +155,8 @@ std::optional<worker_index> worker_set::least_loaded(placement lane, time_point 
   if (!has_workers(lane)) lane = lane == placement::pool ? placement::detached : placement::pool;
   std::optional<worker_index> best;
   std::tuple<rank, std::uint32_t, rank> best_order;
-  const rank worst = is_urgent ? rank::last_resort : rank::resting;
+  rank worst = rank::last_resort;
+  if (!is_urgent) worst = awaits_healthy_worker(now) ? rank::healthy : rank::resting;
   for (worker_index index = 0; index < workers_.size(); ++index) {
     const rank ranked = outliers_.rank_of(index, now);
     // A worker that fails at once is always the least loaded.

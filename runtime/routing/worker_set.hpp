@@ -25,6 +25,8 @@ class worker_monitor : public interface {
  public:
   /// Whether a further job would wait behind another one, although the worker has a free slot.
   [[nodiscard]] virtual bool is_busy(worker_index worker, time_point now) = 0;
+  /// Whether it has a job, and only waits for a thread.
+  [[nodiscard]] virtual bool is_about_to_begin(worker_index /*worker*/) { return false; }
   virtual void set_ejected(worker_index worker, bool is_ejected) = 0;
 };
 
@@ -131,6 +133,7 @@ class worker_set {
   [[nodiscard]] worker_record* find(const attempt& sent);
   /// Returns `no_worker` if none was announced at this path.
   [[nodiscard]] worker_index index_of(const std::string& path) const;
+  [[nodiscard]] bool awaits_healthy_worker(time_point now) const;
   [[nodiscard]] bool has_workers(placement lane) const;
   [[nodiscard]] bool takes_job(worker_index worker, placement lane, time_point now) const;
 

@@ -304,30 +304,36 @@ void dispatcher::add(std::shared_ptr<worker_queue> queue) {
   move_all(queue.reports, inbox_);
 }
 
+void dispatcher::hand_in(lock& hold, worker_queue& queue) {
+  if (!queue.reports.empty() || !inbox_.empty() || is_routing_ || !queue.shares_thread ||
+      batch_metrics_) {
+    return collect_reports(queue);
+  }
+  if (!queue.answer.outcome) return;
+  begin_round(hold, &queue);
+  try {
+    if (queue.answer.ticket.epoch == epoch_) transport_->receive(queue.answer, queue.now);
+  } catch (...) {
+    crash();
+  }
+  queue.answer.outcome = nullptr;
+  queue.now = {};
+  end_round(hold);
+}
+
+[[gnu::noinline]] void dispatcher::send_waiting_calls() {
+  inbox_.emplace_back([this] {
+    if (transport_) transport_->router().continue_sending(transport_->router().read_clock());
+  });
+}
+
 [[gnu::flatten, gnu::noinline]] void dispatcher::exchange(worker_queue& queue, bool has_work) {
   const bool is_awaited = queue.pace.set_through(queue.through);
   lock hold(lock_);
-  if (!queue.assigned.empty()) move_all(queue.assigned, queue.taken);
+  move_all(queue.assigned, queue.taken);
   if (woken_to_route_ == &queue) woken_to_route_ = nullptr;
-  if (!queue.reports.empty() || !inbox_.empty() || is_routing_ || !queue.shares_thread ||
-      batch_metrics_) {
-    collect_reports(queue);
-  } else if (queue.answer.outcome) {
-    begin_round(hold, &queue);
-    try {
-      if (queue.answer.ticket.epoch == epoch_) transport_->receive(queue.answer, queue.now);
-    } catch (...) {
-      crash();
-    }
-    queue.answer.outcome = nullptr;
-    queue.now = {};
-    end_round(hold);
-  }
-  if (is_awaited) {
-    inbox_.emplace_back([this] {
-      if (transport_) transport_->router().continue_sending(transport_->router().read_clock());
-    });
-  }
+  hand_in(hold, queue);
+  if (is_awaited) send_waiting_calls();
   // A quick worker will be back in a moment, and then routes many calls at once.
   queue.is_awake = true;
   if (has_work && queue.is_quick && inbox_.empty()) return claim(queue, queue.next);

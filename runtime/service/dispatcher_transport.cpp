@@ -155,6 +155,11 @@ bool dispatcher::transport::is_busy(routing::worker_index index, time_point now)
   return queue != nullptr && queue->pace.is_busy(now);
 }
 
+bool dispatcher::transport::is_about_to_begin(routing::worker_index index) {
+  const worker_queue* const queue = queue_of(index);
+  return queue != nullptr && queue->is_woken && queue->is_free && queue->pace.backlog() > 0;
+}
+
 void dispatcher::transport::set_ejected(routing::worker_index index, bool is_ejected) {
   worker_queue* const queue = queue_of(index);
   if (queue == nullptr) return;

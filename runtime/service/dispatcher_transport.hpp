@@ -52,6 +52,7 @@ class dispatcher::transport final : private routing::job_transport,
   void describe(std::uint32_t call, interceptors::call_table& table) override;
   void wake_after(duration delay) override;
   [[nodiscard]] bool is_busy(routing::worker_index index, time_point now) override;
+  [[nodiscard]] bool is_about_to_begin(routing::worker_index index) override;
   void set_ejected(routing::worker_index index, bool is_ejected) override;
 
   void answered(const routing::dispatch& sent, any_value&& value, time_point now = {});

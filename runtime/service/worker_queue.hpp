@@ -40,8 +40,8 @@ struct worker_queue {
       : path(context.path),
         incarnation{context.incarnation},
         worker(std::move(address)),
-        shares_thread(is_on_pool),
-        log(context.log) {}
+        log(context.log),
+        shares_thread(is_on_pool) {}
 
   /// Makes the worker take a turn. For any thread. The dispatcher passes its lock, which is then released.
   void wake(std::unique_lock<spin_lock>* hold = nullptr);
@@ -49,36 +49,36 @@ struct worker_queue {
   const std::string path;
   const incarnation_id incarnation;
   const caf::actor_addr worker;
-  const bool shares_thread;
   const logger log;
-  std::atomic<bool> is_free = false;           // It has started, and runs no code of the program.
+  const bool shares_thread;
+  // These two are set before `add`. The function may be null. It schedules an idle worker without a message, and takes
+  // the reference if so.
+  bool can_skip = false;  // It heeds `skips_next`.
+  void (*schedule)(caf::strong_actor_ptr& actor, caf::execution_unit& unit) = nullptr;
+
   std::atomic<std::size_t> suspended = 0;      // requests that it has begun, and responds to later
+  std::atomic<bool> is_free = false;           // It has started, and runs no code of the program.
   std::atomic<bool> is_ejected = false;        // The worker is woken when this changes.
   std::atomic<bool> is_woken = false;          // The worker resets it before that turn.
   std::atomic<bool> calls_came_first = false;  // It was woken for them, before any posted function.
-  // Schedules an idle worker without a message, and takes the reference if so. It is set before `add`, or stays null.
-  void (*schedule)(caf::strong_actor_ptr& actor, caf::execution_unit& unit) = nullptr;
-  bool can_skip = false;  // It heeds `skips_next`. This is set before `add`, too.
   worker_pace pace;
 
   // Only the worker's thread uses these.
   std::vector<assigned_attempt> taken = {};
   std::vector<routing_event> reports = {};
   ended_attempt<any_value> answer = {};  // If it has a value, it precedes the reports.
-  time_point now =
-      {};  // a reading of the clock after which no code of the program has run, or empty
-  std::uint64_t through = UINT64_MAX;  // see `worker_pace`; with this value it is never busy
-  std::uint64_t next =
-      0;  // the `attempt::sequence` that it would begin next, if that has left `taken`
+  time_point now = {};                   // empty if code of the program has run since this reading
+  std::uint64_t through = UINT64_MAX;    // see `worker_pace`; with this value it is never busy
+  std::uint64_t next = 0;   // the sequence of its next attempt, if that has left `taken`
   bool skips_next = false;  // after `exchange`: its next attempt was recalled
   bool is_quick = false;    // To wake another worker would cost more than to keep the next calls.
 
   // The dispatcher's lock guards these.
   std::vector<assigned_attempt> assigned = {};
-  routing::worker_index index = routing::no_worker;
   // It may have begun the attempts up to the first of these sequences, and must skip the others up to the second.
   std::uint64_t claimed = 0;
   std::uint64_t recalled = 0;
+  routing::worker_index index = routing::no_worker;
   bool is_awake = false;
   bool has_ended = false;
   bool is_cordoned = false;
