@@ -33,9 +33,9 @@ struct held_commits {
   time_point now;
   codes responses;
   std::deque<std::pair<std::vector<store_request>, lease_store::callback>> open;
-  group_commit writes{
-      {.commit = [this](auto requests, auto done) { open.emplace_back(requests, done); },
-       .now = [this] { return now; }}};
+  group_commit writes{{.commit = [this](const auto& requests,
+                                        const auto& done) { open.emplace_back(requests, done); },
+                       .now = [this] { return now; }}};
 };
 
 class commit_groups : public testing::Test, protected held_commits {};
