@@ -45,6 +45,7 @@ struct key_state {
   std::shared_ptr<void> worker = {};      // If it is null, a worker is made from the bytes.
   detail::key_timers timers = {};
   bool is_erased = false;  // in a response: the key shall have nothing from now on
+  std::vector<detail::key_send> sends = {};  // in a response
 };
 
 struct call_control {

@@ -14,8 +14,17 @@ bool is_keyed(const wire::Offer& offer) {
          offer.kind() == wire::Offer::KEYED_IN_STORE;
 }
 
+bool stores_keys(const provider& candidate) {
+  return candidate.offer->kind() == wire::Offer::KEYED_IN_STORE;
+}
+
 std::uint64_t stable_hash(std::string_view bytes) {
   return XXH3_64bits(bytes.data(), bytes.size());
+}
+
+double rendezvous_score(std::uint64_t key_hash, std::uint64_t name_hash, std::uint32_t capacity) {
+  const double uniform = (static_cast<double>(mix(key_hash, name_hash) >> 12U) + 0.5) * 0x1p-52;
+  return capacity / -std::log(uniform);
 }
 
 const provider* owner_of(std::string_view key, std::span<const provider> candidates) {
@@ -23,9 +32,8 @@ const provider* owner_of(std::string_view key, std::span<const provider> candida
   const provider* owner = nullptr;
   double max_score = 0;
   for (const auto& candidate : candidates) {
-    const double uniform =
-        (static_cast<double>(mix(key_hash, candidate.name_hash) >> 12U) + 0.5) * 0x1p-52;
-    const double score = candidate.node->record.capacity() / -std::log(uniform);
+    const double score =
+        rendezvous_score(key_hash, candidate.name_hash, candidate.node->record.capacity());
     if (score <= max_score) continue;
     max_score = score;
     owner = &candidate;
@@ -68,8 +76,12 @@ void service_directory::choose_owners(service_placement& placement) const {
     placement.hash ^= mix(mix(record.node_id(), record.incarnation()), record.drain_changes());
   }
   placement.others_have_settled = std::ranges::all_of(owners, [&](const provider& candidate) {
-    return candidate.node->is_self || candidate.offer->settled_placement() == placement.hash;
+    return candidate.node->is_self || stores_keys(candidate) ||
+           candidate.offer->settled_placement() == placement.hash;
   });
+  // While `recovery` changes, all keys move into the store.
+  if (std::ranges::all_of(owners, &wire::Offer::knows_identities, &provider::offer))
+    prefer(owners, stores_keys);
   prefer(owners, [](const provider& candidate) { return !candidate.node->record.leaving(); });
   prefer(owners, [](const provider& candidate) { return !candidate.node->record.draining(); });
 }

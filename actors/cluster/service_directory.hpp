@@ -34,6 +34,7 @@ void prefer(std::vector<provider>& candidates, Property has_property) {
 }
 
 [[nodiscard]] bool is_keyed(const wire::Offer& offer);
+[[nodiscard]] bool stores_keys(const provider& candidate);
 /// The same on all machines and in all versions.
 [[nodiscard]] std::uint64_t stable_hash(std::string_view bytes);
 
@@ -42,6 +43,8 @@ void prefer(std::vector<provider>& candidates, Property has_property) {
 /// A new candidate therefore takes its part from all others, and no other key moves. Returns null if
 /// there is no candidate.
 [[nodiscard]] const provider* owner_of(std::string_view key, std::span<const provider> candidates);
+[[nodiscard]] double rendezvous_score(std::uint64_t key_hash, std::uint64_t name_hash,
+                                      std::uint32_t capacity);
 
 /// Finds services in the records of the members.
 class service_directory {

@@ -74,8 +74,8 @@ template <class Delivery>
 }  // namespace
 
 error check_attributes(const shared_attributes& attributes) {
-  const auto& [caller, routing_key, priority, cancel, version, receipt, trace_state] =
-      or_defaults(attributes);
+  const auto& [caller, routing_key, priority, cancel, version, receipt, trace_state,
+               idempotency_key, accepts_changed_request] = or_defaults(attributes);
   if (cancel.stop_requested()) return {errc::cancelled, "the call was cancelled"};
   if (caller.size() > max_caller_bytes) {
     return {errc::too_large, "the name of a caller has at most 256 bytes"};
@@ -85,6 +85,9 @@ error check_attributes(const shared_attributes& attributes) {
   }
   if (trace_state.size() > max_trace_state_bytes) {
     return {errc::too_large, "a trace state has at most 512 bytes"};
+  }
+  if (idempotency_key.size() > max_idempotency_key_bytes) {
+    return {errc::too_large, "an idempotency key has at most 256 bytes"};
   }
   if (!version.empty() && !is_plain_file_name(version)) {
     return {errc::bad_input, concat({"that is no name of a version: ", plain_name_rule})};
@@ -96,9 +99,9 @@ error check_attributes(const shared_attributes& attributes) {
 shared_attributes passed_on(const shared_attributes& attributes) {
   if (!attributes || (attributes->version.empty() && !attributes->receipt)) return attributes;
   auto out = std::make_shared<linked_attributes>();
-  static_cast<call_attributes&>(*out) = {attributes->caller, attributes->routing_key,
-                                         attributes->priority, attributes->cancel};
-  out->trace_state = attributes->trace_state;
+  static_cast<call_attributes&>(*out) = *attributes;
+  out->version.clear();
+  out->receipt.reset();
   out->sources.first = attributes;  // It may forward a cancellation.
   return out;
 }

@@ -146,6 +146,9 @@ class key_runner final : public detail::isolating_worker {
     } else if (!job.is_released) {
       state = {ended.worker->save(), ended.worker, std::move(ended.session->timers)};
     }
+    if (job.is_released && !ended.session->sends.empty())
+      return error{errc::bad_input, "a request that has released its key cannot use its outbox"};
+    state.sends = std::move(ended.session->sends);
     return detail::enclose(*response, std::make_shared<const keyed_response>(keyed_response{
                                           *response, std::move(state), job.request}));
   }

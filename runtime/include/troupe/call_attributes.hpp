@@ -19,6 +19,7 @@ enum class call_priority : std::uint8_t { background, normal, urgent };
 inline constexpr std::size_t max_caller_bytes = 256;
 inline constexpr std::size_t max_routing_key_bytes = 512;
 inline constexpr std::size_t max_trace_state_bytes = 512;
+inline constexpr std::size_t max_idempotency_key_bytes = 256;
 
 /// What a caller can learn about one call. It is filled before the response is delivered.
 struct call_receipt {
@@ -43,6 +44,11 @@ struct call_attributes {
   std::string version = {};
   std::shared_ptr<call_receipt> receipt = {};  // for one call at a time
   std::string trace_state = {};  // the header `tracestate`, for `call_context::trace_headers`
+  // A key with `recovery = store` executes the requests of one `caller` with this text once, and repeats
+  // the first response. Any handler can read it, but it does not pass on. See docs/guides/keys.md.
+  std::string idempotency_key = {};
+  // Another request with the same `idempotency_key` gets the first response too, instead of `bad_input`.
+  bool accepts_changed_request = false;
 
   friend bool operator==(const call_attributes&, const call_attributes&) = default;
 };
@@ -80,6 +86,16 @@ struct linked_attributes : call_attributes {
   std::optional<std::stop_callback<forward>> inherited_link;
 };
 
+[[nodiscard, gnu::noinline]] inline shared_attributes without_idempotency_key(
+    const shared_attributes& attributes) {
+  auto out = std::make_shared<linked_attributes>();
+  static_cast<call_attributes&>(*out) = *attributes;
+  out->idempotency_key.clear();
+  out->accepts_changed_request = false;
+  out->sources.first = attributes;  // It may forward a cancellation.
+  return out;
+}
+
 /// Returns `own`, with the members of `inherited` for those that have their defaults. Both can cancel.
 [[nodiscard]] inline shared_attributes merged(const shared_attributes& own,
                                               const shared_attributes& inherited) {
@@ -103,6 +119,8 @@ struct linked_attributes : call_attributes {
   inherit(&call_attributes::version);
   inherit(&call_attributes::receipt);
   inherit(&call_attributes::trace_state);
+  inherit(&call_attributes::idempotency_key);
+  inherit(&call_attributes::accepts_changed_request);
   if (!out && !takes_cancel) return own;
   copy().link(own, inherited);
   return out;

@@ -3,6 +3,8 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <tuple>
+#include <utility>
 
 #include <troupe/ids.hpp>
 
@@ -54,9 +56,38 @@ struct error {
   errc code = errc::none;
   std::string text;
   duration retry_after{0};  // after this time the same request may succeed; 0 means unknown
+  // Of a call: it is false only if no handler has begun the request, and none will.
+  bool may_have_run = true;
 
   [[nodiscard]] explicit operator bool() const noexcept { return code != errc::none; }
-  friend bool operator==(const error&, const error&) = default;
+  /// For `auto [code, text, retry_after] = problem;`.
+  template <std::size_t Index, class Error>
+  requires std::is_same_v<std::remove_cvref_t<Error>, error>
+  friend auto&& get(Error&& problem) noexcept {
+    if constexpr (Index == 0) return std::forward<Error>(problem).code;
+    if constexpr (Index == 1) return std::forward<Error>(problem).text;
+    if constexpr (Index == 2) return std::forward<Error>(problem).retry_after;
+  }
+
+  /// Ignores `may_have_run`.
+  friend bool operator==(const error& a, const error& b) noexcept {
+    return a.code == b.code && a.text == b.text && a.retry_after == b.retry_after;
+  }
 };
 
+namespace detail {
+
+[[nodiscard]] inline error not_run(error reason) noexcept {
+  reason.may_have_run = false;
+  return reason;
+}
+
+}  // namespace detail
+
 }  // namespace troupe
+
+template <>
+struct std::tuple_size<troupe::error> : std::integral_constant<std::size_t, 3> {};
+template <std::size_t Index>
+struct std::tuple_element<Index, troupe::error>
+    : std::tuple_element<Index, std::tuple<troupe::errc, std::string, troupe::duration>> {};

@@ -17,4 +17,12 @@ struct key_timer {
 /// The timers of one key by their names. See `key_context::set_timer`.
 using key_timers = std::map<std::string, key_timer>;
 
+/// A request that a key sends. See `key_context::send`.
+struct key_send {
+  std::string service;
+  std::string key;
+  std::string type;     // the name of the Protobuf message
+  std::string request;  // serialized
+};
+
 }  // namespace troupe::detail

@@ -10,6 +10,7 @@
 #include <optional>
 #include <stdexcept>
 #include <string>
+#include <vector>
 
 namespace troupe {
 
@@ -33,6 +34,8 @@ struct keyed_options {
   // up to `concurrent` of them.
   service_options service = {};
   std::uint32_t max_timers = 0;  // of one key, see `key_context::set_timer`
+  // Requests in the outbox of one key, see `key_context::send`. It needs `recovery = store`.
+  std::uint32_t max_outbox = 0;
 };
 
 /// A worker that belongs to one key. Its state is what `save` returns:
@@ -64,6 +67,7 @@ struct key_session : key_lifetime {
   std::function<void()> release = {};  // empty for the request of a timer
   bool is_erased = false;
   bool is_released = false;
+  std::vector<key_send> sends = {};
 };
 
 class any_keyed_worker : public any_worker {
@@ -119,6 +123,19 @@ class key_context {
     add_timer(timer_name, delay.value, typeid(Request), detail::serialize(request));
   }
   void cancel_timer(const std::string& timer_name) const { session_->timers.erase(timer_name); }
+
+  /// Sends `request` to a key of a service if this request succeeds, and ignores the response. It is stored
+  /// with the state, also after `erase`, and is repeated until it has arrived. Requests to one key keep
+  /// their order, and a stored key executes each once. `key` is empty for a service without keys.
+  /// Beyond `keyed_options::max_outbox`, this request fails.
+  template <serializable Request>
+  void send(const std::string& service_name, const std::string& key, const Request& request) const {
+    send_encoded(
+        {service_name, key, detail::codec_of<Request>().message_name, detail::serialize(request)});
+  }
+  void send_encoded(detail::key_send request) const {
+    session_->sends.push_back(std::move(request));
+  }
 
   /// Lets the next requests of the key run while this one goes on. It keeps a worker of its own, and
   /// nothing that it changes is kept. It has no effect in the request of a timer.

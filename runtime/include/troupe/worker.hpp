@@ -203,6 +203,10 @@ class call_context {
     return scope_;
   }
   [[nodiscard]] detail::shared_attributes nested_attributes() const {
+    if (attributes_ && !attributes_->idempotency_key.empty()) {
+      return detail::merged(detail::without_idempotency_key(attributes_),
+                            scope_ ? scope_->as_caller : nullptr);
+    }
     if (!scope_ || (attributes_ && !attributes_->caller.empty())) return attributes_;
     return attributes_ ? detail::merged(attributes_, scope_->as_caller) : scope_->as_caller;
   }
