@@ -2,4 +2,5 @@ troupe_core_library(cluster
   SOURCES failure_detector.cpp member_table.cpp membership.cpp frame_stream.cpp dial_schedule.cpp handshake.cpp
           link_table.cpp service_directory.cpp replies.cpp outgoing_calls.cpp incoming_calls.cpp key_table.cpp timer_schedule.cpp
           key_handovers.cpp key_troubles.cpp singleton.cpp service_loads.cpp member_choice.cpp
+          peer_clock.cpp store_watch.cpp cluster_readiness.cpp
   LIBRARIES troupe_core_resilience troupe_cluster_proto troupe_xxhash)

@@ -15,6 +15,7 @@ wire::Frame make_hello(const cluster_context& context, const member& self) {
   hello.set_cluster(context.settings.name);
   *hello.mutable_member() = self.record;
   hello.set_clock_ms(context.wall_clock_ms());
+  hello.set_monotonic_ns(context.now.time_since_epoch().count());
   hello.set_message_limit_bytes(context.settings.message_limit_bytes);
   return frame;
 }

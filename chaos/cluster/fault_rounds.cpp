@@ -24,6 +24,7 @@ class round_player {
                                         : expectation::nothing);
     world_.events.run_for(random_.between(0s, 1s));
     world_.write_log("SCENARIO", scenario);
+    load_.allow_slow_handshakes(std::set<std::string>{"storm", "bad-network"}.contains(scenario));
     if (scenario == "restart") {
       cluster_.kill(any_host());
       world_.events.run_for(random_.between(0s, 4s));
@@ -32,8 +33,9 @@ class round_player {
     } else if (scenario == "bad-network") {
       degrade_network();
     } else if (scenario == "store-outage") {
-      world_.is_store_down = true;
-      world_.events.run_for(random_.between(100ms, 8s));
+      take_store_from_all();
+    } else if (scenario == "lost-store") {
+      take_store_from_one();
     } else if (scenario == "slow-store") {
       slow_down_store();
     } else if (scenario == "planned") {
@@ -81,6 +83,7 @@ class round_player {
     world_.network.heal();
     world_.network.loss = 0;
     world_.is_store_down = false;
+    world_.hosts_without_store.clear();
     for (std::size_t host = 0; host < size_; ++host) {
       if (!cluster_.members.contains(host)) start(host);
       cluster_[host].resume();
@@ -189,6 +192,27 @@ class round_player {
     }
     world_.require(cluster_.count(cluster::event::declared_down) == declared,
                    "loss and pauses of 2 s evict nobody");
+  }
+
+  std::uint64_t withdrawals() {
+    std::uint64_t total = 0;
+    for (const auto& [host, process] : cluster_.members) total += process->logged["placement_left"];
+    return total;
+  }
+
+  void take_store_from_all() {
+    const std::uint64_t before = withdrawals();
+    world_.is_store_down = true;
+    world_.events.run_for(random_.between(100ms, 8s));
+    world_.require(withdrawals() == before, "no key moves if all have lost the store");
+  }
+
+  // A write without a response may renew the lease of the singleton until the member withdraws.
+  void take_store_from_one() {
+    world_.hosts_without_store = choose_minority(1);
+    const time_point began = world_.events.now();
+    world_.events.run_for(cluster_section().lease_time);
+    await("all is served without one's store", began, 15s, load_.call_everything(cluster_.hosts()));
   }
 
   // Leases and keys change their owners meanwhile.

@@ -13,7 +13,7 @@ namespace troupe::chaos {
 /// The scenarios of a cluster. docs/design/cluster-design.md says what each does and what must follow.
 inline constexpr std::array cluster_scenarios{
     "kill",        "pause",        "partition",  "one-way", "isolate", "restart", "broken-link",
-    "bad-network", "store-outage", "slow-store", "planned", "resets",  "storm"};
+    "bad-network", "store-outage", "slow-store", "planned", "resets",  "storm",   "lost-store"};
 
 struct rounds_report {
   std::vector<std::string> violations;

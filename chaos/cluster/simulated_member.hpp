@@ -23,6 +23,7 @@ struct cluster_world {
   simulated_network network;
   store::database tables;  // a real SQLite database in memory, whose clock is the virtual one
   bool is_store_down = false;
+  std::set<std::size_t> hosts_without_store;
   duration max_store_latency = usual_store_latency;  // of a request, and again of its response
   std::vector<std::string> log;                      // of all members, with times
   bool keeps_log = true;

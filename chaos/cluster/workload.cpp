@@ -27,6 +27,7 @@ cluster_load::cluster_load(simulated_cluster& target) : cluster_(target), world_
                    "a request that must not be repeated is executed once at most");
     world_.require(call.service() != "singleton" || cluster_[host].runs_singleton(),
                    "only the owner of the lease serves a singleton");
+    check_lateness(call);
     return error{};
   };
 }
@@ -66,6 +67,7 @@ void cluster_load::call(std::size_t host, const target_key& target,
   const auto id = ++last_call_;
   const auto deadline = world_.events.now() + call_time;
   auto& counts = counts_.try_emplace(target.key, std::set<std::uint64_t>{0}).first->second;
+  deadlines_[id] = deadline;
   open_calls_[id] = caller.weak_from_this();
   cluster::call_request request{
       .call = {}, .deadline = deadline, .done = {}, .hedge_after = std::chrono::milliseconds(50)};
@@ -136,6 +138,17 @@ void cluster_load::finish() {
   // Two of the counted keys belong to services without state.
   world_.require(keys + 2 <= counts_.size(), "a key at rest is in the memory of one node at most");
   check_history();
+}
+
+void cluster_load::check_lateness(const cluster::wire::Call& call) {
+  constexpr int max_hops = 2;
+  constexpr duration max_pause = std::chrono::seconds(30);
+  const duration fastest_frame = has_slow_handshakes_ ? cluster::link_table::handshake_intervals *
+                                                            cluster_section().heartbeat_interval
+                                                      : world_.network.max_latency;
+  const duration tolerance = fastest_frame + max_pause / cluster::peer_clock::drift_divisor;
+  world_.require(world_.events.now() <= deadlines_.at(call.request_id()) + max_hops * tolerance,
+                 "no request begins after the deadline of its caller");
 }
 
 void cluster_load::check_counts(simulated_member& process) {

@@ -18,6 +18,7 @@ enum class expectation : std::uint8_t {
 /// - The counter of a key in the store never repeats a number or goes back.
 /// - The same holds for a key in memory, as long as members come and go as planned.
 /// - No request begins on a key after its deadline, and at rest one node at most has a key in its memory.
+/// - No request begins later after the deadline of its caller than `peer_clock` allows.
 /// - Metrics and log tell of the same events.
 /// - A member trusts a lease only for as long as the store has granted it.
 /// - No two members run the singleton at the same time, and no former owner writes after a later one.
@@ -28,6 +29,8 @@ class cluster_load {
 
   void begin();
   void expect(expectation next);
+  /// A link whose frames have all been slow knows the clock of its peer only as well as its handshake.
+  void allow_slow_handshakes(bool is_allowed) { has_slow_handshakes_ = is_allowed; }
   /// Calls each service and key from each of the hosts, again and again until that succeeds. The
   /// function that it returns says whether all have.
   [[nodiscard]] std::function<bool()> call_everything(const host_set& callers);
@@ -48,16 +51,19 @@ class cluster_load {
   void call_until_success(std::size_t host, const target_key& target,
                           const std::shared_ptr<int>& missing);
   void check_counts(simulated_member& process);
+  void check_lateness(const cluster::wire::Call& call);
   void check_history();
 
   simulated_cluster& cluster_;
   cluster_world& world_;
   bool is_running_ = true;
+  bool has_slow_handshakes_ = false;
   expectation expected_ = expectation::nothing;
   int period_ = 0;  // Each change of the expectation begins a period with new keys in memory.
   std::uint64_t last_call_ = 0;
   std::uint64_t accepted_writes_ = 0;
   std::map<std::uint64_t, std::weak_ptr<simulated_member>> open_calls_;
+  std::map<std::uint64_t, time_point> deadlines_;
   std::set<std::uint64_t> executed_;
   std::map<std::string, std::set<std::uint64_t>> counts_;  // that callers have received, by key
 };

@@ -40,6 +40,7 @@ metadata: {name: troupe, namespace: troupe}
 spec:
   serviceName: troupe-peers
   replicas: 3
+  podManagementPolicy: Parallel  # A pod is ready only with a majority, so none may wait for another.
   minReadySeconds: 10  # In an upgrade, each node has joined before the next one leaves.
   selector:
     matchLabels: {app: troupe}

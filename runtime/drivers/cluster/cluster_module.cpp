@@ -93,6 +93,19 @@ std::shared_ptr<detail::service_client> client_of(const std::shared_ptr<cluster_
           .hub = hub, .service = name, .codecs = codecs, .calls = {.member = member}}));
 }
 
+// Periodic tasks and versions do not count, nor do the services with which a node runs itself.
+bool serves_only_shared_state(const desired_state& desired, const detail::service_roster& roster) {
+  bool has_any = false;
+  for (const auto& [name, service] : desired.services) {
+    if (!service->client || name.find('@') != std::string::npos) continue;
+    const bool is_application = name == "discovery" || name.starts_with("detection_");
+    if (!is_application && roster.is_built_in(concat({"services/", name}))) continue;
+    if (!needs_shared_store(service->offer)) return false;
+    has_any = true;
+  }
+  return has_any;
+}
+
 }  // namespace
 
 cluster_module::cluster_module(const module_context& node)
@@ -119,6 +132,7 @@ cluster_module::cluster_module(const module_context& node)
   }
   if (socket_) throw_if(read_certificate(*hub_, *parts_.readable_metrics));
   const bool joins = simulated || !addresses->seeds.empty();
+  if (joins) hub_->ability = serving_ability::never_joined;
   const auto state = joins ? member_state::joining : member_state::up;
   hub_->view->set({.self = identity.name,
                    .address = identity.address,
@@ -209,7 +223,22 @@ void cluster_module::reload(const options&) {
 }
 
 error cluster_module::check_readiness() const {
-  return hub_->desired.get()->draining ? error{errc::stopping, "the node drains"} : error{};
+  const auto desired = hub_->desired.get();
+  if (desired->draining) return {errc::stopping, "the node drains"};
+  switch (hub_->ability.load()) {
+    case serving_ability::never_joined:
+      return {errc::unavailable, "the node has not joined its cluster yet"};
+    case serving_ability::awaiting_keys:
+      return {errc::unavailable, "keys are moving from other nodes into the store"};
+    case serving_ability::no_shared_state:
+      if (!serves_only_shared_state(*desired,
+                                    services().implementation()->environment().processes->roster))
+        break;
+      return {errc::unavailable,
+              "all services of the node need the store and a majority of the cluster; see /health"};
+    case serving_ability::full: break;
+  }
+  return {};
 }
 
 std::vector<component_health> cluster_module::health_report() const {

@@ -32,6 +32,23 @@ wire::Member first_record(cluster_context& context, const node_identity& identit
   return record;
 }
 
+// The binding does not compile if it lacks a member.
+cluster_context with_watched_store(cluster_context context, store_watch& watch) {
+  auto& [settings, peers, services, store, log, random, now, wall_clock_offset, protocol, interval,
+         counters] = context;
+  return {.settings = std::move(settings),
+          .peers = peers,
+          .services = services,
+          .store = watch,
+          .log = std::move(log),
+          .random = random,
+          .now = now,
+          .wall_clock_offset = wall_clock_offset,
+          .protocol = protocol,
+          .interval = interval,
+          .counters = counters};
+}
+
 member_state state_of(const member& node) {
   if (node.is_gone()) return node.has_left() ? member_state::left : member_state::down;
   if (node.is_suspect) return member_state::suspect;
@@ -41,7 +58,8 @@ member_state state_of(const member& node) {
 }  // namespace
 
 cluster_state::cluster_state(cluster_context context, const node_identity& identity)
-    : context_(std::move(context)),
+    : store_(context.store, &context_, &members_),
+      context_(with_watched_store(std::move(context), store_)),
       members_(context_, first_record(context_, identity),
                std::bind_front(&cluster_state::send, this)),
       links_(context_, members_.table(), *this),
@@ -113,6 +131,10 @@ void cluster_state::serve(const std::string& caller, wire::Call call) {
     (*frame.mutable_reply() = failure(problem)).set_id(id);
     send(caller, frame);
   };
+  if (call.remaining_ns() <= 0) {  // The link has subtracted the time for which it has waited.
+    return respond(failure(detail::not_run(
+        {errc::deadline_exceeded, "the deadline passed while the call was on its way"})));
+  }
   incoming_.serve(std::move(call), cancel, respond);
 }
 
@@ -149,6 +171,7 @@ void cluster_state::tick() {
   if (seeds.is_own_only_seed() || (has_waited && seeds.reaches_most_seeds()))
     members_.form_new_cluster();
   members_.tick(stall);
+  store_.tick(stall);
   incoming_.tick();
   links_.tick(stall);
   links_.connect();

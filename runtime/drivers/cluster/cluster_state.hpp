@@ -6,6 +6,7 @@
 #include <map>
 #include <string>
 
+#include "actors/cluster/cluster_readiness.hpp"
 #include "actors/cluster/incoming_calls.hpp"
 #include "actors/cluster/link_table.hpp"
 #include "runtime/drivers/cluster/member_outliers.hpp"
@@ -51,6 +52,7 @@ class cluster_state final : private link_listener {
   [[nodiscard]] std::vector<std::string> ejections() const { return outliers_.ejections(); }
   [[nodiscard]] cluster_context& context() noexcept { return context_; }
   [[nodiscard]] membership& members() noexcept { return members_; }
+  [[nodiscard]] cluster_readiness& readiness() noexcept { return readiness_; }
   [[nodiscard]] link_table& links() noexcept { return links_; }
   [[nodiscard]] outgoing_calls& outgoing() noexcept { return outgoing_; }
   [[nodiscard]] incoming_calls& incoming() noexcept { return incoming_; }
@@ -67,11 +69,13 @@ class cluster_state final : private link_listener {
   void finish_run();
   void tick();
 
+  store_watch store_;
   cluster_context context_;
   membership members_;
   link_table links_;
   service_directory directory_;
   member_outliers outliers_{context_, directory_};
+  cluster_readiness readiness_{members_, directory_, store_};
   outgoing_calls outgoing_;
   incoming_calls incoming_;
   std::deque<wire::Frame> own_frames_;  // calls of this node to itself, and their replies

@@ -88,7 +88,8 @@ TEST_F(calls, the_remaining_time_and_the_ids_cross_the_link) {
   request.call.set_priority(wire::Call::URGENT);
   wait(100ms);
   EXPECT_EQ(call(0, request), "node-1");
-  EXPECT_EQ(duration(received.remaining_ns()), 200ms);
+  EXPECT_LE(duration(received.remaining_ns()), 200ms);
+  EXPECT_GE(duration(received.remaining_ns()), 200ms - 2 * world.network.max_latency);
   EXPECT_EQ(received.trace_low(), 7U);
   EXPECT_EQ(received.priority(), wire::Call::URGENT);
 }

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import fs from 'node:fs';
+import net from 'node:net';
 import os from 'node:os';
 import test from 'node:test';
 import { eventually, importPackage, program, readText, run, source, startProcess, temporaryFolder } from './running_node.mjs';
@@ -26,15 +28,21 @@ const hasIpv6 = Object.values(os.networkInterfaces()).flat().some(each => each.a
 test('a node starts with the arguments and the configuration of the pod, and answers its probes', { skip: !hasIpv6 }, async context => {
   assert.doesNotMatch(text, /podIP|0\.0\.0\.0/, 'the address of a pod may be one of IPv6');
   const folder = temporaryFolder();
+  const reserved = net.createServer().listen(0, '::1');
+  await once(reserved, 'listening');
+  const { port } = reserved.address();
   // Only paths, addresses and ports differ from those in the pod.
-  const local = text.replaceAll(/\/run\/troupe\/\w+|\/var\/lib\/troupe/g, folder).replaceAll('$(POD_NAME)', 'troupe-0')
-    .replaceAll('[::]', '[::1]').replaceAll('"::"', '"::1"').replaceAll(/[\w.-]+\.troupe\.svc/g, 'localhost').replaceAll(':7000', ':0');
+  const local = text.replace(/join: .*/, 'join: "[::1]:7000"')
+    .replaceAll(/\/run\/troupe\/\w+|\/var\/lib\/troupe/g, folder).replaceAll('$(POD_NAME)', 'troupe-0')
+    .replaceAll('[::]', '[::1]').replaceAll('"::"', '"::1"').replaceAll(/[\w.-]+\.troupe\.svc/g, 'localhost').replaceAll(':7000', `:${port}`);
   const named = kind => objectsIn(local).find(object => object.kind === kind);
   const [container] = named('StatefulSet').spec.template.spec.containers;
   assert.equal(container.image, run(program, ['--version']).trim().replace(' ', ':'));
   fs.writeFileSync(`${folder}/troupe.yaml`, named('ConfigMap').data['troupe.yaml']);
   run(program, ['cluster', 'certs', 'troupe-0', '--to', folder]);
+  await once(reserved.close(), 'close');
   const child = startProcess(context, program, [...container.args, '--set=http.port=0'], { env: { HOME: folder } });
   const [, url] = await eventually(() => assert.equal(child.exitCode, null, child.output) ?? child.output.match(/troupe-0 listens on (\S+)\n/));
-  for (const probe of [container.livenessProbe, container.readinessProbe]) assert.equal((await fetch(url + probe.httpGet.path)).status, 200);
+  for (const probe of [container.livenessProbe, container.readinessProbe])
+    await eventually(async () => (await fetch(url + probe.httpGet.path)).status === 200);
 });
