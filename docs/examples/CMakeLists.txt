@@ -32,6 +32,11 @@ foreach(example cluster orders orders_test)
 endforeach()
 target_link_libraries(orders_test PRIVATE troupe::simulation GTest::gtest_main)
 
+add_executable(bank bank.cpp bank.proto)
+protobuf_generate(TARGET bank)
+target_include_directories(bank SYSTEM PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
+target_link_libraries(bank PRIVATE troupe::cluster)
+
 add_executable(scoring scoring.cpp)
 target_link_libraries(scoring PRIVATE troupe::pipelines troupe::kafka troupe::cluster troupe::rollouts)
 

@@ -22,7 +22,7 @@ troupe_test(simulation_kit_test
   LIBRARIES troupe_simulation troupe_store LABELS chaos)
 
 troupe_test(simulated_cluster_test SOURCES simulated_cluster_test.cpp operated_cluster_test.cpp troubled_keys_test.cpp
-  drawn_services_test.cpp key_history_test.cpp partial_failures_test.cpp cluster_readiness_test.cpp
+  drawn_services_test.cpp key_history_test.cpp partial_failures_test.cpp listed_keys_test.cpp cluster_readiness_test.cpp
   LIBRARIES troupe_simulation troupe_http_client troupe_cluster troupe_rollouts nlohmann_json::nlohmann_json LABELS chaos)
 
 troupe_test(linearizability_test SOURCES linearizability_test.cpp LIBRARIES troupe_linearizability)
@@ -61,3 +61,4 @@ set_tests_properties(chaos.a_program_plays_its_scenarios_on_real_processes PROPE
 
 add_subdirectory(callers)
 add_subdirectory(check)
+add_subdirectory(outbox)

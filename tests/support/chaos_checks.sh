@@ -23,6 +23,30 @@ check_pipelines() { # the example with drawn faults, and the workload with those
     "$root/build/release/bin/troupe-chaos" swarm --workload pipelines --seeds 300 --jobs "$jobs" --output "$root/build/swarm"
 }
 
+key_trial() {
+  configure release TROUPE_BUILD_TESTS
+  build release troupe key_test_node
+  as_root python3 -B "$root/tests/integration/cluster/key_trials.py" "$@"
+}
+
+check_key_histories() {
+  configure release TROUPE_BUILD_TESTS
+  build release simulated_cluster_test
+  "$root/build/release/bin/simulated_cluster_test" --gtest_filter='the_history_of_keys.*' &&
+    key_trial faults --minutes 1 --unprotected && key_trial faults && key_trial failover --unprotected && key_trial failover
+}
+
+check_key_restarts() { key_trial restart && key_trial restart --recovery store && key_trial upgrade; }
+
+check_key_counts() { need_kafka && key_trial kafka; }
+
+check_bank() {
+  configure release TROUPE_BUILD_TESTS
+  build release outbox_and_topics_test bank_example
+  "$root/build/release/bin/outbox_and_topics_test" --gtest_filter='the_bank.*' &&
+    python3 -B "$root/tests/chaos/outbox/bank_processes.py" "$root/build/release/bin/bank_example"
+}
+
 check_callers() { # no alarm without faults, and with them only the known failures
   configure release
   build release troupe-chaos

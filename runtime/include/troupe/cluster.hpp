@@ -141,6 +141,8 @@ class cluster_handle {
   explicit cluster_handle(cluster::cluster_module& module) : module_(module) {}
 
  private:
+  friend cluster::cluster_module& module_behind(cluster_handle& handle) { return handle.module_; }
+
   template <class Worker>
   static detail::service_codecs codecs_for() {
     using handler = detail::handler_of<Worker>;

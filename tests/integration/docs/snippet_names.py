@@ -98,6 +98,9 @@ OF_PAGE = {
     "store": """
         extern troupe::durable_store store; void import_prices(troupe::store::sql_connection&);
         struct context : troupe::module_context { troupe::durable_store store(); }; extern context node;""",
+    "topics": """
+        extern troupe::cluster_service<shop::Order, shop::Price> invoices, cache, stock; extern shop::Order order;
+        extern troupe::pipeline_inlet<shop::Order> inlet; extern troupe::call_context context;""",
     "tracing": """
         struct order { std::string currency; }; using price = double; extern troupe::service<order, double> rates;
         extern std::shared_ptr<troupe::span_feed> feed_; void send(std::string_view, troupe::duration);""",
