@@ -14,10 +14,10 @@
 
 #include <fstream>
 
-#include "runtime/apps/detection/followed_logs.hpp"
-#include "runtime/apps/detection/stored_past.hpp"
+#include "runtime/apps/detection/detection_module.hpp"
 #include "runtime/apps/detection/streams/flow_stream.hpp"
 #include "runtime/apps/detection/streams/netflow_listener.hpp"
+#include "runtime/apps/detection/streams/partition_progress.hpp"
 #include "tests/support/contains.hpp"
 #include "tests/support/paths.hpp"
 #include "tests/support/temporary_folder.hpp"
@@ -183,45 +183,66 @@ TEST_F(simulated_detection, finds_a_scan_in_a_topic_whose_worker_crashes_in_the_
   play(10s, true);
 }
 
-/// Keeps the receipts for the test.
-struct holding_sink final : pipeline_sink<log_round> {
-  using rounds = std::vector<std::pair<std::size_t, write_receipt>>;
-  explicit holding_sink(rounds& target) : written(target) {}
-  void write(const log_round& round, const item_info& /*info*/, write_receipt done) override {
-    written.emplace_back(round.flows.size(), std::move(done));
-  }
-  rounds& written;
-};
+stream_parts parts_without_engines() {
+  return {.make_options = [](const std::string&) { return pipeline_options(); },
+          .wall_time = [] { return std::chrono::system_clock::time_point(); }};
+}
 
-TEST_F(simulated_detection, saves_the_position_of_a_log_only_when_its_round_is_acknowledged) {
+TEST_F(simulated_detection, saves_the_past_and_the_position_of_a_log_only_after_its_reports) {
   const test::temporary_folder folder;
   std::ofstream(folder / "conn.log") << scan_lines(1, 3);
   group& node = start({});
   const auto& database = world.find_module<durable_store>("shop");
   const auto positions = [&] { return *database.query("SELECT bytes FROM detection_logs"); };
+  const auto failure = std::make_shared<error>(error{errc::unavailable, "the disk is full"});
+  const auto past = std::make_shared<stored_past>(database, "shop", logger(), address_pseudonyms(),
+                                                  [failure] { return *failure; });
+  stream_parts parts = parts_without_engines();
+  parts.on_begin = std::bind_front(&stored_past::begin, past);
+  parts.on_end = std::bind_front(&stored_past::end, past);
   followed_logs logs({folder / "conn.log"}, &database, "shop");
-  holding_sink::rounds written;
-  add_pipeline(node, "logs", logs.source(), pipeline_stages<log_round>(),
-               sink_of<log_round>{.make = [&](pipeline_context&) {
-                 return std::make_unique<holding_sink>(written);
-               }});
+  add_pipeline(node, "logs", logs.source(), pipeline_stages<log_round>(), logs_sink(parts));
   kill_at("2s", "logs");
   world.at(4s, [&] {
-    ASSERT_EQ(written.size(), 2U);
-    EXPECT_EQ(written.back().first, 3U);
+    past->save();
+    EXPECT_EQ(parts.board->counts().records, 6U);
     EXPECT_TRUE(positions().empty());
-    written.back().second();
-  });
-  world.at(7s, [&] {
+    EXPECT_TRUE(database.query("SELECT 1 FROM detection_past")->empty());
+    *failure = {};
+    past->save(stored_past::scope::new_positions);
     EXPECT_EQ(positions(), store::sql_rows{{std::to_string(scan_lines(1, 3).size())}});
-    EXPECT_EQ(written.size(), 2U);
   });
-  play(8s, true);
+  play(5s, true);
 }
 
-stream_parts parts_without_engines() {
-  return {.make_options = [](const std::string&) { return pipeline_options(); },
-          .wall_time = [] { return std::chrono::system_clock::time_point(); }};
+TEST_F(simulated_detection, acknowledges_a_piece_of_a_program_only_when_its_threat_is_stored) {
+  group& node = start({});
+  const auto failure = std::make_shared<error>(error{errc::unavailable, "the disk is full"});
+  stream_parts parts = world.find_module<threats_module>("shop").streams();
+  parts.store_reports = [failure] { return *failure; };
+  const troupe::pipeline flows = add_pipeline(
+      node, "flows", inlet.source(), pipeline_stages<traffic_piece>(), stream_sink(parts, "own"));
+  offer_at(1s, {{scan_lines(1, 14)}});
+  offer_at(2s, {{scan_lines(15, 1)}});
+  world.at(4s, [&] {
+    EXPECT_EQ(flows.status().acknowledged, 1U);
+    *failure = {};
+  });
+  world.at(5s, [&] { EXPECT_EQ(flows.status().acknowledged, 2U); });
+  play(6s, false);
+}
+
+TEST(the_checkpoint_of_a_partition, covers_no_record_of_a_topic_that_was_created_anew) {
+  partition_progress progress({.offset = 10, .mark = 500});
+  EXPECT_TRUE(progress.covers({.offset = 9, .time_ms = 500}));
+  EXPECT_FALSE(progress.covers({.offset = 10, .time_ms = 500}));
+  EXPECT_FALSE(progress.covers({.offset = 9, .time_ms = 501}));
+  progress.add({.offset = 5});
+  const position_writer of_old_topic = progress.writer({});
+  progress.add({.offset = 0});
+  EXPECT_FALSE(progress.covers({.offset = 1}));
+  EXPECT_FALSE(of_old_topic());
+  EXPECT_EQ(progress.stored_offset(), 0);
 }
 
 TEST_F(simulated_detection, writes_no_copy_of_the_past_that_an_erasure_has_overtaken) {

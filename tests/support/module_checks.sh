@@ -65,6 +65,13 @@ check_kafka() {
     /usr/bin/python3 -B "$root/tests/runtime/detection/topic_test.py" kills
 }
 
+check_followed_logs() {
+  configure release
+  build release troupe
+  TROUPE=$root/build/release/bin/troupe TROUPE_KILLS=100 PYTHONPATH=$root/tests/runtime/kafka:$root/tests/runtime/learning/retraining \
+    /usr/bin/python3 -B "$root/tests/runtime/detection/checkpoints_test.py" kills
+}
+
 check_trees() { check_boosters; }
 
 check_llm() {

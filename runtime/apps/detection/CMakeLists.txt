@@ -11,7 +11,7 @@ troupe_library(troupe_detection_streams
 troupe_actor_library(troupe_detection
   SOURCES settings.cpp live_rules.cpp live_indicators.cpp engine_services.cpp own_forests.cpp followed_logs.cpp stored_past.cpp
           host_data.cpp detection_module.cpp detection_routes.cpp
-          active_classifier.cpp past_cipher.cpp past_migration.cpp
+          active_classifier.cpp past_cipher.cpp past_migration.cpp threat_reports.cpp input_checkpoints.cpp
   LIBRARIES troupe_detection_streams troupe_core_detection_rules troupe_core_detection_indicators troupe_detection_feedback troupe_discovery troupe_finding_reporter
             troupe_pseudonyms OpenSSL::Crypto)
 troupe_embed(troupe_detection troupe::detection::page_files page/threats.html page/threats.css page/threats.js)

@@ -153,13 +153,8 @@ threats_module::threats_module(const module_context& node, detection_sources rep
   result<std::vector<network>> home = home_network::parse(settings_.home);
   if (!home) throw std::runtime_error(home.error().text);
   home_ = *std::move(home);
-  if (store_ != nullptr) {
-    const auto key = address_pseudonyms::load(parts_.settings, key_warning_in(parts_.log));
-    if (!key) throw std::runtime_error(key.error().text);
-    past_ = std::make_shared<stored_past>(*store_, parts_.settings.node.name, parts_.log, *key);
-    streams_.on_begin = std::bind_front(&stored_past::begin, past_);
-    streams_.on_end = std::bind_front(&stored_past::end, past_);
-  }
+  if (store_ != nullptr)
+    checkpoints_ = std::make_unique<input_checkpoints>(node, *store_, streams_);
   streams_.make_options = [this](const std::string& input) {
     return options_until(stop_.get_token(), settings_.explain, forests_.learner_for(input));
   };
@@ -172,9 +167,7 @@ threats_module::threats_module(const module_context& node, detection_sources rep
                                         {"detector", alert.reasons.front().detector},
                                         {"summary", clean_text(alert.reasons.front().summary)}});
     raise(alert, input);
-    // The module counts what it drops.
-    if (learning_ != nullptr && learning_->is_enabled() && is_threat(alert))
-      (void)learning_->report(finding_of(alert, input));
+    if (checkpoints_ && is_threat(alert)) checkpoints_->reports().add(alert, input);
   };
   streams_.on_growth = std::bind_front(&threats_module::raise, this);
   streams_.silences = std::bind_front(&threats_module::silences, this);
@@ -190,9 +183,9 @@ std::vector<http_route> threats_module::routes() { return detection_routes(*this
 
 void threats_module::add_services(group& services) {
   services_ = services;
-  if (past_ && !parts_.settings.of<pseudonym_settings>().key_file.empty())
+  if (checkpoints_ && !parts_.settings.of<pseudonym_settings>().key_file.empty())
     services.every(std::chrono::seconds(5), "detection_past_migration",
-                   [this] { past_->migrate(stop_.get_token()); });
+                   [this] { checkpoints_->past().migrate(stop_.get_token()); });
   if (!is_configured(settings_)) return;
   if (const error problem = start()) throw std::runtime_error(problem.text);
   if (!settings_.netflow.empty()) add_netflow(services);
@@ -215,7 +208,7 @@ void threats_module::add_netflow(group& services) {
 
 void threats_module::add_logs(group& services) {
   if (parts_.is_simulated && !replaced_.logs.make) return;
-  logs_.emplace(settings_.logs, store_, parts_.settings.node.name);
+  logs_.emplace(settings_.logs, store_, parts_.settings.node.name, streams_);
   pipelines_.push_back(
       replaced_.logs.make
           ? add_logs_pipeline(services, replaced_.logs,
@@ -242,7 +235,7 @@ void threats_module::add_input(const std::string& name, const std::string& descr
   hold.unlock();
   group& services = services_.value();
   services.every(std::chrono::seconds(5), "detection_forests", [this] { forests_.save(); });
-  if (past_) services.every(std::chrono::minutes(1), "detection_past", [this] { past_->save(); });
+  if (checkpoints_) checkpoints_->add_tasks(services);
   add_stream_metrics(*parts_.node_metrics, board());
   const http_section& server = parts_.settings.http;
   if (server.enabled && server.trust_loopback && http::is_loopback(server.address)) {
@@ -329,7 +322,7 @@ std::vector<std::string> threats_module::problems() const {
   if (!has_started_) return {};
   std::vector<std::string> out = forests_.problems();
   if (logs_) std::ranges::copy(logs_->problems(), std::back_inserter(out));
-  if (past_) std::ranges::copy(past_->problems(), std::back_inserter(out));
+  if (checkpoints_) std::ranges::copy(checkpoints_->problems(), std::back_inserter(out));
   if (const error problem = rules_->problem())
     out.push_back(fmt::format("the earlier rules hold: {}", problem.text));
   std::ranges::copy(indicators_->problems(), std::back_inserter(out));

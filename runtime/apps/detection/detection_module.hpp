@@ -11,10 +11,10 @@
 #include "runtime/apps/detection/engine_services.hpp"
 #include "runtime/apps/detection/followed_logs.hpp"
 #include "runtime/apps/detection/host_data.hpp"
+#include "runtime/apps/detection/input_checkpoints.hpp"
 #include "runtime/apps/detection/live_indicators.hpp"
 #include "runtime/apps/detection/live_rules.hpp"
 #include "runtime/apps/detection/own_forests.hpp"
-#include "runtime/apps/detection/stored_past.hpp"
 #include "runtime/apps/detection/streams/netflow_listener.hpp"
 
 namespace troupe::detection {
@@ -33,17 +33,20 @@ class threats_module final : public node_module,
   void prepare_stop(time_point until) override;
   void save(bool /*was_ready*/) override {
     forests_.save();
-    if (past_) past_->save();
+    if (checkpoints_) checkpoints_->save();
   }
   void release() override { services_.reset(); }
 
   [[nodiscard]] result<std::vector<personal_record>> export_data(
       const data_subject& subject) override {
-    return export_host_data(streams_, subject);
+    result<std::vector<personal_record>> records = export_host_data(streams_, subject);
+    if (records && checkpoints_)
+      std::ranges::move(checkpoints_->reports().find(subject, false), std::back_inserter(*records));
+    return records;
   }
   [[nodiscard]] error erase_data(const data_subject& subject) override {
     const auto erase = [&] { return erase_host_data(streams_, subject); };
-    return past_ ? past_->outdating_copies(erase) : erase();
+    return checkpoints_ ? checkpoints_->erase(subject, erase) : erase();
   }
 
   [[nodiscard]] sink_of<traffic_piece> input(const std::string& name) override;
@@ -93,7 +96,7 @@ class threats_module final : public node_module,
   std::vector<std::string> indicator_paths_;  // under `start_lock_`
   own_forests forests_;
   std::vector<network> home_;
-  std::shared_ptr<stored_past> past_;  // null without a store
+  std::unique_ptr<input_checkpoints> checkpoints_;  // null without a store
   std::optional<engine_services> engines_;
   stream_parts streams_;
   std::set<std::string> input_names_;  // under `start_lock_`

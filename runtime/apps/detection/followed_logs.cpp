@@ -29,6 +29,33 @@ log_round gather_round(const std::function<void(const sensed_sink&, stream_count
 
 }  // namespace
 
+result<log_position> read_stored_position(const durable_store& database, const std::string& reader,
+                                          const std::string& path) {
+  const result<store::sql_rows> rows = database.query(
+      "SELECT bytes, mark FROM detection_logs WHERE node = $1 AND path = $2 AND version = 1",
+      {reader, path});
+  if (!rows) return rows.error();
+  if (rows->empty()) return log_position{};
+  return log_position{
+      parse_number<std::uint64_t>(rows->front().at(0)).value_or(0),
+      static_cast<std::uint64_t>(parse_number<std::int64_t>(rows->front().at(1)).value_or(0))};
+}
+
+error write_stored_positions(const durable_store& database, const std::string& reader,
+                             std::span<const std::string> paths,
+                             std::span<const log_position> positions) {
+  return database.transaction([&](store::sql_connection& connection) {
+    for (std::size_t index = 0; index < paths.size(); ++index) {
+      connection.execute(
+          "INSERT INTO detection_logs (node, path, version, bytes, mark) VALUES ($1, $2, 1, $3, "
+          "$4) ON CONFLICT (node, path) DO UPDATE SET version = 1, bytes = excluded.bytes, mark = "
+          "excluded.mark",
+          {reader, paths[index], static_cast<std::int64_t>(positions[index].offset),
+           static_cast<std::int64_t>(positions[index].mark)});
+    }
+  });
+}
+
 log_round round_of_lines(const traffic_piece& piece) {
   return gather_round([&](const sensed_sink& take, stream_counts& losses) {
     flow_lines log;
@@ -51,6 +78,7 @@ class followed_logs::reader final : public pipeline_source<log_round> {
 
   void read(source_output<log_round>& output) override {
     if (is_round_open_ || output.credit() == 0 || now_() < next_round_) return;
+    if (owner_.parts_.must_wait && owner_.parts_.must_wait()) return;
     const bool is_first = logs_.empty();
     if (const error problem = is_first ? restore() : error{}) {
       return owner_.problems_.set(
@@ -59,16 +87,18 @@ class followed_logs::reader final : public pipeline_source<log_round> {
     read_problems_.clear();
     has_more_ = false;
     log_round round = gather_round(std::bind_front(&reader::read_logs, this));
-    is_round_open_ = is_first || has_more_ || !round.losses.last_problem.empty() ||
-                     positions() != *owner_.acknowledged_.get();
-    if (is_round_open_) return output.push(std::move(round));
-    save();
+    owner_.problems_.set(read_problems_);
+    const bool has_moved = positions() != *owner_.acknowledged_.get();
+    if (has_moved && owner_.store_ != nullptr)
+      round.end = std::bind_front(write_stored_positions, *owner_.store_, owner_.node_,
+                                  owner_.paths_, positions());
+    is_round_open_ = is_first || has_more_ || has_moved || !round.losses.last_problem.empty();
+    if (is_round_open_) output.push(std::move(round));
   }
 
   void acknowledge(std::span<const item_origin> /*items*/) override {
     is_round_open_ = false;
     owner_.acknowledged_.set(positions());
-    save();
     // The pipeline asks again at once, and then after `log_period`. Tiny rounds would sort and join nothing.
     if (!has_more_) next_round_ = now_() + log_period / 2;
   }
@@ -77,7 +107,6 @@ class followed_logs::reader final : public pipeline_source<log_round> {
   struct followed {
     std::string path;
     log_follower follower;
-    std::optional<log_position> saved;
     bool is_unreadable = false;  // It was warned of, and has had no flow since.
   };
 
@@ -88,59 +117,25 @@ class followed_logs::reader final : public pipeline_source<log_round> {
     return out;
   }
 
-  [[nodiscard]] result<log_position> stored_position(const std::string& path) const {
-    if (owner_.store_ == nullptr) return log_position{};
-    const result<store::sql_rows> rows = owner_.store_->query(
-        "SELECT bytes, mark FROM detection_logs WHERE node = $1 AND path = $2 AND version = 1",
-        {owner_.node_, path});
-    if (!rows) return rows.error();
-    if (rows->empty()) return log_position{};
-    return log_position{
-        parse_number<std::uint64_t>(rows->front().at(0)).value_or(0),
-        static_cast<std::uint64_t>(parse_number<std::int64_t>(rows->front().at(1)).value_or(0))};
+  [[nodiscard]] result<log_position> first_position(std::size_t index) const {
+    if (owner_.store_ != nullptr)
+      return read_stored_position(*owner_.store_, owner_.node_, owner_.paths_[index]);
+    const auto known = owner_.acknowledged_.get();
+    return known->empty() ? log_position{} : known->at(index);
   }
 
-  // After a crash of the worker, the store may lack what was acknowledged.
   [[nodiscard]] error restore() {
-    const auto known = owner_.acknowledged_.get();
+    const auto& read_erasures = owner_.parts_.read_erasures;
+    if (error problem = read_erasures ? read_erasures() : error{}) return problem;
     std::vector<followed> logs;
     for (const std::string& path : owner_.paths_) {
-      const result<log_position> position =
-          known->empty() ? stored_position(path) : known->at(logs.size());
+      const result<log_position> position = first_position(logs.size());
       if (!position) return position.error();
-      logs.push_back({path, log_follower(path, *position),
-                      known->empty() ? std::optional(*position) : std::nullopt});
+      logs.push_back({path, log_follower(path, *position)});
     }
     logs_ = std::move(logs);
     owner_.acknowledged_.set(positions());
     return {};
-  }
-
-  [[nodiscard]] error save_position(followed& log) const {
-    const log_position position = log.follower.position();
-    if (owner_.store_ == nullptr || position == log.saved) return {};
-    error problem = owner_.store_->transaction([&](store::sql_connection& connection) {
-      connection.execute(
-          "INSERT INTO detection_logs (node, path, version, bytes, mark) VALUES ($1, $2, 1, $3, "
-          "$4) ON CONFLICT (node, path) DO UPDATE SET version = 1, bytes = excluded.bytes, mark = "
-          "excluded.mark",
-          {owner_.node_, log.path, static_cast<std::int64_t>(position.offset),
-           static_cast<std::int64_t>(position.mark)});
-    });
-    if (!problem) log.saved = position;
-    return problem;
-  }
-
-  // No round is open, so all that was read is acknowledged.
-  void save() {
-    std::vector<std::string> problems = read_problems_;
-    for (followed& log : logs_) {
-      const error problem = save_position(log);
-      if (!problem) continue;
-      problems.push_back(fmt::format("the positions of the logs are not saved: {}", problem.text));
-      break;
-    }
-    owner_.problems_.set(std::move(problems));
   }
 
   // The rejection itself may quote a record, so it is not for the log.
@@ -192,8 +187,8 @@ migration followed_logs::table_step() {
 }
 
 followed_logs::followed_logs(std::vector<std::string> paths, const durable_store* store,
-                             std::string node)
-    : paths_(std::move(paths)), store_(store), node_(std::move(node)) {
+                             std::string node, stream_parts parts)
+    : paths_(std::move(paths)), store_(store), node_(std::move(node)), parts_(std::move(parts)) {
   if (paths_.size() > max_logs)
     throw std::runtime_error(
         fmt::format("detection.logs has {} files; name at most {}", paths_.size(), max_logs));

@@ -9,8 +9,16 @@
 
 namespace troupe::detection {
 
-/// The logs of `detection.logs` as the source of one pipeline. Their positions are kept in the store once a round is
-/// acknowledged, so that a restart of the worker or the node goes on from there. Thread-safe.
+// The rows of `followed_logs::table`. `reader` is the name of a node for its logs, and "group NAME" for partitions.
+[[nodiscard]] result<log_position> read_stored_position(const durable_store& database,
+                                                        const std::string& reader,
+                                                        const std::string& path);
+[[nodiscard]] error write_stored_positions(const durable_store& database, const std::string& reader,
+                                           std::span<const std::string> paths,
+                                           std::span<const log_position> positions);
+
+/// The logs of `detection.logs` as the source of one pipeline. Each round carries its positions to the next checkpoint,
+/// from which a restart of the worker or the node goes on. Thread-safe.
 class followed_logs {
  public:
   static constexpr const char* table = "detection_logs";
@@ -18,7 +26,8 @@ class followed_logs {
   [[nodiscard]] static migration table_step();
 
   /// `store` may be null. Throws std::runtime_error for too many logs.
-  followed_logs(std::vector<std::string> paths, const durable_store* store, std::string node);
+  followed_logs(std::vector<std::string> paths, const durable_store* store, std::string node,
+                stream_parts parts = {});
 
   /// This object must outlive the worker of the pipeline.
   [[nodiscard]] source_of<log_round> source();
@@ -30,6 +39,7 @@ class followed_logs {
   std::vector<std::string> paths_;
   const durable_store* store_;
   std::string node_;
+  stream_parts parts_;
   published<std::vector<log_position>> acknowledged_;  // by log; empty until they are restored
   published<std::vector<std::string>> problems_;
 };

@@ -13,7 +13,6 @@
 namespace troupe::detection {
 namespace {
 
-constexpr const char* kept_incidents = "incidents of detection";
 constexpr const char* kept_stories = "stories of hosts";
 constexpr const char* kept_pasts = "past of hosts";
 

@@ -8,6 +8,8 @@
 
 namespace troupe::detection {
 
+inline constexpr const char* kept_incidents = "incidents of detection";
+
 [[nodiscard]] std::vector<data_declaration> host_data_declarations();
 [[nodiscard]] result<std::vector<personal_record>> export_host_data(const stream_parts& streams,
                                                                     const data_subject& subject);

@@ -200,14 +200,30 @@ error stored_past::write(stream_state& state, network_past past) const {
   return {};
 }
 
+error stored_past::write_checkpoint(stream_state& state, network_past past,
+                                    const stream_position::version& position) const {
+  const position_writer& write_position = *position;
+  if (!write_position) return write(state, std::move(past));
+  if (error problem = store_reports_()) return problem;
+  if (error problem = write(state, std::move(past))) return problem;
+  if (position == *state.saved_position.get()) return {};
+  if (error problem = write_position()) return problem;
+  state.saved_position.set(position);
+  return {};
+}
+
 error stored_past::copy_and_write(stream_state& state, const stream_access& access) {
   const std::uint64_t revision = state.revision;
   std::optional<network_past> past;
-  const auto copy = [&](flow_stream& stream) { past = stream.flows().past(state.saved_records); };
+  stream_position::version position;
+  const auto copy = [&](flow_stream& stream) {
+    past = stream.flows().past(state.saved_records);
+    position = state.address->position->get();
+  };
   if (error problem = access(copy)) return problem;
   const std::lock_guard hold(write_lock_);
   if (!past || state.revision != revision) return {};
-  error problem = write(state, *std::move(past));
+  error problem = write_checkpoint(state, *std::move(past), position);
   ++state.revision;
   return problem;
 }
@@ -222,10 +238,12 @@ void stored_past::transfer(stream_state& state, const stream_access& access) {
 void stored_past::report(stream_state& state, const error& problem) const {
   if (!problem) return state.problem.set({});
   const std::string& input = state.address->input;
+  std::string text = fmt::format("the past of {} is not {}: {}", input,
+                                 state.is_restored ? "saved" : "restored", problem.text);
+  if (text == *state.problem.get()) return;
   log_.warn(state.is_restored ? "past_not_saved" : "past_not_restored",
             {{"input", input}, {"reason", problem.text}});
-  state.problem.set(fmt::format("the past of {} is not {}: {}", input,
-                                state.is_restored ? "saved" : "restored", problem.text));
+  state.problem.set(std::move(text));
 }
 
 void stored_past::begin(flow_stream& stream) {
@@ -235,10 +253,13 @@ void stored_past::begin(flow_stream& stream) {
   streams_.update([&](stream_states& all) { all[&stream] = state; });
 }
 
-void stored_past::save() {
+void stored_past::save(scope selected) {
   const auto streams = streams_.get();
   for (const auto& entry : *streams) {
     stream_state& state = *entry.second;
+    const stream_position::version position = state.address->position->get();
+    const bool is_new = *position && position != *state.saved_position.get();
+    if (selected == scope::new_positions && !is_new) continue;
     transfer(state, [&](const std::function<void(flow_stream&)>& call) {
       return visit_streams({state.address},
                            [&](std::size_t, flow_stream& stream) { call(stream); });
@@ -252,7 +273,9 @@ void stored_past::end(flow_stream& stream) {
   const std::lock_guard hold(write_lock_);
   streams_.update([&](stream_states& all) { all.erase(&stream); });
   error problem = state->is_restored ? error{} : restore(*state, direct_access(stream));
-  if (!problem) problem = write(*state, stream.flows().past(state->saved_records));
+  if (!problem)
+    problem = write_checkpoint(*state, stream.flows().past(state->saved_records),
+                               state->address->position->get());
   ++state->revision;
   report(*state, problem);
 }

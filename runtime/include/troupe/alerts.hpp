@@ -16,6 +16,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 
@@ -58,6 +59,13 @@ class alerts_handle : public interface {
   [[nodiscard]] virtual result<bool> is_firing(const std::string& /*rule*/) const {
     return error{errc::bad_input, "this node evaluates no rules"};
   }
+  /// Evaluates the events that were raised before, and calls `done` exactly once, on any thread. Without an error, the
+  /// store has the alerts that they fire, so these are notified even if the node is killed now. An event that fires
+  /// no rule, or only one whose `for` has not passed, leaves nothing. After an error the events still wait, so
+  /// call it again. Thread-safe, and does not block; nor may `done`.
+  virtual void when_stored(const std::function<void(error)>& done) { done(flush()); }
+  /// The same, but it blocks like `service::call`, for a minute at most.
+  [[nodiscard]] virtual error flush() { return {errc::bad_config, "this node stores no alerts"}; }
 };
 
 /// The module "alerts". It needs "store", and uses "anomalies" and "cluster" if they are present. A node does

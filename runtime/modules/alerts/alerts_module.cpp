@@ -186,6 +186,18 @@ error alerts_module::raise(alert_event event) {
   return parts_.events.raise(event);
 }
 
+void alerts_module::when_stored(const std::function<void(error)>& done) {
+  if (!parts_.settings.enabled) return done({});
+  keeper_.send(ledger_order::store_events,
+               [done](const result<success>& stored) { done(stored ? error{} : stored.error()); });
+}
+
+error alerts_module::flush() {
+  if (!parts_.settings.enabled) return {};
+  const result<success> stored = keeper_.call(ledger_order::store_events, std::chrono::minutes(1));
+  return stored ? error{} : stored.error();
+}
+
 result<bool> alerts_module::is_firing(const std::string& rule_name) const {
   const auto current = parts_.view.get();
   if (std::ranges::count(current->latest.rules, rule_name, &rule_status::name) == 0)

@@ -20,6 +20,8 @@ class alerts_module final : public node_module, public alerts_handle, public per
   void close(time_point until) override;
   void save(bool was_ready) override;
   [[nodiscard]] error raise(alert_event event) override;
+  void when_stored(const std::function<void(error)>& done) override;
+  [[nodiscard]] error flush() override;
   [[nodiscard]] result<bool> is_firing(const std::string& rule_name) const override;
   [[nodiscard]] result<std::vector<personal_record>> export_data(
       const data_subject& subject) override;

@@ -279,6 +279,7 @@ rule_result read_anomalies(const rule& definition, const anomalies_handle* anoma
 
 bool is_in_scope(const rule& definition, rule_scope scope) {
   if (scope == rule_scope::all) return true;
+  if (scope == rule_scope::events) return definition.source == rule_source::event;
   if (definition.source != rule_source::metric)
     return definition.source == rule_source::event || definition.source == rule_source::anomaly;
   const rule_aggregation aggregation = definition.query.aggregation;

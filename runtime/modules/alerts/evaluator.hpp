@@ -43,7 +43,7 @@ struct evaluation {
 
 /// `occurrences` are the rules on what has happened: events, anomalies, and counters that have risen. The others are
 /// about the state of the node, which its stop changes.
-enum class rule_scope : std::uint8_t { all, occurrences };
+enum class rule_scope : std::uint8_t { all, occurrences, events };
 
 /// Evaluates the rules on one node. It reads each source once in a round, and only if a rule needs it.
 class evaluator {

@@ -60,6 +60,17 @@ void ledger_keeper::tick() {
 result<success> ledger_keeper::operator()(ledger_order order) {
   erase();
   if (order == ledger_order::store_last_alerts) return store_last_alerts();
+  if (order == ledger_order::store_events) return store_events();
+  return success{};
+}
+
+// The next tick of any node notifies them.
+result<success> ledger_keeper::store_events() {
+  const time_point now = parts_.node.now();
+  evaluate(now, true, rule_scope::events);
+  if (view_.unreported.empty()) return success{};
+  if (const result<channel_states> channels = exchange(now); !channels) return channels.error();
+  parts_.view.set(view_);
   return success{};
 }
 
@@ -100,7 +111,9 @@ void ledger_keeper::evaluate(time_point now, bool has_store, rule_scope scope) {
     rules.set_rules(*wanted, std::nullopt);
     memory_->definitions = std::move(wanted);
   }
-  view_.latest = rules.evaluate(now, scope);
+  evaluation earlier = std::exchange(view_.latest, rules.evaluate(now, scope));
+  // The other rules still have their problems.
+  if (scope == rule_scope::events) view_.latest.rules = std::move(earlier.rules);
   for (const alert& current : view_.latest.alerts) {
     if (has_store && current.is_firing && view_.unreported.size() < ledger::max_alerts)
       view_.unreported[current.key()] = current;

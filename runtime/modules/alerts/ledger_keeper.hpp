@@ -7,6 +7,7 @@ namespace troupe::alerts {
 /// The keeper responds when it has executed the order.
 enum class ledger_order : std::uint8_t {
   apply_erasures,    // those of `alerts_parts::erasures`
+  store_events,      // See `alerts_handle::when_stored`.
   store_last_alerts  // The node stops, and no tick follows.
 };
 
@@ -31,6 +32,7 @@ class ledger_keeper {
 
   void erase();
   [[nodiscard]] result<success> store_last_alerts();
+  [[nodiscard]] result<success> store_events();
   void evaluate(time_point now, bool has_store, rule_scope scope);
   void log_rule_problems();
   void keep_in_memory();

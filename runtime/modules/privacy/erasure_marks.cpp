@@ -128,7 +128,48 @@ class mark_search {
   std::unordered_set<std::string> tried_;
 };
 
+/// See `erased_subjects::occur_in`.
+struct mark_lookup {
+  address_pseudonyms pseudonyms;
+  std::set<std::string> salts = {};
+  subject_sizes sizes = {};
+  std::unordered_map<std::string, erased_subjects::time> times = {};  // the latest, by digest
+
+  bool operator()(std::string_view text, erased_subjects::time written) const {
+    bool is_erased = false;
+    const auto check = [&](subject_kind kind, std::string_view candidate) {
+      for (const std::string& salt : salts) {
+        const auto found = times.find(digest_of(salt, guess_of(kind, candidate)));
+        is_erased |= found != times.end() && written <= found->second;
+      }
+    };
+    visit_candidates(text, sizes, [&](subject_kind kind, std::string_view candidate) {
+      check(kind, candidate);
+      if (kind == subject_kind::address && pseudonyms.is_enabled())
+        check(subject_kind::pseudonym, pseudonyms.apply(address_text(std::string(candidate))));
+    });
+    return is_erased;
+  }
+};
+
 }  // namespace
+
+erased_subjects subjects_of_marks(const std::vector<erasure_mark>& marks,
+                                  const address_pseudonyms& pseudonyms) {
+  mark_lookup lookup{pseudonyms};
+  lookup.sizes.addresses = {4, 16};
+  erased_subjects subjects;
+  for (const erasure_mark& mark : marks) {
+    const erased_subjects::time time{std::chrono::milliseconds(mark.time_ms)};
+    subjects.latest = std::max(subjects.latest, time);
+    erased_subjects::time& known = lookup.times[mark.digest];
+    known = std::max(known, time);
+    lookup.salts.insert(mark.salt);
+    if (mark.name_bytes > 0) lookup.sizes.names.insert(static_cast<std::size_t>(mark.name_bytes));
+  }
+  subjects.occur_in = std::move(lookup);
+  return subjects;
+}
 
 // The first mark takes the random id of its audit record as the salt.
 void leave_mark(sql_connection& connection, const catalog& data, const std::string& subject,

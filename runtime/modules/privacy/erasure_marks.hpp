@@ -1,5 +1,7 @@
 #pragma once
 
+#include <troupe/privacy.hpp>
+
 #include "runtime/modules/privacy/catalog.hpp"
 
 // What an erasure leaves in privacy_erasures, so that a restore can repeat it: a salted hash. It does not show the
@@ -35,5 +37,8 @@ void write_mark(sql_connection& connection, const erasure_mark& mark);
 [[nodiscard]] std::vector<std::string> find_marked_subjects(
     sql_connection& connection, const catalog& data, const std::vector<erasure_mark>& marks,
     const std::function<void(const std::string& table)>& progress);
+
+[[nodiscard]] erased_subjects subjects_of_marks(const std::vector<erasure_mark>& marks,
+                                                const address_pseudonyms& pseudonyms);
 
 }  // namespace troupe::privacy

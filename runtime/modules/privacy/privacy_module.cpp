@@ -7,6 +7,7 @@
 
 #include "runtime/modules/privacy/after_restore.hpp"
 #include "runtime/modules/privacy/compliance.hpp"
+#include "runtime/modules/privacy/erasure_marks.hpp"
 #include "runtime/modules/privacy/operations.hpp"
 #include "runtime/modules/privacy/order_follower.hpp"
 #include "runtime/modules/privacy/row_changes.hpp"
@@ -19,7 +20,7 @@ constexpr const char* service_caches = "caches of services";
 
 /// The routes, the worker "services/privacy" that follows orders, and the job "retention". As a holder it stands for
 /// the caches of services, which belong to no module.
-class privacy_node final : public node_module, public personal_data_holder {
+class privacy_node final : public node_module, public personal_data_holder, public privacy_handle {
  public:
   explicit privacy_node(const module_context& node)
       : node_(node),
@@ -102,6 +103,15 @@ class privacy_node final : public node_module, public personal_data_holder {
   [[nodiscard]] error erase_data(const data_subject& /*subject*/) override {
     node_.empty_caches();
     return {};
+  }
+
+  [[nodiscard]] result<erased_subjects> read_erasures() const override {
+    if (!database_.exists()) return erased_subjects{};
+    const auto marks = database_.select<erasure_mark>(R"(
+        SELECT erasure, time_ms, salt, digest, name_bytes, address_bytes, capitals, fingerprint, is_complete
+        FROM privacy_erasures)");
+    if (!marks) return marks.error();
+    return subjects_of_marks(*marks, data_.pseudonyms());
   }
 
  private:

@@ -116,6 +116,19 @@ TEST_F(alerts_at_a_stop, the_other_members_notify_once_for_one_that_has_left) {
   expect_history(59s, {"fraud", "prepare_stop", "close", "save"}, "firing sent");
 }
 
+TEST_F(alerts_at_a_stop, a_kill_spares_an_event_that_was_confirmed_as_stored) {
+  world_.node("n1", {troupe::alerts_module(), store_module()});
+  world_.inject("node_crash", "target: 'n1/*', from: 15s, down: 1s");
+  raise_fraud(13s);
+  std::vector<errc> outcomes;
+  world_.at(14s, [&] {
+    world_.find_module<alerts_handle>("n1").when_stored(
+        [&](const error& problem) { outcomes.push_back(problem.code); });
+  });
+  expect_history(1min, {"fraud"}, "firing sent");
+  EXPECT_EQ(outcomes, std::vector{errc::none});
+}
+
 /// A real node that stops before its first tick.
 class alerts_of_a_short_run : public testing::Test {
  protected:
@@ -152,6 +165,22 @@ TEST_F(alerts_of_a_short_run, are_stored_without_any_drain_time_and_a_later_even
   running.stop();
   EXPECT_EQ(history_of(module.store(), "fraud"), "firing");
   EXPECT_EQ(module.raise({"fraud"}).code, errc::stopping);
+}
+
+TEST_F(alerts_of_a_short_run, are_stored_by_the_first_flush_that_succeeds) {
+  settings_.store.file = folder_ / "store.sqlite";
+  node running = start();
+  auto& module = running.find_module<alerts_module>();
+  const auto execute = [&](const char* statement) {
+    return module.store().transaction(
+        [&](sql_connection& connection) { connection.execute(statement); });
+  };
+  ASSERT_FALSE(execute("DELETE FROM alert_ledger"));
+  ASSERT_FALSE(module.raise({.name = "fraud", .lasts = 0s}));
+  EXPECT_PRED2(contains, module.flush().text, "alert_ledger has lost its row");
+  ASSERT_FALSE(execute("INSERT INTO alert_ledger VALUES ('')"));
+  EXPECT_FALSE(module.flush());
+  EXPECT_EQ(history_of(module.store(), "fraud"), "firing");
 }
 
 TEST_F(alerts_of_a_short_run, are_named_in_the_log_if_the_store_is_down) {

@@ -52,11 +52,17 @@ flow_stream::flow_stream(stream_parts parts, std::string input, const stream_pos
       recent_flows_(fingerprint_buckets * bucket_fingerprints),
       address_(std::make_shared<stream_address>(
           stream_address{input_, parts_.is_simulated ? nullptr : post, this, end_.get_future()})) {
-  if (parts_.learned)
-    monitor_.emplace(*parts_.learned, std::bind_front(&pipeline::add_evidence, &pipeline_));
+  if (parts_.learned) {
+    monitor_.emplace(*parts_.learned, [this](const evidence& reason, const flow_record& flow) {
+      if (!is_erased(flow)) pipeline_.add_evidence(reason, flow);
+    });
+  }
   parts_.running->update([&](stream_addresses& all) { all.push_back(address_); });
   try {
     if (parts_.on_begin) parts_.on_begin(*this);
+    if (!parts_.read_erasures || input_ == netflow_input) return;
+    static_cast<void>(parts_.read_erasures());  // A failure degrades the node, and is repeated.
+    erased_ = parts_.erased->get();
   } catch (...) {
     unlist();
     throw;
@@ -76,6 +82,7 @@ void flow_stream::unlist() {
 }
 
 void flow_stream::forget(const erasure& request) {
+  if (erased_) erased_ = parts_.erased->get();
   pipeline_.forget(request);
   counts_.last_problem = reported_.last_problem = "";
   if (monitor_) monitor_->forget(request.hosts);
@@ -93,8 +100,22 @@ pipeline_options flow_stream::own_options() {
   return out;
 }
 
+bool flow_stream::is_erased(const flow_record& flow) const {
+  const std::chrono::system_clock::time_point start(flow.start);
+  if (!erased_ || start > erased_->latest) return false;
+  return erased_->occur_in(
+      fmt::format("{} {} {} {} {} {} {}", flow.key.source.text(), flow.key.target.text(),
+                  flow.dns ? flow.dns->name : "", flow.server_name, flow.http_host, flow.url,
+                  flow.alert ? flow.alert->text : ""),
+      start);
+}
+
 // A producer that sends a record twice must not double the counts of a window.
 void flow_stream::add(flow_record&& flow) {
+  if (is_erased(flow)) {
+    ++counts_[stream_loss::erased];
+    return;
+  }
   const std::uint64_t fingerprint = fingerprint_of(flow);
   const auto bucket =
       std::span(recent_flows_)
@@ -174,6 +195,7 @@ error flow_stream::read_packets(byte_view bytes) {
 }
 
 std::vector<incident> flow_stream::evaluate(time_point now, bool is_last) {
+  if (erased_) erased_ = parts_.erased->get();
   if (!quiet_since_) quiet_since_ = now;
   if (is_last || now - *quiet_since_ >= quiet_time) pairing().flush();
   if (parts_.silences && parts_.silences() != silences_) {

@@ -32,6 +32,8 @@ class flow_stream {
   [[nodiscard]] std::vector<incident> evaluate(time_point now, bool is_last = false);
   /// Passes one of them on to `on_alert`.
   void alert(const incident& opened) const;
+  /// All before this position is evaluated and has alerted.
+  void reach(position_writer position) { address_->position->set(std::move(position)); }
   [[nodiscard]] const std::string& input() const noexcept { return input_; }
 
   [[nodiscard]] const std::shared_ptr<stream_address>& address() const noexcept { return address_; }
@@ -41,6 +43,7 @@ class flow_stream {
 
  private:
   [[nodiscard]] pipeline_options own_options();
+  [[nodiscard]] bool is_erased(const flow_record& flow) const;
   void add(flow_record&& flow);
   [[nodiscard]] error read_lines(std::string_view text);
   [[nodiscard]] error read_packets(byte_view bytes);
@@ -55,6 +58,7 @@ class flow_stream {
   record_order records_;
   std::optional<baseline_monitor> monitor_;
   silence_list silences_;
+  published<erased_subjects>::version erased_;  // null for NetFlow, which is never read again
   std::vector<std::uint64_t>
       recent_flows_;  // a table of fingerprints, in which a newer one replaces an older
   std::vector<incident> opened_;

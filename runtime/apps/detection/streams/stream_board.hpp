@@ -16,10 +16,11 @@ enum class stream_loss : std::uint8_t {
   late,
   no_template,
   evicted,
-  overrun
+  overrun,
+  erased
 };
-inline constexpr std::array<std::string_view, 7> stream_loss_names{
-    "unreadable", "other_event", "repeated", "late", "no_template", "evicted", "overrun"};
+inline constexpr std::array<std::string_view, 8> stream_loss_names{
+    "unreadable", "other_event", "repeated", "late", "no_template", "evicted", "overrun", "erased"};
 
 struct stream_counts {
   std::uint64_t records = 0;

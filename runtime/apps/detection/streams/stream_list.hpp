@@ -15,12 +15,17 @@ class flow_stream;
 /// As `pipeline_context::post`.
 using stream_post = std::function<void(std::function<void(error)>)>;
 
+/// Stores a position of an input. It is called on any thread, once the store has all that came before that position.
+using position_writer = std::function<error()>;
+using stream_position = published<position_writer>;
+
 /// How other threads reach a stream: by messages to its worker. It may outlive the stream.
 struct stream_address {
   std::string input;
   stream_post post;     // Empty in a simulation, where nobody can wait and nothing runs meanwhile.
   flow_stream* stream;  // Only its worker uses it. It is null after the end.
   std::shared_future<void> end;  // is ready once the stream has saved its past for the last time
+  std::shared_ptr<stream_position> position = std::make_shared<stream_position>();
 };
 using stream_addresses = std::vector<std::shared_ptr<const stream_address>>;
 

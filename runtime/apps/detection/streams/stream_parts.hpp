@@ -1,7 +1,9 @@
 #pragma once
 
 #include <troupe/log.hpp>
+#include <troupe/privacy.hpp>
 
+#include "actors/apps/detection/records/log_follower.hpp"
 #include "runtime/apps/detection/input/traffic_input.hpp"
 #include "runtime/apps/detection/streams/stream_board.hpp"
 #include "runtime/apps/detection/streams/stream_list.hpp"
@@ -20,6 +22,9 @@ inline constexpr const char* logs_input = "logs";
 [[nodiscard]] inline std::string stored_name_of(const std::string& input, const std::string& node) {
   return input == netflow_input || input == logs_input ? input + '@' + node : input;
 }
+
+inline constexpr const char* full_backlog_text =
+    "reading pauses until the store has taken the waiting findings; see learning.max_backlog";
 
 using silence_list = std::shared_ptr<const std::vector<silence>>;
 using alert_sink = std::function<void(const incident&, const std::string& input)>;
@@ -41,6 +46,15 @@ struct stream_parts {
   // They are called before a stream's first record and after its last.
   std::function<void(flow_stream&)> on_begin = {};
   std::function<void(flow_stream&)> on_end = {};
+  // With a store, `input_checkpoints` sets these.
+  std::function<error()> store_reports = {};  // all that `on_alert` got
+  std::function<bool()> must_wait = {};       // because too much of that is not stored
+  std::function<error()> read_erasures = {};  // into `erased`
+  std::shared_ptr<published<erased_subjects>> erased =
+      std::make_shared<published<erased_subjects>>();
+  // The mark of a partition is the latest time of a record before its offset.
+  std::function<result<log_position>(const std::string& input)> read_position = {};
+  std::function<error(const std::string& input, log_position)> write_position = {};
   // The two clocks, which NetFlow and topics need.
   std::function<time_point()> now = {};
   std::function<std::chrono::system_clock::time_point()> wall_time = {};

@@ -47,6 +47,7 @@ class evaluating_sink final : public pipeline_sink<Item> {
     const std::uint64_t added = pairing.positions().added;
     open_write written{std::move(done), Read(stream(), item)};
     if (written.problem) written.problem.code = errc::bad_input;
+    if constexpr (!has_pieces) written.end = item.end;
     if (pairing.positions().added == added) return unevaluated_.push_back(std::move(written));
     written.position = pairing.positions().last;
     if constexpr (has_pieces) written.bytes = item.bytes.size();
@@ -67,10 +68,15 @@ class evaluating_sink final : public pipeline_sink<Item> {
     const time_point now = now_();
     if (now < next_evaluation_ && !is_draining_) return;
     next_evaluation_ = now + pause_;
-    for (const incident& opened : stream().evaluate(now, is_draining_)) stream().alert(opened);
-    for (const open_write& each : std::exchange(unevaluated_, {})) each.confirm();
+    for (const incident& opened : stream().evaluate(now, is_draining_)) {
+      stream().alert(opened);
+      awaits_store_ = has_pieces && input_ != netflow_input && parts_.store_reports;
+    }
+    if (awaits_store_ && parts_.store_reports()) return;  // The node's health has the error.
+    awaits_store_ = false;
+    for (const open_write& each : std::exchange(unevaluated_, {})) confirm(each);
     const std::uint64_t released = stream().pairing().positions().released;
-    while (!waiting_.empty() && waiting_.front().position <= released) take_oldest().confirm();
+    while (!waiting_.empty() && waiting_.front().position <= released) confirm(take_oldest());
   }
 
   void begin_drain() override { is_draining_ = true; }
@@ -84,9 +90,13 @@ class evaluating_sink final : public pipeline_sink<Item> {
     error problem;
     std::uint64_t position = 0;  // of its last flow in the queue of the pairing
     std::size_t bytes = 0;
-
-    void confirm() const { done(problem); }
+    position_writer end = {};
   };
+
+  void confirm(const open_write& written) {
+    if (written.end) stream().reach(written.end);
+    written.done(written.problem);
+  }
 
   // A new stream reads its past, for which the start of a worker has no time.
   flow_stream& stream() { return stream_ ? *stream_ : stream_.emplace(parts_, input_, post_); }
@@ -110,6 +120,7 @@ class evaluating_sink final : public pipeline_sink<Item> {
   std::deque<open_write> waiting_;
   std::size_t waiting_bytes_ = 0;
   bool is_draining_ = false;
+  bool awaits_store_ = false;  // A source of the program may store its position at a receipt.
   std::exception_ptr failure_;
 };
 

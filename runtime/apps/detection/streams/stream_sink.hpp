@@ -17,9 +17,10 @@ inline constexpr std::size_t max_waiting_bytes = std::size_t{64} << 20U;
 struct log_round {
   std::vector<flow_record> flows = {};
   stream_counts losses = {};
+  position_writer end = {};  // empty if no position has changed, or none is stored
 };
 
-/// For all that a record of a topic may hold.
+/// For all that a record of a topic may hold. It has a piece only when the store has its findings and alerts.
 [[nodiscard]] sink_of<traffic_piece> stream_sink(const stream_parts& parts,
                                                  const std::string& input);
 /// For datagrams of NetFlow, IPFIX and sFlow alone.
