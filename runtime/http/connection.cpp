@@ -178,7 +178,8 @@ void connection::dispatch(time_point now) {
   const auto route = request_->route;
   const bool is_work = route->executor == http_executor::work;
   if (is_work && server_.phase != server_phase::serving) {
-    return respond(error_response({errc::stopping, "the node is stopping"}), now);
+    return respond(call_error_response(detail::not_run({errc::stopping, "the node is stopping"})),
+                   now);
   }
   request_->client = client_of(summary());
   held_bytes_ = reader_.request().body.size();
@@ -186,7 +187,7 @@ void connection::dispatch(time_point now) {
   if (const auto problem = server_.group->acquire(
           server_.loop, {route->executor, request_->client, held_bytes_}, limits)) {
     if (route->on_overload) route->on_overload();
-    return respond(error_response(problem), now);
+    return respond(call_error_response(detail::not_run(problem)), now);
   }
   request_->deadline = now + std::min(route->max_time, time_point::max() - now);
   request_->stop = std::stop_source();

@@ -3,6 +3,7 @@
 #include <troupe/http.hpp>
 #include <troupe/support/text.hpp>
 
+#include "runtime/http/idempotency_key.hpp"
 #include "runtime/telemetry/json_text.hpp"
 
 namespace troupe {
@@ -26,6 +27,12 @@ std::optional<std::string_view> http_request::path_parameter(std::string_view na
     if (key == name) return value;
   }
   return std::nullopt;
+}
+
+call_attributes http_request::idempotent_attributes() const {
+  call_attributes out = attributes;
+  http::add_idempotency_key(*this, out);
+  return out;
 }
 
 int http_status_of(errc code) noexcept {
@@ -86,6 +93,12 @@ http_response error_response(const error& error) {
           .body = std::move(json),
           .retry_after = error.retry_after,
           .hidden_reason = text == error.text ? "" : error.text};
+}
+
+http_response call_error_response(const error& error) {
+  http_response response = error_response(error);
+  if (!error.may_have_run) response.headers.emplace_back("Troupe-May-Have-Run", "false");
+  return response;
 }
 
 std::string_view to_string(http_access access) noexcept {

@@ -15,6 +15,7 @@
 #include <stdexcept>
 
 #include <troupe/support/protobuf_limits.hpp>
+#include "runtime/http/idempotency_key.hpp"
 #include "runtime/http/plain_json_reader.hpp"
 #include "runtime/http/plain_json_writer.hpp"
 #include "runtime/http/responses.hpp"
@@ -160,6 +161,7 @@ void call_service(const detail::protobuf_service& target, duration max_time,
   // The service responds by its deadline. The server steps in only if the node is stuck.
   respond.expire_at(deadline + std::chrono::milliseconds(500));
   const auto attributes = std::make_shared<call_attributes>(request.attributes);
+  http::add_idempotency_key(request, *attributes, target.attributes);
   attributes->receipt = std::make_shared<call_receipt>();
   const auto labelled = [receipt = attributes->receipt](http_response response) {
     if (!receipt->version.empty())
@@ -174,7 +176,7 @@ void call_service(const detail::protobuf_service& target, duration max_time,
                 .attributes = detail::merged(target.attributes, attributes)},
                [respond, is_json, labelled,
                 view = target.view_response](const detail::any_result& response) {
-                 if (!response) return respond(labelled(error_response(response.error())));
+                 if (!response) return respond(labelled(call_error_response(response.error())));
                  if (auto encoded = encode_if_small(view(*response), is_json))
                    return respond(labelled(*std::move(encoded)));
                  respond.resume([=] { respond(labelled(encode(view(*response), is_json))); });

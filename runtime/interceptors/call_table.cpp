@@ -119,6 +119,7 @@ void call_table::apply(call_record& record, const chain::link& link, interceptio
   if (decision.kind == action::reject && decision.reason) {
     link.rejected.Increment();
     response.failure_ = std::move(decision.reason);
+    response.failure_.may_have_run = true;  // It may be the error of another call.
   } else if (decision.kind == action::reject) {
     response.failure_ = report(link, "rejected the call without an error code", record.call.ids_);
   } else if (decision.kind == action::delay) {
@@ -172,6 +173,7 @@ call_table::step call_table::end_early(call_record& record, const chain::link& l
 
 call_table::step call_table::hold(call_record& record, duration time, time_point now) {
   const std::uint32_t position = record.entered - 1;
+  record.may_be_forwarded |= chain_->links[position].may_forward;
   if (held_.size() >= held_limit_) {
     return end(record,
                {errc::overloaded, "as many calls wait at interceptors as may",
@@ -235,6 +237,7 @@ bool call_table::finish(std::uint32_t index, error failure, detail::any_value va
 void call_table::close(std::uint32_t index) {
   call_record& record = calls_[index];
   record.reached = phase::free;
+  record.may_be_forwarded = false;
   record.visits.clear();
   record.call.request_ = nullptr;
   record.call.attributes_ = nullptr;

@@ -95,6 +95,10 @@ class call_table {
   [[nodiscard]] detail::any_value take_value(std::uint32_t index) {
     return std::move(calls_[index].response.value_);
   }
+  /// Whether an interceptor that `may_forward` has held the call.
+  [[nodiscard]] bool may_be_forwarded(std::uint32_t index) const {
+    return calls_[index].may_be_forwarded;
+  }
   void close(std::uint32_t index);
 
   /// Continues or ends the held calls whose time has come, and ticks their interceptors.
@@ -111,6 +115,7 @@ class call_table {
     intercepted_call call;
     call_response response;
     phase reached = phase::free;
+    bool may_be_forwarded = false;
     std::uint32_t entered = 0;  // the interceptors whose `after` is due; the last may hold the call
     time_point due;             // the end of its wait
     std::vector<visit> visits;

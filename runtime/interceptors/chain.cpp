@@ -26,6 +26,12 @@ chain::link make_link(const interceptor_context& context, const std::string& nam
           .threw = counter("threw")};
 }
 
+bool is_position_of_policy(int position) {
+  return position == interceptor_position::rate_limit || position == interceptor_position::cache ||
+         position == interceptor_position::admission ||
+         position == interceptor_position::bulkhead || position == interceptor_position::breaker;
+}
+
 }  // namespace
 
 std::string current_exception_text() {
@@ -58,6 +64,7 @@ chain make_chain(interceptor_context context, std::vector<interceptor_definition
       throw problem("is there twice: give one of them another name");
     }
     out.links.push_back(make_link(out.context, definition.name, std::move(code)));
+    out.links.back().may_forward = !is_position_of_policy(definition.position);
   }
   return out;
 }

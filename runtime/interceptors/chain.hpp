@@ -18,6 +18,7 @@ struct chain {
     prometheus::Counter& responded;
     prometheus::Counter& delayed;
     prometheus::Counter& threw;
+    bool may_forward = true;  // While it holds a call, it may have the request handled elsewhere.
   };
 
   interceptor_context context;

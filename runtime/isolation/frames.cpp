@@ -154,6 +154,14 @@ void field(Io& io, Context& value) {
   io.text(value.trace_state);
 }
 
+// It ends a body, so that a worker which copies the context into its calls does not pass it on.
+template <class Io, holds<wire_context> Context>
+void identity_field(Io& io, Context& value) {
+  if (Io::reads ? !io.has_more() : value.idempotency_key.empty()) return;
+  io.text(value.idempotency_key);
+  flag_field(io, value.accepts_changed_request);
+}
+
 template <class Io, class List, class Item>
 void list_field(Io& io, List& list, const Item& item) {
   auto count = static_cast<std::uint32_t>(std::min<std::size_t>(list.size(), max_list_items));
@@ -205,6 +213,7 @@ void layout(auto& io, holds<request_message> auto& message) {
   enum_field(io, message.fault, process_fault::leak);
   io.text(message.payload);
   flag_field(io, message.is_cancellable);
+  identity_field(io, message.context);
 }
 
 void layout(auto& io, holds<batch_message> auto& message) { io.number(message.count); }
@@ -217,6 +226,7 @@ void layout(auto& io, holds<error_message> auto& message) {
   if (io.reads && message.code == errc::none) reject_frame("an error has no code");
   io.text(message.text);
   field(io, message.retry_after);
+  if (io.has_more()) flag_field(io, message.may_have_run);
 }
 
 void layout(auto& io, holds<log_message> auto& message) {
@@ -252,6 +262,7 @@ void layout(auto& io, holds<call_message> auto& message) {
   field(io, message.context);
   io.text(message.payload);
   if (io.has_more()) io.text(message.version);
+  identity_field(io, message.context);
 }
 
 }  // namespace
@@ -347,16 +358,18 @@ wire_context context_of(time_point deadline, request_id id, const trace_id& trac
           .id = id,
           .trace = trace,
           .priority = attributes.priority,
+          .accepts_changed_request = attributes.accepts_changed_request,
           .caller = attributes.caller,
           .routing_key = attributes.routing_key,
-          .trace_state = attributes.trace_state};
+          .trace_state = attributes.trace_state,
+          .idempotency_key = attributes.idempotency_key};
 }
 
 detail::shared_attributes attributes_of(const wire_context& context, std::stop_token cancel,
                                         std::string_view version) {
   if (context.priority == call_priority::normal && context.caller.empty() &&
       context.routing_key.empty() && context.trace_state.empty() && version.empty() &&
-      !cancel.stop_possible())
+      context.idempotency_key.empty() && !cancel.stop_possible())
     return nullptr;
   return std::make_shared<const call_attributes>(
       call_attributes{.caller = std::string(context.caller),
@@ -364,7 +377,9 @@ detail::shared_attributes attributes_of(const wire_context& context, std::stop_t
                       .priority = context.priority,
                       .cancel = std::move(cancel),
                       .version = std::string(version),
-                      .trace_state = std::string(context.trace_state)});
+                      .trace_state = std::string(context.trace_state),
+                      .idempotency_key = std::string(context.idempotency_key),
+                      .accepts_changed_request = context.accepts_changed_request});
 }
 
 }  // namespace troupe::isolation

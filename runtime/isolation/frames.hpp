@@ -86,9 +86,11 @@ struct wire_context {
   request_id id = {};
   trace_id trace = {};
   call_priority priority = call_priority::normal;
+  bool accepts_changed_request = false;
   std::string_view caller = {};
   std::string_view routing_key = {};
   std::string_view trace_state = {};
+  std::string_view idempotency_key = {};
 };
 
 struct request_message {

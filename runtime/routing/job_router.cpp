@@ -45,7 +45,7 @@ job_router::job_router(caf::actor_system& system, job_transport& transport, rout
 job_router::~job_router() {
   const auto now = read_clock();
   const auto gone = caf::make_error(caf::sec::request_receiver_down);
-  for (const auto& held : calls_.stop(now)) deliver_error(held.index, gone);
+  for (const auto& held : calls_.stop(now)) deliver_error(held.index, gone, false);
   for (const auto job : table_.stop())
     fail(call_of_[job.index], {errc::stopping, "the router has ended"}, gone, true, now);
   publish_metrics();
@@ -85,7 +85,7 @@ void job_router::answered(const dispatch& sent, detail::any_value&& value, time_
     const auto call = call_of_[sent.job.index];
     transport_.describe(call, calls_);
     const bool is_replaced = calls_.finish(call, {}, std::move(value), true, now);
-    is_replaced ? deliver_intercepted(call) : deliver_value(call, false);
+    is_replaced ? deliver_intercepted(call, true) : deliver_value(call, false);
     if (table_.waiting() == 0) return;  // The delivery has published the metrics.
   }
   continue_sending(now);
@@ -202,7 +202,7 @@ void job_router::tick() {
 }
 
 void job_router::stop() {
-  for (const auto& held : calls_.stop(read_clock())) deliver_intercepted(held.index);
+  for (const auto& held : calls_.stop(read_clock())) deliver_intercepted(held.index, false);
   reject_all(table_.stop(), errc::stopping, "the router was asked to stop");
 }
 
@@ -224,14 +224,14 @@ void job_router::cancel(detail::held_call_key key, time_point now) {
   const error reason{errc::cancelled, "the call was cancelled"};
   const auto step = calls_.cancel(key, reason, now);
   if (!step) return;
-  if (step->reached == call_table::phase::ended) return deliver_intercepted(step->index);
+  if (step->reached == call_table::phase::ended) return deliver_intercepted(step->index, false);
   const job_key job = open_jobs_[step->index].admitted;
   table_.cancel(job, now);
   reject(job, reason.code, reason.text);
 }
 
 void job_router::execute(call_table::step step, time_point now) {
-  if (step.reached == call_table::phase::ended) return deliver_intercepted(step.index);
+  if (step.reached == call_table::phase::ended) return deliver_intercepted(step.index, false);
   if (step.reached != call_table::phase::passed) return;
   const auto [verdict, key] = table_.admit(open_jobs_[step.index].spec, now);
   if (verdict != routing_table::admission::accepted) {
@@ -316,14 +316,16 @@ void job_router::deliver_value(std::uint32_t call, bool is_intercepted) {
   transport_.respond(call, std::move(value), is_intercepted);
 }
 
-void job_router::deliver_error(std::uint32_t call, const caf::error& reason) {
+// The error itself cannot say whether the call may have run, because it may be that of a nested call.
+void job_router::deliver_error(std::uint32_t call, const caf::error& reason, bool was_sent) {
+  const bool may_have_run = was_sent || calls_.may_be_forwarded(call);
   close(call);
-  transport_.fail(call, reason);
+  transport_.fail(call, reason, may_have_run);
 }
 
-void job_router::deliver_intercepted(std::uint32_t call) {
+void job_router::deliver_intercepted(std::uint32_t call, bool was_sent) {
   const error& failure = calls_.response(call).failure();
-  failure ? deliver_error(call, make_error(failure)) : deliver_value(call, true);
+  failure ? deliver_error(call, make_error(failure), was_sent) : deliver_value(call, true);
 }
 
 // Interceptors see `failure`. The caller gets `original` unless they replace it.
@@ -331,7 +333,8 @@ void job_router::fail(std::uint32_t call, error failure, const caf::error& origi
                       bool was_accepted, time_point now) {
   transport_.describe(call, calls_);
   const bool is_replaced = calls_.finish(call, std::move(failure), nullptr, was_accepted, now);
-  is_replaced ? deliver_intercepted(call) : deliver_error(call, original);
+  const bool was_sent = was_accepted && table_.was_sent(open_jobs_[call].admitted);
+  is_replaced ? deliver_intercepted(call, was_sent) : deliver_error(call, original, was_sent);
 }
 
 void job_router::reject(job_key job, errc code, const std::string& reason) {

@@ -19,7 +19,7 @@ class job_transport : public interface {
   virtual void send(std::uint32_t call, const dispatch& sent, time_point now) = 0;
   /// Exactly one of these two ends each call. `is_intercepted` means that the value is no worker's.
   virtual void respond(std::uint32_t call, detail::any_value value, bool is_intercepted) = 0;
-  virtual void fail(std::uint32_t call, const caf::error& reason) = 0;
+  virtual void fail(std::uint32_t call, const caf::error& reason, bool may_have_run) = 0;
   /// Is called before the interceptors see the end of a call. See `job_router::start` and `call_table::describe`.
   virtual void describe(std::uint32_t /*call*/, interceptors::call_table& /*table*/) {}
   /// Must lead to a call of `tick`.
@@ -138,8 +138,8 @@ class job_router {
   void publish_metrics() const;
   void close(std::uint32_t call);
   void deliver_value(std::uint32_t call, bool is_intercepted);
-  void deliver_error(std::uint32_t call, const caf::error& reason);
-  void deliver_intercepted(std::uint32_t call);
+  void deliver_error(std::uint32_t call, const caf::error& reason, bool was_sent);
+  void deliver_intercepted(std::uint32_t call, bool was_sent);
   void fail(std::uint32_t call, error failure, const caf::error& original, bool was_accepted,
             time_point now);
   void reject(job_key job, errc code, const std::string& reason);

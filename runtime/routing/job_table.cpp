@@ -41,6 +41,7 @@ void job_table::drop_attempt(job_record& job, const attempt& ended) {
     throw std::logic_error("an attempt ended that its job does not have");
   if (ended == job.primary) job.primary = job.hedge;
   job.hedge = {};
+  job.has_ended_attempt = true;
   if (job.is_waiting()) ++waiting_;
 }
 

@@ -29,6 +29,7 @@ struct job_record {
   time_point start_time = {};        // of the latest attempt that is no hedge
   time_point arrival = {};
   job_end end = job_end::other;
+  bool has_ended_attempt = false;  // one that its worker may have begun
 
   [[nodiscard]] bool is_waiting() const noexcept { return !primary; }
 };
@@ -49,6 +50,10 @@ class job_table {
   }
   /// For a job that was removed since the last `add`.
   [[nodiscard]] job_end end_of(job_key key) const noexcept { return jobs_[key.index].end; }
+  /// Likewise: whether a worker has had it.
+  [[nodiscard]] bool was_sent(job_key key) const noexcept {
+    return jobs_[key.index].has_ended_attempt || !jobs_[key.index].is_waiting();
+  }
   /// Throws `std::logic_error` if the job has already ended.
   void remove(job_key key);
 

@@ -79,7 +79,7 @@ class table_router final : public detail::router_core, private job_transport {
         is_intercepted ? sender_.answer_of(jobs_[call].job, std::move(value)) : std::move(answer_);
     take_promise(call).deliver(std::move(answer));
   }
-  void fail(std::uint32_t call, const caf::error& reason) override {
+  void fail(std::uint32_t call, const caf::error& reason, bool /*may_have_run*/) override {
     take_promise(call).deliver(reason);
   }
   void wake_after(duration delay) override { sender_.wake_after(delay); }

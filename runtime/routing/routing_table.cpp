@@ -139,7 +139,9 @@ std::vector<job_key> routing_table::recall(const attempt& last_kept) {
     job_record& job = *jobs_.find(key);
     const attempt sent = job.primary;
     workers_.release(sent);
+    const bool had_ended_attempt = job.has_ended_attempt;
     jobs_.drop_attempt(job, sent);
+    job.has_ended_attempt = had_ended_attempt;
     --job.attempts;
     queue_.add(job.lane, key);
   }

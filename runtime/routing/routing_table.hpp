@@ -106,6 +106,7 @@ class routing_table {
   }
   /// Why a job has ended. It is known until the next job is admitted.
   [[nodiscard]] job_end end_of(job_key job) const { return jobs_.end_of(job); }
+  [[nodiscard]] bool was_sent(job_key job) const { return jobs_.was_sent(job); }
   [[nodiscard]] duration queue_time() const {
     return shedder_.queue_time(waiting(), open() - waiting());
   }

@@ -28,7 +28,7 @@ ended_attempt<caf::error> dropped(const assigned_attempt& attempt) {
 }
 
 [[gnu::noinline]] void lose(service_call& call) {
-  call.respond(to_error(caf::sec::request_receiver_down));
+  call.respond(not_run(to_error(caf::sec::request_receiver_down)));
 }
 
 bool is_recalled(const worker_queue& queue, std::uint64_t sequence) {

@@ -262,8 +262,10 @@ void dispatcher::transport::respond(std::uint32_t call, any_value value, bool /*
   ended->respond(std::move(value));
 }
 
-void dispatcher::transport::fail(std::uint32_t call, const caf::error& reason) {
-  std::exchange(calls_[call], {})->respond(to_error(reason));
+void dispatcher::transport::fail(std::uint32_t call, const caf::error& reason, bool may_have_run) {
+  error failure = to_error(reason);
+  failure.may_have_run = may_have_run;
+  std::exchange(calls_[call], {})->respond(std::move(failure));
 }
 
 void dispatcher::transport::wake_after(duration delay) {

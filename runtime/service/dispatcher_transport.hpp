@@ -48,7 +48,7 @@ class dispatcher::transport final : private routing::job_transport,
 
   void send(std::uint32_t call, const routing::dispatch& sent, time_point now) override;
   void respond(std::uint32_t call, any_value value, bool is_intercepted) override;
-  void fail(std::uint32_t call, const caf::error& reason) override;
+  void fail(std::uint32_t call, const caf::error& reason, bool may_have_run) override;
   void describe(std::uint32_t call, interceptors::call_table& table) override;
   void wake_after(duration delay) override;
   [[nodiscard]] bool is_busy(routing::worker_index index, time_point now) override;

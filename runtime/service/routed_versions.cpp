@@ -42,8 +42,12 @@ routed_versions::routed_versions(std::shared_ptr<const service_identity> service
 result<version_route> routed_versions::route_of(const outgoing_request& request) const try {
   const call_attributes& attributes = or_defaults(request.attributes);
   const std::string* const key = service_->is_keyed ? key_of(request.content) : nullptr;
-  result<version_route> route = router_->route(
-      {request, attributes, key != nullptr ? *key : attributes.routing_key, host_->now()});
+  result<version_route> route =
+      router_->route({.request = request,
+                      .attributes = attributes,
+                      .routing_key = key != nullptr ? *key : attributes.routing_key,
+                      .now = host_->now(),
+                      .is_item = request.is_item || attributes.accepts_changed_request});
   if (route &&
       (!route->version || reachable_version::parts_of(*route->version).service != service_))
     route = error{errc::bad_config,
@@ -58,17 +62,32 @@ error routed_versions::send(outgoing_request& request, std::function<void(any_re
   host_->assign_ids(request.id, request.trace);
   result<version_route> route = route_of(request);
   if (!route) return route.error();
-  // The response may come, and free the route, before the sending has returned.
-  const std::shared_ptr<const service_version> version = route->version;
-  routed_service_client* const local = reachable_version::parts_of(*version).local.client.get();
-  if (const auto& receipt = or_defaults(request.attributes).receipt)
-    *receipt = {version->name(), request.id};
-  request.attributes = passed_on(request.attributes);
-  if (local != nullptr) {
-    ++open_requests_;
+  const shared_attributes own = route->standby ? request.attributes : nullptr;
+  address(request, *route->version);
+  if (const auto& local = reachable_version::parts_of(*route->version).local.client)
     local->cover_by_fallback(request, done);
+  if (route->standby) {
+    outgoing_request copy = request;
+    copy.attributes = own;
+    cover_by_standby(*route, std::move(copy), done);
   }
-  done = [self = shared_from_this(), chosen = *std::move(route),
+  dispatch(*std::move(route), request, done, is_nested);
+  return {};
+}
+
+void routed_versions::address(outgoing_request& request, const service_version& version) {
+  if (!request.attributes) return;
+  if (const auto& receipt = request.attributes->receipt) *receipt = {version.name(), request.id};
+  request.attributes = passed_on(request.attributes);
+}
+
+void routed_versions::dispatch(version_route&& route, outgoing_request& request,
+                               std::function<void(any_result)>& done, bool is_nested) {
+  // The response may come, and free the route, before the sending has returned.
+  const std::shared_ptr<const service_version> version = route.version;
+  routed_service_client* const local = reachable_version::parts_of(*version).local.client.get();
+  if (local != nullptr) ++open_requests_;
+  done = [self = shared_from_this(), chosen = std::move(route),
           cancel = or_defaults(request.attributes).cancel, caller = std::move(done)](
              any_result response) { self->finish(chosen, cancel, caller, std::move(response)); };
   error problem;
@@ -79,8 +98,40 @@ error routed_versions::send(outgoing_request& request, std::function<void(any_re
   } else {
     problem = permit.error();
   }
-  if (problem) deliver_response(std::move(done), std::move(problem), log_);
-  return {};
+  if (problem) deliver_response(std::move(done), not_run(std::move(problem)), log_);
+}
+
+void routed_versions::cover_by_standby(const version_route& route, outgoing_request request,
+                                       std::function<void(any_result)>& done) {
+  if (!done) return;
+  done = [self = shared_from_this(), request = std::move(request), standby = route.standby,
+          caller = std::move(done),
+          is_local = reachable_version::parts_of(*route.version).local.client !=
+                     nullptr](any_result response) {
+    if (response || response.error().code == errc::deadline_exceeded ||
+        self->is_imposed(response.error(), is_local, or_defaults(request.attributes).cancel))
+      return caller(std::move(response));
+    self->repeat(request, standby->name(), response.error(), caller);
+  };
+}
+
+void routed_versions::repeat(outgoing_request request, const std::string& version,
+                             const error& failure, const std::function<void(any_result)>& caller) {
+  request.attributes =
+      merged(std::make_shared<const call_attributes>(call_attributes{.version = version}),
+             request.attributes);
+  request.sent = {};  // The standby is not to blame for the time so far.
+  result<version_route> route = route_of(request);
+  if (!route) return caller(failure);
+  address(request, *route->version);
+  std::function<void(any_result)> done = [caller,
+                                          has_run = failure.may_have_run](any_result response) {
+    if (response || !has_run) return caller(std::move(response));
+    error problem = std::move(response).error();
+    problem.may_have_run = true;
+    caller(std::move(problem));
+  };
+  dispatch(*std::move(route), request, done, true);
 }
 
 // A worker can give these three codes too.
@@ -105,6 +156,7 @@ void routed_versions::finish(const version_route& route, const std::stop_token& 
     if (caller) caller(std::move(response));
     return;
   }
+  if (!response) response.error().may_have_run = true;  // A shadow may get the request.
   if (caller) caller(response);
   route.after_caller(response);
 }

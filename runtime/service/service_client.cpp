@@ -48,7 +48,7 @@ class missing_client final : public service_client {
     done(call(std::move(request)));
   }
   [[nodiscard]] any_result call(outgoing_request /*request*/) override {
-    return error{errc::unavailable, "this handle has no service: assign it what `add` returns"};
+    return not_run({errc::unavailable, "this handle has no service: assign it what `add` returns"});
   }
   void count_rejection() override {}
 };
@@ -114,6 +114,7 @@ const std::string* key_of(const any_value& request) {
 void hosted_client::send(outgoing_request request, std::function<void(any_result)> done) {
   const bool is_outermost = !std::exchange(is_sending, true);
   if (auto problem = try_send(request, done)) {
+    problem.may_have_run = false;
     deliver_response(std::move(done), std::move(problem), log_);
   }
   if (!is_outermost) return;
@@ -164,6 +165,7 @@ std::uint64_t routed_service_client::open_requests() const {
   deps_.host->assign_ids(request.id, request.trace);
   cover_by_fallback(request, done);
   if (auto problem = send_to_router(request, done, is_nested)) {
+    problem.may_have_run = false;
     deliver_response(std::move(done), std::move(problem), deps_.log);
   }
   return {};
@@ -332,7 +334,7 @@ class routed_service_client::open_call final : public service_call {
 
 // The response is only stored, so it may arrive at any moment, also while this thread delivers others.
 any_result hosted_client::call(outgoing_request request) {
-  if (auto problem = host_->check_blocking()) return problem;
+  if (auto problem = host_->check_blocking()) return not_run(std::move(problem));
   const auto deadline = request.deadline;
   const auto response = std::make_shared<awaited_value<any_result>>();
   std::function<void(any_result)> done = [response](any_result value) {
@@ -342,7 +344,7 @@ any_result hosted_client::call(outgoing_request request) {
   auto problem = try_send(request, done);
   auto value = problem ? std::nullopt : wait_for(*host_, *response, deadline + router_grace);
   is_sending = was_sending;
-  if (problem) return problem;
+  if (problem) return not_run(std::move(problem));
   if (value) return *std::move(value);
   return error{errc::deadline_exceeded, "no response before the deadline: the node is stuck"};
 }

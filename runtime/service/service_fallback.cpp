@@ -73,6 +73,7 @@ void fallback_path::fall_back(outgoing_request request, error failure, callback 
     if (response) return done(std::move(response));
     // Under another code, the text of an exception would reach outside callers.
     const error& second = response.error();
+    failure.may_have_run |= second.may_have_run;
     const bool has_thrown = second.code == errc::crashed || second.code == errc::poisoned;
     failure.text.append("; its fallback failed, too: ")
         .append(has_thrown ? to_string(second.code) : second.text);

@@ -4,6 +4,9 @@
 
 #include <nlohmann/json.hpp>
 
+#include "runtime/drivers/cluster/listing_route.hpp"
+#include "runtime/drivers/cluster/quarantine_routes.hpp"
+
 namespace troupe::cluster {
 namespace {
 
@@ -159,6 +162,7 @@ std::vector<http_route> cluster_routes(const std::shared_ptr<cluster_hub>& hub, 
                       .access = http_access::operator_,
                       .executor = http_executor::status,
                       .handler = std::bind_front(list_keys, hub)});
+    routes.push_back(listing_route(hub));
     routes.push_back({.method = "POST",
                       .path = "/v1/cluster/keys/reset",
                       .name = "cluster_order",
@@ -170,6 +174,7 @@ std::vector<http_route> cluster_routes(const std::shared_ptr<cluster_hub>& hub, 
         {.name = "service", .description = "The name of the service.", .required = true},
         {.name = "key", .description = "The key.", .required = true}};
   }
+  if (has_keys) add_quarantine_routes(routes, hub);
   if (!hub->settings.enabled()) return routes;
   const auto add = [&](const std::string& order, http_access access, const char* description) {
     routes.push_back({.method = "POST",

@@ -13,6 +13,7 @@
 
 #include "runtime/grpc/server/grpc_channel.hpp"
 #include "runtime/grpc/server/nghttp2_server.hpp"
+#include "runtime/http/idempotency_key.hpp"
 #include "runtime/http/routing_key_client.hpp"
 
 namespace troupe {
@@ -93,10 +94,13 @@ class channel_call final : public grpc_call, public std::enable_shared_from_this
     end(std::move(status), headers_of(trailers), std::nullopt);
   }
   void reply(std::string_view message) override { end({}, {}, pack(message)); }
-  void fail(const error& reason) override {
+  void fail(const error& reason) override { fail_with(reason, true); }
+  /// `may_have_run` is about the whole method, of which the call that has failed may be only a part.
+  void fail_with(const error& reason, bool may_have_run) {
     if (!reason) return finish({}, {});
     http_response response = error_response(reason);
     http_fields trailers;
+    if (!may_have_run) trailers.emplace_back("troupe-may-have-run", "false");
     if (const auto pause = std::chrono::ceil<std::chrono::milliseconds>(reason.retry_after).count();
         pause > 0)
       trailers.emplace_back("grpc-retry-pushback-ms", std::to_string(pause));
@@ -172,6 +176,7 @@ void call_service_by_grpc(const detail::protobuf_service& target, const grpc_cal
   const std::unique_ptr<google::protobuf::Message> message(target.request_prototype->New());
   if (const auto problem = parse_message(request.body, *message)) return call->fail(problem);
   const auto attributes = std::make_shared<call_attributes>(request.attributes);
+  http::add_idempotency_key(request, *attributes, target.attributes);
   attributes->receipt = std::make_shared<call_receipt>();
   target.client->send({.content = target.take_request(*message),
                        .deadline = call->deadline(),
@@ -182,8 +187,9 @@ void call_service_by_grpc(const detail::protobuf_service& target, const grpc_cal
                        view = target.view_response](const detail::any_result& response) {
                         if (!receipt->version.empty())
                           dynamic_cast<channel_call&>(*call).label_response(receipt->version);
-                        if (!response) return call->fail(response.error());
-                        reply_with(call, *response, view(*response));
+                        if (response) return reply_with(call, *response, view(*response));
+                        dynamic_cast<channel_call&>(*call).fail_with(response.error(),
+                                                                     response.error().may_have_run);
                       });
 }
 

@@ -328,7 +328,7 @@ void grpc_stream::end(const grpc_status& status, http_fields trailers) {
 void grpc_stream::abort(const grpc_status& status) {
   if (ended_) return;
   stop_.request_stop();  // first, or a call that only its callbacks own would count as dropped
-  end(status);
+  end(status, channel_ ? http_fields{} : http_fields{{"troupe-may-have-run", "false"}});
 }
 
 void grpc_stream::closed() {

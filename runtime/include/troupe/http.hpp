@@ -70,6 +70,10 @@ struct http_request {
   [[nodiscard]] std::optional<std::string_view> header(std::string_view name) const;
   [[nodiscard]] std::optional<std::string_view> parameter(std::string_view name) const;
   [[nodiscard]] std::optional<std::string_view> path_parameter(std::string_view name) const;
+
+  /// Returns `attributes` with the `idempotency_key` from the header Idempotency-Key, if there is one.
+  /// Use them for at most one call to each key, because a second call would count as a retry of the first.
+  [[nodiscard]] call_attributes idempotent_attributes() const;
 };
 
 struct http_response {
@@ -87,6 +91,10 @@ struct http_response {
 /// Returns the response to a request that failed: `{"error":{"code":"bad_input","what":"..."}}`.
 /// The text of `crashed` and `poisoned` may be an exception's, so it becomes the `hidden_reason`.
 [[nodiscard]] http_response error_response(const error& error);
+
+/// The same for a request whose only effect is the call that has failed. Unless the error `may_have_run`, it adds
+/// the header `Troupe-May-Have-Run: false`.
+[[nodiscard]] http_response call_error_response(const error& error);
 
 namespace detail {
 

@@ -23,7 +23,7 @@ grpc_status check_model(const model_front& front, const served_model* model,
 
 /// Calls `respond` on a thread of the method.
 void call_model(model_front& front, const served_model& model, proto::ModelInferRequest message,
-                time_point received, const grpc_call_ptr& call,
+                time_point received, const grpc_call_ptr& call, call_attributes attributes,
                 const std::function<void(result<proto::ModelInferResponse>)>& respond) {
   const std::string version = message.model_version();
   result<inference_request> content = read_request(std::move(message));
@@ -35,7 +35,7 @@ void call_model(model_front& front, const served_model& model, proto::ModelInfer
       respond(message_of(*std::move(response), form));
     });
   };
-  front.infer(model, version, *std::move(content), call->request(),
+  front.infer(model, version, *std::move(content), call->request(), std::move(attributes),
               std::min(call->deadline(), received + model.deadline), done);
 }
 
@@ -45,6 +45,7 @@ void infer_by_grpc(model_front& front, proto::ModelInferRequest& message,
   const grpc_status access = check_model(front, model, call->request());
   if (access.code != grpc_code::ok) return call->finish(access);
   call_model(front, *model, std::move(message), call->request().received, call,
+             call->request().idempotent_attributes(),
              [call](const result<proto::ModelInferResponse>& response) {
                response ? call->reply(response->SerializeAsString()) : call->fail(response.error());
              });
@@ -67,7 +68,7 @@ void infer_in_stream(model_front& front, proto::ModelInferRequest message,
   const served_model* model = front.served().find(message.model_name());
   const grpc_status access = check_model(front, model, call->request());
   if (access.code != grpc_code::ok) return send({}, access.message);
-  call_model(front, *model, std::move(message), front.now(), call,
+  call_model(front, *model, std::move(message), front.now(), call, call->request().attributes,
              [&front, call, send](result<proto::ModelInferResponse> response) {
                if (response) return send(*std::move(response), "");
                // An empty text would stand for success.

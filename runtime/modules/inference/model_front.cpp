@@ -152,9 +152,9 @@ std::string model_front::version_for(const served_model& model, std::string_view
 }
 
 void model_front::infer(const served_model& model, std::string_view version,
-                        inference_request content, const http_request& request, time_point deadline,
-                        completion done) {
-  const auto attributes = std::make_shared<call_attributes>(request.attributes);
+                        inference_request content, const http_request& request,
+                        call_attributes passed, time_point deadline, completion done) {
+  const auto attributes = std::make_shared<call_attributes>(std::move(passed));
   attributes->receipt = std::make_shared<call_receipt>();
   if (!version.empty()) attributes->version = version_for(model, version);
   const auto complete = [name = model.name, receipt = attributes->receipt,

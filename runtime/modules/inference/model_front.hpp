@@ -48,7 +48,8 @@ class model_front {
   [[nodiscard]] static proto::ServerMetadataResponse describe_server();
   /// It does not wait for the model.
   void infer(const served_model& model, std::string_view version, inference_request content,
-             const http_request& request, time_point deadline, completion done);
+             const http_request& request, call_attributes passed, time_point deadline,
+             completion done);
 
  private:
   struct known_number {

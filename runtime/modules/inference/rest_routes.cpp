@@ -20,7 +20,7 @@ http_response with_json(const document& body, int status = 200) {
 
 // The protocol has a text where the node has an object.
 http_response failure(const error& reason) {
-  http_response out = error_response(reason);
+  http_response out = call_error_response(reason);
   out.body = with_json({{"error", document::parse(out.body).at("error").at("what")}}).body;
   return out;
 }
@@ -64,7 +64,8 @@ void infer_by_http(model_front& front, const served_model& model, const http_req
                      reservation = inflated->reservation](const auto& complete) {
     respond.resume([=] { respond(encoded(complete(), form)); });
   };
-  front.infer(model, part_of(request, "version"), *std::move(content), request, deadline, done);
+  front.infer(model, part_of(request, "version"), *std::move(content), request,
+              request.idempotent_attributes(), deadline, done);
 }
 
 // Protobuf's own JSON would have the sizes as strings.

@@ -35,7 +35,7 @@ http_response response_of(const detail::any_result& outcome, bool as_message,
   const auto* value = outcome ? static_cast<const payload*>(outcome->get()) : nullptr;
   http_response out;
   if (value == nullptr) {
-    out = error_response(outcome.error());
+    out = call_error_response(outcome.error());
   } else if (as_message || !value->tensors.empty()) {
     out = {.content_type = message_type, .body = value->SerializeAsString()};
   } else if (value->kind == payload::form::bytes) {
@@ -73,7 +73,7 @@ void call_model(const served_model& model, http_request request, const http_resp
   const time_point deadline = request.received + *time;
   // The service responds by its deadline. The server steps in only if the node is stuck.
   respond.expire_at(deadline + std::chrono::milliseconds(500));
-  const auto attributes = std::make_shared<call_attributes>(std::move(request.attributes));
+  const auto attributes = std::make_shared<call_attributes>(request.idempotent_attributes());
   attributes->receipt = std::make_shared<call_receipt>();
   model.calls.client()->send(
       {.content = detail::to_any(*std::move(content)),

@@ -8,7 +8,7 @@ import time
 from typing import Any, Sequence
 
 from . import payload
-from .channel import CALL, CANCEL, ERROR, U64, Channel, frame, read_sized, sized, text
+from .channel import CALL, CANCEL, ERROR, U32, U64, Channel, frame, read_sized, sized, text
 from .errors import Error
 from .spans import RANDOM, SAMPLED, Span, Trace
 
@@ -62,6 +62,15 @@ class Context:
         self.routing_key = routing_key.decode(errors="surrogateescape")
 
     @property
+    def idempotency_key(self) -> str:
+        """The identity that the caller has given the request, or an empty text. Calls do not inherit it."""
+        body = self._body
+        if len(self._requests) > 1 or len(body) == self._end:
+            return ""
+        offset = self._end + 6 + U32.unpack_from(body, self._end + 1)[0]  # after the fault, the payload and a flag
+        return read_sized(body, offset)[0].decode(errors="surrogateescape") if offset < len(body) else ""
+
+    @property
     def members(self) -> list[Context]:
         """One context for each request of a batch, in their order."""
         return [Context(self._channel, [request]) for request in self._requests]
@@ -94,14 +103,18 @@ class Context:
             headers["tracestate"] = self._trace_state.decode(errors="replace")
         return headers
 
-    def call(self, service: str, request: Any, *, timeout: float | None = None, response_type: Any = None) -> Any:
+    def call(self, service: str, request: Any, *, timeout: float | None = None, response_type: Any = None,
+             idempotency_key: str = "") -> Any:
         """Calls a service of the node, and returns its response or raises Error. See `start_call`."""
-        return self.start_call(service, request, timeout=timeout, response_type=response_type).result()
+        return self.start_call(service, request, timeout=timeout, response_type=response_type,
+                               idempotency_key=idempotency_key).result()
 
-    def start_call(self, service: str, request: Any, *, timeout: float | None = None, response_type: Any = None) -> Call:
+    def start_call(self, service: str, request: Any, *, timeout: float | None = None, response_type: Any = None,
+                   idempotency_key: str = "") -> Call:
         """Begins a call, so that several can run at once. `timeout` shortens the deadline, in seconds.
 
         For a service with Protobuf messages of its own, `request` is a message and `response_type` the class of one.
+        The handler of that service can read `idempotency_key`.
         """
         channel = self._channel
         _require_handler_thread(channel)
@@ -115,10 +128,13 @@ class Context:
         deadline_ns = self._deadline_ns
         if timeout is not None and timeout < self.remaining():
             deadline_ns = time.monotonic_ns() + int(max(timeout, 0) * 1e9)
+        identity = b""
+        if idempotency_key:  # It follows an empty version.
+            identity = text("") + sized(idempotency_key.encode(errors="surrogateescape")) + b"\0"
         call = Call(self, response_type)
         channel.send(frame(CALL, call._id, b"".join((
             text(service), *map(text, types), U64.pack(deadline_ns), self._body[_REQUEST_ID:_TRACE],
-            self._trace.pack(self._trace.span), self._body[_PRIORITY:self._end], sized(content)))))
+            self._trace.pack(self._trace.span), self._body[_PRIORITY:self._end], sized(content), identity))))
         channel.open_calls[call._id] = call._complete
         return call
 
@@ -148,7 +164,9 @@ class Call:
         content, offset = read_sized(body, 0)
         if kind == ERROR:
             reason, offset = read_sized(body, offset)
-            raise Error(content.decode(), reason.decode(errors="replace"), U64.unpack_from(body, offset)[0] / 1e9)
+            error = Error(content.decode(), reason.decode(errors="replace"), U64.unpack_from(body, offset)[0] / 1e9)
+            error.may_have_run = body[offset + 8:offset + 9] != b"\0"
+            raise error
         return payload.decode(content)[0] if self._response_type is None else self._response_type.FromString(content)
 
     def cancel(self) -> None:

@@ -137,6 +137,8 @@ def _error(response: http.client.HTTPResponse, content: bytes) -> Error:
     seconds = float(retry_after) if retry_after.isdecimal() else 0
     try:
         fields = payload.from_json(content)["error"]
-        return Error(str(fields["code"]), fields["what"], seconds)
+        error = Error(str(fields["code"]), fields["what"], seconds)
+        error.may_have_run = response.getheader("Troupe-May-Have-Run") != "false"
+        return error
     except (ValueError, KeyError, TypeError):
         return Error("unavailable", f"something other than a node has answered {response.status} {response.reason}", seconds)

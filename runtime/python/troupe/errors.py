@@ -11,8 +11,11 @@ class Error(Exception):
     """A call has failed. A handler raises it to choose what its caller gets.
 
     `code` is for programs, such as "bad_input" or "overloaded", and `reason` is for people. The same request may
-    succeed after `retry_after` seconds; 0 means unknown.
+    succeed after `retry_after` seconds; 0 means unknown. `may_have_run` is false only if no handler has begun the call, and
+    none will.
     """
+
+    may_have_run = True
 
     def __init__(self, code: str, reason: str, retry_after: float = 0) -> None:
         super().__init__(code, reason, retry_after)

@@ -27,7 +27,7 @@ class border_client final : public service_client {
   void send(outgoing_request request, std::function<void(any_result)> done) override {
     isolation::node_link* const link = link_of_this_process();
     const result<std::string> payload = payload_of(request, link);
-    if (!payload) return done(payload.error());
+    if (!payload) return done(not_run(payload.error()));
     const call_attributes& attributes = or_defaults(request.attributes);
     const auto on_cancel =
         std::make_shared<std::optional<std::stop_callback<std::function<void()>>>>();

@@ -57,7 +57,7 @@ void process_relay::accept(const isolation::frame& arrived) {
     const auto found = calls_.find(arrived.id);
     if (found != calls_.end()) found->second.cancel.request_stop();
   } else if (const error problem = call(arrived.id, read_body<isolation::call_message>(arrived))) {
-    answer(arrived.id, problem);
+    answer(arrived.id, not_run(problem));
   }
 }
 
@@ -159,9 +159,9 @@ void process_relay::answer(std::uint64_t id, const result<std::string>& response
     isolation::append_frame(unsent_, id, isolation::response_message{*response});
   } else {
     const auto& [code, text, retry_after] = response.error();
-    isolation::append_frame(
-        unsent_, id,
-        isolation::error_message{{code, text.substr(0, max_reported_bytes), retry_after}});
+    isolation::append_frame(unsent_, id,
+                            isolation::error_message{{code, text.substr(0, max_reported_bytes),
+                                                      retry_after, response.error().may_have_run}});
   }
   unread_answer_bytes_ += unsent_.size() - size_before;
 }

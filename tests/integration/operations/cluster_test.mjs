@@ -33,6 +33,7 @@ test('with --join alone, a node takes free ports and its address as its name', a
   await alpha.sees('up up');
   assert.match(alpha.order('status'), new RegExp(`${name} +up +${name}`));
   assert.equal(await alpha.metric(`troupe_cluster_member_up{member="${name}"}`), 1);
+  assert.throws(() => alpha.order('keys', 'carts'), /no member has such a keyed service/);
   child.kill('SIGTERM');
   await alpha.sees('left up');
   assert.equal(await alpha.metric(`troupe_cluster_member_up{member="${name}"}`), NaN);

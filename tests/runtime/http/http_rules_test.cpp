@@ -5,7 +5,9 @@
 
 #include <cstdio>
 #include <fstream>
+#include <set>
 
+#include "runtime/http/idempotency_key.hpp"
 #include "runtime/http/responses.hpp"
 #include "runtime/http/route_table.hpp"
 
@@ -20,6 +22,39 @@ result<std::string> token_in(const std::string& text) {
   auto token = read_token(file, "http.token_file");
   std::remove(file.c_str());
   return token;
+}
+
+std::string identity_from_header(const std::string& value, const std::string& user = "ann",
+                                 const std::string& caller = "ann",
+                                 const std::string& of_handle = {}) {
+  call_attributes attributes{.caller = caller};
+  add_idempotency_key({.headers = {{"idempotency-key", value}}, .user = user}, attributes,
+                      std::make_shared<call_attributes>(call_attributes{.caller = of_handle}));
+  return attributes.idempotency_key;
+}
+
+TEST(an_idempotency_header, is_quoted_or_else_taken_as_it_is) {
+  EXPECT_EQ(identity_from_header("\"a\\\"b\\\\\""), "a\"b\\");
+  EXPECT_EQ(identity_from_header("\"\""), "");
+  for (const char* bare : {"", "a", "\"", "\"a", "\"a\"b\"", "\"a\\\""})
+    EXPECT_EQ(identity_from_header(bare), bare);
+  EXPECT_EQ(identity_from_header(std::string(256, 'k'), ""), std::string(256, 'k'));
+  const http_request request{.headers = {{"Idempotency-Key", "a"}}, .attributes = {.caller = "b"}};
+  EXPECT_EQ(request.idempotent_attributes(),
+            (call_attributes{.caller = "b", .idempotency_key = "a"}));
+}
+
+TEST(an_idempotency_header, is_hashed_if_it_is_too_long_or_clients_could_share_a_caller) {
+  const std::set<std::string> keys{identity_from_header(std::string(257, 'k')),
+                                   identity_from_header(std::string(258, 'k')),
+                                   identity_from_header("k", "bob"),
+                                   identity_from_header("k", "eve"),
+                                   identity_from_header(identity_from_header("k", "bob")),
+                                   identity_from_header("k", "", "::1", "shop"),
+                                   identity_from_header("k", "", "127.0.0.1", "shop")};
+  EXPECT_EQ(keys.size(), 7U);
+  for (const std::string& key : keys) EXPECT_EQ(key.size(), 71U);
+  EXPECT_TRUE(keys.contains(identity_from_header("k", "bob")));
 }
 
 }  // namespace

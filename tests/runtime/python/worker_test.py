@@ -4,8 +4,8 @@ import socket
 import struct
 import unittest
 
-from played_node import (BATCH, CALL, CANCEL, CRASH, ERROR, FAR, HELLO, RESPONSE, SPAN, PlayedNode, as_json, batch, context,
-                         field, frame, request, sized)
+from played_node import (BATCH, CALL, CANCEL, CRASH, ERROR, FAR, HELLO, REQUEST, RESPONSE, SPAN, PlayedNode, as_json, batch,
+                         context, field, frame, request, sized)
 
 # The request is the code, so that one process shows many cases.
 EVALUATOR = """
@@ -120,6 +120,23 @@ class Surroundings(WorkerTest):
                                   {"traceparent": f"00-{5:016x}{6:016x}-{9:016x}-00", "tracestate": "a=b"}, False]))
         node.call("logging.debug('no'), logging.getLogger('m').warning('%d rows', 3, extra={'shard': 7})")
         self.assertEqual(node.logs, [(3, "python_log", (77, 5, 6), {"logger": "m", "text": "3 rows", "shard": "7"})])
+
+    def test_a_call_has_only_its_own_idempotency_key_and_its_error_says_whether_it_may_have_run(self):
+        node = self.start("""
+            import troupe
+            def handle(key):
+                try:
+                    troupe.context().call("a", 1, idempotency_key=key)
+                except troupe.Error as error:
+                    return [troupe.context().idempotency_key, error.may_have_run]
+            """)
+        for outer, inner, may_have_run in (("outer", "", True), ("", "inner", False)):
+            node.send(frame(REQUEST, 1, context() + b"\0" + sized(as_json(inner)) + b"\0" +
+                            (sized(outer) + b"\0" if outer else b"")))
+            identifier, body = node.expect(CALL)
+            self.assertTrue(body.rest.endswith(sized(as_json(1)) + (sized("") + sized(inner) + b"\0" if inner else b"")))
+            node.send(frame(ERROR, identifier, sized("overloaded") + sized("full") + bytes(8) + bytes([may_have_run])))
+            self.assertEqual(node.answers(1), {1: as_json([outer, may_have_run])})
 
     def test_calls_run_at_once_below_their_span_and_also_before_the_hello(self):
         node = self.enterContext(PlayedNode("""

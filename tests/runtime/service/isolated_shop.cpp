@@ -78,6 +78,7 @@ struct shop {
              std::to_string(context.id().value) + " " +
              std::to_string(context.deadline().time_since_epoch().count());
     }
+    if (order == "identity") return identities(context);
     if (order == "fork") {
       const pid_t copy = ::fork();
       if (copy == 0) ::pause();
@@ -91,6 +92,17 @@ struct shop {
     span.set("shelf", 4);
     context.log().warn("counting", {{"item", "tea"}});
     return stock.call("tea", context);
+  }
+
+  /// Returns the error of a nested call, with a text of what the worker has seen.
+  [[nodiscard]] troupe::error identities(const troupe::call_context& context) const {
+    const auto call_with = [&](const std::string& key) {
+      return stock.with_attributes({.idempotency_key = key}).call("identity", context);
+    };
+    troupe::error rejection = call_with(std::string(257, 'k')).error();
+    rejection.text = context.attributes().idempotency_key + "|" + *call_with("") + "|" +
+                     *call_with("inner") + (rejection.may_have_run ? "|unknown" : "|not run");
+    return rejection;
   }
 };
 

@@ -103,6 +103,7 @@ class worker_process : public testing::Test {
   node node_{logging_to(log_), {define_module<span_reader>("spans")}};
   text_service stock_ =
       node_.add_function("stock", [](const std::string& item, call_context& context) {
+        if (item == "identity") return context.attributes().idempotency_key;
         return item + " for " + context.attributes().caller;
       });
 };
@@ -155,6 +156,13 @@ TEST_F(worker_process, the_context_errors_logs_spans_and_calls_cross_the_border)
   EXPECT_EQ(own.details->name, "count");
   EXPECT_EQ(own.details->attributes, (std::vector<span_attribute>{{"shelf", std::int64_t{4}}}));
   EXPECT_EQ(by_id.at(own.parent).operation->service, "shop");
+}
+
+TEST_F(worker_process, idempotency_keys_and_may_have_run_cross_the_border_and_are_not_passed_on) {
+  const error problem =
+      add_shop("shop").with_attributes({.idempotency_key = "outer"}).call("identity", 1min).error();
+  EXPECT_EQ(problem.text, "outer||inner|not run");
+  EXPECT_TRUE(problem.may_have_run);
 }
 
 TEST_F(worker_process, a_cancellation_reaches_a_running_handler) {

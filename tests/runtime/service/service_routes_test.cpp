@@ -73,6 +73,16 @@ class a_route : public testing::Test {
   http::raw_response post(const std::string& path, const std::string& text) {
     return http::send_request(node_.http_port(), "POST", path, headers_, '"' + text + '"');
   }
+  http::frames::reader::response unary(const std::string& method, http_fields metadata) {
+    http::raw_client client(node_.http_port());
+    metadata.emplace_back("authorization", trimmed(token_.header.substr(14)));
+    client.send(http::frames::start() + http::frames::unary(1, method, "\n\1a", metadata));
+    http::frames::reader responses;
+    for (std::string bytes; responses.streams[1].status().empty() && client.read_some(bytes);
+         bytes.clear())
+      responses.add(bytes);
+    return std::move(responses.streams[1]);
+  }
   void add_echo(const std::string& path) {
     const auto echo = [](const http_request& request, const http_responder& respond) {
       std::string body(request.path_parameter("shop").value());
@@ -100,6 +110,39 @@ TEST_F(a_route, of_grpc_calls_the_service_of_a_module) {
   }
   EXPECT_EQ(responses.streams[1].messages, std::vector<std::string>{"\n\3tea"});
   EXPECT_EQ(responses.streams[3].status(), "INVALID_ARGUMENT");
+}
+
+TEST_F(a_route, gives_a_stored_key_one_effect_for_an_idempotency_key_over_http_and_grpc) {
+  const auto stored = node_.add_keyed<journal>("stored", {.recovery = key_recovery::store});
+  node_.add_route(keyed_route("stored", stored, 1min));
+  node_.add_route(grpc_route("shop.Stored/Add", stored, 1min));
+  const auto add = [this](const std::string& key, const std::string& body) {
+    return http::send_request(node_.http_port(), "POST", "/v1/services/stored/k",
+                              concat({headers_, "Idempotency-Key: ", key, "\r\n"}), body);
+  };
+  EXPECT_EQ(add("1", R"("a")").body, R"("ka")");
+  EXPECT_EQ(add("2", R"("a")").body, R"("kaa")");
+  EXPECT_EQ(add(R"("1")", R"("a")").body, R"("ka")");
+  EXPECT_EQ(add("1", R"("b")").status, 400);
+  EXPECT_EQ(unary("shop.Stored/Add", {{"x-routing-key", "k"}, {"idempotency-key", "1"}}).messages,
+            std::vector<std::string>{"\n\2ka"});
+  EXPECT_EQ(stored.for_key("k").call({}, 1min)->value(), "kaa");
+}
+
+TEST_F(a_route, says_that_a_call_has_not_run_only_if_no_handler_had_it) {
+  const auto target = node_.add_function("nesting", [](const StringValue& text) {
+    return service<StringValue, StringValue>().call(text, 1s);
+  });
+  node_.add_route(service_route("nesting", target, 1min));
+  node_.add_route(grpc_route("shop.Nesting/Add", target, 1min));
+  const auto verdicts = [this] {
+    return concat({post("/v1/services/nesting", "a").header("Troupe-May-Have-Run"), "|",
+                   unary("shop.Nesting/Add", {}).fields["troupe-may-have-run"]});
+  };
+  EXPECT_EQ(verdicts(), "|");
+  node_.remove("nesting");
+  EXPECT_EQ(verdicts(), "false|false");
+  EXPECT_EQ(unary("shop.Missing/Add", {}).fields["troupe-may-have-run"], "false");
 }
 
 TEST_F(a_route, rejects_a_string_that_is_no_utf8_and_prints_nothing) {

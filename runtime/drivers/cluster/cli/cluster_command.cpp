@@ -8,6 +8,7 @@
 #include "actors/cluster/member_table.hpp"
 #include "runtime/cli/command_line.hpp"
 #include "runtime/drivers/cluster/certificates.hpp"
+#include "runtime/drivers/cluster/cli/quarantine_command.hpp"
 #include "runtime/http/http_rules.hpp"
 
 namespace troupe::cli {
@@ -94,6 +95,18 @@ exit_code call_node(const std::string& order, invocation& call, console& io) {
                                                                  : exit_code::done;
 }
 
+void print_key_page(const nlohmann::json& page, console& io) {
+  for (const auto& key : page.at("keys")) io.out << clean_text(key.get<std::string>()) << '\n';
+  if (page.at("keys").empty()) io.err << "This page has no keys.\n";
+  if (!page.at("next").is_null()) io.err << "There may be more: pass the last key as --after.\n";
+}
+
+exit_code show_key_page(invocation& call, console& /*io*/) {
+  static_cast<void>(value_or_throw(call.token()));  // a failure of usage
+  call.fail_with(exit_code::bad_input);
+  return call.present(call.ask("GET", "/v1/cluster/keys/list", call.query()), print_key_page);
+}
+
 error write_pair(const std::string& stem, const result<cluster::key_pair>& pair) {
   if (!pair) return pair.error();
   auto problem = write_whole_file(stem + ".key", pair->key, 0600);
@@ -172,6 +185,13 @@ void add_cluster_command(command_table& program) {
   add_order("leave", "Drain a node and let it leave; `troupe node` then ends");
   add_order("remove", "Declare a lost member down, when no majority is left to do so",
             {argument("member", "", "its name").checked_by(check_member_name)});
+  add("keys", "List the keys of a service, one page at a time",
+      "  troupe cluster keys carts --limit 20 --after alice",
+      {argument("service", "", "the name of a keyed service"),
+       option("--after", "KEY", "the last key of the page before"),
+       option("--limit", "N", "keys on the page").between(1, 1000).or_else("100")},
+      show_key_page);
+  add_quarantine_command(add);
   program.add(
       {}, "cluster certs", "Make a small CA, and make or renew certificates for nodes",
       "  troupe cluster certs alpha beta\n  troupe node --config certs/alpha.yaml --cluster "
