@@ -9,6 +9,7 @@
 #include "runtime/drivers/cluster/cluster_routes.hpp"
 #include "runtime/drivers/cluster/simulated_actor.hpp"
 #include "runtime/drivers/store/store_module.hpp"
+#include "runtime/node/call_drain.hpp"
 #include "runtime/service/batch_job.hpp"
 #include "runtime/service/process/process_service.hpp"
 #include "runtime/service/service_module.hpp"
@@ -93,6 +94,18 @@ std::shared_ptr<detail::service_client> client_of(const std::shared_ptr<cluster_
           .hub = hub, .service = name, .codecs = codecs, .calls = {.member = member}}));
 }
 
+// Waits for as long as keys leave the node.
+void await_handovers(const cluster_hub& hub, time_point until) {
+  constexpr duration max_standstill = 2s;
+  const auto is_done = [](const cluster_view& view) { return view.drained || view.keys == 0; };
+  while (hub.host->now() < until) {
+    const std::uint64_t keys = hub.view->get()->keys;
+    if (hub.wait_for_view(std::min(until, hub.host->now() + max_standstill), is_done) ||
+        hub.view->get()->keys >= keys)
+      return;
+  }
+}
+
 // Periodic tasks and versions do not count, nor do the services with which a node runs itself.
 bool serves_only_shared_state(const desired_state& desired, const detail::service_roster& roster) {
   bool has_any = false;
@@ -142,7 +155,10 @@ cluster_module::cluster_module(const module_context& node)
                                 .state = state,
                                 .address = identity.address,
                                 .version = identity.version}}});
-  if (is_enabled_) *parts_.cluster = [view = hub_->view] { return *view->get(); };
+  if (!is_enabled_) return;
+  *parts_.cluster = [view = hub_->view] { return *view->get(); };
+  *parts_.quarantine = hub_->quarantine;
+  hub_->quarantine->start(node.find<store::store_module>().blame());
 }
 
 group& cluster_module::services() const {
@@ -179,8 +195,11 @@ void cluster_module::add_services(group& root) {
   has_started_ = true;
 
   // The store logs and counts its failures itself.
-  own.every(1s, "outbox", [hub] { static_cast<void>(hub->store.recover()); },
-            {.thread = borrowed});
+  const auto catch_up = [hub] {
+    static_cast<void>(hub->store.recover());
+    hub->quarantine->maintain();
+  };
+  own.every(1s, "outbox", catch_up, {.thread = borrowed});
   if (hub->desired.get()->credentials.context)
     own.every(10s, "certificate", [hub, metrics] { throw_if(read_certificate(*hub, *metrics)); },
               {.thread = borrowed});
@@ -257,7 +276,7 @@ void cluster_module::prepare_stop(time_point until) {
   if (!has_started_) return;
   hub_->change_desired([](desired_state& desired) { desired.draining = true; });
   // The node accepts requests meanwhile, and those need the other half of the time.
-  const auto now = hub_->host->now();
+  const auto now = stop_begun_ = hub_->host->now();
   hub_->wait_for_view(now + (until - now) / 2,
                       [](const cluster_view& view) { return view.drained; });
 }
@@ -267,6 +286,10 @@ void cluster_module::close(time_point until) {
   *hub_->is_stopping = true;
   const auto is_drained = [this] { return open_requests() == 0; };
   hub_->open_calls->wait_for_none(hub_->host->prepare_wait(is_drained, until));
+  if (!hub_->simulated && detail::call_drain::is_extended(parts_.settings.node)) {
+    await_handovers(*hub_, stop_begun_ + detail::call_drain::max_extended_time - goodbye_time);
+    until = std::max(until, hub_->host->now() + goodbye_time);
+  }
   hub_->change_desired([&](desired_state& desired) { desired.leave_deadline = until; });
   const auto has_left = [](const cluster_view& view) { return view.state == member_state::left; };
   hub_->wait_for_view(until, has_left);

@@ -36,6 +36,7 @@ class cluster_module final : public node_module, public cluster_handle {
   const bool is_enabled_;
   std::unique_ptr<group> services_;
   bool has_started_ = false;
+  time_point stop_begun_;
   const std::shared_ptr<cluster_hub> hub_;
   std::shared_ptr<listening_socket> socket_;
 };
