@@ -86,6 +86,9 @@ OF_PAGE = {
     "retraining": """
         struct sale { std::string id; } order; std::string encode(sale);
         extern troupe::learning_handle& learning;""",
+    "retries": """
+        extern troupe::cluster_service<shop::Price, shop::Price> accounts; extern shop::Price deposit;
+        extern troupe::http_request request; extern troupe::http_responder responder;""",
     "rollouts": """
         using pricing_v2 = pricing; using cart = cart_worker; using cart_v2 = cart_worker;
         extern std::shared_ptr<troupe::call_receipt> receipt;""",
