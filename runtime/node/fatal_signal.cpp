@@ -4,6 +4,7 @@
 #include <troupe/support/text.hpp>
 
 #include <poll.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -12,6 +13,8 @@
 #include <charconv>
 #include <csignal>
 #include <memory>
+
+#include "runtime/node/fatal_mark.hpp"
 
 namespace troupe::detail {
 namespace {
@@ -29,6 +32,7 @@ constexpr std::array<named_signal, 5> fatal_signals{{{SIGSEGV, "SIGSEGV"},
 struct signal_outputs {
   std::atomic<pid_t> process = 0;  // A forked child must not speak for it.
   std::atomic<int> note = -1;
+  std::atomic<int> last_words = -1;
   std::atomic<bool> logs = false;
   std::atomic<bool> is_json = false;
 };
@@ -76,6 +80,23 @@ void add_utc_time(signal_text& line) {
   line.add_number(time.subseconds().count(), 6, "Z");
 }
 
+signal_text blame_line(const code_site& site) {
+  signal_text line;
+  line.add({"blame 1 "});
+  line.add_number(mark_of_thread.fingerprint, 1, " ");
+  line.add_number(mark_of_thread.identity, 1, " ");
+  line.add_number(mark_of_thread.changed_ms, 1, " ");
+  line.add_number(mark_of_thread.request, 1, mark_of_thread.is_timer ? " 1 " : " 0 ");
+  line.add({site.service, " ", site.version, "\n"});
+  return line;
+}
+
+void send_last_words(std::string_view line) {
+  pollfd links{.fd = fatal_outputs.last_words, .events = POLLIN, .revents = 0};
+  if (links.fd >= 0 && ::send(links.fd, line.data(), line.size(), MSG_NOSIGNAL | MSG_DONTWAIT) > 0)
+    ::poll(&links, 1, max_last_words_ms);
+}
+
 void write_crash(std::string_view signal, const code_site* site, const running_call* call) {
   const bool is_json = fatal_outputs.is_json;
   signal_text note;
@@ -102,10 +123,12 @@ void write_crash(std::string_view signal, const code_site* site, const running_c
       trace.add_number(half, 16, {}, 16);
     add("trace", trace.view());
   }
-  note.add({"\n"});
+  const signal_text blame = site == nullptr ? signal_text() : blame_line(*site);
+  note.add({"\n", blame.view()});
   line.add({is_json ? "}\n" : "\n"});
   note.write_to(fatal_outputs.note);
   if (fatal_outputs.logs) line.write_to(STDERR_FILENO);
+  if (site != nullptr) send_last_words(blame.view());
 }
 
 // The signal is blocked here, so it comes again at the return, and a core dump shows the code that has failed.
@@ -144,7 +167,8 @@ class signal_stack {
 }  // namespace
 
 void report_fatal_signals(const log_section& log) {
-  if (fatal_outputs.process.exchange(::getpid()) != ::getpid()) fatal_outputs.note = -1;
+  if (fatal_outputs.process.exchange(::getpid()) != ::getpid())
+    fatal_outputs.note = fatal_outputs.last_words = -1;
   fatal_outputs.logs = log.level != "off";
   fatal_outputs.is_json = log.format == "json";
   // NOLINTBEGIN(cppcoreguidelines-pro-type-union-access): POSIX defines it so
@@ -163,6 +187,12 @@ void note_fatal_signals_in(int descriptor) { fatal_outputs.note = descriptor; }
 
 void stop_noting_fatal_signals_in(int descriptor) {
   fatal_outputs.note.compare_exchange_strong(descriptor, -1);
+}
+
+void send_last_words_to(int descriptor) { fatal_outputs.last_words = descriptor; }
+
+void stop_sending_last_words_to(int descriptor) {
+  fatal_outputs.last_words.compare_exchange_strong(descriptor, -1);
 }
 
 void reserve_signal_stack() { thread_local const signal_stack stack; }

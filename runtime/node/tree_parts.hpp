@@ -17,6 +17,7 @@
 
 namespace troupe::detail {
 
+class quarantine_list;
 class watchdog;
 
 /// What the runtime's own parts of a supervision tree may use, beyond what modules get.
@@ -40,6 +41,8 @@ struct tree_parts : module_parts {
   std::shared_ptr<member_clients> member_client = std::make_shared<member_clients>();
   std::shared_ptr<std::optional<process_crash>> last_crash =
       std::make_shared<std::optional<process_crash>>();
+  std::shared_ptr<std::weak_ptr<quarantine_list>> quarantine =
+      std::make_shared<std::weak_ptr<quarantine_list>>();
 };
 
 }  // namespace troupe::detail

@@ -95,6 +95,16 @@ class worker_factory {
   std::shared_ptr<start_outcome> outcome_;
 };
 
+std::shared_ptr<const request_screen> screen_of_service(const tree_parts& parts,
+                                                        const service_definition& definition,
+                                                        const code_site& site) {
+  const std::shared_ptr<quarantine_list> quarantine = parts.quarantine->lock();
+  if (!quarantine) return nullptr;
+  const codec& of_runner = definition.unoffered_codecs.request;
+  return quarantine->screen_for(site,
+                                of_runner.type != nullptr ? of_runner : definition.codecs.request);
+}
+
 supervised_child worker_child(const tree_parts& parts, const service_definition& definition,
                               const service_connections& connections, const std::string& id,
                               const std::shared_ptr<worker_factory>& factory) {
@@ -114,6 +124,7 @@ supervised_child worker_child(const tree_parts& parts, const service_definition&
        hang_time = definition.options.direct ? duration{0} : definition.options.hang_time,
        on_hang = definition.on_hang, calls = connections.calls, quick_time, site = connections.site,
        thread = definition.options.thread, ejections,
+       screen = screen_of_service(parts, definition, connections.site),
        repeats = definition.options.retries.attempts > 1](spawn_context& context) {
         const bool has_own_thread =
             runs_on == placement::detached && !context.environment->single_threaded;
@@ -142,7 +153,8 @@ supervised_child worker_child(const tree_parts& parts, const service_definition&
                 .quick_time = quick_time,
                 .site = site,
                 .schedule = has_own_thread ? nullptr : &scheduled_worker::schedule,
-                .ejections = ejections});
+                .ejections = ejections,
+                .screen = screen});
       },
       runs_on);
   return child;

@@ -137,6 +137,7 @@ service_worker_state::service_worker_state(handle::pointer self, dependencies de
       host_(std::move(deps.host)),
       seam_(host_->seam_of(deps.context.path, self->address())),
       site_(std::move(deps.site)),
+      screen_(std::move(deps.screen)),
       supervisor_stop_(deps.context.stop, [this] { stop_.request_stop(); }),
       queue_(std::make_shared<worker_queue>(deps.context, self->address(), !deps.has_own_thread)),
       scope_(std::make_shared<scope>(*this, deps.context, host_)),
@@ -296,21 +297,16 @@ std::optional<any_result> service_worker_state::handle_request(const service_job
     if (is_earliest) set_timer();
     return std::make_shared<response_message<scope>>(scope_, key, job);
   };
-  bool has_begun = false;
   try {
     // The notice that makes or destroys a singleton may wait for long, but not work for long.
     const running_handler running(*this, now,
                                   job.request ? job.deadline : now + std::chrono::minutes(1));
-    if (seam_) {
-      if (error injected = seam_->before_handler(job, now)) return injected;
-    }
-    has_begun = true;
-    if (!seam_) return worker_->handle(job.request, context, std::cref(later));
-    std::optional<any_result> response = worker_->handle(job.request, context, std::cref(later));
-    seam_->after_handler();
-    return response;
+    if (is_screened_.load(std::memory_order_relaxed)) [[unlikely]]
+      return handle_screened(job, context, now, std::cref(later));
+    return worker_->handle(job.request, context, std::cref(later));
   } catch (...) {
-    fail(key != 0 ? key : open_.add(target_of(job, ticket), job.deadline), job.id, has_begun);
+    fail(key != 0 ? key : open_.add(target_of(job, ticket), job.deadline), job.id,
+         !std::exchange(is_in_seam_, false));
     return std::nullopt;
   }
 }
@@ -320,7 +316,7 @@ void service_worker_state::run_later_work(std::uint64_t key, const std::function
   try {
     const running_handler running(
         *this, now, std::max(open_.deadline_of(key).value_or(now), now + timer_time_));
-    work();
+    marks_.empty() ? work() : run_marked(key, work);
   } catch (...) {
     fail(key, {}, key != 0);
   }

@@ -6,11 +6,13 @@
 #include <troupe/module/alarm.hpp>
 #include <troupe/module/held_resources.hpp>
 
+#include <map>
 #include <memory>
 
 #include "runtime/node/watchdog.hpp"
 #include "runtime/service/dispatcher.hpp"
 #include "runtime/service/posted_functions.hpp"
+#include "runtime/service/request_screen.hpp"
 #include "runtime/service/service_host.hpp"
 #include "runtime/service/service_job.hpp"
 #include "runtime/service/suspended_requests.hpp"
@@ -60,6 +62,7 @@ class service_worker_state {
     decltype(worker_queue::schedule) schedule = nullptr;
     // The ejections in a row, over all incarnations. Null without `service_restarts::when_ejected`.
     std::shared_ptr<std::atomic<std::uint32_t>> ejections = {};
+    std::shared_ptr<const request_screen> screen = {};  // null without a cluster
   };
 
   service_worker_state(handle::pointer self, dependencies deps);
@@ -114,6 +117,11 @@ class service_worker_state {
   /// `ticket` is null for a message. Returns `nullopt` if the request gets its response in another way.
   std::optional<any_result> handle_request(const service_job& job, const attempt_ticket* ticket,
                                            time_point now);
+  /// The way to the handler through the screen and the seam.
+  std::optional<any_result> handle_screened(const service_job& job, call_context& context,
+                                            time_point now,
+                                            const any_worker::make_late_response& later);
+  void run_marked(std::uint64_t key, const std::function<void()>& work);
   [[nodiscard]] response_target target_of(const service_job& job, const attempt_ticket* ticket);
   void run_later_work(std::uint64_t key, const std::function<void()>& work, time_point now);
   void run_timers();
@@ -129,8 +137,14 @@ class service_worker_state {
   std::shared_ptr<service_host> host_;
   const std::shared_ptr<worker_seam> seam_;  // may be null
   bool is_pausing_ = false;                  // see `pauses_for_cost`
+  bool is_in_seam_ = false;                  // An exception comes before the handler.
+  const std::atomic<bool> has_seam_ = seam_ != nullptr;
   time_point pause_start_;
   const code_site site_;
+  const std::shared_ptr<const request_screen> screen_;  // may be null
+  const std::atomic<bool>& is_screened_ = seam_ || !screen_ ? has_seam_ : screen_->is_active();
+  std::map<std::uint64_t, fatal_mark>
+      marks_;  // by the keys of `open_`, also of some that have ended
   // The supervisor and the watchdog can tell the worker to stop.
   std::stop_source stop_;
   std::stop_callback<std::function<void()>> supervisor_stop_;

@@ -6,6 +6,8 @@
 #include <stdexcept>
 #include <utility>
 
+#include "runtime/service/request_screen.hpp"
+
 namespace troupe::chaos {
 
 namespace {
@@ -57,6 +59,8 @@ error simulated_worker::suffer(process_defect defect) {
   if (limits_.is_isolated && defect == process_defect::segfault)
     end_process(clock_.now(), "injected segmentation fault");
   if (limits_.is_isolated) end_process(limit_, "injected hang");
+  const detail::request_screen* const screen = detail::marked_scope::screen_of_thread;
+  if (defect == process_defect::segfault && screen != nullptr) screen->simulate_fatal_signal();
   stay_busy(for_ever);
   after_handler();
   if (defect == process_defect::segfault) node_.crash(std::chrono::seconds(1));

@@ -11,6 +11,7 @@
 #include <thread>
 
 #include "runtime/drivers/cluster/cluster_driver.hpp"
+#include "runtime/drivers/cluster/last_words.hpp"
 #include "runtime/drivers/cluster/socket_network.hpp"
 #include "runtime/node/scheduler.hpp"
 
@@ -37,10 +38,13 @@ class broker_state {
 
   caf::behavior make_behavior() {
     using namespace caf::io;
+    if (hub_->addresses.listen) last_words_.emplace(self_);
     run([](cluster_state&) {});
     return {
         [this](const cluster_task& task) { run(task.run); },
         [this](const new_data_msg& data) {
+          if (last_words_ && data.handle == last_words_->handle())
+            return announce_crash({data.buf.data(), data.buf.size()});
           run([&](cluster_state& state) {
             sockets_.received(data.handle, {data.buf.data(), data.buf.size()}, state.links());
           });
@@ -69,6 +73,12 @@ class broker_state {
 
  private:
   [[nodiscard]] time_point now() const { return self_.clock().now(); }
+
+  void announce_crash(const std::string& blame) {
+    if (const auto entry = hub_->quarantine->read_blame(blame)) driver_.announce(*entry);
+    sockets_.flush();
+    last_words_->end_process();
+  }
 
   // CAF does not catch the exceptions of all handlers of a broker.
   template <class Action>
@@ -100,6 +110,7 @@ class broker_state {
   const std::shared_ptr<cluster_hub> hub_;
   socket_network sockets_;
   cluster_driver driver_;
+  std::optional<last_words> last_words_;
   std::optional<time_point> polls_until_;
   unsigned polls_ = 0;
   unsigned runs_ = 0;

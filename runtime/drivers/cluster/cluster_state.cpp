@@ -49,6 +49,12 @@ cluster_context with_watched_store(cluster_context context, store_watch& watch) 
           .counters = counters};
 }
 
+wire::Frame quarantine_frame(const wire::Quarantine::Entry& entry) {
+  wire::Frame frame;
+  *frame.mutable_quarantine() = entry;
+  return frame;
+}
+
 member_state state_of(const member& node) {
   if (node.is_gone()) return node.has_left() ? member_state::left : member_state::down;
   if (node.is_suspect) return member_state::suspect;
@@ -74,7 +80,15 @@ cluster_state::cluster_state(cluster_context context, const node_identity& ident
 
 void cluster_state::link_up(const wire::Member& peer) {
   last_drain_notice_ = context_.now;
+  for (const auto& entry : context_.services.quarantined())
+    links_.send(peer.name(), quarantine_frame(entry));
   members_.link_up(peer);
+}
+
+void cluster_state::announce(const wire::Quarantine::Entry& entry) {
+  for (const auto& [name, node] : members_.table().all()) {
+    if (node.link) links_.send(name, quarantine_frame(entry));
+  }
 }
 
 void cluster_state::link_down(const std::string& name) {
@@ -108,6 +122,10 @@ void cluster_state::receive(const std::string& name, wire::Frame frame) {
         if (record.name() == name && record.state() == wire::Member::LEFT) links_.disconnect(name);
       }
       if (frame.view().complete()) links_.connect();
+      return;
+    case wire::Frame::
+        kQuarantine:  // It thus reaches a member before this node's retry of the request.
+      if (context_.services.quarantine(frame.quarantine())) announce(frame.quarantine());
       return;
     default: return context_.count(event::unknown_frame);
   }

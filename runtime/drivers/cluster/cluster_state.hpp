@@ -48,6 +48,9 @@ class cluster_state final : private link_listener {
     return members_.self().has_left() && links_.connections() == 0;
   }
 
+  /// Sends it to all members with a link. A new link gets the whole quarantine.
+  void announce(const wire::Quarantine::Entry& entry);
+
   [[nodiscard]] cluster_view view();
   [[nodiscard]] std::vector<std::string> ejections() const { return outliers_.ejections(); }
   [[nodiscard]] cluster_context& context() noexcept { return context_; }

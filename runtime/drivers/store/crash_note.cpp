@@ -56,6 +56,12 @@ crash_note::~crash_note() {
   ::close(descriptor_);
 }
 
+std::string crash_note::blame() const {
+  const std::size_t offset = unreported_.find("\nblame ");
+  if (offset == std::string::npos || !unreported_.starts_with(note_head)) return {};
+  return unreported_.substr(offset + 1);
+}
+
 void crash_note::create() {
   if (descriptor_ >= 0) return;
   std::error_code shown_by_open;

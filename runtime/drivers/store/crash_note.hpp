@@ -16,6 +16,7 @@ namespace troupe::store {
 ///
 ///   troupe-running 1
 ///   SIGSEGV pricing 2.0 REQUEST TRACE
+///   blame 1 ...
 class crash_note {
  public:
   /// Creates nothing.
@@ -28,6 +29,8 @@ class crash_note {
   [[nodiscard]] const std::optional<detail::process_crash>& last_crash() const noexcept {
     return last_crash_;
   }
+  /// The line of the last crash for the quarantine (runtime/node/fatal_mark.hpp). It may be empty.
+  [[nodiscard]] std::string blame() const;
   /// Creates the file unless it has one. A failure is logged.
   void create();
   void confirm_start() noexcept { unreported_.clear(); }

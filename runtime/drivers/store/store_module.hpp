@@ -23,6 +23,8 @@ class store_module final : public node_module,
   /// For a cluster that runs: the store is in use, and the cluster calls `recover`.
   void serve_cluster() noexcept { serves_cluster_ = true; }
   [[nodiscard]] bool serves_modules() const noexcept { return serves_modules_; }
+  /// See `crash_note::blame`.
+  [[nodiscard]] std::string blame() const { return crash_note_ ? crash_note_->blame() : ""; }
 
   void add_listener(std::string query, listener notify) override;
 
