@@ -3,4 +3,6 @@ troupe_core_library(cluster
           link_table.cpp service_directory.cpp replies.cpp outgoing_calls.cpp incoming_calls.cpp key_table.cpp timer_schedule.cpp
           key_handovers.cpp key_troubles.cpp singleton.cpp service_loads.cpp member_choice.cpp
           peer_clock.cpp store_watch.cpp cluster_readiness.cpp
+          key_shards.cpp key_commits.cpp key_timer_runs.cpp key_outbox.cpp key_sends.cpp kept_requests.cpp
+          call_identities.cpp call_invalidations.cpp
   LIBRARIES troupe_core_resilience troupe_cluster_proto troupe_xxhash)

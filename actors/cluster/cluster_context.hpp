@@ -10,6 +10,7 @@
 #include <array>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <stop_token>
@@ -76,7 +77,13 @@ class local_services : public interface {
   /// Writes and reads the `kept_traces` of heartbeats.
   virtual void add_kept_traces(wire::Heartbeat& /*sent*/) {}
   virtual void keep_traces(const wire::Heartbeat& /*received*/) {}
+  [[nodiscard]] virtual std::vector<wire::Quarantine::Entry> quarantined() const { return {}; }
+  /// Returns whether the entry was news.
+  virtual bool quarantine(const wire::Quarantine::Entry& /*entry*/) { return false; }
 };
+
+/// Values under the lease of a key, by their names.
+using key_rows = std::map<std::string, std::string>;
 
 struct store_request {
   enum class action : std::uint8_t {
@@ -86,7 +93,8 @@ struct store_request {
     release,
     claim_key,  // takes the lease from any owner, and returns the state of the key as the value
     write_key,
-    erase_key,
+    erase_key,   // deletes state and timers, and writes the rest like `write_key`
+    read_row,    // returns the row of a key that has the name `value`
     find_timers  // of the next keys whose leases begin with `lease`, after the lease `value`
   };
   action kind = action::identify;
@@ -94,12 +102,16 @@ struct store_request {
   std::uint64_t fencing = 0;
   std::string value = {};
   std::optional<std::string> timers = {};  // of a key; `nullopt` if its service has none
+  key_rows rows = {};                      // are written with the state
+  bool keeps_state = false;                // `write_key` leaves it as it is
 };
 
 struct store_response {
   std::uint64_t fencing = 0;
   std::optional<std::string> value = {};
   std::vector<std::vector<std::string>> timers = {};  // pairs of a lease and the timers of its key
+  key_rows rows = {};  // of a claimed key: all but its state and those of other keys' outboxes
+  std::vector<store_response> of_group = {};  // one for each request, if they differ
 };
 
 class lease_store : public interface {

@@ -11,6 +11,7 @@ bool can_execute(const wire::Order& order, const wire::Offer& offer) {
   switch (order.kind()) {
     case wire::Order::INVALIDATE:
     case wire::Order::INVALIDATE_ALL: return offer.kind() == wire::Offer::STATELESS;
+    case wire::Order::LIST_KEYS:
     case wire::Order::RESET_KEY: return is_keyed(offer);
     case wire::Order::FIND_CIRCLE: return is_keyed(offer) && order.path_size() > 1;
     default: return false;
@@ -19,11 +20,12 @@ bool can_execute(const wire::Order& order, const wire::Offer& offer) {
 
 }  // namespace
 
-void incoming_calls::offer(wire::Offer added, key_limits limits) {
+void incoming_calls::offer(wire::Offer added, const key_limits& limits) {
   const auto& name = added.service();
   if (parts_.directory.own_offer(name) != nullptr) return;
   const bool is_singleton = added.kind() == wire::Offer::SINGLETON;
   added.set_standby(is_singleton);
+  added.set_knows_identities(true);
   if (is_keyed(added))
     key_tables_.try_emplace(name, parts_, name, slots_).first->second.configure(added, limits);
   if (is_singleton) singletons_.try_emplace(name, parts_, name);
@@ -66,23 +68,23 @@ std::optional<wire::Reply> incoming_calls::check(const wire::Call& call) {
     return misrouted(concat({"the service no longer runs on ", self.name()}));
   }
   if (call.has_order() && !can_execute(call.order(), *offer)) {
-    return failure({errc::bad_input,
-                    concat({"'", call.service(), "' is not the kind of service for this order"})});
+    return rejected({errc::bad_input,
+                     concat({"'", call.service(), "' is not the kind of service for this order"})});
   }
   if (offer->signature() != call.signature() && call.handover_version() == 0 && !call.has_order()) {
-    return failure(
+    return rejected(
         {errc::bad_input,
          concat({"the service '", call.service(), "' on ", self.name(), " has the types ",
                  offer->signature(), ", and its caller ", call.signature().substr(0, 500)})});
   }
   if (call.key().size() > max_key_bytes)
-    return failure({errc::too_large, "a key has at most 512 bytes"});
+    return rejected({errc::too_large, "a key has at most 512 bytes"});
   if (call.handover_version() != 0 && !is_keyed(*offer))
     return misrouted("the service has no keys");
   if (!call.extra_attempt()) {
     budget_.first_attempt(parts_.context.now);
   } else if (!budget_.try_take(resilience::retry_budget::extra::retry, parts_.context.now)) {
-    return failure(
+    return rejected(
         {errc::overloaded, concat({self.name(), " gets more retries than its budget allows"})});
   }
   return std::nullopt;
@@ -102,7 +104,7 @@ void incoming_calls::serve(wire::Call call, const std::stop_token& cancel, reply
                                .cancel = cancel});
   }
   if (auto reply = check(call)) return done(*std::move(reply));
-  if (const auto problem = slots_.acquire(call)) return done(failure(problem));
+  if (const auto problem = slots_.acquire(call)) return done(rejected(problem));
   context.count(event::call_served);
   const wire::Offer& offer = *parts_.directory.own_offer(call.service());
   const bool reports_load = offer.kind() == wire::Offer::STATELESS && call.key().empty();
@@ -120,8 +122,16 @@ void incoming_calls::serve(wire::Call call, const std::stop_token& cancel, reply
   table.submit(std::move(call), deadline, cancel, std::move(respond));
 }
 
+void incoming_calls::attend(const std::string& service, const std::shared_ptr<key_entry>& key) {
+  if (const auto table = key_tables_.find(service); table != key_tables_.end())
+    table->second.attend(key);
+}
+
 void incoming_calls::apply_placement() {
-  for (auto& [name, table] : key_tables_) table.apply_placement();
+  for (auto& [name, table] : key_tables_) {
+    table.apply_placement();
+    if (table.is_stored()) announce_store();
+  }
 }
 
 void incoming_calls::tick() {

@@ -15,13 +15,15 @@ class incoming_calls {
 
   explicit incoming_calls(cluster_parts parts) : parts_(parts), slots_(parts.context.settings) {}
 
-  void offer(wire::Offer added, key_limits limits = {});
+  void offer(wire::Offer added, const key_limits& limits = {});
   void withdraw(const std::string& service);
   /// Puts the id of the store into the record of this node, so that a wrong store is noticed.
   void announce_store();
 
   /// May call `done` before it returns.
   void serve(wire::Call call, const std::stop_token& cancel, reply_callback done);
+  /// See `key_table::attend`.
+  void attend(const std::string& service, const std::shared_ptr<key_entry>& key);
   /// To be called after records have changed.
   void apply_placement();
   void tick();

@@ -36,8 +36,8 @@ void key_table::enqueue(entry& key, waiting_request request) {
       !slots_.is_fair(key.waiting.size(), key.waiting_bytes)) {
     count_failure(key.name, errc::overloaded);
     return request.done(
-        failure({errc::overloaded, "as many requests wait for this key as may (cluster.max_calls)",
-                 std::chrono::milliseconds(100)}));
+        rejected({errc::overloaded, "as many requests wait for this key as may (cluster.max_calls)",
+                  std::chrono::milliseconds(100)}));
   }
   key.waiting_bytes += request.call.payload().size();
   const auto added =
@@ -51,8 +51,7 @@ void key_table::enqueue(entry& key, waiting_request request) {
   send_search(std::move(search), added->call.awaited_by());
 }
 
-key_table::waiting_request key_table::dequeue(entry& key,
-                                              std::list<waiting_request>::iterator position) {
+waiting_request key_table::dequeue(entry& key, std::list<waiting_request>::iterator position) {
   waiting_request out = std::move(*position);
   key.waiting.erase(position);
   key.waiting_bytes -= out.call.payload().size();
@@ -73,9 +72,10 @@ void key_table::send_search(wire::Order search, const wire::KeyHold& next) {
 // Edge chasing, from a key to those that wait for it (Chandy, Misra, Haas, "Distributed Deadlock Detection", 1983).
 void key_table::find_circle(const wire::Order& search) {
   const wire::KeyHold& last = *search.path().rbegin();
-  const auto found = entries_.find(last.key());
-  if (found == entries_.end() || found->second->hold != last.serial()) return;
-  entry& key = *found->second;
+  const auto shard = shards_->of(last.key());
+  const entry_ptr found = shard->find(last.key());
+  if (!found || found->hold != last.serial()) return;
+  entry& key = *found;
   if (is_same_hold(last, search.path(0))) return break_circle(key, search);
   int branches = search.path_size() < max_circle_keys ? max_search_branches : 0;
   const auto follow = [&](const wire::KeyHold& waiter) {
@@ -98,18 +98,18 @@ void key_table::break_circle(entry& key, const wire::Order& search) {
   });
   if (found == key.waiting.end()) return;
   parts_.context.log.warn("keys_wait_in_circle", {{"service", service_}});
-  dequeue(key, found).done(failure(circle_error(search)));
+  dequeue(key, found).done(rejected(circle_error(search)));
 }
 
-void key_table::count_failure(const std::string& key, errc code) {
-  if (code == errc::none || code == errc::bad_input || code == errc::cancelled) return;
+void key_table::count_failure(const std::string& key, errc code, std::uint32_t count) {
+  if (!is_failure_of_key(code)) return;
   if (failing_.size() >= max_failing_keys && !failing_.contains(key)) {
     failing_.erase(std::ranges::min_element(failing_, {}, [](const auto& named) {
       return std::pair(named.second.failures, named.second.last_failure);
     }));
   }
   key_report& report = failing_[key];
-  report = {key, report.failures + 1, code, parts_.context.now};
+  report = {key, report.failures + count, code, parts_.context.now};
 }
 
 void key_table::forget_old_failures() {
@@ -129,15 +129,35 @@ std::vector<key_report> key_table::worst(std::size_t count) const {
     if (out.size() > count) out.pop_back();
   };
   for (const auto& [name, report] : failing_) {
-    if (!entries_.contains(name)) add(report);
+    if (!shards_->of(name)->find(name)) add(report);
   }
-  for (const auto& [name, key] : entries_) {
-    key_report report = failing_.contains(name) ? failing_.at(name) : key_report{name};
-    report.waiting = key->waiting.size();
-    report.busy_time = key->busy_time;
-    add(std::move(report));
-  }
+  shards_->for_each([&](const key_shards::access& shard) {
+    for (const entry_ptr& key : shard->by_use) {
+      key_report report =
+          failing_.contains(key->name) ? failing_.at(key->name) : key_report{key->name};
+      report.waiting = key->waiting.size() + key->direct.waiting.size();
+      report.busy_time = key->busy_time;
+      add(std::move(report));
+    }
+  });
   return out;
+}
+
+wire::Reply key_table::list_keys(const std::string& after, std::size_t limit) const {
+  limit = std::clamp<std::size_t>(limit, 1, 1000);
+  std::set<std::string> names;
+  shards_->for_each([&](const key_shards::access& shard) {
+    for (const entry_ptr& key : shard->by_use) {
+      if (!key->state.bytes || key->name <= after ||
+          (names.size() == limit && key->name > *names.rbegin()))
+        continue;
+      names.insert(key->name);
+      if (names.size() > limit) names.erase(std::prev(names.end()));
+    }
+  });
+  wire::Reply reply;
+  for (const std::string& name : names) reply.add_keys(name);
+  return reply;
 }
 
 }  // namespace troupe::cluster

@@ -74,6 +74,7 @@ void link_table::received(connection_id id, std::string_view bytes) {
 }
 
 void link_table::handle(connection& source, wire::Frame frame) {
+  source.clock.receive(frame, context_.now);
   if (frame.has_rejection()) {
     return reject(source.id, {rejection::by_peer, frame.rejection().reason().substr(0, 1000)});
   }
@@ -148,7 +149,11 @@ error link_table::send(const std::string& name, const wire::Frame& frame) {
       link.stream.backlog_bytes() > max_backlog_messages * limit) {
     return {errc::overloaded, concat({"too much waits for the link to ", name})};
   }
-  write(link, frame);
+  if (frame.has_heartbeat()) {
+    write(link, link.clock.stamp_heartbeat(frame, context_.now));
+  } else {
+    write(link, frame);
+  }
   return {};
 }
 

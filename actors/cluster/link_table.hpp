@@ -10,6 +10,7 @@
 #include "actors/cluster/dial_schedule.hpp"
 #include "actors/cluster/frame_stream.hpp"
 #include "actors/cluster/handshake.hpp"
+#include "actors/cluster/peer_clock.hpp"
 
 namespace troupe::cluster {
 
@@ -73,6 +74,7 @@ class link_table {
     wire::Hello hello = {};          // that of the peer
     frame_stream stream = {};
     link_traffic traffic = {};
+    peer_clock clock = {};
   };
 
   void handle(connection& source, wire::Frame frame);

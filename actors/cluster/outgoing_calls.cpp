@@ -15,8 +15,9 @@ constexpr duration first_pause = std::chrono::milliseconds(2);
 // Relays of all releases pass this text on, and so do services whose own call has lost a member.
 constexpr std::string_view loss_text = " was lost, and the request may have been executed";
 
-std::size_t max_attempts_of(const wire::Offer& offer) {
-  return offer.repeatable() && !is_keyed(offer) ? std::max(offer.attempts(), 2U) : 1;
+std::size_t max_attempts_of(const wire::Offer& offer, bool has_sequence) {
+  return offer.repeatable() && (has_sequence || !is_keyed(offer)) ? std::max(offer.attempts(), 2U)
+                                                                  : 1;
 }
 
 }  // namespace
@@ -34,10 +35,10 @@ outgoing_calls::outgoing_calls(cluster_context& context, membership& members,
 
 void outgoing_calls::start(call_request request) {
   if (request.cancel.stop_requested())
-    return request.done(failure({errc::cancelled, "the call was cancelled"}));
+    return request.done(rejected({errc::cancelled, "the call was cancelled"}));
   if (const auto problem = slots_.acquire(request.call)) {
     context_.count(event::call_failed);
-    return request.done(failure(problem));
+    return request.done(rejected(problem));
   }
   auto& open = calls_[++last_id_] = {.request = std::move(request)};
   auto& call = *open.frame.mutable_call() = std::move(open.request.call);
@@ -50,40 +51,11 @@ void outgoing_calls::start(call_request request) {
   open.fixed_target = call.target();
   budget_.first_attempt(context_.now);
   if (open.request.local_rejection) {
+    open.may_have_run = open.request.local_rejection.may_have_run;
     open.rejected_by.push_back(members_.self().name());
     if (!choose(open)) return finish(open, failure(open.request.local_rejection));
   }
   dispatch(open);
-}
-
-void outgoing_calls::invalidate(wire::Call order) {
-  const auto* placement = directory_.find(order.service());
-  if (placement == nullptr) return;
-  for (const provider& each : std::vector(placement->providers)) {
-    order.set_target(each.node->name());
-    if (!each.node->is_self) send_invalidation(order);
-  }
-}
-
-// Orders for a silent member must not take the slots of other calls.
-void outgoing_calls::send_invalidation(const wire::Call& order) {
-  constexpr std::uint32_t max_open = 64;
-  const auto entry = invalidations_.try_emplace({order.target(), order.service()}).first;
-  entry->second.has_overflow |= entry->second.open >= max_open;
-  if (entry->second.has_overflow) return;
-  ++entry->second.open;
-  const auto done = [this, entry](const wire::Reply& reply) {
-    const auto [name, service] = entry->first;
-    if (error_in(reply)) {
-      context_.log.warn("order_not_confirmed",
-                        {{"service", service}, {"member", name}, {"reason", reply.error_text()}});
-    }
-    if (--entry->second.open > 0 || !invalidations_.extract(entry).mapped().has_overflow) return;
-    wire::Call all = order_call(wire::Order::INVALIDATE_ALL, service);
-    all.set_target(name);
-    send_invalidation(all);
-  };
-  start({.call = order, .deadline = context_.now + std::chrono::seconds(30), .done = done});
 }
 
 // If a frame is lost, the work goes on until its deadline.
@@ -145,6 +117,8 @@ error outgoing_calls::send(open_call& open, const route& chosen) {
   auto& call = *open.frame.mutable_call();
   call.set_target(chosen.target.node->name());
   call.set_remaining_ns((open.request.deadline - context_.now).count());
+  call.set_monotonic_ns(context_.now.time_since_epoch().count());
+  assign_sequence(open, *chosen.target.offer);
   const auto& observer = open.request.observer;
   const std::uint64_t span = observer ? observer->begin(call.target(), context_.now) : 0;
   if (observer) call.mutable_position()->set_span(span);
@@ -153,7 +127,9 @@ error outgoing_calls::send(open_call& open, const route& chosen) {
     return problem;
   }
   if (!chosen.hop->is_self) context_.count(event::call_sent);
-  open.max_attempts = open.request.has_one_attempt ? 1 : max_attempts_of(*chosen.target.offer);
+  open.max_attempts = open.request.has_one_attempt
+                          ? 1
+                          : max_attempts_of(*chosen.target.offer, open.sequence.has_value());
   const bool is_balanced = open.is_balanced(*chosen.target.offer);
   open.attempts.push_back({.hop = chosen.hop->name(),
                            .target = call.target(),
@@ -193,6 +169,9 @@ result<std::vector<provider>> outgoing_calls::candidates_for(const open_call& op
     if (owner == nullptr)
       return no_route(open, errc::unavailable,
                       "has no member that is up and has reached the store that it needs");
+    if (open.is_bound_to_sequence() && !recognizes_retries(*owner->offer))
+      return no_route(open, errc::unavailable,
+                      "has moved the key to a member that cannot recognize a retry");
     candidates = {*owner};
   }
   return candidates;
@@ -273,6 +252,11 @@ void outgoing_calls::receive(const std::string& name, wire::Reply reply) {
   if (open.request.spills) publish_room(service);
   if (const auto& observer = open.request.observer)
     observer->end(ended->span, outcome, true, context_.now);
+  open.may_have_run |= !reply.not_run();
+  if (open.sequence) {
+    const bool is_lost = ended->hop != ended->target && reply.error_text().ends_with(loss_text);
+    return receive_from_stored_key(open, std::move(reply), is_lost);
+  }
   if (code != errc::unavailable && code != errc::overloaded && code != errc::stopping)
     return finish(open, std::move(reply));
   if (!reply.misrouted()) open.rejected_by.push_back(ended->target);
@@ -288,16 +272,20 @@ void outgoing_calls::link_down(const std::string& name) {
     auto& open = calls_.at(*calls_by_hop_.at(name).begin());
     const std::uint64_t span = end_attempt(open, name, errc::cancelled).value().span;
     ++open.losses;
+    open.may_have_run = true;
     if (const auto& observer = open.request.observer)
       observer->end(span, errc::unavailable, false, context_.now);
-    if (!open.attempts.empty()) continue;
-    if (open.may_repeat() && budget_.try_take(extra::retry, context_.now)) {
-      context_.count(event::retry);
-      open.frame.mutable_call()->set_extra_attempt(true);
-      pause(open, reason);
-    } else {
-      give_up(open, failure({errc::unavailable, reason}));
-    }
+    if (open.attempts.empty()) repeat_after_loss(open, failure({errc::unavailable, reason}));
+  }
+}
+
+void outgoing_calls::repeat_after_loss(open_call& open, wire::Reply reply) {
+  if (open.may_repeat() && budget_.try_take(extra::retry, context_.now)) {
+    context_.count(event::retry);
+    open.frame.mutable_call()->set_extra_attempt(true);
+    pause(open, reply.error_text());
+  } else {
+    give_up(open, std::move(reply));
   }
 }
 
@@ -325,7 +313,7 @@ void outgoing_calls::wake() {
     } else if (has_time) {
       try_extra_attempt(open, open.request.hedge_budget);
       set_due(open, open.request.deadline);
-    } else if (!open.attempts.empty()) {
+    } else if (!open.attempts.empty() && !(open.sequence && open.losses > 0 && open.pauses > 0)) {
       finish(open, failure({errc::deadline_exceeded,
                             concat({open.attempts.front().target, " did not respond in time"})}));
     } else if (open.pauses > 0) {
@@ -341,7 +329,7 @@ void outgoing_calls::wake() {
 // off loses members whatever it sends them, but it must not try such a call itself.
 void outgoing_calls::give_up(open_call& open, wire::Reply reply) {
   const bool may_be_fatal = !members_.is_partitioned() || open.request.cancels_if_local;
-  if (open.max_attempts > 1 && open.losses >= open.max_attempts && may_be_fatal) {
+  if (open.max_attempts > 1 && open.losses >= open.max_attempts && may_be_fatal && !open.sequence) {
     reply =
         failure({errc::poisoned,
                  concat({"each of ", std::to_string(open.losses), " attempts at this request to '",
@@ -366,6 +354,8 @@ void outgoing_calls::set_due(open_call& open, time_point due) {
 }
 
 void outgoing_calls::finish(open_call& open, wire::Reply reply) {
+  reply.set_not_run(!open.may_have_run && open.attempts.empty());
+  release_sequence(open);
   const errc unanswered =
       context_.now >= open.request.deadline ? errc::deadline_exceeded : errc::cancelled;
   while (!open.attempts.empty())

@@ -79,6 +79,8 @@ class outgoing_calls {
   [[nodiscard]] std::size_t size() const noexcept { return calls_.size(); }
 
  private:
+  using sequence_set = std::set<std::pair<std::uint64_t, std::uint64_t>>;  // by the hashes of keys
+
   struct attempt {
     std::string hop;  // the target, or the member that relays
     std::string target;
@@ -95,12 +97,17 @@ class outgoing_calls {
     std::size_t max_attempts = 1;
     std::size_t losses = 0;  // members that were lost while they had it
     std::uint32_t pauses = 0;
+    bool may_have_run = false;                            // in an attempt that has ended
+    std::optional<sequence_set::iterator> sequence = {};  // of a call to a stored key
     std::string wait_reason = {};
     time_point due = {};
     std::unique_ptr<std::stop_callback<std::function<void()>>> on_cancel = {};
 
     [[nodiscard]] bool may_repeat() const noexcept {
       return max_attempts > 1 && losses + attempts.size() < max_attempts;
+    }
+    [[nodiscard]] bool is_bound_to_sequence() const noexcept {
+      return sequence && (losses > 0 || !attempts.empty());
     }
     /// Whether any member with this offer would do.
     [[nodiscard]] bool is_balanced(const wire::Offer& offer) const {
@@ -127,6 +134,11 @@ class outgoing_calls {
   [[nodiscard]] error no_route(const open_call& open, errc code, std::string_view reason) const;
   [[nodiscard]] result<std::vector<provider>> candidates_for(const open_call& open);
   [[nodiscard]] result<route> choose(const open_call& open);
+  // These are in call_identities.cpp.
+  [[nodiscard]] static bool recognizes_retries(const wire::Offer& offer);
+  void assign_sequence(open_call& open, const wire::Offer& offer);
+  void release_sequence(open_call& open);
+  void receive_from_stored_key(open_call& open, wire::Reply reply, bool is_lost);
   // These are in member_choice.cpp.
   [[nodiscard]] provider balance(const open_call& open, std::vector<provider> candidates);
   [[nodiscard]] provider less_loaded_of_two(std::vector<provider> candidates, bool by_service);
@@ -137,6 +149,7 @@ class outgoing_calls {
 
   [[nodiscard]] const member* hop_to(const member& target);
   std::optional<attempt> end_attempt(open_call& open, const std::string& hop, errc code);
+  void repeat_after_loss(open_call& open, wire::Reply reply);
   void give_up(open_call& open, wire::Reply reply);
   void pause(open_call& open, std::string reason);
   void set_due(open_call& open, time_point due);
@@ -151,6 +164,8 @@ class outgoing_calls {
   service_loads loads_{context_.services, directory_};
   resilience::retry_budget budget_{call_retry_budget};
   std::uint64_t last_id_;
+  std::uint64_t last_sequence_ = 0;
+  sequence_set open_sequences_;
   std::map<std::uint64_t, open_call> calls_;
   std::set<std::pair<time_point, std::uint64_t>> due_;
   std::map<std::string, std::set<std::uint64_t>> calls_by_hop_;

@@ -7,11 +7,14 @@ wire::Reply failure(const error& reason) {
   reply.set_error_code(std::string(to_string(reason.code)));
   reply.set_error_text(reason.text);
   reply.set_retry_after_ns(reason.retry_after.count());
+  reply.set_not_run(!reason.may_have_run);
   return reply;
 }
 
+wire::Reply rejected(const error& reason) { return failure(detail::not_run(reason)); }
+
 wire::Reply misrouted(std::string reason) {
-  auto reply = failure({errc::unavailable, std::move(reason)});
+  auto reply = rejected({errc::unavailable, std::move(reason)});
   reply.set_misrouted(true);
   return reply;
 }
@@ -22,7 +25,7 @@ error error_in(const wire::Reply& reply) {
   while (code != errc::internal && to_string(code) != reply.error_code()) {
     code = static_cast<errc>(static_cast<int>(code) + 1);
   }
-  return {code, reply.error_text(), duration(reply.retry_after_ns())};
+  return {code, reply.error_text(), duration(reply.retry_after_ns()), !reply.not_run()};
 }
 
 wire::Call order_call(wire::Order::Kind kind, const std::string& service, const std::string& key) {

@@ -15,6 +15,8 @@ namespace troupe::cluster {
 using reply_callback = std::function<void(wire::Reply)>;
 
 [[nodiscard]] wire::Reply failure(const error& reason);
+/// A failure of a request that no handler has begun.
+[[nodiscard]] wire::Reply rejected(const error& reason);
 /// See `Reply.misrouted`. The caller gets the text only if its deadline passes.
 [[nodiscard]] wire::Reply misrouted(std::string reason);
 /// A code of a newer version becomes `internal`, and keeps its text.

@@ -48,7 +48,7 @@ std::string encode_timers(const detail::key_timers& timers, const cluster_contex
 
 result<detail::key_timers> decode_timers(const std::string& bytes, const cluster_context& context) {
   wire::KeyTimers stored;
-  if (!stored.ParseFromString(bytes) || stored.version() > timers_version)
+  if (!stored.ParseFromString(bytes) || stored.version() > timers_version_with_outbox)
     return error{errc::bad_config, "the timers of the key are damaged, or of a newer release"};
   detail::key_timers out;
   for (const wire::KeyTimers::Timer& timer : stored.timers()) {

@@ -28,6 +28,8 @@ class timer_schedule {
   std::set<std::pair<time_point, std::string>> by_time_;
 };
 
+inline constexpr std::uint32_t timers_version_with_outbox = 2;
+
 /// `time_point::max()` if there is no timer.
 [[nodiscard]] time_point first_due(const detail::key_timers& timers);
 

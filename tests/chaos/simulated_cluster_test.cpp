@@ -96,7 +96,9 @@ TEST_P(a_simulated_key, is_new_after_it_was_erased_with_its_timer) {
   EXPECT_EQ(ask("b"), "b");
   EXPECT_EQ(ask("erase", "never used"), "");
   EXPECT_EQ(ask("erase"), "b");
-  EXPECT_EQ(*cluster_.handle("n1").store().query("SELECT * FROM troupe_values"), store::sql_rows{});
+  EXPECT_EQ(
+      *cluster_.handle("n1").store().query("SELECT * FROM troupe_values WHERE key != 'requests'"),
+      store::sql_rows{});
 }
 
 TEST_P(a_simulated_key, gets_the_request_of_a_timer_once_unless_that_was_never_kept) {

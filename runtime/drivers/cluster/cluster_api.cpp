@@ -7,6 +7,7 @@
 
 #include "runtime/drivers/cluster/cluster_client.hpp"
 #include "runtime/drivers/cluster/cluster_module.hpp"
+#include "runtime/drivers/cluster/direct_keys.hpp"
 #include "runtime/drivers/cluster/key_runner.hpp"
 #include "runtime/service/process/process_service.hpp"
 #include "runtime/service/service_module.hpp"
@@ -127,12 +128,17 @@ void cluster_handle::add_keyed_service(const std::string& name, const keyed_opti
                                        detail::keyed_factory make) {
   if (is_worker_process()) return;
   if (settings.max_keys == 0) throw std::invalid_argument("max_keys: at least 1");
+  if (settings.max_outbox > 0 && settings.recovery != key_recovery::store)
+    throw std::invalid_argument("max_outbox: it needs recovery = store");
   auto& hub = *running_hub(module_);
   const auto make_runner = key_runners({std::move(make), codecs.request.type, settings.max_timers});
   auto added = add_runners(
       module_.services(), hub, {name, settings.service, make_runner}, codecs,
       settings.recovery == key_recovery::store ? Offer::KEYED_IN_STORE : Offer::KEYED_IN_MEMORY);
-  added.limits = {settings.max_keys, settings.idle_time, settings.max_timers};
+  if (settings.recovery == key_recovery::empty)
+    added.direct = std::make_shared<cluster::direct_keys>(added.client, settings);
+  added.limits = {settings.max_keys, settings.idle_time, settings.max_timers, settings.max_outbox,
+                  added.direct};
   hub.offer(std::move(added));
 }
 

@@ -2,6 +2,7 @@
 
 #include <troupe/support/text.hpp>
 
+#include "runtime/drivers/cluster/direct_keys.hpp"
 #include "runtime/drivers/cluster/hop_spans.hpp"
 #include "runtime/drivers/cluster/key_runner.hpp"
 #include "runtime/service/dispatcher.hpp"
@@ -49,6 +50,10 @@ wire::Call make_call(const std::string& service, const detail::service_codecs& c
   call.set_version(attributes.version);
   call.set_trace_state(attributes.trace_state);
   call.set_wants_version(attributes.receipt != nullptr);
+  if (!attributes.idempotency_key.empty()) {
+    call.mutable_identity()->set_idempotency_key(attributes.idempotency_key);
+    call.mutable_identity()->set_accepts_changed_request(attributes.accepts_changed_request);
+  }
   if (priority == call_priority::background) call.set_priority(wire::Call::BACKGROUND);
   if (priority == call_priority::urgent) call.set_priority(wire::Call::URGENT);
   return call;
@@ -72,8 +77,16 @@ void deliver_reply(const cluster_client::target& target, const wire::Reply& repl
                    const spilled_call* spilled, response_callback done) {
   detail::any_result response =
       problem ? std::move(problem) : decode(target.codecs.response, reply.payload());
-  if (done && spilled != nullptr && !response && has_failed_on_the_way(reply, response.error()))
-    return spilled->local->send(spilled->request, std::move(done));
+  if (done && spilled != nullptr && !response && has_failed_on_the_way(reply, response.error())) {
+    return spilled->local->send(spilled->request,
+                                [may_have_run = response.error().may_have_run,
+                                 done = std::move(done)](detail::any_result second) {
+                                  if (second) return done(std::move(second));
+                                  error reason = std::move(second).error();
+                                  reason.may_have_run |= may_have_run;
+                                  done(std::move(reason));
+                                });
+  }
   detail::deliver_response(std::move(done), std::move(response), target.hub->log);
 }
 
@@ -83,7 +96,9 @@ void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target
                      const std::shared_ptr<const spilled_call>& spilled,
                      error local_rejection = {}) {
   auto payload = encode(target->codecs.request, request.content);
-  if (!payload) return deliver_reply(*target, {}, payload.error(), spilled.get(), std::move(done));
+  if (!payload)
+    return deliver_reply(*target, {}, detail::not_run(payload.error()), spilled.get(),
+                         std::move(done));
   auto call = make_call(target->service, target->codecs, request);
   call.set_key(key);
   const auto awaiting = link_to_awaiting_key(call);
@@ -120,7 +135,25 @@ void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target
                      .observer = std::move(spans)});
 }
 
+/// Returns the key if the shards of this node may have it.
+const std::string* key_for_shards(const local_service* local, const cluster_client::target& target,
+                                  const std::string& own_key, const call_attributes& attributes) {
+  if (local == nullptr || !local->direct || !have_same_types(local->codecs, target.codecs) ||
+      !target.calls.member.empty() || target.calls.cancels_if_local) {
+    return nullptr;
+  }
+  const std::string& key =
+      own_key.empty() && target.uses_routing_key ? attributes.routing_key : own_key;
+  return key.empty() || key.size() > incoming_calls::max_key_bytes ? nullptr : &key;
+}
+
 }  // namespace
+
+void send_to_owner(const std::shared_ptr<const cluster_client::target>& target,
+                   const std::string& key, const detail::outgoing_request& request,
+                   response_callback done) {
+  send_to_cluster(target, key, request, std::move(done), destination::any_member, nullptr);
+}
 
 bool have_same_types(const detail::service_codecs& a, const detail::service_codecs& b) {
   return a.request.type != nullptr && b.request.type != nullptr &&
@@ -139,6 +172,11 @@ error cluster_client::try_send(detail::outgoing_request& request, response_callb
   }
   const auto desired = target_->hub->desired.get();
   const auto* local = desired->find(target_->service);
+  if (const std::string* key =
+          key_for_shards(local, *target_, key_, detail::or_defaults(request.attributes))) {
+    local->direct->send(target_, *key, std::move(request), std::move(done));
+    return {};
+  }
   const bool runs_locally = local != nullptr && local->offer.kind() == wire::Offer::STATELESS &&
                             have_same_types(local->codecs, target_->codecs);
   if (!target_->codecs.is_serializable()) {

@@ -43,6 +43,11 @@ class cluster_client final : public detail::hosted_client,
   const std::string key_;
 };
 
+/// Sends a call to a key through the cluster's actor.
+void send_to_owner(const std::shared_ptr<const cluster_client::target>& target,
+                   const std::string& key, const detail::outgoing_request& request,
+                   std::function<void(detail::any_result)> done);
+
 /// Sends an invalidation to the other members that offer the service, without waiting for them.
 [[nodiscard]] error invalidate_elsewhere(const cluster_hub& hub, const std::string& service,
                                          const detail::service_codecs& codecs,

@@ -18,6 +18,8 @@ cluster_driver::cluster_driver(dependencies deps)
       metrics_(std::move(deps.metrics)),
       key_writes_({.commit = std::bind_front(&cluster_driver::commit_group, this),
                    .now = [this] { return state_.context().now; }}),
+      key_claims_({.commit = std::bind_front(&cluster_driver::commit_group, this),
+                   .now = [this] { return state_.context().now; }}),
       state_({.settings = hub_->settings,
               .peers = deps.peers,
               .services = *this,
@@ -72,6 +74,7 @@ void cluster_driver::publish(time_point time) {
   next_publication_ = time + state_.context().interval / 3;
   auto view = state_.view();
   metrics_.update(view, state_.context().counters);
+  hub_->ability = state_.readiness().evaluate(hub_->ability);
   hub_->ejections.set(state_.ejections());
   hub_->view->set(std::move(view));
 }
@@ -131,7 +134,11 @@ void cluster_driver::commit_group(std::vector<store_request> writes, lease_store
   const auto shared = hub_->store.implementation();
   hub_->store_threads.run<store_response>(
       2 * shared->settings.timeout,
-      [shared, writes = std::move(writes)] { return write_keys_in(shared->pool, writes); },
+      [shared, owner = owner_, writes = std::move(writes)] {
+        return writes.front().kind == store_request::action::claim_key
+                   ? claim_keys_in(shared->pool, writes, owner)
+                   : write_keys_in(shared->pool, writes);
+      },
       on_actor(std::move(done)));
 }
 
@@ -140,6 +147,8 @@ void cluster_driver::execute(store_request request, lease_store::callback done) 
   const auto shared = hub_->store.implementation();
   if (group_commit::accepts(request))
     return key_writes_.submit(std::move(request), 2 * shared->settings.timeout, std::move(done));
+  if (request.kind == action::claim_key)
+    return key_claims_.submit(std::move(request), 2 * shared->settings.timeout, std::move(done));
   const auto lease_time = hub_->settings.lease_time;
   const auto* service = desired_->find(request.lease);
   const auto slot = service == nullptr ? nullptr : service->lease;

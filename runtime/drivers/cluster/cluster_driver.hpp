@@ -40,6 +40,8 @@ class cluster_driver final : private local_services, private lease_store {
   }
   /// To be called in the `run` for each such timer.
   void timer_rang() { alarm_.rang(state_.context().now); }
+  /// Needs no `run`, so that a process that dies does nothing else.
+  void announce(const quarantine_entry& entry) { state_.announce(entry); }
 
  private:
   void apply_desired_state();
@@ -56,6 +58,10 @@ class cluster_driver final : private local_services, private lease_store {
   void set_spill_threshold(const std::string& name, double calls_per_worker) override;
   void add_kept_traces(wire::Heartbeat& sent) override;
   void keep_traces(const wire::Heartbeat& received) override;
+  [[nodiscard]] std::vector<quarantine_entry> quarantined() const override {
+    return hub_->quarantine->table()->entries();
+  }
+  bool quarantine(const quarantine_entry& entry) override { return hub_->quarantine->merge(entry); }
   void execute(store_request request, lease_store::callback done) override;
 
   const caf::actor_addr actor_;
@@ -63,6 +69,7 @@ class cluster_driver final : private local_services, private lease_store {
   published<desired_state>::version desired_ = std::make_shared<desired_state>();
   cluster_metrics metrics_;
   group_commit key_writes_;
+  group_commit key_claims_;
   cluster_state state_;
   const std::string owner_;  // of its leases
   alarm alarm_;

@@ -108,7 +108,7 @@ void cluster_hub::offer(local_service service) {
 void cluster_hub::call(call_request request) const {
   // This bounds the actor's mailbox.
   if (open_calls->value() >= settings.max_calls) {
-    return request.done(failure(
+    return request.done(rejected(
         {errc::overloaded, "as many calls between nodes are open as may (cluster.max_calls)"}));
   }
   const auto pending = std::make_shared<pending_reply>(std::move(request.done), open_calls);

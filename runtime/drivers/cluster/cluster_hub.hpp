@@ -7,6 +7,7 @@
 
 #include "runtime/drivers/cluster/local_service.hpp"
 #include "runtime/drivers/cluster/node_addresses.hpp"
+#include "runtime/drivers/cluster/node_quarantine.hpp"
 #include "runtime/drivers/cluster/tls.hpp"
 #include "runtime/node/simulated_process.hpp"
 
@@ -68,6 +69,8 @@ struct cluster_hub {
   const logger log;
   const std::shared_ptr<detail::tracer> traces = host->parts().traces;
   const durable_store store;
+  const std::shared_ptr<node_quarantine> quarantine =
+      std::make_shared<node_quarantine>(host, store);
   std::shared_ptr<detail::simulated_links> simulated;  // null in a real node
   const std::shared_ptr<detail::watchdog> watch = host->watch();
   node_addresses addresses;
@@ -78,6 +81,7 @@ struct cluster_hub {
   blocking_pool dns_threads;
   detail::actor_slot actor;
   published<desired_state> desired;
+  std::atomic<serving_ability> ability = serving_ability::full;
   published<std::vector<std::string>> ejections;  // see `member_outliers::ejections`
   const std::shared_ptr<published<cluster_view>> view = std::make_shared<published<cluster_view>>();
   // Modules save their state after the node has left, so it may then still write.

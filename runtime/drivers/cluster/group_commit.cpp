@@ -7,7 +7,10 @@ namespace troupe::cluster {
 namespace {
 
 std::size_t bytes_of_key_write(const store_request& request) {
-  return request.value.size() + (request.timers ? request.timers->size() : 0);
+  constexpr std::size_t bytes_per_row = 64;  // It bounds the parameters of the statement.
+  std::size_t bytes = request.value.size() + (request.timers ? request.timers->size() : 0);
+  for (const auto& [name, row] : request.rows) bytes += bytes_per_row + row.size();
+  return bytes;
 }
 
 }  // namespace
@@ -27,8 +30,7 @@ void group_commit::advance() {
     if (waiting_.front().deadline > deps_.now()) return commit(take_group());
     const lease_store::callback done = std::move(waiting_.front().done);
     waiting_.pop_front();
-    done(error{errc::unavailable,
-               "the key was not written, because earlier writes to the store took too long"});
+    done(error{errc::unavailable, "earlier requests to the store took too long"});
   }
 }
 
@@ -59,6 +61,8 @@ void group_commit::commit(std::vector<pending_write> writes) {
     for (const pending_write& write : writes) {
       if (repeats_each) {
         commit({write});
+      } else if (response && !response->of_group.empty()) {
+        write.done(response->of_group.at(static_cast<std::size_t>(&write - writes.data())));
       } else {
         write.done(response);
       }

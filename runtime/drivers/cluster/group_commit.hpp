@@ -29,7 +29,7 @@ class group_commit {
 
   /// Whether the request is a write, and so small that it does not hold up the others.
   [[nodiscard]] static bool accepts(const store_request& request);
-  /// Takes a request that it `accepts`, and calls `done` after its commit. If its turn does not come
+  /// Takes requests that it `accepts`, or else only claims, and calls `done` after its commit. If its turn does not come
   /// within `max_wait`, it fails without being written.
   void submit(store_request request, duration max_wait, lease_store::callback done);
 

@@ -3,6 +3,7 @@
 #include <troupe/module/actor_base.hpp>
 #include <troupe/support/text.hpp>
 
+#include "runtime/drivers/cluster/dropped_timer.hpp"
 #include "runtime/drivers/cluster/hop_spans.hpp"
 #include "runtime/drivers/cluster/key_runner.hpp"
 
@@ -21,7 +22,9 @@ detail::shared_attributes attributes_of(const wire::Call& call, const std::stop_
                       .routing_key = call.routing_key(),
                       .cancel = cancel,
                       .version = call.version(),
-                      .trace_state = call.trace_state()};
+                      .trace_state = call.trace_state(),
+                      .idempotency_key = call.identity().idempotency_key(),
+                      .accepts_changed_request = call.identity().accepts_changed_request()};
   if (call.wants_version()) out.receipt = std::make_shared<call_receipt>();
   if (call.priority() == wire::Call::BACKGROUND) out.priority = call_priority::background;
   if (call.priority() == wire::Call::URGENT) out.priority = call_priority::urgent;
@@ -97,17 +100,23 @@ bool is_conversion_error(const error& problem) {
           problem.text.starts_with(invalid_message));
 }
 
+error check_keyed_response(const keyed_response* response, const void* request) {
+  if (response != nullptr && response->request.get() == request) return {};
+  return {errc::crashed, "an interceptor cannot respond for a keyed service"};
+}
+
 void local_service::execute(wire::Call call, time_point deadline, key_state state,
                             call_control control, local_services::callback done) const {
-  if (!client) return done(failure({errc::bad_input, "a periodic task cannot be called"}), {});
+  if (!client) return done(rejected({errc::bad_input, "a periodic task cannot be called"}), {});
   if (call.has_order()) return done(invalidate(*this, call), {});
   auto content = decode(codecs.request, call.payload());
-  if (!content) return done(failure(content.error()), {});
+  if (!content) return done(rejected(content.error()), {});
   if (is_keyed(offer)) {
     auto job = std::make_shared<keyed_request>();
     job->key = std::move(*call.mutable_key());
     job->service = std::move(*call.mutable_service());
     job->is_timer = call.request_id() == 0;  // Each caller gives its request an id.
+    if (job->is_timer) done = ending_if_dropped(job, std::move(done));
     job->hold = control.hold;
     job->request = *content;
     job->state = std::move(state);
@@ -126,12 +135,14 @@ void local_service::execute(wire::Call call, time_point deadline, key_state stat
                         request = content->get(),
                         done = std::move(done)](const any_result& response) {
     if (!response) return done(failure(response.error()), {});
-    if (!*response) return done(misrouted("the singleton is moving to another node"), {});
-    const auto* keyed = detail::envelope_of<keyed_response>(*response);
-    if (has_keys && (keyed == nullptr || keyed->request.get() != request)) {
-      return done(failure({errc::crashed, "an interceptor cannot respond for a keyed service"}),
-                  {});
+    if (!*response) {
+      wire::Reply moved = misrouted("the singleton is moving to another node");
+      moved.set_not_run(false);  // An earlier attempt may have crashed its worker.
+      return done(std::move(moved), {});
     }
+    const auto* keyed = detail::envelope_of<keyed_response>(*response);
+    if (const error problem = has_keys ? check_keyed_response(keyed, request) : error{})
+      return done(failure(problem), {});
     auto outcome = has_keys ? *keyed : keyed_response{*response, {}};
     auto payload = encode(type, outcome.response);
     if (!payload) return done(failure(payload.error()), {});

@@ -11,6 +11,9 @@
 
 namespace troupe::cluster {
 
+class direct_keys;
+struct keyed_response;
+
 /// A service of this node, as the cluster knows it.
 struct local_service {
   static constexpr double never_spills = std::numeric_limits<double>::infinity();
@@ -25,6 +28,7 @@ struct local_service {
   // See `local_services::set_spill_threshold`. It is null if calls leave only beyond the concurrency.
   std::shared_ptr<std::atomic<double>> spill_threshold = {};
   key_limits limits = {};
+  std::shared_ptr<direct_keys> direct = {};  // of keys in memory
   std::shared_ptr<lease_slot> lease = {};  // of a singleton
 
   /// Decodes the request, sends it to a worker, and encodes the response. `done` is called on any thread.
@@ -39,6 +43,9 @@ struct local_service {
 [[nodiscard]] detail::any_result decode(const detail::codec& type, const std::string& bytes);
 /// Whether one of these two has given the error, on any node.
 [[nodiscard]] bool is_conversion_error(const error& problem);
+
+/// Returns an error unless a worker of a key has given this response, which may be null, to this request.
+[[nodiscard]] error check_keyed_response(const keyed_response* response, const void* request);
 
 /// The supervised worker behind a singleton. It has the program's worker while the node has the lease.
 [[nodiscard]] std::unique_ptr<detail::any_worker> make_singleton_runner(

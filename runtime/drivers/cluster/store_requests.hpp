@@ -10,6 +10,11 @@ namespace troupe::cluster {
 [[nodiscard]] result<store_response> execute_in(store::database& pool, const store_request& request,
                                                 const std::string& owner, duration lease_time);
 
+/// Executes `claim_key` requests of different keys in one commit.
+[[nodiscard]] result<store_response> claim_keys_in(store::database& pool,
+                                                   const std::vector<store_request>& claims,
+                                                   const std::string& owner);
+
 /// Executes `write_key` requests of different keys in one commit. After `fenced`, none is written.
 [[nodiscard]] result<store_response> write_keys_in(store::database& pool,
                                                    const std::vector<store_request>& writes);

@@ -1,12 +1,13 @@
 #pragma once
 
-#include <array>
+#include <map>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include <troupe/sql.hpp>
 
-// Leases and their values. Each function is a single statement, so that a client that is paused holds no
+// Leases and their values. Each change is a single statement, so that a client that is paused holds no
 // lock in PostgreSQL. Those that need the lease throw `fenced` without it.
 
 namespace troupe::store {
@@ -31,13 +32,22 @@ void release_lease(sql_connection& connection, const lease_term& term);
 
 void write_value(sql_connection& connection, const lease_term& term, const std::string& key,
                  const std::string& value);
-/// Writes two values at once.
-void write_values(sql_connection& connection, const lease_term& term,
-                  const std::array<std::pair<std::string, std::string>, 2>& values);
 /// Writes 1 to 8,000 different values of any leases. If one of them is fenced, none is written.
 void write_leased_values(sql_connection& connection, std::vector<leased_value> values);
-/// Deletes all values of the lease. The lease stays, so that its numbers never begin again.
-void erase_values(sql_connection& connection, const lease_term& term);
+/// Writes one or more values of one lease, and deletes those with the keys `deleted` in the same commit.
+void replace_values(sql_connection& connection, const std::vector<std::string>& deleted,
+                    std::vector<leased_value> values);
+
+struct taken_lease {
+  std::uint64_t fencing = 0;
+  std::map<std::string, std::string> values;
+};
+
+/// Acquires these leases with the time 0, and then reads their values, but for keys with the prefix.
+[[nodiscard]] std::map<std::string, taken_lease> take_leases(sql_connection& connection,
+                                                             const std::set<std::string>& names,
+                                                             const std::string& owner,
+                                                             std::string_view skipped_prefix);
 /// Returns the leases whose names begin with `prefix` and whose value of `key` is not empty, each with that
 /// value: the first 1,000 after the name `after`.
 [[nodiscard]] sql_rows find_values(sql_connection& connection, const std::string& prefix,

@@ -23,6 +23,7 @@ struct key_send {
   std::string key;
   std::string type;     // the name of the Protobuf message
   std::string request;  // serialized
+  bool is_cancellation = false;
 };
 
 }  // namespace troupe::detail

@@ -133,6 +133,10 @@ class key_context {
     send_encoded(
         {service_name, key, detail::codec_of<Request>().message_name, detail::serialize(request)});
   }
+  /// Removes the requests for this receiver from the outbox. One that is under way may still arrive.
+  void cancel_sends(const std::string& service_name, const std::string& key) const {
+    send_encoded({service_name, key, {}, {}, true});
+  }
   void send_encoded(detail::key_send request) const {
     session_->sends.push_back(std::move(request));
   }

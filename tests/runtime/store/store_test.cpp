@@ -101,11 +101,13 @@ TEST_P(any_store, only_the_owner_writes_two_values_at_once_or_erases_all) {
   };
   const auto write = [&](const lease_term& term, const std::string& timers) {
     return code_of([&](auto& connection) {
-      write_values(connection, term, {{{"state", "s"}, {"timers", timers}}});
+      write_leased_values(connection, {{term, "state", {"s"}}, {term, "timers", {timers}}});
     });
   };
   const auto erase = [&](const lease_term& term) {
-    return code_of([&](auto& connection) { erase_values(connection, term); });
+    return code_of([&](auto& connection) {
+      replace_values(connection, {"state", "timers"}, {{term, "requests", {"r"}}});
+    });
   };
   for (const char* name : {"a:1", "a:1", "a:2", "ab:1"}) ASSERT_TRUE(store.acquire(name, "x", 0s));
   EXPECT_EQ(write({"a:1", 2}, "t"), errc::none);

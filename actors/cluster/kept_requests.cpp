@@ -1,0 +1,295 @@
+#include "actors/cluster/kept_requests.hpp"
+
+#include <google/protobuf/io/coded_stream.h>
+#include <google/protobuf/wire_format_lite.h>
+#include <xxhash.h>
+#include <troupe/support/mix.hpp>
+#include <troupe/support/text.hpp>
+
+#include <algorithm>
+
+#include "actors/cluster/service_directory.hpp"
+
+namespace troupe::cluster {
+
+namespace {
+
+using kept_request = wire::KeptRequests::Request;
+using kept_sender = wire::KeptRequests::Sender;
+
+constexpr std::uint32_t kept_requests_version = 1;
+constexpr const char* senders_row = "requests";
+constexpr std::string_view page_row_prefix = "requests/";
+// Sequence numbers follow the microseconds of their sender's wall clock. A wrong clock only costs refusals.
+constexpr std::uint64_t sender_retention_us = 15ULL * 60 * 1'000'000;
+
+// Protobuf writes the entries of a map in any order, so the order of fields with a length does not count.
+// NOLINTNEXTLINE(misc-no-recursion): `depth` bounds it
+std::uint64_t hash_of_message(std::string_view bytes, int depth) {
+  using format = google::protobuf::internal::WireFormatLite;
+  google::protobuf::io::CodedInputStream input(as_bytes(bytes).data(),
+                                               static_cast<int>(bytes.size()));
+  const auto offset = [&input] { return static_cast<std::size_t>(input.CurrentPosition()); };
+  std::uint64_t ordered = 0;
+  std::uint64_t unordered = 0;
+  while (offset() < bytes.size()) {
+    const std::uint32_t tag = input.ReadTag();
+    const bool has_length = format::GetTagWireType(tag) == format::WIRETYPE_LENGTH_DELIMITED;
+    int length = 0;
+    if (depth == 0 || (has_length && !input.ReadVarintSizeAsInt(&length)))
+      return stable_hash(bytes);
+    const std::size_t start = offset();
+    if (has_length ? !input.Skip(length) : !format::SkipField(&input, tag))
+      return stable_hash(bytes);
+    const std::string_view value = bytes.substr(start, offset() - start);
+    if (has_length) unordered += mix(mix(tag), hash_of_message(value, depth - 1));
+    if (!has_length) ordered = mix(mix(ordered, tag), stable_hash(value));
+  }
+  return mix(ordered, unordered);
+}
+
+result<wire::KeptRequests> parse_kept_requests(const std::string& row) {
+  wire::KeptRequests parsed;
+  if (parsed.ParseFromString(row) && parsed.version() <= kept_requests_version) return parsed;
+  return error{errc::bad_config, "the kept requests of the key are damaged, or of a newer release"};
+}
+
+kept_request outcome_to_keep(const wire::Reply& reply) {
+  kept_request kept;
+  if (!reply.error_code().empty()) {
+    kept.set_outcome(kept_request::REFUSAL);
+    kept.set_response(reply.error_text().substr(0, kept_requests::max_response_bytes));
+  } else if (reply.payload().size() > kept_requests::max_response_bytes) {
+    kept.set_outcome(kept_request::TOO_LARGE);
+  } else {
+    kept.set_response(reply.payload());
+  }
+  return kept;
+}
+
+wire::Reply first_reply_to(const kept_request& kept) {
+  if (kept.outcome() == kept_request::REFUSAL) return failure({errc::bad_input, kept.response()});
+  if (kept.outcome() == kept_request::TOO_LARGE) {
+    return failure({errc::too_large,
+                    "the request has succeeded before, but a response above 16 KiB is not kept; do "
+                    "not repeat it"});
+  }
+  if (kept.outcome() != kept_request::RESPONSE) {
+    return failure({errc::bad_input,
+                    "the request has succeeded before, but its response was erased with the key; "
+                    "do not repeat it"});
+  }
+  wire::Reply reply;
+  reply.set_payload(kept.response());
+  return reply;
+}
+
+void erase_kept_response(kept_request& kept) {
+  if (kept.outcome() == kept_request::RESPONSE && !kept.response().empty())
+    kept.set_outcome(kept_request::ERASED);
+  kept.set_response(kept.outcome() == kept_request::REFUSAL ? "the request was refused" : "");
+}
+
+void raise_watermark(kept_sender& sender, std::uint64_t sequence) {
+  sender.set_watermark(std::max(sender.watermark(), sequence));
+  auto& requests = *sender.mutable_requests();
+  const auto is_covered = [sequence](const kept_request& kept) { return kept.id() <= sequence; };
+  requests.erase(std::remove_if(requests.begin(), requests.end(), is_covered), requests.end());
+}
+
+void forget_responses_of(kept_sender& sender) {
+  while (!sender.requests().empty()) raise_watermark(sender, sender.requests().rbegin()->id());
+}
+
+}  // namespace
+
+request_identity::request_identity(const wire::Call& call) : sent(call.identity()) {
+  if (sent.idempotency_key().empty()) return;
+  const std::string scoped =
+      concat({std::to_string(call.caller().size()), ":", call.caller(), sent.idempotency_key()});
+  const XXH128_hash_t hash = XXH3_128bits(scoped.data(), scoped.size());
+  key_low = hash.low64 | 1U;
+  key_high = hash.high64;
+  constexpr int max_depth = 32;
+  request_hash = hash_of_message(call.payload(), max_depth);
+}
+
+std::string kept_requests::page::row_name() const {
+  return concat({page_row_prefix, std::to_string(number % (full_pages + 1))});
+}
+
+std::string kept_requests::page::row() const {
+  wire::KeptRequests head;
+  head.set_version(kept_requests_version);
+  head.set_page(number);
+  head.set_written_ms(written_ms);
+  return head.SerializeAsString() + requests;
+}
+
+result<kept_requests> kept_requests::read(const key_rows& rows) {
+  kept_requests kept;
+  for (const auto& [name, row] : rows) {
+    if (row.empty() || (name != senders_row && !name.starts_with(page_row_prefix))) continue;
+    auto parsed = parse_kept_requests(row);
+    if (!parsed) return parsed.error();
+    if (name == senders_row) {
+      kept.senders_ = *std::move(parsed);
+      continue;
+    }
+    wire::KeptRequests body;
+    body.mutable_requests()->Swap(parsed->mutable_requests());
+    kept.pages_.push_back(
+        {parsed->page(), parsed->written_ms(), body.requests_size(), body.SerializeAsString()});
+  }
+  std::ranges::sort(kept.pages_, {}, &page::number);
+  return kept;
+}
+
+result<std::uint64_t> kept_requests::outbox_position_in(const std::string& row) {
+  const auto parsed = parse_kept_requests(row);
+  if (!parsed) return parsed.error();
+  return parsed->watermark();
+}
+
+std::string kept_requests::outbox_row(const wire::Identity& identity) {
+  return concat({outbox_prefix, identity.outbox()});
+}
+
+std::optional<wire::Reply> kept_requests::find_in_pages(const request_identity& identity) const {
+  kept_request wanted;
+  wanted.set_id(identity.key_low);
+  const std::string bytes = wanted.SerializeAsString().substr(1);
+  for (const page& searched : pages_) {
+    if (searched.requests.find(bytes) == std::string::npos) continue;
+    const wire::KeptRequests parsed = *parse_kept_requests(searched.requests);
+    for (const kept_request& kept : parsed.requests()) {
+      if (kept.id() != identity.key_low || kept.id_high() != identity.key_high) continue;
+      if (kept.request_hash() == identity.request_hash || identity.sent.accepts_changed_request())
+        return first_reply_to(kept);
+      return rejected(
+          {errc::bad_input, "this idempotency key was used for another request; use a new one"});
+    }
+  }
+  return std::nullopt;
+}
+
+std::optional<wire::Reply> kept_requests::find(const request_identity& identity) const {
+  if (auto reply = identity.key_low == 0 ? std::nullopt : find_in_pages(identity)) return reply;
+  const std::uint64_t sequence = identity.sent.sequence();
+  if (sequence == 0) return std::nullopt;
+  std::uint64_t watermark = senders_.watermark();
+  const auto sender =
+      std::ranges::find(senders_.senders(), identity.sent.sender(), &kept_sender::id);
+  if (sender != senders_.senders().end()) {
+    const auto kept = std::ranges::find(sender->requests(), sequence, &kept_request::id);
+    if (kept != sender->requests().end()) return first_reply_to(*kept);
+    watermark = sender->watermark();
+  }
+  if (sequence > watermark) return std::nullopt;
+  wire::Reply reply = misrouted("the key no longer knows whether the request has run");
+  reply.set_watermark(watermark);
+  return reply;
+}
+
+void kept_requests::add_to_sender(const wire::Identity& identity, kept_request kept) {
+  auto& senders = *senders_.mutable_senders();
+  const auto index =
+      std::ranges::find(senders, identity.sender(), &kept_sender::id) - senders.begin();
+  if (index == senders.size()) senders.Add()->set_watermark(senders_.watermark());
+  std::rotate(senders.pointer_begin() + index, senders.pointer_begin() + index + 1,
+              senders.pointer_end());
+  kept_sender& sender = *senders.rbegin();
+  sender.set_id(identity.sender());
+  if (identity.oldest_open() > 0) raise_watermark(sender, identity.oldest_open() - 1);
+  if (kept.outcome() == kept_request::TOO_LARGE)
+    return raise_watermark(sender, identity.sequence());
+  kept.set_id(identity.sequence());
+  *sender.add_requests() = std::move(kept);
+}
+
+void kept_requests::trim_senders(std::uint64_t sequence) {
+  auto& senders = *senders_.mutable_senders();
+  while (senders.size() > max_senders ||
+         (senders.size() > 1 && senders[0].watermark() + sender_retention_us < sequence)) {
+    forget_responses_of(senders[0]);
+    senders_.set_watermark(std::max(senders_.watermark(), senders[0].watermark()));
+    senders.erase(senders.begin());
+  }
+  constexpr int max_requests = 256;
+  bool is_too_large = senders_.ByteSizeLong() > max_senders_bytes;
+  for (kept_sender& sender : senders) {
+    while (sender.requests_size() > (is_too_large ? 0 : max_requests)) {
+      raise_watermark(sender, sender.requests(0).id());
+      is_too_large = is_too_large && senders_.ByteSizeLong() > max_senders_bytes;
+    }
+  }
+}
+
+void kept_requests::add_to_page(const request_identity& identity, kept_request kept,
+                                std::int64_t now_ms) {
+  if (pages_.empty() || pages_.back().count >= page_requests ||
+      pages_.back().requests.size() >= page_bytes) {
+    if (!pages_.empty()) pages_.back().requests.shrink_to_fit();
+    pages_.push_back({.number = pages_.empty() ? 0 : pages_.back().number + 1});
+  }
+  if (pages_.size() > full_pages + 1) pages_.erase(pages_.begin());
+  kept.set_id(identity.key_low);
+  kept.set_id_high(identity.key_high);
+  kept.set_request_hash(identity.request_hash);
+  wire::KeptRequests added;
+  *added.add_requests() = std::move(kept);
+  page& last = pages_.back();
+  added.AppendToString(&last.requests);
+  last.written_ms = std::max(last.written_ms, now_ms);
+  ++last.count;
+}
+
+void kept_requests::erase_responses() {
+  std::ranges::for_each(*senders_.mutable_senders(), forget_responses_of);
+  for (page& erased : pages_) {
+    wire::KeptRequests parsed = *parse_kept_requests(erased.requests);
+    std::ranges::for_each(*parsed.mutable_requests(), erase_kept_response);
+    erased.requests = parsed.SerializeAsString();
+  }
+}
+
+key_rows kept_requests::record(const request_identity& identity, const wire::Reply& reply,
+                               std::int64_t now_ms, bool erases) {
+  key_rows rows;
+  while (!pages_.empty() && pages_.front().written_ms < now_ms - retention.count()) {
+    rows[pages_.front().row_name()] = "";
+    pages_.erase(pages_.begin());
+  }
+  const bool is_final = reply.error_code().empty() || error_in(reply).code == errc::bad_input;
+  if (is_final && identity.sent.sequence() != 0) {
+    add_to_sender(identity.sent, outcome_to_keep(reply));
+    trim_senders(identity.sent.sequence());
+  }
+  if (is_final && identity.key_low != 0) {
+    add_to_page(identity, outcome_to_keep(reply), now_ms);
+    rows[pages_.back().row_name()] = pages_.back().row();
+  }
+  if (is_final && !identity.sent.outbox().empty()) {
+    wire::KeptRequests position;
+    position.set_version(kept_requests_version);
+    position.set_watermark(identity.sent.outbox_position());
+    rows[outbox_row(identity.sent)] = position.SerializeAsString();
+  }
+  if (erases) {
+    erase_responses();
+    for (const page& erased : pages_) rows[erased.row_name()] = erased.row();
+  }
+  senders_.set_version(kept_requests_version);
+  rows[senders_row] = senders_.SerializeAsString();
+  return rows;
+}
+
+std::size_t kept_requests::bytes() const {
+  std::size_t total = senders_.ByteSizeLong();
+  for (const kept_sender& sender : senders_.senders())
+    total += sizeof(kept_request) * (1 + static_cast<std::size_t>(sender.requests_size()));
+  for (const page& counted : pages_) total += sizeof(page) + counted.requests.capacity();
+  return total;
+}
+
+}  // namespace troupe::cluster
