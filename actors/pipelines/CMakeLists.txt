@@ -1,1 +1,1 @@
-troupe_core_library(pipelines SOURCES flow.cpp)
+troupe_core_library(pipelines SOURCES flow.cpp flow_failures.cpp)

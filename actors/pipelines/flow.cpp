@@ -1,5 +1,7 @@
 #include "actors/pipelines/flow.hpp"
 
+#include <troupe/support/mix.hpp>
+
 #include <algorithm>
 #include <stdexcept>
 
@@ -9,24 +11,13 @@ namespace {
 // A ticket has the index of its piece in the low half, and above it the number of the call and this bit.
 constexpr std::uint64_t open_bit = std::uint64_t{1} << 63U;
 
-std::uint32_t piece_of(std::uint64_t ticket) { return static_cast<std::uint32_t>(ticket); }
-
-bool counts_as_failure(errc code, const stage_rules& rules) {
-  if (code == errc::stopping) return false;
-  return rules.counts_rejections ||
-         (code != errc::overloaded && code != errc::rate_limited && code != errc::unavailable);
-}
-
-// After `fenced`, another owner of the lease can take the item.
-bool deserves_another_attempt(errc code) { return is_retryable(code) || code == errc::fenced; }
-
-error missed_deadline() { return {errc::deadline_exceeded, "the deadline of the item has passed"}; }
-
 }  // namespace
 
 flow::flow(std::uint32_t max_items, const std::vector<stage_rules>& stages,
-           duration max_dead_letter_time)
-    : max_items_(max_items), has_order_(std::ranges::any_of(stages, &stage_rules::is_ordered)) {
+           duration max_dead_letter_time, std::uint32_t max_parked)
+    : max_items_(max_items),
+      max_parked_(max_parked),
+      has_order_(std::ranges::any_of(stages, &stage_rules::is_ordered)) {
   for (const stage_rules& rules : stages) stages_.push_back({rules});
   stages_.push_back({{.max_open_time = max_dead_letter_time}});
 }
@@ -40,19 +31,22 @@ std::uint32_t flow::admit(flow_value value, const std::string& key, time_point d
   const std::uint32_t item = free_items_.back();
   free_items_.pop_back();
   ++under_way_;
-  if (has_order_ && !key.empty()) {
+  if (!key.empty() && (has_order_ || max_parked_ > 0)) {
     auto& entry = *keys_.try_emplace(key).first;
-    if (entry.second.items++ == 0) entry.second.lanes.resize(stages_.size());
+    if (entry.second.items++ == 0 && has_order_) entry.second.lanes.resize(stages_.size());
+    if (entry.second.is_blocked) ++parked_;
     items_[item].key = &entry;
   }
   items_[item].deadline = deadline;
-  enter(0, item).value = std::move(value);
+  enter(0, item, 0).value = std::move(value);
   return item;
 }
 
 void flow::advance(time_point now) {
-  const duration elapsed = std::max(duration{0}, now - now_.value_or(now));
+  const duration elapsed =
+      std::exchange(has_advanced_, true) ? std::max(duration{0}, now - now_) : duration{0};
   now_ = now;
+  calling_stages_ = stages_.size();
   const auto has_queue = [](const stage_state& stage) { return stage.counts.waiting > 0; };
   stall_balance_ += credit() == 0 || std::ranges::any_of(stages_, has_queue) ? elapsed : -elapsed;
   const double seconds = std::chrono::duration<double>(elapsed).count();
@@ -65,98 +59,88 @@ void flow::advance(time_point now) {
   }
   for (; !pauses_.empty() && pauses_.top().time <= now; pauses_.pop()) {
     const std::uint32_t index = pauses_.top().piece;
-    push(stages_[pieces_[index].stage].ready, index);
-  }
-}
-
-void flow::fail_overdue() {
-  if (now() < next_overdue_) return;
-  next_overdue_ = time_point::max();
-  for (std::size_t index = pieces_.size(); index-- > 0;) {  // `fail` may add pieces.
-    const piece& member = pieces_[index];
-    if (member.ticket == 0) continue;
-    if (member.overdue > now()) {
-      next_overdue_ = std::min(next_overdue_, member.overdue);
-    } else {
-      fail(member.ticket,
-           {errc::deadline_exceeded, "no receipt within the write_deadline of the sink"});
-    }
+    stage_state& stage = stages_[pieces_[index].stage];
+    push(pieces_[index].past.is_suspect ? stage.suspects : stage.ready, index);
   }
 }
 
 time_point flow::next_due() const {
   if (under_way_ == 0) return time_point::max();
-  return pauses_.empty() ? next_overdue_ : std::min(next_overdue_, pauses_.top().time);
+  time_point due = pauses_.empty() ? next_overdue_ : std::min(next_overdue_, pauses_.top().time);
+  for (const stage_state& stage : stages_) {
+    if (stage.suspects_rest_until > now_) due = std::min(due, stage.suspects_rest_until);
+  }
+  return due;
 }
 
-std::optional<flow_call> flow::next_call() {
-  while (const std::optional<std::uint32_t> index = open_next()) {
-    piece& next = pieces_[*index];
-    if (is_too_late(next)) {
-      give_up(*index, missed_deadline());
+[[gnu::flatten]] std::optional<flow_call> flow::next_call() {
+  while (calling_stages_ > 0) {
+    piece_queue* const queue = next_queue(calling_stages_ - 1);
+    if (queue == nullptr) {
+      --calling_stages_;
       continue;
     }
-    if (const duration limit = stages_[next.stage].rules.max_open_time; limit > duration{0}) {
-      next.overdue = now() + limit;
-      next_overdue_ = std::min(next_overdue_, next.overdue);
-    }
-    return flow_call{.ticket = next.ticket,
-                     .stage = next.stage,
-                     .item = next.item,
-                     .value = next.value,
-                     .failure = next.failure,
-                     .goes_alone = next.goes_alone};
-  }
-  return std::nullopt;
-}
-
-std::optional<std::uint32_t> flow::open_next() {
-  for (std::size_t stage = stages_.size(); stage-- > 0;) {
-    auto& [rules, ready, counts] = stages_[stage];
-    if (ready.first == none || counts.open >= rules.concurrent || blocker_of(stage)) continue;
-    const std::uint32_t index = pop(ready);
-    pieces_[index].ticket = open_bit | std::uint64_t{++calls_} << 32U | index;
+    const std::uint32_t index = pop(*queue);
+    stage_counts& counts = stages_[pieces_[index].stage].counts;
     --counts.waiting;
     ++counts.open;
-    return index;
+    if (!is_too_late(pieces_[index])) return open(index);
+    expire(index);
   }
   return std::nullopt;
 }
 
-std::optional<std::size_t> flow::stage_of(std::uint64_t ticket) const {
+flow::piece_queue* flow::next_queue(std::size_t index) {
+  stage_state& stage = stages_[index];
+  const bool has_suspect = stage.suspects.first != none && now_ >= stage.suspects_rest_until;
+  piece_queue& queue = has_suspect ? stage.suspects : stage.ready;
+  const std::uint32_t limit = has_suspect || stage.has_called_suspect ? 1 : stage.limit.value();
+  return queue.first == none || stage.counts.open >= limit || blocker_of(index) ? nullptr : &queue;
+}
+
+flow_call flow::open(std::uint32_t index) {
+  piece& next = pieces_[index];
+  stage_state& stage = stages_[next.stage];
+  next.call = stage.last_call = ++calls_;
+  next.ticket = open_bit | next.call << 32U | index;
+  next.start = now_;
+  next.position = static_cast<std::uint32_t>(stage.counts.open);
+  stage.has_called_suspect = next.past.is_suspect;
+  if (stage.rules.max_open_time > duration{0})
+    next_overdue_ = std::min(next_overdue_, now_ + stage.rules.max_open_time);
+  return {.ticket = next.ticket,
+          .stage = next.stage,
+          .item = next.item,
+          .value = next.value,
+          .failure = next.failure.get(),
+          .goes_alone = next.past.goes_alone};
+}
+
+std::string flow::name_of(std::uint64_t ticket) const {
+  const piece& member = pieces_[piece_of(ticket)];
+  return std::to_string(member.path) + '.' + std::to_string(member.past.renewals);
+}
+
+[[gnu::flatten]] void flow::complete(std::uint64_t ticket, std::span<flow_value> outputs) {
   const std::uint32_t index = piece_of(ticket);
-  if (ticket == 0 || index >= pieces_.size() || pieces_[index].ticket != ticket)
-    return std::nullopt;
-  return pieces_[index].stage;
-}
-
-std::uint32_t flow::item_of(std::uint64_t ticket) const { return pieces_[piece_of(ticket)].item; }
-
-void flow::complete(std::uint64_t ticket, std::span<flow_value> outputs) {
-  const std::size_t stage = stage_of(ticket).value();
-  const std::uint32_t item = item_of(ticket);
-  ++stages_[stage].counts.completed;
-  for (flow_value& output : outputs) enter(stage + 1, item).value = std::move(output);
-  leave(piece_of(ticket));
-}
-
-void flow::fail(std::uint64_t ticket, const error& reason) {
-  const stage_rules& rules = stages_[stage_of(ticket).value()].rules;
-  const std::uint32_t index = piece_of(ticket);
-  piece& failed = pieces_[index];
-  if (counts_as_failure(reason.code, rules)) ++failed.failures;
-  const bool is_exhausted = rules.attempts > 0 && failed.failures >= rules.attempts;
-  if (!failed.failure && (is_exhausted || !deserves_another_attempt(reason.code)))
-    return give_up(index, reason);
-  if (is_too_late(failed)) return give_up(index, missed_deadline());
-  pause(index, reason.retry_after);
-}
-
-void flow::fail_in_group(std::uint64_t ticket, const error& reason) {
-  if (!counts_as_failure(reason.code, stages_[stage_of(ticket).value()].rules))
-    return fail(ticket, reason);
-  pieces_[piece_of(ticket)].goes_alone = true;
-  pause(piece_of(ticket), reason.retry_after);
+  piece& ended = pieces_[index];
+  stage_state& stage = stages_[ended.stage];
+  ++stage.counts.completed;
+  stage.last_answered = std::max(stage.last_answered, ended.call);
+  stage.limit.record_success(ended.position, now_ - ended.start);
+  if (outputs.empty()) return leave(index);
+  // The piece goes on as its first output.
+  --stage.counts.open;
+  free_lane(ended);
+  ended.value = std::move(outputs.front());
+  ended.ticket = 0;
+  ended.past = {};
+  line_up(index, ended.stage + 1);
+  for (std::size_t output = 1; output < outputs.size(); ++output) {
+    const piece& first = pieces_[index];
+    enter(first.stage, first.item, mix(mix(first.path, first.stage), output)).value =
+        std::move(outputs[output]);
+  }
 }
 
 void flow::discard(std::uint64_t ticket) { leave(piece_of(ticket)); }
@@ -176,43 +160,23 @@ void flow::discard_waiting(const std::function<bool(std::uint32_t item)>& is_unw
   };
   const auto sift_lane = [&](lane& of_key) { sift(of_key.behind, false); };
   for (auto& [key, state] : keys_) std::ranges::for_each(state.lanes, sift_lane);
-  for (stage_state& stage : stages_) sift(stage.ready, true);
+  for (stage_state& stage : stages_) {
+    sift(stage.ready, true);
+    sift(stage.suspects, true);
+  }
   for (auto rest = std::exchange(pauses_, {}); !rest.empty(); rest.pop()) {
     if (!discards(rest.top().piece, true)) pauses_.push(rest.top());
   }
 }
 
 bool flow::is_too_late(const piece& member) const {
-  return !member.failure && now() >= items_[member.item].deadline;
-}
-
-void flow::give_up(std::uint32_t index, const error& reason) {
-  const piece& failed = pieces_[index];
-  ++stages_[failed.stage].counts.failed;
-  auto failure =
-      std::make_shared<piece_failure>(piece_failure{failed.stage, reason, failed.failures});
-  enter(stages_.size() - 1, failed.item).failure = std::move(failure);
-  --stages_[pieces_[index].stage].counts.open;
-  release(index);
-}
-
-void flow::pause(std::uint32_t index, duration min_pause) {
-  piece& failed = pieces_[index];
-  auto& [rules, ready, counts] = stages_[failed.stage];
-  failed.ticket = 0;
-  failed.pause = std::min(std::max(2 * failed.pause, rules.pause), rules.max_pause);
-  const time_point end =
-      now() + std::max(failed.pause, std::min<duration>(min_pause, std::chrono::minutes(1)));
-  pauses_.push(
-      {failed.failure ? end : std::min(end, items_[failed.item].deadline), ++pause_count_, index});
-  --counts.open;
-  ++counts.waiting;
-  ++counts.retries;
+  return now_ >= items_[member.item].deadline && !member.failure;
 }
 
 std::vector<std::uint32_t> flow::take_finished() {
   for (const std::uint32_t item : finished_) {
     auto* const key = std::exchange(items_[item].key, nullptr);
+    if (key != nullptr && key->second.is_blocked && key->second.items > 1) --parked_;
     if (key != nullptr && --key->second.items == 0) keys_.erase(keys_.find(key->first));
     free_items_.push_back(item);
     --under_way_;
@@ -233,21 +197,27 @@ flow_report flow::take_report() {
   return report;
 }
 
-flow::piece& flow::enter(std::size_t stage, std::uint32_t item) {
+flow::piece& flow::enter(std::size_t stage, std::uint32_t item, std::uint64_t path) {
   if (free_pieces_.first == none) {
     pieces_.emplace_back();
     push(free_pieces_, static_cast<std::uint32_t>(pieces_.size() - 1));
   }
   const std::uint32_t index = pop(free_pieces_);
   piece& added = pieces_[index];
-  added.stage = stage;
   added.item = item;
-  ++stages_[stage].counts.waiting;
+  added.path = path;
   ++items_[item].pieces;
-  lane* const of_key = lane_of(added);
+  line_up(index, stage);
+  return added;
+}
+
+void flow::line_up(std::uint32_t index, std::size_t stage) {
+  pieces_[index].stage = stage;
+  ++stages_[stage].counts.waiting;
+  lane* const of_key = lane_of(pieces_[index]);
   const bool is_behind = of_key != nullptr && std::exchange(of_key->is_busy, true);
   push(is_behind ? of_key->behind : stages_[stage].ready, index);
-  return added;
+  calling_stages_ = stages_.size();
 }
 
 void flow::leave(std::uint32_t index) {
@@ -266,9 +236,13 @@ void flow::free_lane(const piece& member) {
 }
 
 void flow::release(std::uint32_t index) {
-  const std::uint32_t item = pieces_[index].item;
-  if (--items_[item].pieces == 0) finished_.push_back(item);
-  pieces_[index] = {};
+  piece& member = pieces_[index];
+  if (--items_[member.item].pieces == 0) finished_.push_back(member.item);
+  member.value.reset();
+  member.failure.reset();
+  member.ticket = 0;
+  member.past = {};
+  calling_stages_ = stages_.size();
   push(free_pieces_, index);
 }
 
@@ -283,6 +257,7 @@ std::uint32_t flow::pop(piece_queue& queue) {
 }
 
 flow::lane* flow::lane_of(const piece& member) {
+  if (!has_order_) return nullptr;
   auto* const key = items_[member.item].key;
   const std::size_t stage = member.failure ? member.failure->stage : member.stage;
   if (key == nullptr || !stages_[stage].rules.is_ordered) return nullptr;
@@ -294,7 +269,7 @@ std::optional<std::size_t> flow::blocker_of(std::size_t stage) const {
   if (stage == dead_letters) return std::nullopt;
   for (const std::size_t later : {stage + 1, dead_letters}) {
     const stage_counts& counts = stages_[later].counts;
-    if (counts.waiting + counts.open >= max_items_) return later;
+    if (counts.waiting + counts.open >= room()) return later;
   }
   return std::nullopt;
 }

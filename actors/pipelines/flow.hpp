@@ -15,6 +15,8 @@
 #include <utility>
 #include <vector>
 
+#include "actors/pipelines/stage_limit.hpp"
+
 namespace troupe::pipelines {
 
 using flow_value = std::shared_ptr<const void>;
@@ -27,6 +29,9 @@ struct stage_rules {
   duration pause = std::chrono::milliseconds(10);
   duration max_pause = std::chrono::seconds(2);
   duration max_open_time{0};  // after which `fail_overdue` fails a call; 0: no limit
+  duration deadline{0};       // of a call, for the next two
+  bool adapts = false;        // `concurrent` is only the maximum of a `stage_limit`.
+  bool traces_hangs = false;
 };
 
 /// Why a piece is a dead letter.
@@ -42,8 +47,8 @@ struct flow_call {
   std::size_t stage = 0;
   std::uint32_t item = 0;
   flow_value value = {};
-  std::shared_ptr<const piece_failure> failure = {};  // for the dead letters
-  bool goes_alone = false;                            // It has been in a group that failed.
+  const piece_failure* failure = nullptr;  // for the dead letters; valid while the call is open
+  bool goes_alone = false;                 // It has been in a group that failed.
 };
 
 struct stage_counts {
@@ -78,16 +83,22 @@ struct flow_report {
 ///
 /// A stage begins no call while the next one, or the dead letters, hold `max_items` pieces. So stages that multiply
 /// pieces cannot fill the memory.
+///
+/// A call may time out because of others. So with `traces_hangs` that counts only if the call was alone in its stage, or
+/// if later ones were answered. Otherwise, and for its last attempt, the piece is a *suspect*, which gets the stage to itself.
+///
+/// A key is *blocked* from the first pause of one of its pieces until it has no item left. All but one of its items are
+/// then *parked*: up to `max_parked` of those use no credit.
 class flow {
  public:
   /// `stages` ends with the sink.
   flow(std::uint32_t max_items, const std::vector<stage_rules>& stages,
-       duration max_dead_letter_time = {});
+       duration max_dead_letter_time = {}, std::uint32_t max_parked = 0);
 
   [[nodiscard]] std::uint32_t under_way() const noexcept { return under_way_; }
-  [[nodiscard]] std::uint32_t credit() const noexcept { return max_items_ - under_way_; }
+  [[nodiscard]] std::uint32_t credit() const noexcept { return room() - under_way_; }
 
-  /// Returns the number of the item, which is below `max_items` and is used again after `take_finished`. Throws
+  /// Returns the number of the item, which is used again after `take_finished`. Throws
   /// std::logic_error without credit.
   [[nodiscard]] std::uint32_t admit(flow_value value, const std::string& key,
                                     time_point deadline = time_point::max());
@@ -101,9 +112,20 @@ class flow {
   /// Later stages come first. A piece whose deadline has passed becomes a dead letter here.
   [[nodiscard]] std::optional<flow_call> next_call();
 
-  /// `nullopt` if the ticket is not that of an open call. The next five need one that is.
-  [[nodiscard]] std::optional<std::size_t> stage_of(std::uint64_t ticket) const;
-  [[nodiscard]] std::uint32_t item_of(std::uint64_t ticket) const;
+  /// `nullopt` if the ticket is not that of an open call. The other functions need one that is.
+  [[nodiscard]] std::optional<std::size_t> stage_of(std::uint64_t ticket) const {
+    const std::uint32_t index = piece_of(ticket);
+    if (ticket == 0 || index >= pieces_.size() || pieces_[index].ticket != ticket)
+      return std::nullopt;
+    return pieces_[index].stage;
+  }
+  [[nodiscard]] std::uint32_t item_of(std::uint64_t ticket) const {
+    return pieces_[piece_of(ticket)].item;
+  }
+  /// Differs between the pieces of an item in one stage, and is the same if the item comes again.
+  [[nodiscard]] std::string name_of(std::uint64_t ticket) const;
+  /// Tries the piece again by another name. Returns false if it has had that many new names in this stage.
+  [[nodiscard]] bool renew(std::uint64_t ticket, std::uint32_t max_renewals);
   /// Moves from the outputs.
   void complete(std::uint64_t ticket, std::span<flow_value> outputs);
   void fail(std::uint64_t ticket, const error& reason);
@@ -134,6 +156,7 @@ class flow {
   };
   struct key_state {
     std::uint32_t items = 0;
+    bool is_blocked = false;
     std::vector<lane> lanes = {};
   };
   struct item_state {
@@ -141,22 +164,45 @@ class flow {
     std::pair<const std::string, key_state>* key = nullptr;
     time_point deadline = time_point::max();
   };
+  /// What has happened to a piece in its stage.
+  struct history {
+    duration pause{0};
+    std::uint32_t failures = 0;
+    std::uint32_t renewals = 0;
+    bool goes_alone = false;
+    bool is_suspect = false;
+  };
   struct piece {
     flow_value value = {};
     std::shared_ptr<const piece_failure> failure = {};
     std::uint64_t ticket = 0;  // 0 unless it is open
+    std::uint64_t path = 0;    // a hash of which output it has been in each stage
     std::size_t stage = 0;
     std::uint32_t item = 0;
     std::uint32_t next = none;
-    std::uint32_t failures = 0;
-    bool goes_alone = false;
-    duration pause{0};
-    time_point overdue = time_point::max();  // while it is open
+    history past = {};
+    // Of its last call.
+    time_point start = {};
+    std::uint64_t call = 0;
+    std::uint32_t position = 0;  // see `stage_limit`
   };
   struct stage_state {
     stage_rules rules;
+    stage_limit limit{rules.concurrent, rules.adapts ? rules.deadline : duration{0}};
     piece_queue ready = {};
+    piece_queue suspects = {};
     stage_counts counts = {};
+    std::uint64_t last_call = 0;
+    std::uint64_t last_answered = 0;
+    time_point suspects_rest_until = time_point::min();
+    bool has_called_suspect = false;  // in its last call
+
+    [[nodiscard]] bool had_only(const piece& member) const {
+      return member.position == 1 && last_call == member.call;
+    }
+    [[nodiscard]] bool has_overtaken(const piece& member) const {
+      return last_answered > member.call;
+    }
   };
   struct pause_end {
     time_point time;
@@ -166,12 +212,18 @@ class flow {
     auto operator<=>(const pause_end&) const = default;
   };
 
-  [[nodiscard]] time_point now() const { return now_.value_or(time_point()); }
-  [[nodiscard]] std::optional<std::uint32_t> open_next();
+  [[nodiscard]] static std::uint32_t piece_of(std::uint64_t ticket) {
+    return static_cast<std::uint32_t>(ticket);
+  }
+  [[nodiscard]] std::uint32_t room() const noexcept {
+    return max_items_ + std::min(parked_, max_parked_);
+  }
+  /// Null if the stage may begin no call.
+  [[nodiscard]] piece_queue* next_queue(std::size_t index);
+  [[nodiscard]] flow_call open(std::uint32_t index);
   [[nodiscard]] bool is_too_late(const piece& member) const;
-  void give_up(std::uint32_t index, const error& reason);
-  void pause(std::uint32_t index, duration min_pause);
-  piece& enter(std::size_t stage, std::uint32_t item);
+  piece& enter(std::size_t stage, std::uint32_t item, std::uint64_t path);
+  void line_up(std::uint32_t index, std::size_t stage);
   void leave(std::uint32_t index);
   void free_lane(const piece& member);
   void release(std::uint32_t index);
@@ -181,9 +233,21 @@ class flow {
   /// The stage whose pieces keep this one from beginning calls.
   [[nodiscard]] std::optional<std::size_t> blocker_of(std::size_t stage) const;
 
+  // In flow_failures.cpp.
+  [[nodiscard]] bool has_timed_out(const piece& failed, const error& reason) const;
+  void adapt_limit(const piece& failed, const error& reason);
+  void trace_hang(piece& failed, const error& reason);
+  void count_failure(piece& failed, errc code);
+  void expire(std::uint32_t index);
+  void give_up(std::uint32_t index, const error& reason);
+  void pause(std::uint32_t index, duration min_pause);
+
   std::uint32_t max_items_;
+  std::uint32_t max_parked_;
+  std::uint32_t parked_ = 0;
   std::uint32_t under_way_ = 0;
   bool has_order_ = false;
+  bool has_advanced_ = false;
   std::vector<stage_state> stages_;
   std::vector<item_state> items_;
   std::vector<std::uint32_t> free_items_;
@@ -194,8 +258,9 @@ class flow {
   std::priority_queue<pause_end, std::vector<pause_end>, std::greater<>> pauses_;
   std::uint64_t pause_count_ = 0;
   time_point next_overdue_ = time_point::max();  // No open call is overdue earlier.
-  std::uint32_t calls_ = 0;
-  std::optional<time_point> now_;
+  std::uint64_t calls_ = 0;
+  std::size_t calling_stages_ = 0;  // No stage from this one on may begin a call.
+  time_point now_;
   // The time without credit or with waiting pieces less the other time, since the last report.
   duration stall_balance_{0};
 };

@@ -22,6 +22,7 @@ struct ledger_rules {
   // Runs from the first one on that has not arrived.
   std::size_t max_ahead = std::numeric_limits<std::size_t>::max();
   duration idle_period{0};  // A partition at its end has an empty run this often; 0 means never.
+  std::size_t max_uncommitted = 0;  // runs that the next owner would repeat; 0 means no limit
 };
 
 /// Decides about one partition of a log, from its assignment to its loss: which records a pipeline gets next, when
@@ -87,6 +88,8 @@ class partition_ledger {
     }
     open_records_ += opened.count;
     last_run_ = now;
+    if (is_before_uncommitted(first)) uncommitted_.clear();
+    if (rules_.max_uncommitted > 0) uncommitted_.push_back(first);
     return next;
   }
 
@@ -141,6 +144,17 @@ class partition_ledger {
   /// No offset after this one is committed.
   void keep_from(std::optional<std::int64_t> offset) noexcept { keep_from_ = offset; }
 
+  /// The log has stored this offset.
+  void confirm_commit(std::int64_t offset) {
+    uncommitted_.erase(uncommitted_.begin(),
+                       std::ranges::lower_bound(uncommitted_, std::min(offset, processed_)));
+  }
+  /// Whether a commit would free a quarter of `max_uncommitted`.
+  [[nodiscard]] bool needs_commit() const {
+    const std::size_t quarter = rules_.max_uncommitted / 4;
+    return uncommitted_.size() > quarter && uncommitted_[quarter] < committable();
+  }
+
   // Offsets are -1 while they are not known.
 
   [[nodiscard]] std::int64_t committable() const noexcept {
@@ -171,9 +185,16 @@ class partition_ledger {
     action write = {};
   };
 
+  /// The log was then created anew, and no commit will reach those runs.
+  [[nodiscard]] bool is_before_uncommitted(std::int64_t offset) const {
+    return !uncommitted_.empty() && offset <= uncommitted_.back();
+  }
   [[nodiscard]] bool has_run(time_point now) const {
     if (replay_end_ < 0 || now < rests_until_ || open_.size() >= rules_.max_open ||
         open_.size() - passed_ >= rules_.max_ahead)
+      return false;
+    if (rules_.max_uncommitted > 0 && uncommitted_.size() >= rules_.max_uncommitted &&
+        (waiting_.empty() || !is_before_uncommitted(waiting_.front().first.offset)))
       return false;
     // Offsets begin anew if the log was created anew. Those that are open must stay sorted.
     if (!waiting_.empty())
@@ -195,7 +216,8 @@ class partition_ledger {
   ledger_rules rules_;
   std::deque<std::pair<Record, std::size_t>> waiting_;  // with their bytes
   std::deque<open_run> open_;
-  std::size_t passed_ = 0;  // runs at the start of `open_` that have arrived
+  std::size_t passed_ = 0;                // runs at the start of `open_` that have arrived
+  std::deque<std::int64_t> uncommitted_;  // the offsets of runs
   std::vector<action> due_;
   std::size_t open_records_ = 0;
   std::size_t bytes_ = 0;

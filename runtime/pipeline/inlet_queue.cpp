@@ -7,6 +7,8 @@
 #include <mutex>
 #include <stdexcept>
 
+#include "runtime/pipeline/pipeline_state.hpp"
+
 namespace troupe::detail {
 
 class inlet_queue {
@@ -15,10 +17,17 @@ class inlet_queue {
     if (capacity == 0) throw std::invalid_argument("the capacity of an inlet is at least 1");
   }
 
+  // The oldest item can be dropped only while the pipeline does not have it.
+  [[nodiscard]] std::uint32_t max_parked() const {
+    const std::size_t room = rule_ == overflow_rule::drop_oldest ? capacity_ / 2 : capacity_;
+    return static_cast<std::uint32_t>(std::min<std::size_t>(room, pipelines::max_pipeline_items));
+  }
+
   error offer(source_item item) {
     std::unique_lock hold(lock_);
     if (is_closed_ || !delays_stop()) return {errc::stopping, "the pipeline takes no more items"};
-    if (waiting_.size() >= capacity_) {
+    const std::size_t parked = taken_.size() - std::min(taken_.size(), max_items_);
+    if (waiting_.size() + std::min<std::size_t>(parked, max_parked()) >= capacity_) {
       if (rule_ == overflow_rule::reject)
         return {errc::overloaded, "the inlet of the pipeline is full; offer the item again later"};
       ++dropped_;
@@ -40,6 +49,8 @@ class inlet_queue {
   void attach(const pipeline_context& context) {
     const std::lock_guard hold(lock_);
     wake_ = context.wake;
+    max_items_ = context.max_items;
+    identity_prefix_ = context.identity_prefix;
     delay_stop_ = context.delay_stop;
     for (auto item = taken_.rbegin(); item != taken_.rend(); ++item)
       waiting_.push_front(std::move(item->second));
@@ -51,7 +62,10 @@ class inlet_queue {
   void read(read_buffer& buffer) {
     const std::lock_guard hold(lock_);
     for (; !waiting_.empty() && buffer.items.size() < buffer.credit; waiting_.pop_front()) {
-      taken_.emplace_hint(taken_.end(), waiting_.front().info.origin.offset, waiting_.front());
+      item_info& info = waiting_.front().info;
+      if (info.identity.empty() && !identity_prefix_.empty())
+        info.identity = identity_prefix_ + std::to_string(info.origin.offset);
+      taken_.emplace_hint(taken_.end(), info.origin.offset, waiting_.front());
       buffer.items.push_back(std::move(waiting_.front()));
     }
     buffer.dropped = std::exchange(dropped_, 0);
@@ -84,6 +98,8 @@ class inlet_queue {
   std::mutex lock_;  // of all that follows, because any thread may offer items
   std::deque<source_item> waiting_;
   std::map<std::uint64_t, source_item> taken_;  // by their offsets
+  std::size_t max_items_ = 0;
+  std::string identity_prefix_;
   std::uint64_t next_offset_ = 0;
   std::uint64_t dropped_ = 0;
   bool is_closed_ = false;
@@ -117,6 +133,8 @@ std::shared_ptr<inlet_queue> make_inlet_queue(std::size_t capacity, overflow_rul
 }
 
 error offer_to(inlet_queue& queue, source_item item) { return queue.offer(std::move(item)); }
+
+std::uint32_t max_parked_of(const inlet_queue& queue) { return queue.max_parked(); }
 
 void close_inlet(inlet_queue& queue) { queue.close(); }
 

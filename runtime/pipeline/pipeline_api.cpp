@@ -1,5 +1,6 @@
 // The functions behind <troupe/pipeline.hpp>.
 
+#include "runtime/http/routing_key_client.hpp"
 #include "runtime/pipeline/pipeline_worker.hpp"
 #include "runtime/service/draining_client.hpp"
 #include "runtime/service/supervised_group.hpp"
@@ -36,6 +37,11 @@ std::shared_ptr<running_pipeline> start_pipeline(group& parent, pipeline_definit
        .retries = {.attempts = 1},
        .restarts = {.pause = std::chrono::milliseconds(10)}});
   return state;
+}
+
+std::shared_ptr<service_client> cluster_client_by_routing_key(const service_client* client) {
+  const auto* const of_cluster = dynamic_cast<const http::routing_key_client*>(client);
+  return of_cluster != nullptr ? of_cluster->by_routing_key() : nullptr;
 }
 
 void append_transform(std::vector<stage_definition>& stages, item_transform next) {

@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "runtime/service/open_request_count.hpp"
+#include "runtime/shared/spin_lock.hpp"
 
 namespace troupe::pipelines {
 
@@ -33,7 +34,10 @@ class stop_delay {
 class pipeline_inbox final : public detail::write_listener {
  public:
   struct outcome {
-    std::uint64_t ticket = 0;
+    outcome(std::uint64_t of_call, detail::any_result&& value)
+        : ticket(of_call), response(std::move(value)) {}
+
+    std::uint64_t ticket;
     detail::any_result response;
   };
 
@@ -50,14 +54,14 @@ class pipeline_inbox final : public detail::write_listener {
     return {errc::unavailable, "the worker of the pipeline has ended"};
   }
 
-  void on_written(std::uint64_t ticket, error reason) override {
+  [[gnu::flatten]] void on_written(std::uint64_t ticket, error reason) override {
     add(ticket, reason ? detail::any_result(std::move(reason)) : detail::any_value());
   }
-  void add(std::uint64_t ticket, detail::any_result response) {
+  [[gnu::flatten]] void add(std::uint64_t ticket, detail::any_result&& response) {
     std::unique_lock hold(lock_);
     if (is_closed_) return;
-    outcomes_.push_back({ticket, std::move(response)});
-    schedule(std::move(hold));
+    outcomes_.emplace_back(ticket, std::move(response));
+    if (!is_scheduled_) schedule(std::move(hold));
   }
   void wake() {
     std::unique_lock hold(lock_);
@@ -120,7 +124,7 @@ class pipeline_inbox final : public detail::write_listener {
   }
 
  private:
-  void schedule(std::unique_lock<std::mutex> hold) {
+  [[gnu::noinline]] void schedule(std::unique_lock<detail::spin_lock> hold) {
     if (is_closed_ || std::exchange(is_scheduled_, true)) return;
     if (!delay_) delay_.emplace(open_requests_);
     const std::shared_ptr<detail::worker_scope> scope = scope_;
@@ -130,7 +134,7 @@ class pipeline_inbox final : public detail::write_listener {
 
   const std::shared_ptr<const request_counts> open_requests_;
   std::function<void()> turn_;
-  std::mutex lock_;  // of all that follows
+  detail::spin_lock lock_;  // of all that follows
   std::shared_ptr<detail::worker_scope> scope_;
   std::vector<outcome> outcomes_;
   std::deque<std::function<void(error)>> posts_;

@@ -8,8 +8,6 @@
 namespace troupe::pipelines {
 namespace {
 
-constexpr std::uint32_t max_pipeline_items = 1'000'000;
-
 bool are_valid(const pipeline_retries& retries) {
   return retries.pause > duration{0} && retries.pause <= retries.max_pause &&
          retries.max_pause <= std::chrono::hours(1);
@@ -36,6 +34,7 @@ std::string problem_of(const detail::pipeline_definition& definition) {
     return "its source and its sink need `make`";
   if (options.max_items == 0 || options.max_items > max_pipeline_items)
     return "max_items: from 1 to 1,000,000";
+  if (definition.max_parked > max_pipeline_items) return "max_parked: at most 1,000,000";
   if (options.max_outputs == 0) return "max_outputs: at least 1";
   if (!are_valid(options.sink_retries)) return "sink_retries: 0 < pause <= max_pause <= 1h";
   if (!is_valid(definition.sink) || !is_valid(definition.dead_letters))

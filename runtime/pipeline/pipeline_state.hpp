@@ -7,6 +7,8 @@
 
 namespace troupe::pipelines {
 
+inline constexpr std::uint32_t max_pipeline_items = 1'000'000;
+
 /// What the handles of a pipeline and the incarnations of its worker share. Thread-safe.
 class pipeline_state final : public detail::running_pipeline {
  public:

@@ -24,8 +24,11 @@ std::vector<stage_rules> rules_of(const detail::pipeline_definition& definition)
   const pipeline_options& options = definition.options;
   std::vector<stage_rules> out;
   for (const detail::stage_definition& step : definition.stages) {
-    out.push_back(rules_from(step.options.retries, options.ordered));
-    out.back().concurrent = step.options.concurrent;
+    stage_rules& rules = out.emplace_back(rules_from(step.options.retries, options.ordered));
+    rules.concurrent = step.options.concurrent;
+    rules.deadline = step.options.deadline;
+    rules.adapts = step.options.concurrent.adapts;
+    rules.traces_hangs = !step.options.deadline.is_set && !rules.counts_rejections;
   }
   out.push_back(rules_from(options.sink_retries, options.ordered && !definition.sink.keeps_order));
   out.back().max_open_time = definition.sink.write_deadline;
@@ -73,8 +76,10 @@ pipeline_worker::pipeline_worker(dependencies deps, worker_context& context)
       may_wait_(definition_.blocks && !deps_.host->parts().is_simulated),
       inbox_(std::make_shared<pipeline_inbox>(deps_.open_requests)),
       flow_(definition_.options.max_items, rules_of(definition_),
-            definition_.dead_letters.make ? definition_.dead_letters.write_deadline : duration{0}),
-      status_(deps_.state->status()) {
+            definition_.dead_letters.make ? definition_.dead_letters.write_deadline : duration{0},
+            definition_.max_parked),
+      status_(deps_.state->status()),
+      identities_(definition_, context.path, *deps_.host) {
   status_.name = context.path.substr(context.path.find('/') + 1);
   if (status_.has_drained) {
     phase_ = phase::closed;
@@ -82,6 +87,8 @@ pipeline_worker::pipeline_worker(dependencies deps, worker_context& context)
     return;
   }
   pipeline_context ends = context_of_ends(context, deps_, inbox_);
+  ends.has_idempotency_keys = identities_.has_any_keys();
+  ends.identity_prefix = identities_.prefix();
   source_ = definition_.make_source(ends);
   sink_ = definition_.sink.make(ends);
   if (definition_.dead_letters.make) dead_letters_ = definition_.dead_letters.make(ends);
@@ -151,10 +158,10 @@ void pipeline_worker::acknowledge() {
   std::vector<item_origin> origins;
   origins.reserve(finished.size());
   for (const std::uint32_t item : finished) {
-    origins.push_back(items_[item].read.info.origin);
-    status_.dropped += items_[item].is_cancelled ? 1U : 0U;
-    cancellable_items_ -= items_[item].is_cancellable ? 1U : 0U;
-    items_[item] = {};
+    origins.push_back(items_[item]->read.info.origin);
+    status_.dropped += items_[item]->is_cancelled ? 1U : 0U;
+    cancellable_items_ -= items_[item]->is_cancellable ? 1U : 0U;
+    items_[item].reset();
   }
   source_->acknowledge(origins);
   status_.acknowledged += origins.size();

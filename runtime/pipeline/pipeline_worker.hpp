@@ -4,6 +4,7 @@
 #include <troupe/module/alarm.hpp>
 
 #include "actors/pipelines/flow.hpp"
+#include "runtime/pipeline/item_identities.hpp"
 #include "runtime/pipeline/pipeline_inbox.hpp"
 #include "runtime/pipeline/pipeline_state.hpp"
 #include "runtime/service/service_host.hpp"
@@ -39,7 +40,11 @@ class pipeline_worker {
   };
 
   struct open_item {
-    detail::source_item read = {};
+    explicit open_item(detail::source_item&& item) : read(std::move(item)) {}
+
+    detail::source_item read;
+    // It is not in `read`, because a sink may offer several pieces with that info to another pipeline.
+    std::string identity = {};
     request_id id = {};
     detail::shared_attributes attributes = {};  // with the routing key and `cancel`
     trace_span span = {};
@@ -64,10 +69,14 @@ class pipeline_worker {
   [[nodiscard]] time_point begin_calls();
   void execute(flow_call& call, time_point now);
   void call_stage(flow_call& call, time_point now);
+  /// For a stage with functions, attributes or keys of its own.
+  void adjust_and_send(const flow_call& call, detail::outgoing_request request);
+  [[nodiscard]] std::string idempotency_key_of(const flow_call& call) const;
   void call_with_group(time_point now);
   void write(const flow_call& call);
   void write_dead_letter(const flow_call& call);
   void apply(pipeline_inbox::outcome& outcome);
+  void apply_failure(std::size_t stage, const pipeline_inbox::outcome& outcome);
   void apply_to_group(const detail::stage_definition& step, pipeline_inbox::outcome& outcome);
   void pass_on(const detail::stage_definition& step, std::uint64_t ticket,
                detail::any_value& response);
@@ -87,7 +96,8 @@ class pipeline_worker {
   const std::shared_ptr<pipeline_inbox> inbox_;
   flow flow_;
   pipeline_status status_;
-  std::vector<open_item> items_;  // by their numbers in `flow_`
+  const item_identities identities_;
+  std::vector<std::optional<open_item>> items_;  // by their numbers in `flow_`
   std::unique_ptr<detail::any_source> source_;
   std::unique_ptr<detail::any_sink> sink_;
   std::unique_ptr<detail::any_sink> dead_letters_;  // may be null

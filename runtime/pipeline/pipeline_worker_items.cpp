@@ -17,12 +17,23 @@ detail::shared_attributes attributes_of(const item_info& info, const std::string
                         info.attributes);
 }
 
+// An earlier stage may make something else of an item that comes again.
+detail::shared_attributes with_key_of_item(const detail::shared_attributes& attributes,
+                                           std::string key) {
+  auto out = std::make_shared<detail::linked_attributes>();
+  static_cast<call_attributes&>(*out) = detail::or_defaults(attributes);
+  out->idempotency_key = std::move(key);
+  out->accepts_changed_request = true;
+  out->sources.first = attributes;  // It may forward a cancellation.
+  return out;
+}
+
 error function_error() {
   return {errc::bad_input, "a function of the stage threw: " + text_of(std::current_exception())};
 }
 
 auto response_to(std::shared_ptr<pipeline_inbox> inbox, std::uint64_t ticket) {
-  return [inbox = std::move(inbox), ticket](detail::any_result response) {
+  return [inbox = std::move(inbox), ticket](detail::any_result&& response) {
     inbox->add(ticket, std::move(response));
   };
 }
@@ -34,9 +45,9 @@ void pipeline_worker::admit(detail::source_item&& item) {
   const std::uint32_t number =
       flow_.admit(item.value, item.info.key, item.info.deadline.value_or(time_point::max()));
   if (number >= items_.size()) items_.resize(number + std::size_t{1});
-  open_item& added = items_[number];
-  added.read = std::move(item);
+  open_item& added = items_[number].emplace(std::move(item));
   item_info& info = added.read.info;
+  if (!info.identity.empty()) added.identity.swap(info.identity);
   added.is_cancellable = info.cancel.stop_possible();
   cancellable_items_ += added.is_cancellable ? 1U : 0U;
   added.attributes = attributes_of(info, info.key);
@@ -45,7 +56,7 @@ void pipeline_worker::admit(detail::source_item&& item) {
   if (!status_.bottleneck.empty()) added.span.set("troupe.pipeline.bottleneck", status_.bottleneck);
 }
 
-time_point pipeline_worker::begin_calls() {
+[[gnu::flatten]] time_point pipeline_worker::begin_calls() {
   time_point now = deps_.host->now();
   flow_.advance(now);
   while (std::optional<flow_call> call = flow_.next_call()) {
@@ -60,10 +71,10 @@ time_point pipeline_worker::begin_calls() {
 }
 
 void pipeline_worker::execute(flow_call& call, time_point now) {
-  if (discard_if_cancelled(call.ticket)) return;
-  open_item& item = items_[call.item];
+  if (cancellable_items_ > 0 && discard_if_cancelled(call.ticket)) return;
+  open_item& item = *items_[call.item];
   if (item.span.is_recorded()) item.span.event(status_.stages[call.stage].name);
-  if (call.stage != next_group_.stage) call_with_group(now);
+  if (!next_group_.tickets.empty() && call.stage != next_group_.stage) call_with_group(now);
   if (call.stage >= definition_.stages.size()) return write(call);
   const detail::stage_definition& step = definition_.stages[call.stage];
   if (!step.client) return inbox_->add(call.ticket, std::move(call.value));
@@ -76,30 +87,52 @@ void pipeline_worker::execute(flow_call& call, time_point now) {
 
 void pipeline_worker::call_stage(flow_call& call, time_point now) {
   const detail::stage_definition& step = definition_.stages[call.stage];
-  const open_item& item = items_[call.item];
-  const item_info& info = item.read.info;
+  const open_item& item = *items_[call.item];
+  const auto make_request = [&] {
+    return detail::outgoing_request{
+        .content = std::move(call.value),
+        .deadline = std::min(now + std::min<duration>(step.options.deadline, std::chrono::years(1)),
+                             item.read.info.deadline.value_or(time_point::max())),
+        .id = item.id,
+        .trace = item.read.info.trace,
+        .attributes = item.attributes,
+        .sent = now,
+        .is_item = true};
+  };
+  if (step.routing_key || step.client_for_key || step.join || step.attributes ||
+      identities_.has_keys(call.stage))
+    return adjust_and_send(call, make_request());
+  step.client->send(make_request(), response_to(inbox_, call.ticket));
+}
+
+[[gnu::noinline]] void pipeline_worker::adjust_and_send(const flow_call& call,
+                                                        detail::outgoing_request request) {
+  const detail::stage_definition& step = definition_.stages[call.stage];
+  const item_info& info = items_[call.item]->read.info;
   std::string own_key;
   try {
-    if (step.routing_key) own_key = step.routing_key(call.value);
-    if (step.join) call.value = step.join({&call.value, 1});
+    if (step.routing_key) own_key = step.routing_key(request.content);
+    if (step.join) request.content = step.join({&request.content, 1});
   } catch (...) {
     return inbox_->add(call.ticket, function_error());
   }
+  if (step.routing_key) request.attributes = attributes_of(info, own_key);
+  request.attributes = detail::merged(step.attributes, request.attributes);
+  if (identities_.has_keys(call.stage))
+    request.attributes = with_key_of_item(request.attributes, idempotency_key_of(call));
   const std::string& key = step.routing_key ? own_key : info.key;
   const std::shared_ptr<detail::service_client> of_key =
       step.client_for_key && !key.empty() ? step.client_for_key(key) : nullptr;
-  (of_key ? of_key : step.client)
-      ->send({.content = std::move(call.value),
-              .deadline = std::min(detail::deadline_after(now, step.options.deadline),
-                                   info.deadline.value_or(time_point::max())),
-              .id = item.id,
-              .trace = info.trace,
-              .attributes = detail::merged(
-                  step.attributes, step.routing_key ? attributes_of(info, key) : item.attributes)},
-             response_to(inbox_, call.ticket));
+  (of_key ? of_key : step.client)->send(std::move(request), response_to(inbox_, call.ticket));
 }
 
-void pipeline_worker::call_with_group(time_point now) {
+[[gnu::noinline]] std::string pipeline_worker::idempotency_key_of(const flow_call& call) const {
+  const open_item& item = *items_[call.item];
+  return identities_.key_for(call.stage, flow_.name_of(call.ticket),
+                             identities_.of_item(item.identity, item.id));
+}
+
+[[gnu::noinline]] void pipeline_worker::call_with_group(time_point now) {
   if (next_group_.tickets.empty()) return;
   const detail::stage_definition& step = definition_.stages[next_group_.stage];
   const std::uint64_t first = next_group_.tickets.front();
@@ -109,7 +142,8 @@ void pipeline_worker::call_with_group(time_point now) {
                                    .deadline = detail::deadline_after(now, step.options.deadline),
                                    .id = {},
                                    .trace = {},
-                                   .attributes = step.attributes};
+                                   .attributes = step.attributes,
+                                   .is_item = true};
   try {
     request.content = step.join(next_group_.values);
   } catch (...) {
@@ -125,27 +159,32 @@ void pipeline_worker::call_with_group(time_point now) {
 void pipeline_worker::write(const flow_call& call) {
   try {
     if (call.failure) return write_dead_letter(call);
-    sink_->write_any(call.value, items_[call.item].read.info, {inbox_, call.ticket});
+    item_info& info = items_[call.item]->read.info;
+    if (identities_.has_keys(call.stage)) info.identity = idempotency_key_of(call);
+    sink_->write_any(call.value, info, {inbox_, call.ticket});
   } catch (...) {
     inbox_->add(call.ticket,
                 error{errc::crashed, "the sink threw: " + text_of(std::current_exception())});
   }
 }
 
-void pipeline_worker::write_dead_letter(const flow_call& call) {
-  open_item& item = items_[call.item];
+[[gnu::noinline]] void pipeline_worker::write_dead_letter(const flow_call& call) {
+  open_item& item = *items_[call.item];
   const auto& [stage, reason, attempts] = *call.failure;
   const std::string& stage_name = status_.stages[stage].name;
   const write_receipt done(inbox_, call.ticket);
   item.span.fail(reason.code);
+  item_info info = item.read.info;
+  info.identity = identities_.of_item(item.identity, item.id);
+  ++info.replays;
   if (dead_letters_) {
     return dead_letters_->write_any(definition_.to_failed_item({.value = item.read.value,
                                                                 .stage = stage_name,
                                                                 .reason = reason,
                                                                 .attempts = attempts}),
-                                    item.read.info, done);
+                                    info, done);
   }
-  if (source_->reject(item.read.info, reason, done)) return;
+  if (source_->reject(info, reason, done)) return;
   log_.warn("pipeline_dead_letter",
             {{"pipeline", status_.name},
              {"stage", stage_name},
@@ -163,12 +202,21 @@ void pipeline_worker::apply(pipeline_inbox::outcome& outcome) {
   const bool is_write = *stage >= definition_.stages.size();
   if (!is_write && definition_.stages[*stage].join)
     return apply_to_group(definition_.stages[*stage], outcome);
-  if (!outcome.response) {
-    if (!discard_if_cancelled(outcome.ticket)) flow_.fail(outcome.ticket, outcome.response.error());
-    return;
-  }
+  if (!outcome.response) return apply_failure(*stage, outcome);
   if (is_write) return flow_.complete(outcome.ticket, {});
   pass_on(definition_.stages[*stage], outcome.ticket, *outcome.response);
+}
+
+// A stored key repeats its `bad_input`, so a dead letter that comes back goes on to the next idempotency key. It begins
+// with the first all the same, because one of those may have had its effect.
+[[gnu::noinline]] void pipeline_worker::apply_failure(std::size_t stage,
+                                                      const pipeline_inbox::outcome& outcome) {
+  if (discard_if_cancelled(outcome.ticket)) return;
+  const error& reason = outcome.response.error();
+  const bool may_be_kept = reason.code == errc::bad_input && stage <= definition_.stages.size() &&
+                           identities_.has_keys(stage);
+  const std::uint32_t replays = items_[flow_.item_of(outcome.ticket)]->read.info.replays;
+  if (!may_be_kept || !flow_.renew(outcome.ticket, replays)) flow_.fail(outcome.ticket, reason);
 }
 
 void pipeline_worker::apply_to_group(const detail::stage_definition& step,
@@ -217,15 +265,15 @@ bool pipeline_worker::discard_if_cancelled(std::uint64_t ticket) {
 }
 
 void pipeline_worker::discard_cancelled_items() {
-  const auto is_cancelled = [](const open_item& item) {
-    return item.read.info.cancel.stop_requested();
+  const auto is_cancelled = [](const std::optional<open_item>& item) {
+    return item && item->read.info.cancel.stop_requested();
   };
   if (cancellable_items_ == 0 || std::ranges::none_of(items_, is_cancelled)) return;
   flow_.discard_waiting([this](std::uint32_t number) { return note_cancellation(number); });
 }
 
 bool pipeline_worker::note_cancellation(std::uint32_t number) {
-  open_item& item = items_[number];
+  open_item& item = *items_[number];
   if (!item.read.info.cancel.stop_requested()) return false;
   item.is_cancelled = true;
   item.span.fail(errc::cancelled);

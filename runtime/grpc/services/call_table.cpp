@@ -52,6 +52,9 @@ void call_table::accept(const grpc_call_ptr& call) {
                                                        .trace = request.trace,
                                                        .attributes = attributes,
                                                        .cancel = request.stop}});
+  if (const std::string key = request.idempotent_attributes().idempotency_key; !key.empty())
+    target->next.identity =
+        concat({std::to_string(key.size()), "/", key, "/", attributes->caller, "/"});
   if (call->deadline() != time_point::max()) target->next.deadline = call->deadline();
   if (streams_requests_) return advance(target);
   hold.unlock();
@@ -78,6 +81,8 @@ void call_table::receive(const stream_ptr& target, const std::optional<std::stri
     // A call may be older than the pipeline's worker, and so than the seed.
     if (target->next.key.empty()) target->next.key = key_prefix_ + std::to_string(origin.stream);
     waiting_.push_back({*request, target->next});
+    if (!target->next.identity.empty())
+      waiting_.back().info.identity += std::to_string(origin.offset);
     target->open_bytes[origin.offset++] = message->size();
     bytes_ += message->size();
     busy_[origin.stream] = target;

@@ -28,10 +28,42 @@ struct pipeline_retries {
   duration max_pause = std::chrono::seconds(2);
 };
 
+/// A number that knows whether the program has set it.
+struct stage_concurrency {
+  constexpr stage_concurrency() = default;
+  // NOLINTNEXTLINE(google-explicit-constructor): programs write `.concurrent = 8`
+  constexpr stage_concurrency(std::uint32_t calls) : value(calls), adapts(false) {}
+  // NOLINTNEXTLINE(google-explicit-constructor): and read it as a number
+  constexpr operator std::uint32_t() const { return value; }
+
+  /// A limit that adapts between 1 and `calls`.
+  [[nodiscard]] static constexpr stage_concurrency up_to(std::uint32_t calls) {
+    stage_concurrency limit;
+    limit.value = calls;
+    return limit;
+  }
+
+  std::uint32_t value = 64;
+  bool adapts = true;
+};
+
+/// A duration that knows whether the program has set it.
+struct stage_deadline : troupe::duration {
+  constexpr stage_deadline() : troupe::duration(std::chrono::seconds(10)) {}
+  template <std::convertible_to<troupe::duration> Time>
+  // NOLINTNEXTLINE(google-explicit-constructor): programs write `.deadline = 1s`
+  constexpr stage_deadline(const Time& time) : troupe::duration(time), is_set(true) {}
+
+  bool is_set = false;
+};
+
 struct stage_options {
-  // Open calls. A service takes its short path for calls only while no more than this default wait for it.
-  std::uint32_t concurrent = 64;
-  duration deadline = std::chrono::seconds(10);  // of one call
+  // Open calls. Unless it is set, it falls from 64 to what the service answers in time. A service takes its short
+  // path for calls only while no more than 64 wait for it.
+  stage_concurrency concurrent = {};
+  // Of one call. If it is set, each call that misses it is a failure. Otherwise it is 10 s, and a miss counts only
+  // once it is traced to the item.
+  stage_deadline deadline = {};
   pipeline_retries retries = {};
 };
 
@@ -42,6 +74,11 @@ struct pipeline_options {
   std::uint32_t max_outputs =
       1024;  // that one call may make of an item; with more it is a dead letter
   pipeline_retries sink_retries = {};
+  // So many items of keys that wait for another attempt do not count for `max_items`. The default is that of the
+  // source: the capacity of an inlet, and else 0.
+  std::optional<std::uint32_t> max_parked = {};
+  // Each call has an `idempotency_key`, and each write an `identity`. Otherwise only the calls of a cluster's services do.
+  bool idempotency_keys = false;
 };
 
 struct stage_status {
@@ -84,6 +121,8 @@ struct stage_definition {
   std::uint32_t max_group = 1;
   std::function<any_value(std::span<const any_value>)> join = {};
   item_transform split = {};
+  // With it the calls have idempotency keys, in which it stands for the path of the pipeline.
+  std::string identity_scope = {};
 };
 
 struct sink_definition {
@@ -104,6 +143,7 @@ struct pipeline_definition {
   sink_definition sink;
   sink_definition dead_letters;
   std::function<any_value(failed_item<void>)> to_failed_item;
+  std::uint32_t max_parked = 0;
 };
 
 class running_pipeline : public interface {
@@ -114,6 +154,9 @@ class running_pipeline : public interface {
 
 [[nodiscard]] std::shared_ptr<running_pipeline> start_pipeline(group& parent,
                                                                pipeline_definition definition);
+/// A client that calls the key in the `routing_key` if the service is keyed. Null unless it is that of a cluster.
+[[nodiscard]] std::shared_ptr<service_client> cluster_client_by_routing_key(
+    const service_client* client);
 /// Applies `next` to all that the last stage makes.
 void append_transform(std::vector<stage_definition>& stages, item_transform next);
 
@@ -159,10 +202,9 @@ class pipeline_stages {
   template <class Service, class Next = typename Service::response_type::value_type>
   requires std::same_as<typename Service::request_type, std::vector<Out>> &&
       std::same_as<typename Service::response_type, std::vector<Next>>
-  [[nodiscard]] pipeline_stages<In, Next> then_grouped(std::string name, const Service& target,
-                                                       std::uint32_t max_group,
-                                                       const stage_options& options = {
-                                                           .concurrent = 256}) const {
+  [[nodiscard]] pipeline_stages<In, Next> then_grouped(
+      std::string name, const Service& target, std::uint32_t max_group,
+      const stage_options& options = {.concurrent = stage_concurrency::up_to(256)}) const {
     std::vector<detail::stage_definition> stages = stages_;
     stages.push_back({std::move(name), target.client(), target.attributes(), options});
     stages.back().max_group = max_group;
@@ -275,11 +317,13 @@ pipeline add_pipeline(group& parent, const std::string& name, const source_of<In
                .stages = stages.definitions(),
                .sink = untyped(sink),
                .dead_letters = untyped(dead_letters),
-               .to_failed_item = [](failed_item<void> item) {
-                 return detail::to_any(
-                     failed_item<In>{std::static_pointer_cast<const In>(item.value),
-                                     std::move(item.stage), std::move(item.reason), item.attempts});
-               }}));
+               .to_failed_item =
+                   [](failed_item<void> item) {
+                     return detail::to_any(failed_item<In>{
+                         std::static_pointer_cast<const In>(item.value), std::move(item.stage),
+                         std::move(item.reason), item.attempts});
+                   },
+               .max_parked = options.max_parked.value_or(source.max_parked)}));
 }
 
 /// A sink that has an item when `function(value)` or `function(value, info)` has returned nothing or no `error`.

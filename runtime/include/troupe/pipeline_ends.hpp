@@ -44,6 +44,12 @@ struct item_info {
   // A stop request says that nobody waits for the item. Its open calls are cancelled, and no call or write begins.
   // It is acknowledged without a dead letter, and counts as dropped.
   std::stop_token cancel = {};
+  // The same if the item comes again, and different for any other item. The idempotency keys of its calls derive from
+  // it. If it is empty, the pipeline makes one; beyond 256 bytes it takes the hash. The dead letters get it back. The
+  // sink instead gets the idempotency key of its write, if the pipeline has the option `idempotency_keys`.
+  std::string identity = {};
+  // How often the item has been a dead letter. A stored key that has rejected it that often gets it once more.
+  std::uint32_t replays = 0;
 };
 
 /// What the dead letters get: the item as its source gave it.
@@ -70,6 +76,9 @@ struct pipeline_context {
   std::function<std::shared_ptr<void>()> delay_stop = {};
   std::uint32_t max_items =
       0;  // of the pipeline; a sink that holds so many receipts gets no further item
+  bool has_idempotency_keys = false;  // A stage or the sink gets them.
+  // No other start of a pipeline has this text. It is empty if nobody reads identities.
+  std::string identity_prefix = {};
 };
 
 namespace detail {
@@ -121,7 +130,8 @@ class source_output {
   /// How long `read` may block for its first item. It is 0 unless the source `blocks` and nothing is under way.
   [[nodiscard]] duration max_wait() const noexcept { return buffer_.max_wait; }
 
-  void push(T value, item_info info = {}) {
+  void push(T value) { buffer_.items.emplace_back().value = detail::to_any(std::move(value)); }
+  void push(T value, item_info info) {
     buffer_.items.push_back({detail::to_any(std::move(value)), std::move(info)});
   }
   void push_shared(std::shared_ptr<const T> value, item_info info = {}) {
@@ -179,8 +189,9 @@ class pipeline_source : public detail::any_source {
 template <class T>
 struct source_of {
   std::function<std::unique_ptr<pipeline_source<T>>(pipeline_context&)> make;
-  bool blocks = false;      // The worker then has a thread of its own.
-  duration poll_period{0};  // 0: the source calls `wake` when it has items
+  bool blocks = false;           // The worker then has a thread of its own.
+  duration poll_period{0};       // 0: the source calls `wake` when it has items
+  std::uint32_t max_parked = 0;  // unless the `pipeline_options` have a value
 };
 
 namespace detail {

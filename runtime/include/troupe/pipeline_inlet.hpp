@@ -22,6 +22,7 @@ class inlet_queue;
 [[nodiscard]] std::shared_ptr<inlet_queue> make_inlet_queue(std::size_t capacity,
                                                             overflow_rule rule);
 [[nodiscard]] error offer_to(inlet_queue& queue, source_item item);
+[[nodiscard]] std::uint32_t max_parked_of(const inlet_queue& queue);
 void close_inlet(inlet_queue& queue);
 [[nodiscard]] std::unique_ptr<any_source> read_inlet(std::shared_ptr<inlet_queue> queue,
                                                      pipeline_context& context);
@@ -34,12 +35,12 @@ void close_inlet(inlet_queue& queue);
 template <class T>
 class pipeline_inlet {
  public:
-  /// `capacity` items may wait for credit. Throws std::invalid_argument if it is 0.
+  /// `capacity` items may wait, for credit or parked. Throws std::invalid_argument if it is 0.
   explicit pipeline_inlet(std::size_t capacity, overflow_rule rule = overflow_rule::reject)
       : queue_(detail::make_inlet_queue(capacity, rule)) {}
 
   /// Does not block. Returns `overloaded` as the rule says, and `stopping` after `close` or the begin of a drain.
-  /// The inlet sets `info.origin`.
+  /// The inlet sets `info.origin`, and `info.identity` if that is empty.
   [[nodiscard]] error offer(T value, item_info info = {}) const {
     return detail::offer_to(*queue_, {detail::to_any(std::move(value)), std::move(info)});
   }
@@ -47,9 +48,11 @@ class pipeline_inlet {
   void close() const { detail::close_inlet(*queue_); }
 
   [[nodiscard]] source_of<T> source() const {
-    return {.make = [queue = queue_](pipeline_context& context) {
-      return std::make_unique<reader>(detail::read_inlet(queue, context));
-    }};
+    return {.make =
+                [queue = queue_](pipeline_context& context) {
+                  return std::make_unique<reader>(detail::read_inlet(queue, context));
+                },
+            .max_parked = detail::max_parked_of(*queue_)};
   }
 
  private:

@@ -311,17 +311,21 @@ feed_start service_feed(const link_ptr& link, detail::kafka_target target, durat
              return call_for(std::move(run), *shared, options, traces);
            },
        .max_drain_time = drain_time}));
+  const auto of_cluster = detail::cluster_client_by_routing_key(shared->client.get());
   const pipeline_stages<record_call, record_response> stages({detail::stage_definition{
       .name = "service",
-      .client = std::make_shared<record_caller>(shared->client, options),
+      .client = std::make_shared<record_caller>(of_cluster ? of_cluster : shared->client, options),
       .attributes = detail::merged(shared->attributes, std::make_shared<call_attributes>(
                                                            call_attributes{.caller = "kafka"})),
       .options = {options.concurrent, options.deadline, endless_retries},
-      .routing_key = [](const detail::any_value& call) {
-        return static_cast<const record_call*>(call.get())
-            ->record()
-            .key.substr(0, max_routing_key_bytes);
-      }}});
+      .routing_key =
+          [](const detail::any_value& call) {
+            return static_cast<const record_call*>(call.get())
+                ->record()
+                .key.substr(0, max_routing_key_bytes);
+          },
+      // The name of the pipeline depends on the order of the feeds.
+      .identity_scope = of_cluster ? "kafka" : ""}});
   return [source, stages, sink = publishing<response_sink, record_response>(link, shared)](
              group& parent, const std::string& name) {
     return add_pipeline(parent, name, source, stages, sink,

@@ -27,6 +27,11 @@ std::span<const rd_kafka_topic_partition_t> entries_of(
   return {list.elems, static_cast<std::size_t>(list.cnt)};
 }
 
+bool is_commit_needed(const partition_map& partitions) {
+  return std::ranges::any_of(partitions,
+                             [](const auto& each) { return each.second->ledger.needs_commit(); });
+}
+
 }  // namespace
 
 std::vector<properties> group_member::layers_of(const topic_link& link) {
@@ -76,6 +81,8 @@ void group_member::step() {
     return ledger.replay_end() < 0 && (ledger.lag() > 0 || expired_.contains(each.first));
   });
   if (!has_new) problems_.take_over.clear();
+  if (!uncommitted_since_ && is_commit_needed(partitions_.owned))
+    due_.commit = std::min(due_.commit, due_.any + 10ms);
   // The question that has waited longest comes first.
   if (has_new && due_.take_over <= std::min(due_.commit, due_.probe))
     return ask(due_.take_over, 100ms, &group_member::take_over);
@@ -201,9 +208,14 @@ void group_member::commit_between_rebalances() {
   count_expired();
   if (partitions_.owned.empty()) return commit();
   const partition_list question = new_list();
-  rd_kafka_topic_partition_list_add(question.get(), topic_.c_str(),
-                                    partitions_.owned.begin()->first);
+  for (const auto& each : partitions_.owned)
+    rd_kafka_topic_partition_list_add(question.get(), topic_.c_str(), each.first);
   const auto code = rd_kafka_committed(consumer_->get(), question.get(), question_timeout_ms);
+  // Without an answer, an offset stays negative.
+  for (const auto& entry : entries_of(*question))
+    partitions_.owned.at(entry.partition)->ledger.confirm_commit(entry.offset);
+  if (code > RD_KAFKA_RESP_ERR_NO_ERROR && is_commit_needed(partitions_.owned))
+    return note_commit(code);
   // A rejection is an answer too. Only the codes before this one arise in the library.
   if (code > RD_KAFKA_RESP_ERR__END) return commit();
   note_failed_commit(consumer_->failure("the coordinator does not answer", code).text,

@@ -1,6 +1,7 @@
 #include "runtime/modules/kafka/topic_reader.hpp"
 
 #include <fmt/core.h>
+#include <troupe/support/sha256.hpp>
 #include <troupe/support/text.hpp>
 
 #include "runtime/modules/kafka/group_member.hpp"
@@ -8,6 +9,16 @@
 
 namespace troupe::kafka {
 namespace {
+
+// Half of the idempotency keys that a stored key remembers, so that it recognizes all of a replay.
+constexpr std::size_t max_replayed_records = 2048;
+
+// The time and the content tell a record from that of an earlier topic with the same name.
+std::string identity_of_record(const kafka_record& record, const kafka_feed_options& options) {
+  const std::string content =
+      http::sha256_hex(concat({std::to_string(record.key.size()), " ", record.key, record.value}));
+  return fmt::format("{}/{:.16}/{}", id_of(record, options), content, options.group);
+}
 
 /// Takes the records from another source, and acknowledges to it what Kafka would commit.
 class replaced_input final : public record_input {
@@ -17,6 +28,7 @@ class replaced_input final : public record_input {
       : partitions_(partitions), wake_(context.wake) {
     // A topic takes records at any time, and those that are not committed hold no stop up.
     context.delay_stop = [] { return std::make_shared<char>(); };
+    context.max_items = std::numeric_limits<std::uint32_t>::max();  // None of them is parked.
     if (source.make) source_ = source.make(context);
   }
 
@@ -41,6 +53,7 @@ class replaced_input final : public record_input {
   void commit() override {
     std::vector<item_origin> committed;
     for (const auto& [number, partition] : partitions_.owned) {
+      partition->ledger.confirm_commit(partition->ledger.committable());
       auto& open = origins_[number];
       for (; !open.empty() && open.front().first < partition->ledger.committable();
            open.pop_front())
@@ -64,7 +77,9 @@ class topic_reader final : public detail::any_source {
         now_(context.now),
         wake_(context.wake),
         partitions_{plan_.rules, context.post},
-        letters_(*link_, {}, context) {
+        letters_(*link_, {}, context),
+        has_identities_(!context.identity_prefix.empty()) {
+    if (context.has_idempotency_keys) partitions_.rules.max_uncommitted = max_replayed_records;
     if (link_->replacement) {
       input_ = std::make_unique<replaced_input>(*link_->replacement, partitions_, context);
     } else {
@@ -164,6 +179,8 @@ class topic_reader final : public detail::any_source {
     }
     item.info.origin = {static_cast<std::uint64_t>(run.partition->number),
                         static_cast<std::uint64_t>(run.offset)};
+    if (has_identities_)
+      item.info.identity = identity_of_record(run.records->at(0), link_->options);
     item.info.cancel = run.partition->lost.get_token();
     ++run.partition->items;
     records_[item.info.origin] = run;
@@ -227,6 +244,7 @@ class topic_reader final : public detail::any_source {
   publisher letters_;
   std::unique_ptr<record_input> input_;  // null once it is closed
   std::int32_t last_served_ = -1;
+  bool has_identities_;
   std::optional<time_point> drain_start_;
 };
 

@@ -132,5 +132,63 @@ TEST(flow, stops_a_stage_that_multiplies_while_the_next_is_full_and_blames_that_
   EXPECT_EQ(items.next_call().value().stage, 0U);
 }
 
+TEST(flow, gives_each_piece_of_calls_that_timed_out_together_the_stage_to_itself) {
+  flow items(9, {{.attempts = 1, .deadline = 10s, .traces_hangs = true}});
+  const error timeout{errc::deadline_exceeded, ""};
+  items.advance({});
+  for (int count = 0; count < 3; ++count) static_cast<void>(items.admit(nullptr, ""));
+  const std::vector together{items.next_call().value(), items.next_call().value()};
+  items.advance(time_point(10s));
+  for (const flow_call& call : together) items.fail(call.ticket, timeout);
+  items.advance(time_point(11s));
+  const flow_call hanging = items.next_call().value();
+  EXPECT_FALSE(hanging.failure);
+  EXPECT_FALSE(items.next_call());
+  items.advance(time_point(21s));
+  items.fail(hanging.ticket, timeout);
+  EXPECT_TRUE(items.next_call().value().failure);
+  pass(items, items.next_call().value(), 0);
+  EXPECT_EQ(items.take_finished(), item_numbers{2});
+  items.advance(time_point(26s - 1ns));
+  EXPECT_FALSE(items.next_call());
+  items.advance(time_point(26s));
+  EXPECT_EQ(items.next_call().value().item, 1U);
+}
+
+TEST(flow, counts_a_timeout_of_a_call_that_has_not_run_only_if_it_does_not_trace_hangs) {
+  for (const bool traces : {false, true}) {
+    flow items(1, {{.attempts = 1, .deadline = 10s, .traces_hangs = traces}});
+    static_cast<void>(items.admit(nullptr, ""));
+    items.fail(items.next_call().value().ticket, detail::not_run({errc::deadline_exceeded, ""}));
+    EXPECT_EQ(items.take_report().stages[0].failed, traces ? 0U : 1U);
+  }
+}
+
+TEST(flow, gives_the_credit_of_a_blocked_key_back_up_to_max_parked) {
+  flow items(2, {{.is_ordered = true}}, {}, 3);
+  const auto fill = [&] {
+    while (items.credit() > 0) static_cast<void>(items.admit(nullptr, "a"));
+    return items.under_way();
+  };
+  EXPECT_EQ(fill(), 2U);
+  items.fail(items.next_call().value().ticket, {errc::rate_limited, ""});
+  EXPECT_EQ(fill(), 5U);
+  items.advance(time_point(1s));
+  while (const auto call = items.next_call()) pass(items, *call, 0);
+  EXPECT_EQ(items.take_finished(), (item_numbers{0, 1, 2, 3, 4}));
+  EXPECT_EQ(fill(), 2U);
+}
+
+TEST(stage_limit, stays_low_for_a_service_that_queues_and_recovers_for_one_that_works_in_parallel) {
+  for (const bool queues : {false, true}) {
+    stage_limit limit(64, 10s);
+    limit.record_overload(4);
+    EXPECT_EQ(limit.value(), 2U);
+    for (int call = 0; call < 30; ++call)
+      limit.record_success(limit.value(), queues ? limit.value() * 3s : 8s);
+    EXPECT_EQ(limit.value(), queues ? 3U : 64U);
+  }
+}
+
 }  // namespace
 }  // namespace troupe::pipelines

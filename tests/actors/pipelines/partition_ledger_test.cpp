@@ -108,5 +108,23 @@ TEST(partition_ledger, pauses_after_500_ms_and_opens_when_half_of_its_bytes_are_
   EXPECT_EQ(ledger.regulate(after(500)), intake::open);
 }
 
+TEST(partition_ledger, begins_no_more_than_max_uncommitted_runs_beyond_a_confirmed_commit) {
+  struct entry {
+    std::int64_t offset;
+  };
+  partition_ledger<entry> bounded({.max_uncommitted = 2});
+  bounded.set_replay_end(0);
+  for (const std::int64_t offset : {10, 20, 30, 0}) bounded.add({offset}, 1);
+  const auto finish_next = [&] { bounded.finish(bounded.next_run({}).value().offset); };
+  finish_next();
+  finish_next();
+  EXPECT_TRUE(bounded.needs_commit());
+  bounded.confirm_commit(10);
+  EXPECT_FALSE(bounded.next_run({}));
+  bounded.confirm_commit(11);
+  finish_next();
+  EXPECT_TRUE(bounded.next_run({}));  // The log was created anew.
+}
+
 }  // namespace
 }  // namespace troupe::pipelines

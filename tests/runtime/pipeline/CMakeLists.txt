@@ -1,6 +1,6 @@
 troupe_test(pipelines_test SOURCES pipeline_test.cpp pipeline_ends_test.cpp pipeline_faults_test.cpp ../../actors/pipelines/flow_test.cpp
-  ../../actors/pipelines/partition_ledger_test.cpp ../kafka/replaced_feed_test.cpp
-  LIBRARIES troupe_pipelines troupe_kafka troupe_simulation troupe_cluster troupe_rollouts LABELS chaos)
+  ../../actors/pipelines/partition_ledger_test.cpp ../kafka/replaced_feed_test.cpp pipeline_effects_test.cpp canary_items_test.cpp stored_letters_test.cpp
+  LIBRARIES troupe_pipelines troupe_dead_letters troupe_kafka troupe_simulation troupe_cluster troupe_rollouts LABELS chaos)
 target_include_directories(pipelines_test PRIVATE ${PROJECT_SOURCE_DIR}/docs/examples)
 
 troupe_executable(scoring_example SOURCES ${PROJECT_SOURCE_DIR}/docs/examples/scoring.cpp
