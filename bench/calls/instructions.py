@@ -1,4 +1,4 @@
-"""Counts the instructions of one local call of each kind, and fails if a count is above its limit.
+"""Counts the instructions of one call of each kind, and fails if a count is above its limit.
 
     ./dev bench calls
     ./dev bench calls chain --profiles /tmp/profiles && callgrind_annotate /tmp/profiles/chain
@@ -29,6 +29,9 @@ WORKLOADS = {
     "await": Workload(6_000, 1000),
     "chain": Workload(37_000, 200),
     "fan_out": Workload(57_000, 200),
+    "key": Workload(14_000, 500),
+    "remote": Workload(45_000, 400, slowdown=30),  # The nodes need their timers to join.
+    "pipeline": Workload(9_500, 1024),
 }
 
 

@@ -1,24 +1,35 @@
 // call-workloads WORKLOAD COUNT: each of eight callers makes COUNT calls, with default options and one scheduler thread.
+// `remote` makes as many with 64 callers, and `pipeline` passes as many items.
 // Callgrind counts from the end of a warm-up. See instructions.py.
 
+#include <troupe/cluster.hpp>
 #include <troupe/future.hpp>
 #include <troupe/module.hpp>
+#include <troupe/pipeline.hpp>
 #include <troupe/rollouts.hpp>
 #include <troupe/store.hpp>
 #include <troupe/tracing.hpp>
 
+#include <google/protobuf/wrappers.pb.h>
+#include <unistd.h>
 #include <valgrind/callgrind.h>
 
 #include <latch>
 #include <list>
 #include <span>
 
+#include "bench/order.pb.h"
 #include "bench/peers/services.hpp"
 
 namespace troupe::bench::peers::services {
 namespace {
 
 using count_service = service<int, bool>;
+using count_message = google::protobuf::Int64Value;
+using json_bench::Order;
+
+constexpr int keys_of_caller = 1000;
+constexpr int open_remote_calls = 64;
 
 struct awaiting_caller {
   number_service target;
@@ -32,24 +43,70 @@ struct awaiting_caller {
   }
 };
 
+struct key_counter {
+  count_message count;
+
+  count_message operator()(const count_message& /*request*/) {
+    count.set_value(count.value() + 1);
+    return count;
+  }
+  [[nodiscard]] count_message save() const { return count; }
+  void restore(const count_message& saved) { count = saved; }
+};
+
+struct key_caller {
+  cluster_service<count_message, count_message> counters;
+  std::int64_t first_key;
+  std::int64_t number = 0;
+
+  task<bool> operator()(const int& count) {
+    count_message request;
+    for (const std::int64_t end = number + count; number < end; ++number) {
+      request.set_value(number);
+      const auto target =
+          counters.for_key(std::to_string(first_key + number * key_stride % keys_of_caller));
+      const result<count_message> response = co_await target.call(request).within(request_timeout);
+      if (!response) fail(response.error().text);
+      if (response->value() != number / keys_of_caller + 1) fail("a key has the wrong count");
+    }
+    co_return true;
+  }
+};
+
+struct number_source final : pipeline_source<std::int64_t> {
+  explicit number_source(std::int64_t count) : items_left(count) {}
+  void read(source_output<std::int64_t>& output) override {
+    while (output.credit() > 0 && items_left > 0) output.push(items_left--);
+    if (items_left == 0) output.end();
+  }
+
+  std::int64_t items_left;
+};
+
+template <class Message>
 struct callback_caller {
-  number_service target;
+  service<Message, Message> target;
+  Message request;
   int calls_left;
   std::latch* running;
 
   void send() {
     if (calls_left-- == 0) return running->count_down();
-    target.call(1, request_timeout, [this](const result<std::int64_t>& response) {
+    target.call(request, request_timeout, [this](const result<Message>& response) {
       if (!response) fail(response.error().text);
       send();
     });
   }
 };
 
-void call_with_callbacks(const number_service& target, int count) {
-  std::latch running(client_count);
-  std::vector<callback_caller> callers(client_count, {target, count, &running});
-  for (callback_caller& caller : callers) caller.send();
+template <class Message>
+void call_with_callbacks(const service<Message, Message>& target, const Message& request, int count,
+                         int open_calls = client_count) {
+  std::latch running(open_calls);
+  std::vector<callback_caller<Message>> callers(
+      static_cast<std::size_t>(open_calls),
+      {target, request, count * client_count / open_calls, &running});
+  for (callback_caller<Message>& caller : callers) caller.send();
   running.wait();
 }
 
@@ -73,7 +130,8 @@ std::function<void(int)> prepare(node& host, std::string_view name) {
       fail(problem.text);
   }
   if (name == "call" || name == "cancellable" || name == "traced_canary")
-    return [target, cancellation](int count) { call_with_callbacks(target, count); };
+    return
+        [target, cancellation](int count) { call_with_callbacks(target, std::int64_t{1}, count); };
   if (name != "await" && name != "chain" && name != "fan_out") fail("there is no such workload");
   std::vector<count_service> callers;
   for (int index = 0; index < client_count; ++index) {
@@ -84,20 +142,74 @@ std::function<void(int)> prepare(node& host, std::string_view name) {
   return [callers](int count) { await_calls(callers, count); };
 }
 
-[[noreturn]] void run(std::string_view name, int count) {
-  options settings;
-  settings.log.level = "off";
-  settings.node.scheduler_threads = 1;
-  settings.store.file = "store.sqlite";
-  std::vector<module_definition> modules;
-  if (name == "traced_canary") modules = {tracing_module(), rollouts_module(), store_module()};
-  node host(settings, modules);
-  const std::function<void(int)> make_calls = prepare(host, name);
+[[noreturn]] void count_calls(const std::function<void(int)>& make_calls, int count) {
   CALLGRIND_START_INSTRUMENTATION;
   make_calls(count / 2);
   CALLGRIND_ZERO_STATS;
   make_calls(count);
   std::_Exit(0);
+}
+
+[[noreturn]] void count_key_calls(const options& settings, int count) {
+  cluster_node host(settings);
+  const auto counters = host.add_keyed<key_counter>("counters");
+  std::vector<count_service> callers;
+  for (std::int64_t index = 0; index < client_count; ++index) {
+    const std::string caller = "caller" + std::to_string(index);
+    callers.push_back(add_copy(host, caller, key_caller{counters, index * keys_of_caller}));
+  }
+  await_calls(callers, keys_of_caller);
+  count_calls([&](int calls) { await_calls(callers, calls); }, count);
+}
+
+// Both nodes are in this process, and linked by TCP.
+[[noreturn]] void count_remote_calls(options settings, int count) {
+  settings.cluster.listen = "127.0.0.1:0";
+  cluster_node provider(settings);
+  provider.add_function("echo", [](const Order& order) { return order; });
+  settings.cluster.join = provider.view().address;
+  const cluster_node caller(settings);
+  const auto echo = caller.service<Order, Order>("echo");
+  Order order;
+  order.set_item("Earl Grey, loose");
+  order.set_count(12);
+  order.set_price(19.95);
+  order.set_customer("adalove@example.org");
+  if (const auto response = echo.call(order, std::chrono::minutes(1)); !response)
+    fail(response.error().text);
+  count_calls([&](int calls) { call_with_callbacks(echo, order, calls, open_remote_calls); },
+              count);
+}
+
+// It counts in the middle of the stream, where as many items are under way at the end as at the beginning.
+[[noreturn]] void count_items(const options& settings, std::int64_t items) {
+  node host(settings);
+  pipeline_stages<std::int64_t> stages;
+  for (const char* name : {"a", "b", "c"}) stages = stages.then(name, host.add<server>(name));
+  const source_of<std::int64_t> source{
+      [items](pipeline_context&) { return std::make_unique<number_source>(2 * items); }};
+  std::int64_t written = -items / 2;
+  const auto write = [&](const std::int64_t&) {
+    if (++written == 0) CALLGRIND_ZERO_STATS;
+    if (written == items) std::_Exit(0);
+  };
+  CALLGRIND_START_INSTRUMENTATION;
+  add_pipeline(host, "numbers", source, stages, sink_function<std::int64_t>(write));
+  for (;;) ::pause();
+}
+
+[[noreturn]] void run(std::string_view name, int count) {
+  options settings;
+  settings.log.level = "off";
+  settings.node.scheduler_threads = 1;
+  settings.store.file = "store.sqlite";
+  if (name == "key") count_key_calls(settings, count);
+  if (name == "remote") count_remote_calls(settings, count);
+  if (name == "pipeline") count_items(settings, std::int64_t{count} * client_count);
+  std::vector<module_definition> modules;
+  if (name == "traced_canary") modules = {tracing_module(), rollouts_module(), store_module()};
+  node host(settings, modules);
+  count_calls(prepare(host, name), count);
 }
 
 }  // namespace
