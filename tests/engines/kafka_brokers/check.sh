@@ -1,6 +1,12 @@
 # shellcheck shell=bash disable=SC2154
 # Three brokers of Apache Kafka 4 from Maven. TROUPE_CASES selects cases by a part of their names.
 
+need_kafka() {
+  command -v mvn >/dev/null || need_packages default-jre-headless maven
+  mvn -B -q -f "$root/tests/engines/kafka_brokers/pom.xml" org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies \
+    -DoutputDirectory="$root/build/kafka_brokers/jars" || fail "Maven could not fetch Kafka"
+}
+
 check_kafka_brokers() {
   local here=$root/tests/engines/kafka_brokers
   local -x KAFKA_JARS=$root/build/kafka_brokers/jars NEWER_LIBRDKAFKA=$root/build/kafka_brokers/librdkafka/lib
@@ -8,9 +14,7 @@ check_kafka_brokers() {
   local -x PYTHONPATH=$root/tests/runtime/kafka:$root/tests/runtime/detection
   configure release TROUPE_BUILD_TESTS
   build release troupe kafka_test_shop
-  command -v mvn >/dev/null || need_packages default-jre-headless maven
   need_conda kafka_brokers/librdkafka librdkafka=2.14.1
-  mvn -B -q -f "$here/pom.xml" org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies \
-    -DoutputDirectory="$KAFKA_JARS" || fail "Maven could not fetch Kafka"
+  need_kafka
   timeout 3600 /usr/bin/python3 -B "$here/brokers_test.py"
 }

@@ -6,3 +6,8 @@ foreach(trial "faults;--rounds;5" "churn;--joins;20" "soak;--megabytes;50")
     --program-folder $<TARGET_FILE_DIR:troupe>)
   set_tests_properties(cluster.${name} PROPERTIES LABELS integration TIMEOUT 600 SKIP_RETURN_CODE 77)
 endforeach()
+
+# For key_trials.py, which only `./dev check` runs.
+troupe_executable(key_test_node SOURCES key_node.cpp
+  LIBRARIES troupe_cluster troupe_kafka troupe_pipelines troupe_linearizability)
+set_target_properties(key_test_node PROPERTIES EXCLUDE_FROM_ALL TRUE)

@@ -72,17 +72,47 @@ class Host:
 
 
 class Database:
-    """A trigger of the trial records each write that the database accepts."""
     URL = f"postgresql://troupe@{DATABASE_ADDRESS}/postgres"
 
-    def __init__(self, folder, troupe):
+    def __init__(self, folder):
         self.programs = pathlib.Path(max(glob.glob("/usr/lib/postgresql/*/bin")))
         folder.mkdir()
         shutil.chown(folder, "nobody")
         run(self.programs / "initdb", "--no-sync", "--auth=trust", "--no-locale", "-U", "troupe", folder, user="nobody", cwd=folder)
-        (folder / "pg_hba.conf").write_text("host all all 10.77.0.0/24 trust\n")
-        run(self.programs / "pg_ctl", "-D", folder, "-l", folder / "log", "-o", f"-h {DATABASE_ADDRESS} -k ''", "start", user="nobody", cwd=folder)
-        self.folder = folder
+        (folder / "pg_hba.conf").write_text("host all,replication all 10.77.0.0/24 trust\n")
+        self.folder, self.standby = folder, folder.with_name("standby")
+        self.start(folder, 5432)
+
+    def control(self, folder, *words):
+        run(self.programs / "pg_ctl", "-D", folder, "-l", folder / "log", *words, user="nobody", cwd=folder)
+
+    def start(self, folder, port):
+        self.control(folder, "-o", f"-h {DATABASE_ADDRESS} -p {port} -k ''", "start")
+
+    def add_standby(self, is_synchronous):
+        """Returns the URL of both servers."""
+        self.standby.mkdir(0o700)
+        shutil.chown(self.standby, "nobody")
+        run(self.programs / "pg_basebackup", "-RN", "-c", "fast", "-d", self.URL, "-D", ".", user="nobody", cwd=self.standby)
+        self.start(self.standby, 5433)
+        if is_synchronous:
+            self.query("ALTER SYSTEM SET synchronous_standby_names = '*'")
+            self.control(self.folder, "reload")
+        state = "sync" if is_synchronous else "async"
+        wait_for(lambda: self.query("SELECT sync_state FROM pg_stat_replication") == state, "the standby follows")
+        return f"postgresql://troupe@{DATABASE_ADDRESS}:5432,{DATABASE_ADDRESS}:5433/postgres"
+
+    def fail_over(self):
+        """The standby never gets the last seconds of the primary, which are more than `store.timeout`."""
+        self.control(self.standby, "stop")
+        time.sleep(4)
+        self.control(self.folder, "-m", "immediate", "stop")
+        self.folder = self.standby
+        self.start(self.folder, 5433)
+        self.control(self.folder, "promote")
+
+    def record_writes(self, troupe):
+        """A trigger records each write that the database accepts."""
         run(troupe, "store", "migrate", "--set", f"store.postgresql={self.URL}")
         self.query("""
             CREATE TABLE history (position BIGSERIAL, lease TEXT, value BYTEA, fencing BIGINT, time TIMESTAMPTZ);
@@ -102,7 +132,7 @@ class Database:
                   FROM history WINDOW by_time AS (PARTITION BY lease ORDER BY time, position)) AS writes""").split("|")]
 
     def stop(self):
-        run(self.programs / "pg_ctl", "-D", self.folder, "-m", "fast", "stop", user="nobody", cwd=self.folder)
+        self.control(self.folder, "-m", "fast", "stop")
 
 
 class Node:
@@ -202,22 +232,26 @@ class Testbed:
         self.folder, self.programs = folder, programs
         run("ip", "-batch", "-", input="link set lo up\nlink add name switch address 02:00:00:00:00:01 type bridge\n"
                                        f"address add {DATABASE_ADDRESS}/24 dev switch\nlink set switch up\n")
-        self.database = Database(folder / "database", programs / "troupe")
+        self.database = Database(folder / "database")
         self.all_nodes = []
 
-    def start(self, name, host, seeds):
+    def settings_of(self, name, host, seeds):
         run(self.programs / "troupe", "cluster", "certs", name, "--to", self.folder)
-        settings = {
+        return {
             "node.name": name, "log.file": self.folder / f"{name}.log", "log.waiting_lines": 256,
             "cluster.listen": f"{host.address}:7000", "cluster.join": ",".join(f"{seed.address}:7000" for seed in seeds),
             "cluster.certificate_file": self.folder / f"{name}.pem", "cluster.key_file": self.folder / f"{name}.key",
             "cluster.ca_file": self.folder / "ca.pem", "store.postgresql": Database.URL, "store.file": self.folder / name}
+
+    def start(self, name, host, seeds):
+        settings = self.settings_of(name, host, seeds)
         node = Node(name, host, [self.programs / "cluster_test_node", *(f"{key}={value}" for key, value in settings.items())])
         self.all_nodes.append(node)
         return node
 
     def start_cluster(self, size, delay_ms=0):
         """The packets of the last host take `delay_ms` in each direction."""
+        self.database.record_writes(self.programs / "troupe")
         hosts = [Host(number, delay_ms if number == size else 0) for number in range(1, size + 1)]
         nodes = [self.start(f"node-{number}", host, hosts) for number, host in enumerate(hosts, 1)]
         wait_until_served(nodes, wait_for(lambda: agree(nodes), "the nodes agree"))
