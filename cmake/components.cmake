@@ -3,7 +3,7 @@
 include(${CMAKE_CURRENT_LIST_DIR}/dependencies.cmake)
 
 set(troupe_components runtime protobuf grpc store cluster redis bridge rollouts tracing anomalies alerts models jobs discovery kafka detection assessment privacy pseudonyms
-  learning retraining serving pipelines trees simulation program http_client grpc_client grpc_services grpc_pipelines inference)
+  learning retraining serving pipelines dead_letters trees simulation program http_client grpc_client grpc_services grpc_pipelines inference)
 
 # troupe_closure(RESULT TARGET...): these targets, and all that our libraries among them link.
 function(troupe_closure result)

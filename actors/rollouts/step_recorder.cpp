@@ -14,6 +14,8 @@ using namespace std::chrono_literals;
 
 constexpr std::uint8_t had_error = 1;
 constexpr std::uint8_t was_slow = 2;
+constexpr std::uint8_t was_timed = 4;      // The limit for `was_slow` was known.
+constexpr std::uint8_t was_elsewhere = 8;  // Another node has passed it on.
 constexpr std::size_t calls_to_measure = 200;
 constexpr duration patience =
     2s;  // with a call that holds back those behind it; at most twice this
@@ -44,11 +46,31 @@ step_recorder::step_recorder(const rollout& running, std::uint64_t seed, duratio
   std::uint32_t end = 0;
   for (const double percent : percents_) bucket_ends_.push_back(end += buckets_in(percent));
   if (options_.rewards) rewards_.emplace(options_.rewards->wait);
+  if (options_.kind == rollout_kind::canary && versions_.size() == 1 &&
+      !criteria_.errors.only_reports)
+    cross_check_.emplace(criteria_.errors.margin);
 }
 
-void step_recorder::set_rank(std::uint32_t rank, std::uint32_t nodes) noexcept {
+void step_recorder::set_rank(std::uint32_t rank, std::uint32_t nodes,
+                             std::uint32_t members) noexcept {
   rank_ = rank;
   nodes_ = std::max(nodes, 1U);
+  members_ = members;
+}
+
+// Among other members the key had another owner, which may have counted it.
+void step_recorder::adopt_keys(const step_tally& others) {
+  if (others.rollout != tally_.rollout || others.step != tally_.step) return;
+  for (const passed_key& key : others.passed_keys) {
+    if (key.members != members_ || !owns(key.unit)) continue;
+    for (const std::uint8_t losses : {key.first_losses, key.losses})
+      count_unit(key.unit, arm_of(key.unit), static_cast<std::uint8_t>(losses | was_elsewhere));
+  }
+}
+
+std::uint32_t step_recorder::arm_of(std::uint64_t unit) const noexcept {
+  const auto end = std::ranges::upper_bound(bucket_ends_, bucket_of(unit));
+  return static_cast<std::uint32_t>(end == bucket_ends_.end() ? 0 : end - bucket_ends_.begin() + 1);
 }
 
 // A key that several nodes counted would be taken for several independent units.
@@ -65,17 +87,18 @@ step_recorder::assignment step_recorder::assign(const call& incoming, time_point
   if (!tally_.alarm.empty() && !options_.holds) return {};
   const std::uint64_t unit =
       incoming.routing_key.empty() ? 0 : unit_of(incoming.routing_key, salt_);
-  const auto end = std::ranges::upper_bound(bucket_ends_, bucket_of(unit != 0 ? unit : random_()));
-  const auto arm =
-      static_cast<std::uint32_t>(end == bucket_ends_.end() ? 0 : end - bucket_ends_.begin() + 1);
+  std::uint32_t arm = arm_of(unit != 0 ? unit : random_());
+  const bool is_checked =
+      arm != 0 && cross_check_ && cross_check_->is_due(unit) && tally_.alarm.empty();
+  if (is_checked && random_.chance(0.5)) arm = 0;
   ++tally_.arms[arm].requests;
-  if (rewards_ && owns(unit)) rewards_->add_call(incoming.id, unit, arm, now);
+  if (rewards_ && owns(unit) && !is_checked) rewards_->add_call(incoming.id, unit, arm, now);
   if (options_.kind == rollout_kind::shadow)
     return {arm != 0 && is_new(incoming.content) ? arm : 0};
   if (open_.size() >= max_open_calls) return {arm};
   // Some repeats are evidence too, one at a time, or a few inputs in a loop would prove nothing.
   if (!is_new(incoming.content) && (!open_.empty() || repeats_++ >= max_repeats)) return {arm};
-  open_.push_back({.unit = unit, .arm = arm});
+  open_.push_back({.unit = unit, .arm = arm, .is_cross_checked = is_checked});
   return {arm, first_serial_ + open_.size() - 1};
 }
 
@@ -84,6 +107,7 @@ void step_recorder::finish(std::uint64_t serial, const outcome& result) {
   open_call& ended = overdue ? overdue.mapped() : open_.at(serial - first_serial_);
   ended.elapsed = std::max<duration>(result.elapsed, 0s);
   ended.has_failed = result.has_failed;
+  ended.is_fault = result.is_fault;
   if (result.confidence) tally_.arms[ended.arm].confidence.add(*result.confidence);
   if (overdue) count(ended);
   count_in_order();
@@ -111,26 +135,56 @@ void step_recorder::pass_time(time_point now) {
 }
 
 void step_recorder::count(const open_call& ended) {
+  if (ended.is_cross_checked) return count_cross_checked(ended);
+  if (cross_check_) cross_check_->count_usual(ended.unit, ended.arm, ended.is_fault);
   const bool knows_slow = slow_ > 0s;
-  auto losses = static_cast<std::uint8_t>((ended.has_failed ? had_error : 0) |
-                                          (knows_slow && ended.elapsed > slow_ ? was_slow : 0));
+  const auto losses =
+      static_cast<std::uint8_t>((ended.has_failed ? had_error : 0) | (knows_slow ? was_timed : 0) |
+                                (knows_slow && ended.elapsed > slow_ ? was_slow : 0));
   if (!knows_slow && ended.arm == 0 && !ended.has_failed) measure_slow(ended.elapsed);
   count_streak(ended);
+  count_unit(ended.unit, ended.arm, losses);
+}
+
+void step_recorder::count_unit(std::uint64_t unit, std::uint32_t arm, std::uint8_t losses) {
+  constexpr std::uint8_t any_loss = had_error | was_slow;
   bool is_first_call = true;
-  if (ended.unit != 0) {
+  if (unit != 0) {
     const bool is_sampled = keys_.size() < max_keys;
-    const bool has_room = is_sampled || (losses != 0 && keys_.size() < 2 * max_keys);
-    if (!has_room && !keys_.contains(ended.unit)) return;
-    const auto [key, is_unseen] = keys_.try_emplace(ended.unit, 0);
+    const bool has_room = is_sampled || ((losses & any_loss) != 0 && keys_.size() < 2 * max_keys);
+    if (!has_room && !keys_.contains(unit)) return;
+    const auto [key, is_unseen] = keys_.try_emplace(unit, 0);
     is_first_call = is_unseen && is_sampled;
-    losses &= static_cast<std::uint8_t>(~key->second);
+    losses &= static_cast<std::uint8_t>(~(key->second & any_loss));
     key->second |= losses;
   }
-  if ((losses & had_error) != 0) count_own_error(ended.arm);
-  if (!owns(ended.unit)) return;
-  arm_tally& arm = tally_.arms[ended.arm];
-  count_loss(arm.errors, is_first_call, (losses & had_error) != 0);
-  if (knows_slow) count_loss(arm.slow, is_first_call, (losses & was_slow) != 0);
+  if (!is_first_call && (losses & any_loss) == 0) return;
+  if ((losses & (had_error | was_elsewhere)) == had_error) count_own_error(arm);
+  if (!owns(unit)) return pass_key(unit, is_first_call, losses);
+  arm_tally& counts = tally_.arms[arm];
+  count_loss(counts.errors, is_first_call, (losses & had_error) != 0);
+  if ((losses & was_timed) != 0) count_loss(counts.slow, is_first_call, (losses & was_slow) != 0);
+}
+
+// The owner may get no call of this key: all items of a partition come to one node.
+void step_recorder::pass_key(std::uint64_t unit, bool is_first_call, std::uint8_t losses) {
+  std::vector<passed_key>& passed = tally_.passed_keys;
+  if (!is_first_call) {
+    const auto found = std::ranges::find(passed, unit, &passed_key::unit);
+    if (found != passed.end()) found->losses |= losses;
+  } else if (members_ != 0 && passed.size() < max_passed_keys) {
+    passed.push_back({.unit = unit, .members = members_, .first_losses = losses, .losses = losses});
+  }
+}
+
+void step_recorder::count_cross_checked(const open_call& ended) {
+  if (!ended.is_fault || !tally_.alarm.empty()) return;
+  cross_check_->count_checked_fault(ended.unit, ended.arm);
+  if (cross_check_->evidence() < alarm_evidence) return;
+  tally_.alarm =
+      concat({versions_[0], " had ", std::to_string(cross_check_->checked_faults(1)),
+              " errors and ", active_name_, " ", std::to_string(cross_check_->checked_faults(0)),
+              " on one node, while each got half of the calls of the same keys"});
 }
 
 // A few keys prove nothing, but their users must not be left with a version that fails all their calls.

@@ -9,6 +9,7 @@
 #include <unordered_set>
 #include <vector>
 
+#include "actors/rollouts/cross_check.hpp"
 #include "actors/rollouts/plan.hpp"
 #include "actors/rollouts/reward_window.hpp"
 
@@ -24,6 +25,7 @@ class step_recorder {
   static constexpr std::size_t max_open_calls = 1'000'000;
   static constexpr std::size_t max_keys = 250'000;  // Beyond these, only a key's first loss counts.
   static constexpr std::size_t max_repeats = 1000;  // of known contents that are evidence
+  static constexpr std::size_t max_passed_keys = 256;
 
   struct call {
     std::string_view routing_key = {};
@@ -38,14 +40,18 @@ class step_recorder {
     bool has_failed = false;
     duration elapsed{0};
     std::optional<double> confidence = {};
+    bool is_fault = false;  // see `cross_check`
   };
 
   /// `slow` is the limit that the step before has measured, or 0. `active_name` is for the alarm.
   step_recorder(const rollout& running, std::uint64_t seed, duration slow = {},
                 const char* active_name = "the active version");
 
-  /// This node is one of `nodes` that get calls. Each key is evidence on only one of them.
-  void set_rank(std::uint32_t rank, std::uint32_t nodes) noexcept;
+  /// This node is one of `nodes` that get calls. Each key is evidence on only one of them. With `members`, a hash
+  /// of these nodes, the tally passes the first keys of the others on to them.
+  void set_rank(std::uint32_t rank, std::uint32_t nodes, std::uint32_t members = 0) noexcept;
+  /// Counts the keys that other nodes have passed to this one. It may get them any number of times.
+  void adopt_keys(const step_tally& others);
 
   [[nodiscard]] assignment assign(const call& incoming, time_point now);
   /// To be called once for each assignment that has a serial.
@@ -64,6 +70,8 @@ class step_recorder {
     duration elapsed{-1};    // negative until it has ended
     std::uint32_t arm = 0;
     bool has_failed = false;
+    bool is_fault = false;
+    bool is_cross_checked = false;
   };
 
   struct streak {
@@ -72,8 +80,12 @@ class step_recorder {
   };
 
   [[nodiscard]] bool owns(std::uint64_t unit) const noexcept;
+  [[nodiscard]] std::uint32_t arm_of(std::uint64_t unit) const noexcept;
   [[nodiscard]] bool is_new(std::uint64_t content);
   void count(const open_call& ended);
+  void count_unit(std::uint64_t unit, std::uint32_t arm, std::uint8_t losses);
+  void pass_key(std::uint64_t unit, bool is_first_call, std::uint8_t losses);
+  void count_cross_checked(const open_call& ended);
   void count_in_order();
   void count_streak(const open_call& ended);
   void close_rewards(time_point now);
@@ -90,6 +102,7 @@ class step_recorder {
   rng random_;
   std::uint32_t rank_ = 0;
   std::uint32_t nodes_ = 1;
+  std::uint32_t members_ = 0;
   duration slow_;
   std::vector<duration> first_times_;  // of the active version, until `slow_` is known
   std::deque<open_call> open_;
@@ -104,6 +117,7 @@ class step_recorder {
   std::vector<std::uint64_t> own_errors_;  // by arm: units with an error, whoever owns them
   std::vector<streak> streaks_;
   std::optional<reward_window> rewards_;
+  std::optional<cross_check> cross_check_;  // of a canary
   step_tally tally_;
 };
 

@@ -54,6 +54,7 @@ void step_tally::add(const step_tally& other) {
   shadow.unanswered += other.shadow.unanswered;
   shadow.dropped += other.shadow.dropped;
   for (const shadow_example& example : other.shadow.examples) shadow.keep(example);
+  passed_keys.insert(passed_keys.end(), other.passed_keys.begin(), other.passed_keys.end());
   if (alarm.empty()) alarm = other.alarm;
   if (failed_trace.empty()) failed_trace = other.failed_trace;
 }

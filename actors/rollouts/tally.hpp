@@ -68,6 +68,16 @@ struct shadow_tally {
   friend bool operator==(const shadow_tally&, const shadow_tally&) = default;
 };
 
+/// What a node has seen of a routing key that another node counts.
+struct passed_key {
+  std::uint64_t unit = 0;
+  std::uint32_t members = 0;      // the hash of the nodes among which that other one is chosen
+  std::uint8_t first_losses = 0;  // These two are bits of `step_recorder`.
+  std::uint8_t losses = 0;
+
+  friend bool operator==(const passed_key&, const passed_key&) = default;
+};
+
 struct step_tally {
   std::uint64_t rollout = 0;  // its id
   std::uint32_t step = 0;
@@ -76,6 +86,7 @@ struct step_tally {
   shadow_tally shadow = {};
   std::string alarm = {};         // what a node has proven from its own calls alone
   std::string failed_trace = {};  // of a call that a new version has failed
+  std::vector<passed_key> passed_keys = {};
 
   /// Ignores the tally of another step.
   void add(const step_tally& other);

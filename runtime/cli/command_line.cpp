@@ -57,7 +57,7 @@ std::string task_of(const command& declared) {
       {"Find threats and weaknesses", "detect hunt features assess"},
       {"Judge findings", "findings feedback insights"},
       {"Train and apply models", "train predict serve models"},
-      {"Change a running service", "rollout gate cache"},
+      {"Change a running service", "rollout gate cache dead-letters"},
       {"Watch a service", "open trace anomalies alerts sla"},
       {"Run nodes", "node cluster config token jobs store"},
       {"Answer for personal data", "privacy compliance audit"},

@@ -3,7 +3,7 @@ troupe_library(troupe_traffic_methods SOURCES traffic_methods.cpp LIBRARIES trou
 
 # The program `troupe`. troupe_cli contains everything but main(), so that tests can run it.
 troupe_library(troupe_cli SOURCES troupe_program.cpp demo_command.cpp LIBRARIES troupe_discovery_commands troupe_retraining
-  troupe_grpc_channel troupe_grpc_services troupe_inference troupe_pipelines troupe_traffic_methods)
+  troupe_grpc_channel troupe_grpc_services troupe_inference troupe_pipelines troupe_dead_letters troupe_traffic_methods)
 
 # The headers cost a unit more than the few commands of a module do. So the program has these sources in one unit of its own,
 # and their libraries are built only for other programs.

@@ -3,6 +3,7 @@
 #include <troupe/alerts.hpp>
 #include <troupe/anomalies.hpp>
 #include <troupe/assessment.hpp>
+#include <troupe/dead_letters.hpp>
 #include <troupe/detection.hpp>
 #include <troupe/discovery.hpp>
 #include <troupe/grpc_services.hpp>
@@ -16,6 +17,7 @@
 #include <troupe/serving.hpp>
 #include <troupe/tracing_grpc.hpp>
 
+#include "runtime/cli/command_line.hpp"
 #include "runtime/main/demo_command.hpp"
 #include "runtime/main/traffic_methods.hpp"
 
@@ -23,6 +25,20 @@ namespace troupe::app {
 
 /// The pages of docs/ that are topics, by file name. CMakeLists.txt generates it.
 std::map<std::string_view, std::string_view> topic_files();
+
+namespace {
+
+// They are for the nodes of other programs: no pipeline of this one stores its dead letters.
+void add_dead_letter_commands(cli::command_table& table) {
+  table.commands.push_back({{.name = "dead-letters",
+                             .description = "The items that pipelines have given up",
+                             .examples = "  troupe dead-letters list",
+                             .run = {}},
+                            {}});
+  for (const command& each : dead_letter_commands()) table.commands.push_back({each, {}});
+}
+
+}  // namespace
 
 program troupe_program() {
   return {.name = "troupe",
@@ -38,7 +54,7 @@ program troupe_program() {
                       inference_module(),
                       traffic_methods_module(),
                       grpc_module(),
-                      pipelines_module(),
+                      {pipelines_module(), add_dead_letter_commands},
                       {models_module(), models_commands},
                       {rollouts_module(), rollouts_commands},
                       {tracing_module_with_grpc(), tracing_commands},

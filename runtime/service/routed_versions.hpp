@@ -65,6 +65,13 @@ class routed_versions final : public versioned_calls,
 
  private:
   [[nodiscard]] result<version_route> route_of(const outgoing_request& request) const;
+  static void address(outgoing_request& request, const service_version& version);
+  void dispatch(version_route&& route, outgoing_request& request,
+                std::function<void(any_result)>& done, bool is_nested);
+  void cover_by_standby(const version_route& route, outgoing_request request,
+                        std::function<void(any_result)>& done);
+  void repeat(outgoing_request request, const std::string& version, const error& failure,
+              const std::function<void(any_result)>& caller);
   [[nodiscard]] bool is_imposed(const error& problem, bool is_local,
                                 const std::stop_token& cancel) const;
   void finish(const version_route& route, const std::stop_token& cancel,

@@ -28,6 +28,7 @@ struct outgoing_request {
   trace_id trace = {};
   shared_attributes attributes = {};
   time_point sent = {};  // if the caller has just read the clock
+  bool is_item = false;  // of a pipeline; see `routed_call::is_item`
 };
 
 /// Sends requests to one service. It stays valid over restarts, and after the service was removed

@@ -61,9 +61,10 @@ void members(is<shadow_tally> auto& r, auto visit) {
   visit("same", r.same, "different", r.different, "failed", r.failed, "unanswered", r.unanswered,
         "dropped", r.dropped, "examples", r.examples);
 }
+void members(is<passed_key> auto& r, auto visit) { visit("unit", r.unit, "members", r.members, "first", r.first_losses, "losses", r.losses); }
 void members(is<step_tally> auto& r, auto visit) {
   visit("rollout", r.rollout, "step", r.step, "arms", r.arms, "reward_bets", r.reward_bets, "shadow", r.shadow,
-        "alarm", r.alarm, "failed_trace", r.failed_trace);
+        "alarm", r.alarm, "failed_trace", r.failed_trace, "passed_keys", r.passed_keys);
 }
 void members(is<gate_rule> auto& r, auto visit) {
   visit("is_off", r.is_off, "percent", r.percent, "allowed", r.allowed, "denied", r.denied, "reason", r.reason,

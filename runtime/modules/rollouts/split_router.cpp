@@ -49,11 +49,23 @@ result<version_route> split_router::route(const routed_call& call) {
       if (is_worth_a_copy(code_in(response))) self->send_copy(ticket, copy, response);
     };
   }
+  if (call.is_item && !chosen->is_active && repeats_items_ && call.attributes.version.empty())
+    out.standby = split_.active_workers();
   out.before_caller = [self = shared_from_this(), ticket = *std::move(chosen)](
                           const any_result& response, bool is_imposed) {
     self->finish(ticket, code_in(response), is_imposed);
   };
+  if (out.standby) watch_deadline(out, request.id);
   return out;
+}
+
+void split_router::watch_deadline(version_route& route, request_id item) {
+  route.before_caller = [self = shared_from_this(), item,
+                         evaluate = std::move(route.before_caller)](const any_result& response,
+                                                                    bool is_imposed) {
+    if (code_in(response) == errc::deadline_exceeded) self->split_.note_overdue_item(item);
+    evaluate(response, is_imposed);
+  };
 }
 
 std::vector<std::shared_ptr<const service_version>> split_router::versions() const {

@@ -17,8 +17,11 @@ class split_router final : public version_router,
   static constexpr std::uint32_t max_open_copies = 32;
 
   split_router(std::string name, std::shared_ptr<const thread_clock> clock, service_shadow shadow,
-               std::uint64_t seed)
-      : clock_(std::move(clock)), shadow_(std::move(shadow)), split_(std::move(name), seed) {}
+               std::uint64_t seed, bool repeats_items)
+      : clock_(std::move(clock)),
+        shadow_(std::move(shadow)),
+        split_(std::move(name), seed),
+        repeats_items_(repeats_items) {}
 
   [[nodiscard]] result<version_route> route(const routed_call& call) override;
   [[nodiscard]] std::vector<std::shared_ptr<const service_version>> versions() const override;
@@ -29,6 +32,7 @@ class split_router final : public version_router,
   [[nodiscard]] traffic_split& split() noexcept { return split_; }
 
  private:
+  void watch_deadline(version_route& route, request_id item);
   void finish(const traffic_split::ticket& chosen, errc code, bool is_imposed);
   void send_copy(const traffic_split::ticket& chosen, outgoing_request copy,
                  const any_result& primary);
@@ -39,6 +43,7 @@ class split_router final : public version_router,
   const service_shadow shadow_;
   traffic_split split_;
   std::atomic<std::uint32_t> open_copies_ = 0;
+  const bool repeats_items_;
 };
 
 }  // namespace troupe::rollouts

@@ -12,6 +12,8 @@
 namespace troupe::rollouts {
 namespace {
 
+constexpr std::size_t max_overdue_items = 10'000;
+
 // Rejections of bad requests count too: they hit all versions alike, unless one rejects good requests.
 bool counts_as_error(errc code) {
   return code != errc::none && code != errc::cancelled && code != errc::stopping &&
@@ -75,7 +77,8 @@ result<traffic_split::ticket> traffic_split::choose(const version_query& query, 
                            join(routes_.ready, ", ", name_of)})};
     }
     out.slot = found->second;
-  } else if (recorder_ && !routes_.candidates.empty()) {
+  } else if (recorder_ && !routes_.candidates.empty() &&
+             (overdue_items_.empty() || !overdue_items_.contains(query.id.value))) {
     const auto [arm, serial] = recorder_->assign({query.routing_key, query.id, query.content}, now);
     out.serial = serial;
     out.slot = arm == 0 || is_shadow_ ? routes_.primary : routes_.candidates[arm - 1];
@@ -94,10 +97,24 @@ void traffic_split::finish(const ticket& chosen, const call_figures& figures, ti
   count(*chosen.slot->figures, figures, chosen.mode, elapsed, now);
   if (chosen.serial == 0 || chosen.generation != generation_) return;
   const bool has_failed = counts_as_error(figures.code);
-  recorder_->finish(chosen.serial, {has_failed, elapsed, figures.confidence});
+  recorder_->finish(chosen.serial, {.has_failed = has_failed,
+                                    .elapsed = elapsed,
+                                    .confidence = figures.confidence,
+                                    .is_fault = has_failed && figures.code != errc::bad_input});
   std::string& example = recorder_->tally().failed_trace;
   if (has_failed && !chosen.is_active && example.empty() && chosen.trace != trace_id{})
     example = to_string(chosen.trace);
+}
+
+std::shared_ptr<const service_version> traffic_split::active_workers() const {
+  const std::lock_guard hold(lock_);
+  return routes_.primary->workers;
+}
+
+void traffic_split::note_overdue_item(request_id id) {
+  const std::lock_guard hold(lock_);
+  if (overdue_items_.size() >= max_overdue_items) overdue_items_.clear();
+  overdue_items_.insert(id.value);
 }
 
 void traffic_split::count_copy(const ticket& chosen,
@@ -113,7 +130,7 @@ bool traffic_split::add_reward(request_id id, double value) {
 
 // What is replaced is destroyed after the lock was released.
 void traffic_split::update(version_routes routes, const rollout& latest,
-                           std::pair<std::uint32_t, std::uint32_t> rank_of_nodes, time_point now) {
+                           const counting_nodes& nodes, time_point now) {
   std::unique_ptr<step_recorder> ended;
   const std::lock_guard hold(lock_);
   std::swap(routes_, routes);
@@ -123,6 +140,7 @@ void traffic_split::update(version_routes routes, const rollout& latest,
     ended = std::move(recorder_);
     last_tally_ = ended->tally();
     ++generation_;
+    overdue_items_.clear();
   }
   if (!latest.splits()) return;
   if (!recorder_) {
@@ -130,7 +148,8 @@ void traffic_split::update(version_routes routes, const rollout& latest,
                                                 is_same_rollout ? ended->slow() : duration{0});
     is_shadow_ = latest.options.kind == rollout_kind::shadow;
   }
-  recorder_->set_rank(rank_of_nodes.first, rank_of_nodes.second);
+  recorder_->set_rank(nodes.rank, nodes.count, nodes.members);
+  if (nodes.others != nullptr) recorder_->adopt_keys(*nodes.others);
   recorder_->pass_time(now);
 }
 

@@ -8,6 +8,7 @@
 #include <memory>
 #include <mutex>
 #include <string>
+#include <unordered_set>
 #include <vector>
 
 #include "actors/rollouts/step_recorder.hpp"
@@ -61,6 +62,14 @@ struct version_routes {
   std::vector<slot_ptr> choices = {};  // for "best", the highest quality first
 };
 
+/// The nodes that count the calls of a service. See `step_recorder::set_rank`.
+struct counting_nodes {
+  std::uint32_t rank = 0;
+  std::uint32_t count = 1;
+  std::uint32_t members = 0;
+  const step_tally* others = nullptr;  // the sum of their tallies
+};
+
 /// Chooses the version of each call of one service, and counts how the call ends. Thread-safe.
 class traffic_split {
  public:
@@ -80,14 +89,18 @@ class traffic_split {
   /// Returns `bad_input` if the call names a version that is not ready.
   [[nodiscard]] result<ticket> choose(const version_query& query, time_point now);
   void finish(const ticket& chosen, const call_figures& figures, time_point now);
+  /// Null for the own version of a module.
+  [[nodiscard]] std::shared_ptr<const service_version> active_workers() const;
+  /// A new version has used up the time of a call for this item, so its next attempts are for the active one.
+  void note_overdue_item(request_id id);
   /// Calls `count` under the lock, unless the shadow of this ticket has ended.
   void count_copy(const ticket& chosen, const std::function<void(shadow_tally&)>& count);
   /// See `step_recorder::add_reward`.
   bool add_reward(request_id id, double value);
 
-  /// From this moment on, calls follow these routes. `rank` and `nodes` are for `step_recorder`.
-  void update(version_routes routes, const rollout& latest,
-              std::pair<std::uint32_t, std::uint32_t> rank_of_nodes, time_point now);
+  /// From this moment on, calls follow these routes.
+  void update(version_routes routes, const rollout& latest, const counting_nodes& nodes,
+              time_point now);
   [[nodiscard]] std::vector<slot_ptr> ready_slots() const;
   /// What this node has counted in its latest step, also after the end of the rollout.
   [[nodiscard]] step_tally tally() const;
@@ -109,6 +122,7 @@ class traffic_split {
   std::unique_ptr<step_recorder> recorder_;  // null unless a rollout splits
   std::uint32_t generation_ = 0;
   bool is_shadow_ = false;
+  std::unordered_set<std::uint64_t> overdue_items_;  // the ids of their calls
   step_tally last_tally_;
   std::map<std::string, version_figures> figures_;
 };

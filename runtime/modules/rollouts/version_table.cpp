@@ -8,6 +8,8 @@
 #include <stdexcept>
 #include <utility>
 
+#include "actors/rollouts/buckets.hpp"
+
 namespace troupe::rollouts {
 namespace {
 
@@ -16,16 +18,18 @@ using namespace std::chrono_literals;
 constexpr duration start_time =
     10s;  // for the workers, and again for the requests that warm them up
 
-std::pair<std::uint32_t, std::uint32_t> rank_among(const node_reports& nodes,
-                                                   const std::string& own,
-                                                   const std::string& service) {
-  std::uint32_t rank = 0;
-  std::uint32_t count = 0;
+counting_nodes rank_among(const node_reports& nodes, const std::string& own,
+                          const std::string& service, const known_state& state) {
+  counting_nodes out{.count = 0};
   for (const auto& [id, node] : nodes) {
-    if (id == own) rank = count;
-    if (node.services.contains(service)) ++count;
+    if (id == own) out.rank = out.count;
+    if (!node.services.contains(service)) continue;
+    ++out.count;
+    out.members = static_cast<std::uint32_t>(unit_of(id, out.members));
   }
-  return {rank, count};
+  if (const auto found = state.tallies->find(service); found != state.tallies->end())
+    out.others = &found->second;
+  return out;
 }
 
 bool has_rollback(const plan_map& before, const plan_map& after) {
@@ -214,7 +218,7 @@ void version_table::apply_locked() {
     const plan current = plan_of(name, nodes);
     each.versions.apply(without_objected(name, current),
                         {clock_->now(), state_.now - current.primary_since < keep_previous,
-                         rank_among(nodes, node_.id, name)});
+                         rank_among(nodes, node_.id, name, state_)});
     each.metrics.publish(each.versions, current);
     note_change(name, each, current.latest);
   }

@@ -70,8 +70,9 @@ versioned_service::versioned_service(dependencies deps)
 void versioned_service::begin_use() {
   if (std::exchange(is_in_use_, true)) return;
   hosted_service& service = *deps_.service;
-  router_ = std::make_shared<split_router>(
-      name(), deps_.clock, service.options().shadow.value_or(service_shadow{}), deps_.seed);
+  router_ = std::make_shared<split_router>(name(), deps_.clock,
+                                           service.options().shadow.value_or(service_shadow{}),
+                                           deps_.seed, service.options().retries.attempts > 1);
   entry& first = versions_[first_] = {.definition = service.definition()};
   first.main.is_wanted = true;
   first.main.workers = service.first_version();
@@ -305,8 +306,7 @@ void versioned_service::apply(const plan& current, const surroundings& node) {
   const std::string serving = routes.primary->version;
   // All calls of a key come to its node, so no other could count it.
   router_->split().update(std::move(routes), current.latest,
-                          deps_.service->is_keyed() ? std::pair(0U, 1U) : node.rank_of_nodes,
-                          node.now);
+                          deps_.service->is_keyed() ? counting_nodes{} : node.counting, node.now);
   for (auto each = versions_.begin(); each != versions_.end();) {
     entry& target = each->second;
     for (const bool is_shadow : {false, true}) lower(target, is_shadow, node.now);

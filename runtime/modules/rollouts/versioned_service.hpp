@@ -36,7 +36,7 @@ class versioned_service {
   struct surroundings {
     time_point now;
     bool keeps_previous = false;
-    std::pair<std::uint32_t, std::uint32_t> rank_of_nodes = {0, 1};
+    counting_nodes counting = {};
   };
 
   explicit versioned_service(dependencies deps);

@@ -58,6 +58,81 @@ TEST(a_recorder, leaves_each_key_to_one_of_the_nodes) {
   EXPECT_EQ(sum.arms[0].errors.units + sum.arms[1].errors.units, 300U);
 }
 
+/// Each key succeeds and then fails on the first `called` of three nodes. Returns the sum over nodes and versions.
+loss_counts errors_after_passing(int keys, std::uint32_t called, std::uint32_t later_members = 7) {
+  const rollout running = played_rollout({.steps = {{50}}}).current.latest;
+  std::vector<step_recorder> nodes(3, step_recorder(running, 1));
+  step_tally passed = running.empty_tally();
+  for (std::uint32_t rank = 0; rank < called; ++rank) {
+    step_recorder& node = nodes[rank];
+    node.set_rank(rank, 3, 7);
+    for (int call = 0; call < 2 * keys; ++call)
+      node.finish(node.assign({std::to_string(call % keys)}, {}).serial, {call >= keys});
+    EXPECT_LE(node.tally().passed_keys.size(), 256U);
+    passed.add(node.tally());
+  }
+  loss_counts sum;
+  for (std::uint32_t rank = 0; rank < 3; ++rank) {
+    nodes[rank].set_rank(rank, 3, later_members);
+    nodes[rank].adopt_keys(passed);
+    nodes[rank].adopt_keys(passed);
+    for (const arm_tally& arm : nodes[rank].tally().arms)
+      sum = {sum.units + arm.errors.units, sum.losses + arm.errors.losses,
+             sum.later_losses + arm.errors.later_losses};
+  }
+  return sum;
+}
+
+TEST(a_routing_key, counts_once_on_however_many_nodes_its_calls_arrive) {
+  EXPECT_EQ(errors_after_passing(100, 1), (loss_counts{100, 0, 100}));
+  EXPECT_EQ(errors_after_passing(1000, 3), (loss_counts{1000, 0, 1000}));
+  EXPECT_LT(errors_after_passing(100, 1, 8).units, 50U) << "other members take none over";
+}
+
+std::string key_of_canary(played_rollout& played) {
+  std::string key = "k";
+  while (played.call(key, [](std::uint32_t) { return step_recorder::outcome{}; }) == 0) key += 'k';
+  return key;
+}
+
+step_recorder::outcome fault_if(bool fails) { return {.has_failed = fails, .is_fault = fails}; }
+
+TEST(a_cross_check, rolls_back_a_canary_that_fails_some_calls_of_one_key) {
+  played_rollout played({.steps = {{10}}});
+  const std::string key = key_of_canary(played);
+  int faults = 0;
+  for (int call = 0; call < 2000; ++call) {
+    const bool is_hard = call % 10 == 0;
+    const std::uint32_t chosen =
+        played.call(key, [&](std::uint32_t arm) { return fault_if(is_hard && arm == 1); });
+    EXPECT_TRUE(chosen == 1 || faults >= 30);
+    faults += is_hard && chosen == 1 ? 1 : 0;
+  }
+  EXPECT_EQ(faults, 30 + 21);
+  EXPECT_EQ(played.judge().action, "rolled_back");
+}
+
+TEST(a_cross_check, is_not_due_while_the_active_version_fails_as_often) {
+  cross_check check(0.005);
+  for (int call = 0; call < 30; ++call) check.count_usual(5, 1, true);
+  EXPECT_TRUE(check.is_due(5));
+  check.count_usual(7, 0, true);
+  EXPECT_FALSE(check.is_due(5));
+}
+
+TEST(a_cross_check, does_not_blame_the_canary_for_a_bad_key_and_gives_it_back) {
+  for (std::uint64_t seed = 1; seed <= 100; ++seed) {
+    played_rollout played({.steps = {{10}}}, seed);
+    const std::string key = key_of_canary(played);
+    for (int call = 0; call < 500; ++call) {
+      const std::uint32_t arm =
+          played.call(key, [&](std::uint32_t) { return fault_if(call % 2 == 1); });
+      ASSERT_TRUE(arm == 1 || (call >= 2 * 30 && call < 2 * 230)) << seed;
+    }
+    EXPECT_EQ(played.judge().action, "") << seed;
+  }
+}
+
 TEST(a_recorder, takes_no_repeated_content_as_evidence_while_other_evidence_is_open) {
   played_rollout played({.steps = {{50}}});
   EXPECT_NE(played.recorder->assign({.content = 7}, {}).serial, 0U);

@@ -66,6 +66,9 @@ OF_PAGE = {
     "isolation": """
         struct pdf_reader { std::string operator()(const std::string&); }; extern std::string upload;
         using Features = shop::Order; using Score = shop::Price;""",
+    "dead-letters": """
+        extern troupe::source_of<shop::Order> orders; extern troupe::pipeline_stages<shop::Order> stages;
+        extern troupe::sink_of<shop::Order> sink;""",
     "jobs": "void send_report();",
     "kafka": "order parse_order(std::string_view); extern troupe::service<shop::Order, shop::Price> quotes;",
     "migrating-from-caf": """

@@ -2,7 +2,7 @@ troupe_test(privacy_test SOURCES follower_test.cpp LIBRARIES troupe_privacy trou
 
 troupe_executable(guest_book SOURCES guest_book.cpp
   LIBRARIES troupe_privacy_commands troupe_jobs_commands troupe_store_commands troupe_rollouts_commands troupe_alerts
-            troupe_tracing troupe_redis)
+            troupe_tracing troupe_redis troupe_dead_letters)
 
 set(scripts modules_test erasure_test)
 set(programs guest_book troupe)

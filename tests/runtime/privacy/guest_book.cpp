@@ -1,9 +1,11 @@
 // A user's program that keeps what its guests send in each kind of place, for modules_test.py.
 
 #include <troupe/alerts.hpp>
+#include <troupe/dead_letters.hpp>
 #include <troupe/jobs.hpp>
 #include <troupe/module.hpp>
 #include <troupe/personal_data.hpp>
+#include <troupe/pipeline_inlet.hpp>
 #include <troupe/privacy.hpp>
 #include <troupe/program.hpp>
 #include <troupe/redis.hpp>
@@ -37,6 +39,13 @@ class guest_book final : public node_module {
                                                         .tier = cache_tier::hybrid}}),
         services.add<greeter<'!'>>("shadowed", {.shadow = safe_to_shadow<greeting, greeting>()})};
     services.add_version<greeter<'?'>>("shadowed", "2.0");
+    const stored_dead_letters<std::string> letters(services, "mail", node_.find<durable_store>());
+    const auto deliver = [](const std::string& /*card*/, const item_info& info) {
+      return info.replays == 2 ? error{} : error{errc::bad_input, "nobody is at home"};
+    };
+    add_pipeline(services, "mail", letters.with_replays(mail_.source()),
+                 pipeline_stages<std::string>(), sink_function<std::string>(deliver), {},
+                 letters.sink());
   }
 
   [[nodiscard]] std::vector<http_route> routes() override {
@@ -45,9 +54,11 @@ class guest_book final : public node_module {
              .name = "visit",
              .description = "Greets a guest.",
              .access = http_access::local,
+             .parameters = {{"by", "With it, the guest sends mail instead."}},
              .request_body = {{}},
              .handler = [this](const http_request& request, const http_responder& respond) {
-               const error problem = visit(request.body);
+               const error problem =
+                   request.parameter("by") ? mail_.offer(request.body) : visit(request.body);
                respond(problem ? error_response(problem) : http_response{.body = "{}"});
              }}};
   }
@@ -68,6 +79,7 @@ class guest_book final : public node_module {
 
   module_context node_;
   std::vector<service<greeting, greeting>> greeters_;
+  pipeline_inlet<std::string> mail_{200};
 };
 
 module_definition guest_book_module() {
@@ -105,6 +117,7 @@ int main(int argc, char** argv) {
                                   {store_module(), store_commands},
                                   {rollouts_module(), rollouts_commands},
                                   alerts_module(),
+                                  dead_letters_module(),
                                   tracing_module(),
                                   redis_module()}},
                      argc, argv);

@@ -299,5 +299,38 @@ def test_a_second_restore_passes_the_fencing_numbers_of_a_lost_store_on_postgres
         site.settings.pop('store.postgresql', None)
 
 
+@installed
+def test_dead_letters_on_postgresql_are_listed_erased_expired_replayed_and_dropped(site):
+    node = site.node('first')
+
+    def letters(*words, code=0):
+        return site.run('dead-letters', *words, '--node', node.url, code=code)
+
+    def count(condition='true'):
+        return int(site.sql(f'SELECT COUNT(*) FROM pipeline_dead_letters WHERE {condition}')[0])
+
+    for card in [b'\x1b[2J\0\xff', GUEST.encode()] + [b'hello'] * 99:
+        node.json('/visit?by=mail', card)
+    eventually(lambda: count() == 101)
+    page = letters('list', 'mail').splitlines()
+    assert page[101:] == ['More follow with --after 100']
+    assert len(letters('list', 'mail', '--after', 100).splitlines()) == 2
+    first = page[1].split()[0]
+    assert '\\x1b[2J\\x00' in letters('show', 'mail', first)
+    assert len(site.privacy('export', GUEST)['tables']['pipeline_dead_letters']) == 1
+    assert site.privacy('erase', GUEST)['tables']['pipeline_dead_letters'] == 1
+    site.sql('UPDATE pipeline_dead_letters SET time_ms = time_ms - 2592000001 WHERE number = 3')
+    site.run('jobs', 'run', 'retention')
+    hold = site.privacy('hold', '*', '--reason', 'case 1')['hold']
+    assert 'legal hold' in letters('drop', 'mail', first, code=3)
+    site.privacy('release', hold)
+    assert letters('drop', 'mail', first) == '1 dropped\n'
+    assert letters('replay', 'mail', 'all') == '98 to be replayed\n'
+    eventually(lambda: count('deaths = 2') == 98)
+    letters('replay', 'mail', 'all')
+    eventually(lambda: count() == 0)
+    assert {'dead-letters drop', 'dead-letters replay'} <= set(site.actions())
+
+
 if __name__ == '__main__':
     main(globals())

@@ -66,6 +66,8 @@ struct routed_call {
   const call_attributes& attributes;
   std::string_view routing_key;  // of the attributes; for a keyed service, the key
   time_point now;
+  // It is for an item of a pipeline, or else `accepts_changed_request`, as such calls from other nodes do.
+  bool is_item = false;
 };
 
 /// Where a call goes. The functions may be empty. They run on any thread and must not block, and their
@@ -76,6 +78,9 @@ struct version_route {
   // from the service's rate limit, the caller's cancellation or the stop of a node, and not from a worker.
   std::function<void(const any_result& response, bool is_imposed)> before_caller = {};
   std::function<void(const any_result& response)> after_caller = {};
+  // After an error that is neither imposed nor `deadline_exceeded`, the call is routed once more, with the name
+  // of this version in its attributes. The caller then gets that response.
+  std::shared_ptr<const service_version> standby = {};
 };
 
 /// Chooses the version of each call of one service, on the caller's thread. It must be thread-safe and never

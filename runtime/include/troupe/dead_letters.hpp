@@ -1,0 +1,170 @@
+#pragma once
+
+// Keeps the dead letters of a pipeline in the store, where operators list, inspect, replay and drop them. A program
+// that includes this header links troupe::dead_letters. docs/guides/dead-letters.md is the guide.
+//
+//   troupe::stored_dead_letters<shop::Order> letters(node, "billing", node.store());
+//   troupe::add_pipeline(node, "billing", letters.with_replays(source), stages, sink, {}, letters.sink());
+
+#include <troupe/codec.hpp>
+#include <troupe/command.hpp>
+#include <troupe/pipeline.hpp>
+#include <troupe/store.hpp>
+
+namespace troupe {
+
+/// For the letters of one name, on all nodes together. Once either is reached, further items wait in their pipeline.
+struct dead_letter_limits {
+  std::uint32_t max_letters = 10'000;     // 1 to 100,000
+  std::uint32_t max_bytes = 256U << 20U;  // of the encoded items
+};
+
+/// How items are stored. The functions run on the worker of the pipeline.
+template <class T>
+struct dead_letter_codec {
+  std::string type;  // A letter that was stored with another one is not replayed.
+  std::function<std::string(const T&)> encode;
+  std::function<std::optional<T>(const std::string&)> decode;
+  std::function<std::string(const T&)> text;  // for people
+};
+
+/// The `item_origin::stream` of replayed items. No source may use it.
+inline constexpr std::uint64_t dead_letter_stream = UINT64_MAX;
+
+namespace detail {
+
+template <class T>
+[[nodiscard]] dead_letter_codec<T> default_letter_codec() {
+  if constexpr (std::same_as<T, std::string>) {
+    return {"string", std::identity(), std::identity(), std::identity()};
+  } else {
+    static_assert(protobuf_message<T> || protobuf_convertible<T>,
+                  "items of this type need a dead_letter_codec");
+    return {codec_of<T>().message_name, serialize<T>, deserialize<T>, [](const T& value) {
+              if constexpr (protobuf_message<T>) {
+                return value.Utf8DebugString();
+              } else {
+                return value.to_proto().Utf8DebugString();
+              }
+            }};
+  }
+}
+
+/// `stored_dead_letters` without its type.
+class letter_ends : public interface {
+ public:
+  [[nodiscard]] virtual std::unique_ptr<any_sink> make_sink(pipeline_context& context) const = 0;
+  [[nodiscard]] virtual std::unique_ptr<any_source> make_replays(
+      pipeline_context& context) const = 0;
+};
+
+[[nodiscard]] std::shared_ptr<const letter_ends> make_letter_ends(
+    group& parent, const std::string& name, const durable_store& store,
+    const dead_letter_limits& limits, dead_letter_codec<any_value> codec);
+
+template <class T>
+class source_with_replays final : public pipeline_source<T> {
+ public:
+  source_with_replays(std::unique_ptr<any_source> source, std::unique_ptr<any_source> replays)
+      : source_(std::move(source)), replays_(std::move(replays)) {}
+
+  void read(source_output<T>& output) override {
+    replays_->read_any(output.buffer());
+    source_->read_any(output.buffer());
+  }
+  void acknowledge(std::span<const item_origin> items) override {
+    const auto is_replay = [](const item_origin& item) {
+      return item.stream == dead_letter_stream;
+    };
+    if (std::ranges::none_of(items, is_replay)) return source_->acknowledge(items);
+    for (const item_origin& item : items)
+      (is_replay(item) ? replays_ : source_)->acknowledge({&item, 1});
+  }
+  bool reject(const item_info& info, const error& reason, const write_receipt& done) override {
+    return info.origin.stream != dead_letter_stream && source_->reject(info, reason, done);
+  }
+  bool begin_drain() override {
+    replays_->begin_drain();
+    return source_->begin_drain();
+  }
+  void close() override {
+    replays_->close();
+    source_->close();
+  }
+
+ private:
+  std::unique_ptr<any_source> source_;
+  std::unique_ptr<any_source> replays_;
+};
+
+template <class T>
+class typed_letter_sink final : public pipeline_sink<failed_item<T>> {
+ public:
+  explicit typed_letter_sink(std::unique_ptr<any_sink> sink) : sink_(std::move(sink)) {}
+
+  void write(const failed_item<T>& item, const item_info& info, write_receipt done) override {
+    sink_->write_any(to_any(failed_item<void>{item.value, item.stage, item.reason, item.attempts}),
+                     info, std::move(done));
+  }
+  void flush() override { sink_->flush(); }
+
+ private:
+  std::unique_ptr<any_sink> sink_;
+};
+
+}  // namespace detail
+
+/// The two ends that connect one pipeline to its letters. They work without this object. Thread-safe.
+template <class T>
+class stored_dead_letters {
+ public:
+  /// `name` is usually that of the pipeline; nodes that use the same one share their letters. `store` is that of a node
+  /// with `dead_letters_module()`. Adds the `blocking_pool` "NAME-dead-letters" to the group. Throws like `group::add`,
+  /// and std::invalid_argument for limits out of range.
+  stored_dead_letters(group& parent, const std::string& name, const durable_store& store,
+                      const dead_letter_limits& limits = {},
+                      const dead_letter_codec<T>& codec = detail::default_letter_codec<T>()) {
+    const auto untyped = [](const auto& function) {
+      return [function](const detail::any_value& value) {
+        return function(*static_cast<const T*>(value.get()));
+      };
+    };
+    const auto decode = [function = codec.decode](const std::string& bytes) {
+      std::optional<T> value = function(bytes);
+      return value ? std::optional(detail::to_any(*std::move(value))) : std::nullopt;
+    };
+    ends_ =
+        detail::make_letter_ends(parent, name, store, limits,
+                                 {codec.type, untyped(codec.encode), decode, untyped(codec.text)});
+  }
+
+  /// For the parameter `dead_letters` of `add_pipeline`. An item is acknowledged once its letter is committed.
+  [[nodiscard]] sink_of<failed_item<T>> sink() const {
+    return {.make =
+                [ends = ends_](pipeline_context& context) {
+                  return std::make_unique<detail::typed_letter_sink<T>>(ends->make_sink(context));
+                },
+            .write_deadline = duration{0}};
+  }
+
+  /// Gives the letters whose replay was ordered, ahead of the items of `source`, until that ends or drains.
+  [[nodiscard]] source_of<T> with_replays(source_of<T> source) const {
+    source.make = [ends = ends_, make = std::move(source.make)](pipeline_context& context) {
+      std::unique_ptr<pipeline_source<T>> own = make(context);
+      return own ? std::make_unique<detail::source_with_replays<T>>(std::move(own),
+                                                                    ends->make_replays(context))
+                 : nullptr;
+    };
+    return source;
+  }
+
+ private:
+  std::shared_ptr<const detail::letter_ends> ends_;
+};
+
+/// The module "dead_letters": their table, the routes /v1/dead-letters, a tab and the commands. It needs "store".
+[[nodiscard]] module_definition dead_letters_module();
+/// The commands `dead-letters ...` alone, for a program that only asks the nodes of another.
+[[nodiscard]] std::vector<command> dead_letter_commands();
+
+}  // namespace troupe
