@@ -17,7 +17,15 @@ namespace {
 using cluster::topic_parts;
 using cluster::wire::TopicRequest;
 
-constexpr std::ptrdiff_t max_topic_subscriptions = 64;  // Each is in the record of its member.
+// The other members would reject a record with too many services.
+void check_room_for_offer(const cluster::cluster_hub& hub) {
+  const auto desired = hub.desired.get();
+  std::size_t bytes = 0;
+  for (const auto& [path, local] : desired->services) bytes += local->offer.ByteSizeLong();
+  if (bytes <= cluster::max_record_bytes * 3 / 4) return;
+  throw std::length_error(
+      "this node cannot announce more topics or subscriptions: reach many keys by one with key_of");
+}
 
 // The group checks the letters.
 void check_topic_name(const std::string& name) {
@@ -30,12 +38,13 @@ service_options topic_worker_options() {
   return {.breaker = {.enabled = false}, .retries = {.attempts = 1}};
 }
 
-result<TopicRequest> topic_publication(const topic_parts& parts, std::string event) {
-  if (event.size() > max_topic_event_bytes) {
-    return error{
-        errc::too_large,
-        concat({"an event of the topic '", parts.name, "' has ", std::to_string(event.size()),
-                " bytes, and may have 65536: publish a reference to the data"})};
+result<TopicRequest> topic_publication(const topic_parts& parts, std::string event,
+                                       std::size_t max_bytes = max_topic_event_bytes) {
+  if (event.size() > max_bytes) {
+    return error{errc::too_large,
+                 concat({"an event of the topic '", parts.name, "' has ",
+                         std::to_string(event.size()), " bytes, and may have ",
+                         std::to_string(max_bytes), ": publish a reference to the data"})};
   }
   TopicRequest request = parts.make_request(TopicRequest::PUBLISH);
   request.add_events(std::move(event));
@@ -96,13 +105,14 @@ any_topic::any_topic(cluster_handle& members, const std::string& name, detail::c
                      const topic_options& settings) {
   if (is_worker_process()) return;
   check_topic_name(name);
-  if (settings.max_buffered == 0 || settings.max_outbox < 2) {
+  if (settings.max_buffered == 0 || settings.max_outbox < 2 || settings.max_outbox > 2048) {
     throw std::invalid_argument(
-        concat({"the topic '", name, "': max_buffered is at least 1, and max_outbox at least 2"}));
+        concat({"the topic '", name, "': max_buffered is at least 1, and max_outbox 2 to 2048"}));
   }
   const cluster::cluster_module& module = module_behind(members);
   if (!module.is_enabled())
     throw std::logic_error("this node needs cluster.listen or cluster.join for a topic");
+  check_room_for_offer(*module.hub());
   const auto parts =
       std::make_shared<const topic_parts>(module.hub(), name, std::move(type), settings);
   group workers = module.services().add_group(parts->group_name());
@@ -146,13 +156,7 @@ void any_topic::add_subscription(const std::string& name, const subscription_opt
                                 ": max_buffered, concurrent and deadline must be above 0");
   if (services_->has(name, true) || services_->has(name, false))
     throw std::invalid_argument(subject + " exists on this node already");
-  const auto is_of_topic = [prefix = parts->path_of({})](const auto& named) {
-    return named.first.starts_with(prefix);
-  };
-  if (std::ranges::count_if(parts->hub->desired.get()->services, is_of_topic) >
-      max_topic_subscriptions)
-    throw std::length_error(subject +
-                            ": a node has at most 64; reach many keys by one with key_of");
+  check_room_for_offer(*parts->hub);
   const std::string child = topic_parts::child_for(name, settings.on_each_node);
   const auto make_worker = [parts, child, settings, receive](worker_context&) {
     return cluster::topic_subscription(parts, parts->path_of(child), settings, receive);
@@ -173,7 +177,11 @@ const any_topic::node_services& any_topic::stored_services() const {
 
 error any_topic::publish_encoded(const key_context& key, std::string event) const {
   const topic_parts& parts = *stored_services().parts;
-  const result<TopicRequest> request = topic_publication(parts, std::move(event));
+  // The topic must be able to store all copies of the event, and as much again for their addresses.
+  const std::size_t max_bytes =
+      parts.hub->settings.message_limit_bytes / 4 / parts.settings.max_outbox;
+  const result<TopicRequest> request =
+      topic_publication(parts, std::move(event), std::min(max_bytes, max_topic_event_bytes));
   if (!request) return request.error();
   key.send(parts.stored_name(), cluster::stored_topic_key, *request);
   return {};

@@ -21,7 +21,7 @@ struct topic_options {
   std::uint32_t max_buffered = 10'000;
   // Keys can publish through their outboxes, and subscriptions can be stored. It needs a shared store.
   bool stored = false;
-  // Of a stored topic. An event takes one entry for each stored subscription, and one more.
+  // Of a stored topic, 2 to 2048. An event takes one entry for each stored subscription, and one more.
   std::uint32_t max_outbox = 256;
 };
 
@@ -98,13 +98,14 @@ class topic : public any_topic {
   }
 
   /// Publishes through the outbox of the key, so only if its request succeeds. Stored subscriptions get the
-  /// event reliably, and the others at most once. Returns `too_large` like `publish`.
+  /// event reliably, and the others at most once. Returns `too_large` like `publish`, and beyond
+  /// `cluster.message_limit_bytes` / 4 / `max_outbox`, which is 16 KiB by default.
   [[nodiscard]] error publish_stored(const key_context& key, const Event& event) const {
     return publish_encoded(key, detail::serialize(event));
   }
 
-  /// Calls the service, or the key of `for_key`, with each event. A node has at most 64 subscriptions of a
-  /// topic; one more throws std::length_error.
+  /// Calls the service, or the key of `for_key`, with each event. Throws std::length_error if the node
+  /// cannot announce another service.
   template <class Response>
   void subscribe(const std::string& name, const service<Event, Response>& target,
                  const subscription_options& settings = {}) const {

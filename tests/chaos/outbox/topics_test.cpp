@@ -231,11 +231,12 @@ TEST_F(a_topic, rejects_what_is_beyond_its_limits) {
   start_topic(1, {.stored = true});
   const std::string largest(max_topic_event_bytes - 4, 'a');  // without its tag and length
   EXPECT_FALSE(news().publish({largest}));
-  EXPECT_EQ(ask("senders", "author", largest), "ok");
+  const std::string largest_stored(16'384 - 3, 'a');
+  EXPECT_EQ(ask("senders", "author", largest_stored), "ok");
   EXPECT_EQ(news().publish({largest + 'a'}).code, errc::too_large);
-  EXPECT_EQ(ask("senders", "author", largest + 'a'), "too_large");
+  EXPECT_EQ(ask("senders", "author", largest_stored + 'a'), "too_large");
   wait(2s);
-  EXPECT_EQ(seen_["any"].size(), 2 * largest.size());
+  EXPECT_EQ(seen_["any"].size(), largest.size() + largest_stored.size());
   for (const auto& [name, key] : {std::pair("typo", ""), std::pair("diaries", "")})
     EXPECT_EQ(news().subscribe_stored(name, key, 1s).code, errc::bad_input);
   EXPECT_EQ(news().subscribe_stored("any", "k", 1s).code, errc::bad_input);
@@ -249,8 +250,12 @@ TEST_F(a_topic, rejects_what_is_beyond_its_limits) {
   EXPECT_THROW(news().subscribe("all", nobody), std::invalid_argument);
   EXPECT_THROW(plain.subscribe("idle", nobody, {.concurrent = 0}), std::invalid_argument);
   EXPECT_THROW(plain.unsubscribe("unknown"), std::invalid_argument);
-  for (int number = 1; number <= 64; ++number) plain.subscribe(std::to_string(number), nobody);
-  EXPECT_THROW(plain.subscribe("65", nobody), std::length_error);
+  const auto subscribe_many = [&] {
+    for (int number = 0; number < 400; ++number)
+      plain.subscribe(std::to_string(number).append(60, 'a'), nobody);
+  };
+  EXPECT_THROW(subscribe_many(), std::length_error);
+  EXPECT_NO_THROW(cluster_->add_node("n2", [](group&, cluster_handle&) {}));
 }
 
 }  // namespace
