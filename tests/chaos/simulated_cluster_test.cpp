@@ -172,6 +172,36 @@ TEST_P(a_simulated_key, keeps_nothing_of_requests_that_another_node_has_cancelle
   EXPECT_EQ(ended_, (std::vector<std::string>{"cancelled", "cancelled", "c"}));
 }
 
+TEST_P(a_simulated_key, keeps_the_order_of_local_calls_that_wait_in_different_ways) {
+  for (const char* node : {"n1", "n3"}) cluster_.handle(node).drain();
+  wait(1s);
+  const std::stop_source source;
+  for (const char* text : {"z", "a", "peek", "b"}) begin(text);
+  begin("c", {.cancel = source.get_token()});
+  begin("d");
+  const auto key = cluster_.service<phrase, phrase>("n2", "notes", "k");
+  EXPECT_EQ(outcome_of(key.call({"e"}, 100ms)), "deadline_exceeded");
+  EXPECT_TRUE(ended_.empty());
+  wait(3s);
+  EXPECT_EQ(ended_, (std::vector<std::string>{"z", "za", "zab", "zabc", "zabcd", "zapeek"}));
+}
+
+TEST_P(a_simulated_key, moves_while_local_calls_wait_for_it) {
+  for (const char* node : {"n1", "n3"}) cluster_.handle(node).drain();
+  wait(1s);
+  for (const char* text : {"z", "a", "a"}) begin(text);
+  cluster_.handle("n1").resume();
+  cluster_.handle("n2").drain();
+  wait(5s);
+  EXPECT_EQ(ask("read").size(), 3U);
+  EXPECT_EQ(cluster_.handle("n2").view().keys, 0U);
+}
+
+TEST_P(a_simulated_key, repeats_its_response_to_an_idempotency_key_if_it_is_stored) {
+  for (int round = 0; round < 2; ++round) begin("a", {.idempotency_key = "order-1"});
+  EXPECT_EQ(ended_.at(1), GetParam() == key_recovery::store ? "a" : "aa");
+}
+
 struct ledger {
   explicit ledger(lease granted) : held(std::move(granted)) {}
   result<phrase> operator()(const phrase& /*request*/) const {
