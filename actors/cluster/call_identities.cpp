@@ -34,7 +34,7 @@ void outgoing_calls::release_sequence(open_call& open) {
   open.frame.mutable_call()->mutable_identity()->clear_sequence();
 }
 
-void outgoing_calls::receive_from_stored_key(open_call& open, wire::Reply reply, bool is_lost) {
+void outgoing_calls::receive_from_stored_key(open_call& open, wire::Reply&& reply, bool is_lost) {
   last_sequence_ = std::max(last_sequence_, reply.watermark());
   is_lost |= reply.commit_unknown();
   if (!is_lost && !reply.misrouted()) return finish(open, std::move(reply));

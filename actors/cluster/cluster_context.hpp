@@ -58,11 +58,11 @@ struct call_control {
 
 class local_services : public interface {
  public:
-  using callback = std::function<void(wire::Reply, key_state)>;
+  using callback = std::function<void(wire::Reply&&, key_state&&)>;
 
   /// Calls `done` exactly once. After a success of a keyed service it gets the new state.
-  virtual void execute(wire::Call call, time_point deadline, key_state state, call_control control,
-                       callback done) = 0;
+  virtual void execute(wire::Call&& call, time_point deadline, key_state state,
+                       call_control control, callback done) = 0;
   /// The singleton may run until this time. The fencing number 0 stops it.
   virtual void set_lease(const std::string& service, std::uint64_t fencing,
                          time_point valid_until) = 0;

@@ -90,7 +90,7 @@ std::optional<wire::Reply> incoming_calls::check(const wire::Call& call) {
   return std::nullopt;
 }
 
-void incoming_calls::serve(wire::Call call, const std::stop_token& cancel, reply_callback done) {
+void incoming_calls::serve(wire::Call&& call, const std::stop_token& cancel, reply_callback done) {
   auto& context = parts_.context;
   const auto deadline =
       context.now + std::clamp<duration>(duration(call.remaining_ns()), {}, std::chrono::years(1));
@@ -109,7 +109,7 @@ void incoming_calls::serve(wire::Call call, const std::stop_token& cancel, reply
   const wire::Offer& offer = *parts_.directory.own_offer(call.service());
   const bool reports_load = offer.kind() == wire::Offer::STATELESS && call.key().empty();
   auto respond = [this, reports_load, service = call.service(), bytes = call.payload().size(),
-                  done = std::move(done)](wire::Reply reply, const key_state& = {}) {
+                  done = std::move(done)](wire::Reply&& reply, const key_state& = {}) {
     slots_.release(bytes);
     if (reports_load) *reply.mutable_load() = parts_.context.services.load_of(service);
     done(std::move(reply));

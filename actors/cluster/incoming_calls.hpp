@@ -21,7 +21,7 @@ class incoming_calls {
   void announce_store();
 
   /// May call `done` before it returns.
-  void serve(wire::Call call, const std::stop_token& cancel, reply_callback done);
+  void serve(wire::Call&& call, const std::stop_token& cancel, reply_callback done);
   /// See `key_table::attend`.
   void attend(const std::string& service, const std::shared_ptr<key_entry>& key);
   /// To be called after records have changed.

@@ -93,7 +93,7 @@ error key_table::check_change(const entry& key, const key_state& state, const tu
 }
 
 // An error may follow from the state, too. So it waits for a write, which shows that the state was the latest.
-void key_table::commit(const entry_ptr& key, wire::Reply reply, key_state state,
+void key_table::commit(const entry_ptr& key, wire::Reply&& reply, key_state state,
                        const turn& current) {
   const bool must_write =
       is_stored_ && !reply.not_run() &&
@@ -123,7 +123,7 @@ void key_table::change_state(entry& key, key_state state, const turn& current) {
   schedule_timers(key);
 }
 
-void key_table::write(const entry_ptr& key, store_request request, wire::Reply reply,
+void key_table::write(const entry_ptr& key, store_request request, wire::Reply&& reply,
                       const turn& current) {
   key_claim& claimed = *key->claim;
   request.lease = lease_of(service_, key->name);
@@ -136,12 +136,12 @@ void key_table::write(const entry_ptr& key, store_request request, wire::Reply r
                                          request.kind == store_request::action::erase_key);
   count_kept_bytes(claimed);
   auto written = [this, key, done = current.done,
-                  reply = std::move(reply)](const result<store_response>& response) {
+                  reply = std::move(reply)](const result<store_response>& response) mutable {
     if (response && key->claim) {
       key->claim->outbox.confirm();
       send_outbox(key);
     }
-    if (response) return end_turn(key, done, reply);
+    if (response) return end_turn(key, done, std::move(reply));
     end_claim(*key);  // Only a new claim shows what the store has.
     key->state = {};
     if (has_timers()) timers_.set(key->name, parts_.context.now + timer_pause);

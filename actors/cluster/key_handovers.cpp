@@ -43,7 +43,7 @@ wire::KeyHandover from_single_handover(const wire::Call& call) {
 
 }  // namespace
 
-void key_table::adopt_all(wire::Call call, time_point deadline, reply_callback done) {
+void key_table::adopt_all(wire::Call&& call, time_point deadline, reply_callback done) {
   if (call.handovers().empty()) return adopt(from_single_handover(call), deadline, std::move(done));
   struct progress {
     int open;

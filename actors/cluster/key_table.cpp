@@ -64,7 +64,7 @@ key_table::entry_ptr key_table::use(const std::string& name, bool ignores_limit)
   return key;
 }
 
-void key_table::submit(wire::Call call, time_point deadline, std::stop_token cancel,
+void key_table::submit(wire::Call&& call, time_point deadline, std::stop_token cancel,
                        reply_callback done) {
   if (call.order().kind() == wire::Order::FIND_CIRCLE) {
     find_circle(call.order());
@@ -165,7 +165,7 @@ void key_table::execute(const entry_ptr& key, waiting_request request, turn curr
   key->awaited_by.reset(request.call.release_awaited_by());
   auto finish = [this, key, is_free, start = parts_.context.now, deadline = request.deadline,
                  cancel = request.cancel,
-                 current = std::move(current)](wire::Reply reply, key_state changed) mutable {
+                 current = std::move(current)](wire::Reply&& reply, key_state changed) mutable {
     const errc code = error_in(reply).code;
     count_failure(key->name, code);
     if (std::exchange(*is_free, true)) return current.done(std::move(reply));
@@ -180,7 +180,7 @@ void key_table::execute(const entry_ptr& key, waiting_request request, turn curr
                                   std::move(control), with_access(key, std::move(finish)));
 }
 
-void key_table::end_turn(const entry_ptr& key, const reply_callback& done, wire::Reply reply) {
+void key_table::end_turn(const entry_ptr& key, const reply_callback& done, wire::Reply&& reply) {
   done(std::move(reply));
   key->is_busy = false;
   advance(key);

@@ -50,7 +50,7 @@ class key_table {
 
   /// Drops all keys, and follows this offer from now on.
   void configure(const wire::Offer& offer, key_limits limits);
-  void submit(wire::Call call, time_point deadline, std::stop_token cancel, reply_callback done);
+  void submit(wire::Call&& call, time_point deadline, std::stop_token cancel, reply_callback done);
   /// Does what a local caller has left to do for a key.
   void attend(const std::shared_ptr<key_entry>& key);
   /// To be called after records have changed.
@@ -90,10 +90,10 @@ class key_table {
   /// For a callback that never comes at once. Functions that take a key need access to its shard.
   template <class Callback>
   auto with_access(const entry_ptr& key, Callback callback) {
-    return [this, key, callback = std::move(callback)](auto... results) mutable {
+    return [this, key, callback = std::move(callback)](auto&&... results) mutable {
       {
         const auto shard = shards_->of(key->name);
-        callback(std::move(results)...);
+        callback(std::forward<decltype(results)>(results)...);
       }
       continue_timers();
     };
@@ -107,7 +107,7 @@ class key_table {
   void advance(const entry_ptr& key);
   void begin_turn(const entry_ptr& key);
   void execute(const entry_ptr& key, waiting_request request, turn current);
-  void end_turn(const entry_ptr& key, const reply_callback& done, wire::Reply reply);
+  void end_turn(const entry_ptr& key, const reply_callback& done, wire::Reply&& reply);
   void open_shards(const service_placement* placement);
   void find_leaving_keys();
   void drop_unless_needed(const entry_ptr& key);
@@ -121,10 +121,10 @@ class key_table {
   void execute_unless_delivered(const entry_ptr& key, waiting_request request, turn current);
   [[nodiscard]] error check_change(const entry& key, const key_state& state,
                                    const turn& current) const;
-  void commit(const entry_ptr& key, wire::Reply reply, key_state state, const turn& current);
+  void commit(const entry_ptr& key, wire::Reply&& reply, key_state state, const turn& current);
   void change_state(entry& key, key_state state, const turn& current);
   [[nodiscard]] wire::Reply uncommitted(const std::string& reason) const;
-  void write(const entry_ptr& key, store_request request, wire::Reply reply, const turn& current);
+  void write(const entry_ptr& key, store_request request, wire::Reply&& reply, const turn& current);
   void count_kept_bytes(key_claim& claimed);
   void end_claim(entry& key);
 
@@ -148,7 +148,7 @@ class key_table {
   void resume_senders(receiving_service& receiver);
 
   // key_handovers.cpp
-  void adopt_all(wire::Call call, time_point deadline, reply_callback done);
+  void adopt_all(wire::Call&& call, time_point deadline, reply_callback done);
   void adopt(wire::KeyHandover moved, time_point deadline, reply_callback done);
   [[nodiscard]] wire::Reply adopt_in_memory(entry& key, wire::KeyHandover& moved);
   void adopt_in_store(const entry_ptr& key, const wire::KeyHandover& moved, const turn& current);

@@ -73,7 +73,7 @@ void link_table::received(connection_id id, std::string_view bytes) {
   }
 }
 
-void link_table::handle(connection& source, wire::Frame frame) {
+void link_table::handle(connection& source, wire::Frame&& frame) {
   source.clock.receive(frame, context_.now);
   if (frame.has_rejection()) {
     return reject(source.id, {rejection::by_peer, frame.rejection().reason().substr(0, 1000)});

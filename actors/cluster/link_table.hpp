@@ -19,7 +19,7 @@ class link_listener : public interface {
   virtual void link_up(const wire::Member& peer) = 0;
   /// Frames that were sent to the member may have been lost.
   virtual void link_down(const std::string& name) = 0;
-  virtual void receive(const std::string& name, wire::Frame frame) = 0;
+  virtual void receive(const std::string& name, wire::Frame&& frame) = 0;
 };
 
 struct link_traffic {
@@ -77,7 +77,7 @@ class link_table {
     peer_clock clock = {};
   };
 
-  void handle(connection& source, wire::Frame frame);
+  void handle(connection& source, wire::Frame&& frame);
   void handle_hello(connection& source);
   void establish(connection& link);
   void write(connection& target, const wire::Frame& frame);

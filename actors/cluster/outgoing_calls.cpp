@@ -33,14 +33,14 @@ outgoing_calls::outgoing_calls(cluster_context& context, membership& members,
       slots_(context.settings),
       last_id_(context.random() / 2) {}
 
-void outgoing_calls::start(call_request request) {
+void outgoing_calls::start(call_request&& request) {
   if (request.cancel.stop_requested())
     return request.done(rejected({errc::cancelled, "the call was cancelled"}));
   if (const auto problem = slots_.acquire(request.call)) {
     context_.count(event::call_failed);
     return request.done(rejected(problem));
   }
-  auto& open = calls_[++last_id_] = {.request = std::move(request)};
+  auto& open = calls_.try_emplace(calls_.end(), ++last_id_, std::move(request))->second;
   auto& call = *open.frame.mutable_call() = std::move(open.request.call);
   call.set_id(last_id_);
   call.set_cancellable(open.request.cancel.stop_possible());
@@ -239,7 +239,7 @@ std::optional<outgoing_calls::attempt> outgoing_calls::end_attempt(open_call& op
   return ended;
 }
 
-void outgoing_calls::receive(const std::string& name, wire::Reply reply) {
+void outgoing_calls::receive(const std::string& name, wire::Reply&& reply) {
   const auto found = calls_.find(reply.id());
   if (found == calls_.end()) return;  // Its deadline has passed, or another attempt was faster.
   auto& open = found->second;
@@ -279,7 +279,7 @@ void outgoing_calls::link_down(const std::string& name) {
   }
 }
 
-void outgoing_calls::repeat_after_loss(open_call& open, wire::Reply reply) {
+void outgoing_calls::repeat_after_loss(open_call& open, wire::Reply&& reply) {
   if (open.may_repeat() && budget_.try_take(extra::retry, context_.now)) {
     context_.count(event::retry);
     open.frame.mutable_call()->set_extra_attempt(true);
@@ -327,7 +327,7 @@ void outgoing_calls::wake() {
 
 // The callers of this caller would repeat `unavailable`, and carry the call to further members. A node that is cut
 // off loses members whatever it sends them, but it must not try such a call itself.
-void outgoing_calls::give_up(open_call& open, wire::Reply reply) {
+void outgoing_calls::give_up(open_call& open, wire::Reply&& reply) {
   const bool may_be_fatal = !members_.is_partitioned() || open.request.cancels_if_local;
   if (open.max_attempts > 1 && open.losses >= open.max_attempts && may_be_fatal && !open.sequence) {
     reply =
@@ -350,10 +350,10 @@ void outgoing_calls::set_due(open_call& open, time_point due) {
   const auto id = open.frame.call().id();
   due_.erase({open.due, id});
   open.due = std::min(due, open.request.deadline);
-  due_.emplace(open.due, id);
+  due_.emplace_hint(due_.end(), open.due, id);
 }
 
-void outgoing_calls::finish(open_call& open, wire::Reply reply) {
+void outgoing_calls::finish(open_call& open, wire::Reply&& reply) {
   reply.set_not_run(!open.may_have_run && open.attempts.empty());
   release_sequence(open);
   const errc unanswered =

@@ -60,10 +60,11 @@ class outgoing_calls {
                  member_ranking& ranking, sender send);
 
   /// May call `done` before it returns.
-  void start(call_request request);
+  void start(call_request&& request);
+  void start(const call_request& request) { start(call_request(request)); }
   /// Sends this order to each other member that offers its service, and logs those that do not confirm it.
   void invalidate(wire::Call order);
-  void receive(const std::string& name, wire::Reply reply);
+  void receive(const std::string& name, wire::Reply&& reply);
   void link_down(const std::string& name);
   /// Gives calls that wait for a suspect another attempt elsewhere.
   void avoid_suspects();
@@ -89,6 +90,8 @@ class outgoing_calls {
     time_point start = {};
   };
   struct open_call {
+    explicit open_call(call_request&& started) : request(std::move(started)) {}
+
     call_request request;  // Its call has moved into the frame.
     wire::Frame frame = {};
     std::string fixed_target = {};
@@ -138,7 +141,7 @@ class outgoing_calls {
   [[nodiscard]] static bool recognizes_retries(const wire::Offer& offer);
   void assign_sequence(open_call& open, const wire::Offer& offer);
   void release_sequence(open_call& open);
-  void receive_from_stored_key(open_call& open, wire::Reply reply, bool is_lost);
+  void receive_from_stored_key(open_call& open, wire::Reply&& reply, bool is_lost);
   // These are in member_choice.cpp.
   [[nodiscard]] provider balance(const open_call& open, std::vector<provider> candidates);
   [[nodiscard]] provider less_loaded_of_two(std::vector<provider> candidates, bool by_service);
@@ -149,11 +152,11 @@ class outgoing_calls {
 
   [[nodiscard]] const member* hop_to(const member& target);
   std::optional<attempt> end_attempt(open_call& open, const std::string& hop, errc code);
-  void repeat_after_loss(open_call& open, wire::Reply reply);
-  void give_up(open_call& open, wire::Reply reply);
+  void repeat_after_loss(open_call& open, wire::Reply&& reply);
+  void give_up(open_call& open, wire::Reply&& reply);
   void pause(open_call& open, std::string reason);
   void set_due(open_call& open, time_point due);
-  void finish(open_call& open, wire::Reply reply);
+  void finish(open_call& open, wire::Reply&& reply);
 
   cluster_context& context_;
   membership& members_;

@@ -12,7 +12,7 @@
 namespace troupe::cluster {
 
 /// Is called exactly once.
-using reply_callback = std::function<void(wire::Reply)>;
+using reply_callback = std::function<void(wire::Reply&&)>;
 
 [[nodiscard]] wire::Reply failure(const error& reason);
 /// A failure of a request that no handler has begun.

@@ -131,7 +131,7 @@ void simulated_member::closed(std::uint64_t socket) {
   run([this, socket] { state_.links().closed(socket, "the connection was closed"); });
 }
 
-void simulated_member::execute(cluster::wire::Call call, time_point deadline,
+void simulated_member::execute(cluster::wire::Call&& call, time_point deadline,
                                cluster::key_state key, cluster::call_control,
                                local_services::callback done) {
   const auto& offers = state_.members().self().record.offers();
@@ -154,9 +154,9 @@ void simulated_member::execute(cluster::wire::Call call, time_point deadline,
   }
   ++open_requests_;
   run_after(world_.random.between(max_cost / 2, max_cost),
-            [this, done = std::move(done), reply, key] {
+            [this, done = std::move(done), reply, key]() mutable {
               --open_requests_;
-              done(reply, key);
+              done(std::move(reply), std::move(key));
             });
 }
 

@@ -91,7 +91,7 @@ class simulated_member final : public std::enable_shared_from_this<simulated_mem
   [[nodiscard]] bool may_use_name(cluster::connection_id, const std::string&) const override {
     return true;
   }
-  void execute(cluster::wire::Call call, time_point deadline, cluster::key_state key,
+  void execute(cluster::wire::Call&& call, time_point deadline, cluster::key_state key,
                cluster::call_control control, local_services::callback done) override;
   void set_lease(const std::string& service, std::uint64_t fencing,
                  time_point valid_until) override;

@@ -45,6 +45,7 @@ wire::Call make_call(const std::string& service, const detail::service_codecs& c
   call.set_request_id(request.id.value);
   call.set_trace_high(request.trace.high);
   call.set_trace_low(request.trace.low);
+  if (!request.attributes) return call;  // Protobuf allocates for an empty text, too.
   call.set_caller(attributes.caller);
   call.set_routing_key(attributes.routing_key);
   call.set_version(attributes.version);
@@ -99,40 +100,40 @@ void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target
   if (!payload)
     return deliver_reply(*target, {}, detail::not_run(payload.error()), spilled.get(),
                          std::move(done));
-  auto call = make_call(target->service, target->codecs, request);
-  call.set_key(key);
+  using extra = resilience::retry_budget::extra;
+  call_request sent{.call = make_call(target->service, target->codecs, request),
+                    .deadline = request.deadline,
+                    .done = {},
+                    .hedge_after = target->calls.hedge_after,
+                    .hedge_budget = target->calls.hedges_as_retries ? extra::retry : extra::hedge,
+                    .cancels_if_local = target->calls.cancels_if_local,
+                    .prefers_local = chosen == destination::this_node,
+                    .spills = chosen == destination::member_with_room,
+                    .uses_routing_key = target->uses_routing_key,
+                    .local_rejection = std::move(local_rejection),
+                    .cancel = detail::or_defaults(request.attributes).cancel};
+  wire::Call& call = sent.call;
+  if (!key.empty()) call.set_key(key);
   const auto awaiting = link_to_awaiting_key(call);
   call.set_target(target->calls.member);
   call.set_payload(*std::move(payload));
   auto spans = hop_spans::start(target->hub->traces, request.trace, call);
   // The attributes may hold what forwards a cancellation.
-  auto respond =
-      [target, spans, awaiting, spilled, attributes = request.attributes, id = request.id,
-       caller = detail::watched_callback(target->hub->watch.get(), request.deadline,
-                                         std::move(done))](const wire::Reply& reply) mutable {
-        auto problem = error_in(reply);
-        if (const auto job = awaiting.lock())
-          job->depends_on_key = detail::outcome_of(problem.code) == call_outcome::failed;
-        if (spans) spans->finish(problem.code);
-        auto callback = caller.take();
-        // Without a callback, the caller has had its response, and may use the receipt again.
-        if (callback && attributes && attributes->receipt)
-          *attributes->receipt = {reply.version(), id};
-        deliver_reply(*target, reply, std::move(problem), spilled.get(), std::move(callback));
-      };
-  using extra = resilience::retry_budget::extra;
-  target->hub->call({.call = std::move(call),
-                     .deadline = request.deadline,
-                     .done = std::move(respond),
-                     .hedge_after = target->calls.hedge_after,
-                     .hedge_budget = target->calls.hedges_as_retries ? extra::retry : extra::hedge,
-                     .cancels_if_local = target->calls.cancels_if_local,
-                     .prefers_local = chosen == destination::this_node,
-                     .spills = chosen == destination::member_with_room,
-                     .uses_routing_key = target->uses_routing_key,
-                     .local_rejection = std::move(local_rejection),
-                     .cancel = detail::or_defaults(request.attributes).cancel,
-                     .observer = std::move(spans)});
+  sent.done = [target, spans, awaiting, spilled, attributes = request.attributes, id = request.id,
+               caller =
+                   detail::watched_callback(target->hub->watch.get(), request.deadline,
+                                            std::move(done))](const wire::Reply& reply) mutable {
+    auto problem = error_in(reply);
+    if (const auto job = awaiting.lock())
+      job->depends_on_key = detail::outcome_of(problem.code) == call_outcome::failed;
+    if (spans) spans->finish(problem.code);
+    auto callback = caller.take();
+    // Without a callback, the caller has had its response, and may use the receipt again.
+    if (callback && attributes && attributes->receipt) *attributes->receipt = {reply.version(), id};
+    deliver_reply(*target, reply, std::move(problem), spilled.get(), std::move(callback));
+  };
+  sent.observer = std::move(spans);
+  target->hub->call(std::move(sent));
 }
 
 /// Returns the key if the shards of this node may have it.

@@ -82,13 +82,14 @@ void cluster_driver::publish(time_point time) {
 // Returns a function for any thread, which calls `done` on this actor.
 template <class Callback>
 auto cluster_driver::on_actor(Callback done) {
-  return [actor = actor_, done = std::move(done)](auto... results) mutable {
-    post_to(actor, {[done = std::move(done), ... results = std::move(results)](
-                        cluster_state&) mutable { done(std::move(results)...); }});
+  return [actor = actor_, done = std::move(done)](auto&&... results) mutable {
+    post_to(actor,
+            {[done = std::move(done), ... results = std::forward<decltype(results)>(results)](
+                 cluster_state&) mutable { done(std::move(results)...); }});
   };
 }
 
-void cluster_driver::execute(wire::Call call, time_point deadline, key_state state,
+void cluster_driver::execute(wire::Call&& call, time_point deadline, key_state state,
                              call_control control, local_services::callback done) {
   if (control.release_key) control.release_key = on_actor(std::move(control.release_key));
   auto service = desired_->services.at(call.service());

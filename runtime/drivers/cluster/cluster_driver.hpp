@@ -50,7 +50,7 @@ class cluster_driver final : private local_services, private lease_store {
   template <class Callback>
   auto on_actor(Callback done);
 
-  void execute(wire::Call call, time_point deadline, key_state state, call_control control,
+  void execute(wire::Call&& call, time_point deadline, key_state state, call_control control,
                local_services::callback done) override;
   void set_lease(const std::string& name, std::uint64_t fencing, time_point valid_until) override;
   [[nodiscard]] std::uint32_t load() const override;

@@ -10,8 +10,8 @@ namespace {
 /// Gives a call its reply even if the actor ends with it, or with the message that brings it.
 class pending_reply {
  public:
-  pending_reply(reply_callback done, std::shared_ptr<detail::open_request_count> open)
-      : done_(std::move(done)), open_(std::move(open)) {
+  pending_reply(call_request&& started, std::shared_ptr<detail::open_request_count> open)
+      : request(std::move(started)), done_(std::move(request.done)), open_(std::move(open)) {
     open_->add();
   }
   pending_reply(const pending_reply&) = delete;
@@ -21,7 +21,7 @@ class pending_reply {
       deliver(failure({errc::unavailable, "the links of this node were stopped or restarted"}));
   }
 
-  void deliver(wire::Reply reply) {
+  void deliver(wire::Reply&& reply) {
     detail::run_off_links(
         [done = std::exchange(done_, {}), reply = std::move(reply), open = open_]() mutable {
           std::exchange(done, {})(std::move(reply));
@@ -37,6 +37,8 @@ class pending_reply {
     });
     return on_actor.get_token();
   }
+
+  call_request request;  // until the actor takes it
 
  private:
   reply_callback done_;
@@ -105,22 +107,23 @@ void cluster_hub::offer(local_service service) {
   change_desired([&](desired_state& next) { next.services[added->offer.service()] = added; });
 }
 
-void cluster_hub::call(call_request request) const {
+void cluster_hub::call(call_request&& request) const {
   // This bounds the actor's mailbox.
   if (open_calls->value() >= settings.max_calls) {
     return request.done(rejected(
         {errc::overloaded, "as many calls between nodes are open as may (cluster.max_calls)"}));
   }
-  const auto pending = std::make_shared<pending_reply>(std::move(request.done), open_calls);
-  request.done = std::bind_front(&pending_reply::deliver, pending);
+  auto pending = std::make_shared<pending_reply>(std::move(request), open_calls);
   const auto permit = host->enter_nested();
   const auto receiver = permit ? actor.get() : nullptr;
   if (!receiver) return;
-  if (request.cancel.stop_possible())
-    request.cancel = pending->forward(request.cancel, receiver.address());
-  caf::anon_send(receiver,
-                 cluster_task{[request = std::move(request)](cluster_state& state) mutable {
-                   state.outgoing().start(std::move(request));
+  std::stop_token& cancel = pending->request.cancel;
+  if (cancel.stop_possible()) cancel = pending->forward(cancel, receiver.address());
+  caf::anon_send(receiver, cluster_task{[pending](cluster_state& state) {
+                   pending->request.done = std::bind_front(&pending_reply::deliver, pending);
+                   state.outgoing().start(std::move(pending->request));
+                   pending->request.done =
+                       nullptr;  // A call that is rejected at once leaves it here.
                  }});
 }
 

@@ -59,7 +59,7 @@ struct cluster_hub {
   void offer(local_service service);
   /// Calls `request.done` exactly once, and never on the thread of the links. Any thread may stop
   /// `request.cancel`.
-  void call(call_request request) const;
+  void call(call_request&& request) const;
   /// Blocks until the view meets the condition. Returns false if it has not by `until`.
   bool wait_for_view(time_point until,
                      const std::function<bool(const cluster_view&)>& condition) const;

@@ -102,7 +102,7 @@ error cluster_state::send(const std::string& name, const wire::Frame& frame) {
   return {};
 }
 
-void cluster_state::receive(const std::string& name, wire::Frame frame) {
+void cluster_state::receive(const std::string& name, wire::Frame&& frame) {
   apply_records();
   switch (frame.content_case()) {
     case wire::Frame::kHeartbeat:
@@ -131,12 +131,12 @@ void cluster_state::receive(const std::string& name, wire::Frame frame) {
   }
 }
 
-void cluster_state::serve(const std::string& caller, wire::Call call) {
+void cluster_state::serve(const std::string& caller, wire::Call&& call) {
   const auto source = call.cancellable()
                           ? cancellable_.emplace(std::pair(caller, call.id()), std::stop_source())
                           : cancellable_.end();
   const auto cancel = call.cancellable() ? source->second.get_token() : std::stop_token();
-  const auto respond = [this, caller, id = call.id(), source](wire::Reply reply) {
+  auto respond = [this, caller, id = call.id(), source](wire::Reply&& reply) {
     if (source != cancellable_.end()) cancellable_.erase(source);
     wire::Frame frame;
     (*frame.mutable_reply() = std::move(reply)).set_id(id);
@@ -153,7 +153,7 @@ void cluster_state::serve(const std::string& caller, wire::Call call) {
     return respond(failure(detail::not_run(
         {errc::deadline_exceeded, "the deadline passed while the call was on its way"})));
   }
-  incoming_.serve(std::move(call), cancel, respond);
+  incoming_.serve(std::move(call), cancel, std::move(respond));
 }
 
 void cluster_state::apply_records() {

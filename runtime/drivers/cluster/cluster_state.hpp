@@ -63,9 +63,9 @@ class cluster_state final : private link_listener {
  private:
   void link_up(const wire::Member& peer) override;
   void link_down(const std::string& name) override;
-  void receive(const std::string& name, wire::Frame frame) override;
+  void receive(const std::string& name, wire::Frame&& frame) override;
 
-  void serve(const std::string& caller, wire::Call call);
+  void serve(const std::string& caller, wire::Call&& call);
   error send(const std::string& name, const wire::Frame& frame);
   void apply_records();
   void announce_drain(bool is_draining, bool is_leaving);

@@ -105,7 +105,7 @@ error check_keyed_response(const keyed_response* response, const void* request) 
   return {errc::crashed, "an interceptor cannot respond for a keyed service"};
 }
 
-void local_service::execute(wire::Call call, time_point deadline, key_state state,
+void local_service::execute(wire::Call&& call, time_point deadline, key_state state,
                             call_control control, local_services::callback done) const {
   if (!client) return done(rejected({errc::bad_input, "a periodic task cannot be called"}), {});
   if (call.has_order()) return done(invalidate(*this, call), {});
@@ -125,15 +125,14 @@ void local_service::execute(wire::Call call, time_point deadline, key_state stat
   }
   auto attributes = attributes_of(call, control.cancel);
   if (call.wants_version()) {
-    done = [receipt = attributes->receipt, inner = std::move(done)](wire::Reply reply,
+    done = [receipt = attributes->receipt, inner = std::move(done)](wire::Reply&& reply,
                                                                     key_state next) {
       reply.set_version(receipt->version);
       inner(std::move(reply), std::move(next));
     };
   }
-  const auto respond = [has_keys = is_keyed(offer), type = codecs.response,
-                        request = content->get(),
-                        done = std::move(done)](const any_result& response) {
+  auto respond = [has_keys = is_keyed(offer), type = codecs.response, request = content->get(),
+                  done = std::move(done)](const any_result& response) {
     if (!response) return done(failure(response.error()), {});
     if (!*response) {
       wire::Reply moved = misrouted("the singleton is moving to another node");
@@ -155,7 +154,7 @@ void local_service::execute(wire::Call call, time_point deadline, key_state stat
                 .id = {call.request_id()},
                 .trace = trace_in(call),
                 .attributes = std::move(attributes)},
-               respond);
+               std::move(respond));
 }
 
 void local_service::set_lease(std::uint64_t fencing, time_point valid_until) const {

@@ -32,7 +32,7 @@ struct local_service {
   std::shared_ptr<lease_slot> lease = {};  // of a singleton
 
   /// Decodes the request, sends it to a worker, and encodes the response. `done` is called on any thread.
-  void execute(wire::Call call, time_point deadline, key_state state, call_control control,
+  void execute(wire::Call&& call, time_point deadline, key_state state, call_control control,
                local_services::callback done) const;
   /// Makes or destroys the worker of a singleton.
   void set_lease(std::uint64_t fencing, time_point valid_until) const;

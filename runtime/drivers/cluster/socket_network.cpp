@@ -8,6 +8,7 @@ namespace troupe::cluster {
 namespace {
 
 constexpr std::size_t read_bytes = 36U << 10U;  // one piece and some small frames
+constexpr std::size_t min_read_bytes = 2U << 10U;
 // The link rejects payload at half of this. Only a peer that sends and never reads gets here.
 constexpr std::uint64_t max_buffered_messages = 8;
 
@@ -83,6 +84,9 @@ void socket_network::received(caf::io::connection_handle handle, std::string_vie
   if (sockets_.at(id).buffered_bytes > max_buffered_messages * hub_.settings.message_limit_bytes) {
     return links.reject(id, {rejection::limit, "it does not read what it asks for"});
   }
+  // CAF fills its buffer with zeros before each read, so the buffer follows the traffic.
+  self_.configure_read(handle, caf::io::receive_policy::at_most(
+                                   std::min(2 * bytes.size() + min_read_bytes, read_bytes)));
   auto& tls = sockets_.at(id).tls;
   if (!tls) return links.received(id, bytes);
   const auto plain = tls->receive(bytes);
