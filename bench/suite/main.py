@@ -23,6 +23,7 @@ from testbed import ROOT
 
 ENTRIES = service_workloads.ENTRIES | program_workloads.ENTRIES | findings_workloads.ENTRIES | serving_workloads.ENTRIES
 NOT_MEASURED = {"pipelines": "`./dev bench streams` measures it",
+                "dead_letters": "it has no benchmark; only items that fail reach it",
                 "grpc_pipelines": "it has no benchmark; `./dev bench streams` and `./dev bench grpc` measure what it joins",
                 "grpc_client": "it has no benchmark"}
 RUNS = ROOT / "build/suite"

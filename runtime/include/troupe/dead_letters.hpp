@@ -69,8 +69,14 @@ class source_with_replays final : public pipeline_source<T> {
       : source_(std::move(source)), replays_(std::move(replays)) {}
 
   void read(source_output<T>& output) override {
-    replays_->read_any(output.buffer());
-    source_->read_any(output.buffer());
+    read_buffer& buffer = output.buffer();
+    read_buffer replayed{.credit = buffer.credit};  // The source must see only its own items.
+    replays_->read_any(replayed);
+    if (!replayed.items.empty()) buffer.max_wait = duration{0};
+    buffer.credit -= replayed.items.size();
+    source_->read_any(buffer);
+    buffer.credit = replayed.credit;
+    buffer.items.insert(buffer.items.begin(), replayed.items.begin(), replayed.items.end());
   }
   void acknowledge(std::span<const item_origin> items) override {
     const auto is_replay = [](const item_origin& item) {

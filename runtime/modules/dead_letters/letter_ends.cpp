@@ -182,7 +182,6 @@ class replay_source final : public detail::any_source {
   void read_any(detail::read_buffer& buffer) override {
     for (; !waiting_.empty() && buffer.items.size() < buffer.credit; waiting_.pop_front()) {
       buffer.items.push_back(std::move(waiting_.front()));
-      buffer.max_wait = 0s;
     }
   }
 
