@@ -10,6 +10,15 @@
 
 namespace troupe::cluster {
 
+namespace {
+
+bool is_cancelled_by(const key_outbox::pending& request, const detail::key_send& send) {
+  return send.is_cancellation && request.send.service() == send.service &&
+         request.send.key() == send.key;
+}
+
+}  // namespace
+
 error missing_outbox() {
   return {errc::bad_config, "a key that sends needs the options recovery = store and max_outbox"};
 }
@@ -41,7 +50,13 @@ error key_outbox::check(const std::vector<detail::key_send>& sends, std::uint32_
               "a send needs a service; that name and the key have at most 512 bytes"};
   }
   if (added > max_size) return {errc::too_large, "one request sends more than max_outbox allows"};
-  if (pending_.size() + added <= max_size) return {};
+  const auto stays = [&sends](const pending& request) {
+    return std::ranges::none_of(sends, std::bind_front(is_cancelled_by, std::cref(request)));
+  };
+  const std::size_t kept = added == sends.size()
+                               ? pending_.size()
+                               : static_cast<std::size_t>(std::ranges::count_if(pending_, stays));
+  if (kept + added <= max_size) return {};
   return {errc::overloaded, "as many requests wait in the outbox of the key as may (max_outbox)",
           std::chrono::milliseconds(100)};
 }
@@ -49,9 +64,8 @@ error key_outbox::check(const std::vector<detail::key_send>& sends, std::uint32_
 void key_outbox::add(std::vector<detail::key_send> sends, std::uint32_t depth) {
   for (detail::key_send& send : sends) {
     if (send.is_cancellation) {
-      std::erase_if(pending_, [&send](const pending& request) {
-        return request.send.service() == send.service && request.send.key() == send.key;
-      });
+      std::erase_if(pending_,
+                    [&send](const pending& request) { return is_cancelled_by(request, send); });
       continue;
     }
     wire::KeyTimers::Send& added = pending_.emplace_back().send;

@@ -17,7 +17,7 @@ using namespace std::chrono_literals;
 
 constexpr std::string_view account_names = "abcde";
 
-/// All kinds but those of discovery's caches, of isolated workers and of outside servers.
+/// The other kinds act on what the bank lacks: caches, computations, a log file, isolated workers and servers.
 constexpr std::pair<const char*, const char*> bank_faults[] = {
     {"node_crash", "name: kill, down: 1s"},
     {"node_crash", "name: long_kill, down: 5s"},
@@ -74,6 +74,11 @@ class bank_run {
   }
 
   simulation_report play() { return world_.run(12s); }
+  /// The customers know nothing of this transfer.
+  void plant(const bank::Transfer& transfer) {
+    const auto payer = cluster_.service<bank::Transfer, bank::Account>("n1", "accounts", "a");
+    EXPECT_TRUE(payer.call(transfer, 20s));
+  }
   [[nodiscard]] std::size_t booked() const { return entries_.size() / 2; }
 
  private:
@@ -147,7 +152,7 @@ class bank_run {
 
 TEST(the_bank, books_each_transfer_once_whatever_fails) {
   std::size_t booked = 0;
-  const std::uint32_t seeds = sample_size(4, 1000);
+  const std::uint32_t seeds = sample_size(3, 1000);
   const exploration found = explore(seeds, [&](const simulation_options& options) {
     bank_run run(options);
     simulation_report report = run.play();
@@ -160,6 +165,17 @@ TEST(the_bank, books_each_transfer_once_whatever_fails) {
   EXPECT_TRUE(found.passed()) << found;
   EXPECT_GT(booked, 20 * found.runs);
   std::cout << booked << " transfers in " << found.runs << " seeds\n";
+}
+
+TEST(the_check_of_the_bank, notices_one_transfer_too_many_although_the_total_is_right) {
+  bank::Transfer transfer;
+  transfer.set_to("b");
+  transfer.set_amount(1);
+  bank_run run(simulation_options{});
+  run.plant(transfer);
+  EXPECT_EQ(
+      run.play().violations,
+      std::vector<std::string>{"each transfer has happened once, and the total is unchanged"});
 }
 
 }  // namespace

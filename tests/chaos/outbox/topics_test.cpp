@@ -3,8 +3,11 @@
 #include <troupe/support/text.hpp>
 #include <troupe/topic.hpp>
 
+#include <future>
+
 #include "runtime/drivers/cluster/topic_buffer.hpp"
 #include "tests/chaos/outbox/outbox_fixture.hpp"
+#include "tests/support/temporary_folder.hpp"
 
 namespace troupe::outbox_tests {
 namespace {
@@ -128,6 +131,40 @@ TEST_F(a_topic, keeps_a_bounded_buffer_for_a_node_that_stands_still) {
   play(3s, [this] { EXPECT_EQ(dropped("full"), 2); });
   EXPECT_EQ(seen_["n2"], "abcdef");
   EXPECT_EQ(seen_["n3"], "abcd");
+}
+
+TEST(a_topic_of_real_nodes, keeps_the_order_of_a_burst) {
+  constexpr int events = 2000;
+  const test::temporary_folder folder;
+  std::promise<int> events_in_order;
+  options settings;
+  settings.log.level = "error";
+  settings.store.file = folder / "store";
+  settings.cluster.listen = "127.0.0.1:0";
+  settings.cluster.heartbeat_interval = 1s;
+  cluster_node reader(settings);
+  const auto count = [&events_in_order, next = 0](const note& event) mutable {
+    if (event.text == std::to_string(next)) ++next;
+    if (event.text.empty()) events_in_order.set_value(next);
+  };
+  topic<note>(reader, "news").subscribe("count", reader.add_function("count", count));
+  settings.cluster.join = reader.view().address;
+  cluster_node author(settings);
+  const topic<note> news(author, "news");
+  const auto knows_subscription = [](const cluster_member& member) {
+    return std::ranges::count(member.services, "topic-news/one-count") == 1;
+  };
+  ASSERT_TRUE(author.wait_until(
+      [&](const cluster_view& view) {
+        return std::ranges::any_of(view.members, knows_subscription);
+      },
+      1min));
+  for (int number = 0; number < events; ++number)
+    EXPECT_FALSE(news.publish({std::to_string(number)}));
+  EXPECT_FALSE(news.publish({}));
+  std::future<int> counted = events_in_order.get_future();
+  ASSERT_EQ(counted.wait_for(1min), std::future_status::ready);
+  EXPECT_EQ(counted.get(), events);
 }
 
 TEST(the_buffer_of_a_topic, holds_16_mib) {
