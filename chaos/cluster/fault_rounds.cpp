@@ -212,7 +212,7 @@ class round_player {
     world_.hosts_without_store = choose_minority(1);
     const time_point began = world_.events.now();
     world_.events.run_for(cluster_section().lease_time);
-    await("all is served without one's store", began, 15s, load_.call_everything(cluster_.hosts()));
+    await("others serve its keys", began, 15s, load_.call_everything(cluster_.hosts()));
   }
 
   // Leases and keys change their owners meanwhile.
