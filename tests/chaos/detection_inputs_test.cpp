@@ -200,6 +200,7 @@ TEST_F(simulated_detection, saves_the_past_and_the_position_of_a_log_only_after_
   stream_parts parts = parts_without_engines();
   parts.on_begin = std::bind_front(&stored_past::begin, past);
   parts.on_end = std::bind_front(&stored_past::end, past);
+  parts.is_simulated = true;
   followed_logs logs({folder / "conn.log"}, &database, "shop");
   add_pipeline(node, "logs", logs.source(), pipeline_stages<log_round>(), logs_sink(parts));
   kill_at("2s", "logs");

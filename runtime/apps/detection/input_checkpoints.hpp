@@ -34,7 +34,7 @@ class input_checkpoints {
   std::shared_ptr<threat_reports> reports_;
   std::shared_ptr<stored_past> past_;
   std::shared_ptr<published<erased_subjects>> erased_;
-  std::mutex erasures_lock_;  // so that an earlier read of another thread replaces no later one
+  std::mutex erasures_lock_;  // because a slow read must not replace a later one
   published<error> erasures_problem_;
   time_point next_checkpoint_;
 };

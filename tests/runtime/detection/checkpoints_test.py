@@ -26,7 +26,7 @@ def contacts(hosts, second=0):
 
 
 def findings(folder):
-    listed = json.loads(command(folder, 'findings', 'list', '--json', '--limit', '1000', key={}))
+    listed = json.loads(command(folder, 'findings', 'list', '--json', key={}))
     return {each['source']: each['count'] for each in listed}
 
 
