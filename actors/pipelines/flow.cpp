@@ -22,7 +22,8 @@ flow::flow(std::uint32_t max_items, const std::vector<stage_rules>& stages,
   stages_.push_back({{.max_open_time = max_dead_letter_time}});
 }
 
-std::uint32_t flow::admit(flow_value value, const std::string& key, time_point deadline) {
+[[gnu::flatten]] std::uint32_t flow::admit(flow_value value, const std::string& key,
+                                           time_point deadline) {
   if (credit() == 0) throw std::logic_error("the source gave more items than it had credit for");
   if (free_items_.empty()) {
     free_items_.push_back(static_cast<std::uint32_t>(items_.size()));
@@ -95,7 +96,9 @@ flow::piece_queue* flow::next_queue(std::size_t index) {
   const bool has_suspect = stage.suspects.first != none && now_ >= stage.suspects_rest_until;
   piece_queue& queue = has_suspect ? stage.suspects : stage.ready;
   const std::uint32_t limit = has_suspect || stage.has_called_suspect ? 1 : stage.limit.value();
-  return queue.first == none || stage.counts.open >= limit || blocker_of(index) ? nullptr : &queue;
+  if (queue.first == none || stage.counts.open >= limit) return nullptr;
+  // With fewer pieces, of which one waits here, no other stage is full.
+  return pieces_.size() > max_items_ && blocker_of(index) ? nullptr : &queue;
 }
 
 flow_call flow::open(std::uint32_t index) {
@@ -136,6 +139,10 @@ std::string flow::name_of(std::uint64_t ticket) const {
   ended.ticket = 0;
   ended.past = {};
   line_up(index, ended.stage + 1);
+  if (outputs.size() > 1) add_siblings(index, outputs);
+}
+
+[[gnu::noinline]] void flow::add_siblings(std::uint32_t index, std::span<flow_value> outputs) {
   for (std::size_t output = 1; output < outputs.size(); ++output) {
     const piece& first = pieces_[index];
     enter(first.stage, first.item, mix(mix(first.path, first.stage), output)).value =
@@ -264,13 +271,13 @@ flow::lane* flow::lane_of(const piece& member) {
   return &key->second.lanes[stage];
 }
 
-std::optional<std::size_t> flow::blocker_of(std::size_t stage) const {
-  const std::size_t dead_letters = stages_.size() - 1;
-  if (stage == dead_letters) return std::nullopt;
-  for (const std::size_t later : {stage + 1, dead_letters}) {
-    const stage_counts& counts = stages_[later].counts;
-    if (counts.waiting + counts.open >= room()) return later;
-  }
+[[gnu::noinline]] std::optional<std::size_t> flow::blocker_of(std::size_t stage) const {
+  const auto is_full = [this](const stage_state& later) {
+    return later.counts.waiting + later.counts.open >= room();
+  };
+  if (&stages_[stage] == &stages_.back()) return std::nullopt;
+  if (is_full(stages_[stage + 1])) return stage + 1;
+  if (is_full(stages_.back())) return stages_.size() - 1;
   return std::nullopt;
 }
 

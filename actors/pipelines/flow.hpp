@@ -223,6 +223,8 @@ class flow {
   [[nodiscard]] flow_call open(std::uint32_t index);
   [[nodiscard]] bool is_too_late(const piece& member) const;
   piece& enter(std::size_t stage, std::uint32_t item, std::uint64_t path);
+  /// Makes pieces of all outputs but the first.
+  void add_siblings(std::uint32_t index, std::span<flow_value> outputs);
   void line_up(std::uint32_t index, std::size_t stage);
   void leave(std::uint32_t index);
   void free_lane(const piece& member);

@@ -111,11 +111,11 @@ void flow::count_failure(piece& failed, errc code) {
   }
 }
 
-void flow::expire(std::uint32_t index) {
+[[gnu::noinline]] void flow::expire(std::uint32_t index) {
   give_up(index, {errc::deadline_exceeded, "the deadline of the item has passed"});
 }
 
-[[gnu::noinline]] void flow::give_up(std::uint32_t index, const error& reason) {
+void flow::give_up(std::uint32_t index, const error& reason) {
   const piece& failed = pieces_[index];
   ++stages_[failed.stage].counts.failed;
   auto failure =

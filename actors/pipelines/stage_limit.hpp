@@ -29,7 +29,8 @@ class stage_limit {
   }
 
   void record_success(std::uint32_t position, duration elapsed) noexcept {
-    if (value_ < max_) grow(position, std::max(elapsed, duration{1}));
+    // A call beyond the limit may have been in time only because those before it have failed.
+    if (value_ < max_ && position <= value_) grow(position, std::max(elapsed, duration{1}));
   }
 
  private:

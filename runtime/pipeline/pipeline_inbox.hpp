@@ -31,7 +31,8 @@ class stop_delay {
 
 /// Collects responses, receipts, posts and wake-ups for one incarnation of a pipeline's worker, which gets one message for
 /// all that arrive before its next turn. Thread-safe.
-class pipeline_inbox final : public detail::write_listener {
+class pipeline_inbox final : public detail::write_listener,
+                             public std::enable_shared_from_this<pipeline_inbox> {
  public:
   struct outcome {
     outcome(std::uint64_t of_call, detail::any_result&& value)
@@ -82,6 +83,13 @@ class pipeline_inbox final : public detail::write_listener {
 
   // The rest is for the worker.
 
+  /// A callback that needs no allocation. It must be called exactly once, and the inbox lives until then.
+  [[nodiscard]] auto expect_response(std::uint64_t ticket) {
+    ++expected_;
+    return [this, ticket](detail::any_result&& response) {
+      add_expected(ticket, std::move(response));
+    };
+  }
   /// `turn` is called on the worker. It calls `take` and `end_turn`.
   void open(std::shared_ptr<detail::worker_scope> scope, std::function<void()> turn) {
     const std::lock_guard hold(lock_);
@@ -116,6 +124,7 @@ class pipeline_inbox final : public detail::write_listener {
   void close() {
     std::unique_lock hold(lock_);
     is_closed_ = true;
+    if (received_ != expected_) self_ = weak_from_this().lock();
     scope_ = nullptr;
     delay_.reset();
     const std::deque<std::function<void(error)>> left = std::exchange(posts_, {});
@@ -124,17 +133,32 @@ class pipeline_inbox final : public detail::write_listener {
   }
 
  private:
+  [[gnu::flatten]] void add_expected(std::uint64_t ticket, detail::any_result&& response) {
+    std::shared_ptr<pipeline_inbox> last_owner;  // It outlives the lock.
+    std::unique_lock hold(lock_);
+    ++received_;
+    if (is_closed_) {
+      if (received_ == expected_) last_owner = std::move(self_);
+      return;
+    }
+    outcomes_.emplace_back(ticket, std::move(response));
+    if (!is_scheduled_) schedule(std::move(hold));
+  }
   [[gnu::noinline]] void schedule(std::unique_lock<detail::spin_lock> hold) {
     if (is_closed_ || std::exchange(is_scheduled_, true)) return;
     if (!delay_) delay_.emplace(open_requests_);
     const std::shared_ptr<detail::worker_scope> scope = scope_;
-    hold.unlock();
-    scope->post(0, turn_);
+    std::function<void()> turn = turn_;
+    hold.unlock();  // The inbox may end from here on.
+    scope->post(0, std::move(turn));
   }
 
   const std::shared_ptr<const request_counts> open_requests_;
   std::function<void()> turn_;
-  detail::spin_lock lock_;  // of all that follows
+  std::uint64_t expected_ = 0;  // Other threads read it only after `close`.
+  detail::spin_lock lock_;      // of all that follows
+  std::uint64_t received_ = 0;
+  std::shared_ptr<pipeline_inbox> self_;  // from `close` until the last expected response
   std::shared_ptr<detail::worker_scope> scope_;
   std::vector<outcome> outcomes_;
   std::deque<std::function<void(error)>> posts_;

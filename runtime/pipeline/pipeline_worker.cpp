@@ -4,6 +4,7 @@
 #include <troupe/support/text.hpp>
 
 #include "runtime/pipeline/pipeline_metrics.hpp"
+#include "runtime/service/service_client.hpp"
 
 namespace troupe::pipelines {
 namespace {
@@ -86,6 +87,12 @@ pipeline_worker::pipeline_worker(dependencies deps, worker_context& context)
     inbox_->close();
     return;
   }
+  for (const detail::stage_definition& step : definition_.stages) {
+    const bool is_adjusted = step.routing_key || step.join || step.attributes ||
+                             identities_.has_keys(plain_clients_.size());
+    plain_clients_.push_back(
+        is_adjusted ? nullptr : dynamic_cast<detail::routed_service_client*>(step.client.get()));
+  }
   pipeline_context ends = context_of_ends(context, deps_, inbox_);
   ends.has_idempotency_keys = identities_.has_any_keys();
   ends.identity_prefix = identities_.prefix();
@@ -124,8 +131,7 @@ void pipeline_worker::take_turn() {
   flow_.advance(start);
   const bool is_woken = inbox_->take(outcomes_);
   has_news_ = has_news_ || !outcomes_.empty();
-  for (pipeline_inbox::outcome& outcome : outcomes_) apply(outcome);
-  outcomes_.clear();
+  apply_outcomes();
   flow_.fail_overdue();
   if (start >= next_report_) discard_cancelled_items();
   acknowledge();

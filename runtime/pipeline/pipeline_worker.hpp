@@ -69,17 +69,20 @@ class pipeline_worker {
   [[nodiscard]] time_point begin_calls();
   void execute(flow_call& call, time_point now);
   void call_stage(flow_call& call, time_point now);
-  /// For a stage with functions, attributes or keys of its own.
+  /// For a stage that is not among the `plain_clients_`.
   void adjust_and_send(const flow_call& call, detail::outgoing_request request);
   [[nodiscard]] std::string idempotency_key_of(const flow_call& call) const;
   void call_with_group(time_point now);
   void write(const flow_call& call);
   void write_dead_letter(const flow_call& call);
+  void apply_outcomes();
   void apply(pipeline_inbox::outcome& outcome);
   void apply_failure(std::size_t stage, const pipeline_inbox::outcome& outcome);
   void apply_to_group(const detail::stage_definition& step, pipeline_inbox::outcome& outcome);
   void pass_on(const detail::stage_definition& step, std::uint64_t ticket,
                detail::any_value& response);
+  void transform_and_pass_on(const detail::stage_definition& step, std::uint64_t ticket,
+                             const detail::any_value& response);
   [[nodiscard]] bool discard_if_cancelled(std::uint64_t ticket);
   void discard_cancelled_items();
   /// Returns whether the item is cancelled. The caller then discards a piece of it.
@@ -97,6 +100,8 @@ class pipeline_worker {
   flow flow_;
   pipeline_status status_;
   const item_identities identities_;
+  // By stage, the client of a local service whose calls need no adjustment, or else null.
+  std::vector<detail::service_client*> plain_clients_;
   std::vector<std::optional<open_item>> items_;  // by their numbers in `flow_`
   std::unique_ptr<detail::any_source> source_;
   std::unique_ptr<detail::any_sink> sink_;

@@ -41,7 +41,7 @@ auto response_to(std::shared_ptr<pipeline_inbox> inbox, std::uint64_t ticket) {
 }  // namespace
 
 // With an id, the calls for an item count as nested, which a node still takes while it drains.
-void pipeline_worker::admit(detail::source_item&& item) {
+[[gnu::flatten]] void pipeline_worker::admit(detail::source_item&& item) {
   const std::uint32_t number =
       flow_.admit(item.value, item.info.key, item.info.deadline.value_or(time_point::max()));
   if (number >= items_.size()) items_.resize(number + std::size_t{1});
@@ -75,7 +75,7 @@ void pipeline_worker::execute(flow_call& call, time_point now) {
   open_item& item = *items_[call.item];
   if (item.span.is_recorded()) item.span.event(status_.stages[call.stage].name);
   if (!next_group_.tickets.empty() && call.stage != next_group_.stage) call_with_group(now);
-  if (call.stage >= definition_.stages.size()) return write(call);
+  if (call.stage >= plain_clients_.size()) return write(call);
   const detail::stage_definition& step = definition_.stages[call.stage];
   if (!step.client) return inbox_->add(call.ticket, std::move(call.value));
   if (!step.join || call.goes_alone) return call_stage(call, now);
@@ -99,10 +99,9 @@ void pipeline_worker::call_stage(flow_call& call, time_point now) {
         .sent = now,
         .is_item = true};
   };
-  if (step.routing_key || step.client_for_key || step.join || step.attributes ||
-      identities_.has_keys(call.stage))
-    return adjust_and_send(call, make_request());
-  step.client->send(make_request(), response_to(inbox_, call.ticket));
+  detail::service_client* const client = plain_clients_[call.stage];
+  if (client == nullptr) return adjust_and_send(call, make_request());
+  client->send(make_request(), inbox_->expect_response(call.ticket));
 }
 
 [[gnu::noinline]] void pipeline_worker::adjust_and_send(const flow_call& call,
@@ -196,10 +195,15 @@ void pipeline_worker::write(const flow_call& call) {
   done();
 }
 
+[[gnu::flatten]] void pipeline_worker::apply_outcomes() {
+  for (pipeline_inbox::outcome& outcome : outcomes_) apply(outcome);
+  outcomes_.clear();
+}
+
 void pipeline_worker::apply(pipeline_inbox::outcome& outcome) {
   const std::optional<std::size_t> stage = flow_.stage_of(outcome.ticket);
   if (!stage) return;  // A sink has called its receipt twice, or too late.
-  const bool is_write = *stage >= definition_.stages.size();
+  const bool is_write = *stage >= plain_clients_.size();
   if (!is_write && definition_.stages[*stage].join)
     return apply_to_group(definition_.stages[*stage], outcome);
   if (!outcome.response) return apply_failure(*stage, outcome);
@@ -219,8 +223,8 @@ void pipeline_worker::apply(pipeline_inbox::outcome& outcome) {
   if (!may_be_kept || !flow_.renew(outcome.ticket, replays)) flow_.fail(outcome.ticket, reason);
 }
 
-void pipeline_worker::apply_to_group(const detail::stage_definition& step,
-                                     pipeline_inbox::outcome& outcome) {
+[[gnu::noinline]] void pipeline_worker::apply_to_group(const detail::stage_definition& step,
+                                                       pipeline_inbox::outcome& outcome) {
   const auto found = open_groups_.extract(outcome.ticket);
   const std::span<const std::uint64_t> tickets =
       found ? std::span(found.mapped()) : std::span(&outcome.ticket, 1);
@@ -247,6 +251,12 @@ void pipeline_worker::apply_to_group(const detail::stage_definition& step,
 void pipeline_worker::pass_on(const detail::stage_definition& step, std::uint64_t ticket,
                               detail::any_value& response) {
   if (!step.transform) return flow_.complete(ticket, {&response, 1});
+  transform_and_pass_on(step, ticket, response);
+}
+
+[[gnu::noinline]] void pipeline_worker::transform_and_pass_on(const detail::stage_definition& step,
+                                                              std::uint64_t ticket,
+                                                              const detail::any_value& response) {
   outputs_.clear();
   try {
     step.transform(response, outputs_);

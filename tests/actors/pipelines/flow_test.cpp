@@ -183,6 +183,7 @@ TEST(stage_limit, stays_low_for_a_service_that_queues_and_recovers_for_one_that_
   for (const bool queues : {false, true}) {
     stage_limit limit(64, 10s);
     limit.record_overload(4);
+    limit.record_success(64, 6s);
     EXPECT_EQ(limit.value(), 2U);
     for (int call = 0; call < 30; ++call)
       limit.record_success(limit.value(), queues ? limit.value() * 3s : 8s);

@@ -110,6 +110,21 @@ TEST_F(a_streaming_method, keeps_no_request_of_a_cancelled_call_while_its_pipeli
   EXPECT_EQ(patient->written.size(), 1U);
 }
 
+TEST_F(a_streaming_method, identifies_an_item_by_its_caller_its_idempotency_key_and_its_number) {
+  detail::read_buffer buffer{.credit = 6};
+  for (const char* caller : {"ada", "ada", "bob"}) {
+    const auto call = new_call();
+    call->head = {.headers = {{"idempotency-key", "k"}}, .attributes = {.caller = caller}};
+    table_->accept(call);
+    for (int count = 0; count < 2; ++count) call->send("");
+  }
+  table_->read(buffer);
+  std::set<std::string> identities;
+  for (const auto& item : buffer.items) identities.insert(item.info.identity);
+  EXPECT_EQ(identities.size(), 4U);
+  EXPECT_EQ(buffer.items.at(1).info.identity, buffer.items.at(3).info.identity);
+}
+
 class a_folded_response : public a_streaming_method {
  protected:
   a_folded_response() {
