@@ -119,6 +119,13 @@ bool serves_only_shared_state(const desired_state& desired, const detail::servic
   return has_any;
 }
 
+// A member that has crashed without a link reports that by the store, at its next start.
+bool may_miss_last_words(const cluster_hub& hub) {
+  const auto view = hub.view->get();
+  return hub.store.status().problem.empty() &&
+         std::ranges::count(view->members, member_state::suspect, &cluster_member::state) > 0;
+}
+
 }  // namespace
 
 cluster_module::cluster_module(const module_context& node)
@@ -198,6 +205,7 @@ void cluster_module::add_services(group& root) {
   const auto catch_up = [hub] {
     static_cast<void>(hub->store.recover());
     hub->quarantine->maintain();
+    if (may_miss_last_words(*hub)) hub->quarantine->synchronize();
   };
   own.every(1s, "outbox", catch_up, {.thread = borrowed});
   if (hub->desired.get()->credentials.context)
