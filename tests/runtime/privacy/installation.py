@@ -71,7 +71,7 @@ class Installation(contextlib.ExitStack):
     def warnings(self, *words):
         done = run(self.folder, *words, *arguments_of(self.settings))
         assert done.returncode == 0, done
-        return done.stderr
+        return ''.join(line for line in done.stderr.splitlines(True) if not line.startswith('working on '))
 
     def actions(self):
         return self.sql('SELECT action FROM troupe_audit ORDER BY sequence')
