@@ -175,6 +175,8 @@ def count_through_kills(cluster, brokers, kills, report):
             brokers.produce("deposits", [b"1"] * 10, partition, key.encode())
             records[key] += 10
 
+    records["busy"] = 5000  # This backlog has more records than one key remembers.
+    brokers.produce("deposits", [b"1"] * records["busy"], 0, b"busy")
     for _ in range(kills):
         index = random.randrange(3)
         victim = cluster.members[index]
