@@ -21,9 +21,9 @@ error foreign_bytes() { return {errc::bad_input, "it does not speak the protocol
 
 void frame_stream::write(segment kind, std::string_view content) {
   output_.reserve(output_.size() + header_bytes + content.size());
-  for (const unsigned shift : {24U, 16U, 8U, 0U})
-    output_ += static_cast<char>(content.size() >> shift);
-  output_ += static_cast<char>(kind);
+  const auto size_byte = [&](unsigned shift) { return static_cast<char>(content.size() >> shift); };
+  output_.append(
+      {size_byte(24), size_byte(16), size_byte(8), size_byte(0), static_cast<char>(kind)});
   output_ += content;
 }
 

@@ -152,7 +152,11 @@ error link_table::send(const std::string& name, const wire::Frame& frame) {
   if (frame.has_heartbeat()) {
     write(link, link.clock.stamp_heartbeat(frame, context_.now));
   } else {
-    write(link, frame);
+    std::string bytes(size, '\0');
+    // NOLINTNEXTLINE(cppcoreguidelines-pro-type-reinterpret-cast): Protobuf takes unsigned bytes
+    frame.SerializeWithCachedSizesToArray(reinterpret_cast<std::uint8_t*>(bytes.data()));
+    link.stream.send(std::move(bytes));
+    flush(link);
   }
   return {};
 }

@@ -20,7 +20,7 @@ retry_budget::retry_budget(options settings)
       hedge_ratio_(std::min(parts(settings.hedge_ratio), ratio_)),
       reserve_(settings.reserve) {}
 
-void retry_budget::first_attempt(time_point now) {
+[[gnu::flatten]] void retry_budget::first_attempt(time_point now) {
   ++move_to(now).first_attempts;
   ++sum_.first_attempts;
 }
@@ -51,6 +51,8 @@ retry_budget::attempt_counts retry_budget::read(time_point now) {
 
 retry_budget::attempt_counts& retry_budget::move_to(time_point reading) {
   const auto since = time_.at(reading).time_since_epoch();
+  if (since.count() < (newest_ + 1) * slice_width)
+    return ring_[static_cast<std::size_t>(newest_) % ring_.size()];
   const auto number = std::chrono::duration_cast<duration>(since).count() / slice_width;
   if (number - newest_ >= slices) {
     ring_.fill({});

@@ -28,8 +28,11 @@ std::vector<stage_rules> rules_of(const detail::pipeline_definition& definition)
     stage_rules& rules = out.emplace_back(rules_from(step.options.retries, options.ordered));
     rules.concurrent = step.options.concurrent;
     rules.deadline = step.options.deadline;
-    rules.adapts = step.options.concurrent.adapts;
-    rules.traces_hangs = !step.options.deadline.is_set && !rules.counts_rejections;
+    rules.adapts =
+        step.options.adapts.value_or(step.options.concurrent == stage_options().concurrent);
+    rules.traces_hangs = step.options.adapts.value_or(true) &&
+                         step.options.deadline == stage_options().deadline &&
+                         !rules.counts_rejections;
   }
   out.push_back(rules_from(options.sink_retries, options.ordered && !definition.sink.keeps_order));
   out.back().max_open_time = definition.sink.write_deadline;

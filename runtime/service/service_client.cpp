@@ -71,6 +71,20 @@ template <class Delivery>
   }
 }
 
+[[gnu::noinline]] void deliver_rejection(std::function<void(any_result)>& done, error& problem,
+                                         const logger& log) {
+  deliver_response(std::move(done), not_run(std::move(problem)), log);
+}
+
+[[gnu::noinline]] void deliver_early_responses() {
+  while (has_early_responses) {
+    const auto delivery = std::move(early_responses.front());
+    early_responses.pop_front();
+    has_early_responses = !early_responses.empty();
+    delivery();
+  }
+}
+
 }  // namespace
 
 error check_attributes(const shared_attributes& attributes) {
@@ -114,16 +128,10 @@ const std::string* key_of(const any_value& request) {
 void hosted_client::send(outgoing_request request, std::function<void(any_result)> done) {
   const bool is_outermost = !std::exchange(is_sending, true);
   if (auto problem = try_send(request, done)) {
-    problem.may_have_run = false;
-    deliver_response(std::move(done), std::move(problem), log_);
+    deliver_rejection(done, problem, log_);
   }
   if (!is_outermost) return;
-  while (has_early_responses) {
-    const auto delivery = std::move(early_responses.front());
-    early_responses.pop_front();
-    has_early_responses = !early_responses.empty();
-    delivery();
-  }
+  if (has_early_responses) deliver_early_responses();
   is_sending = false;
 }
 
@@ -165,8 +173,7 @@ std::uint64_t routed_service_client::open_requests() const {
   deps_.host->assign_ids(request.id, request.trace);
   cover_by_fallback(request, done);
   if (auto problem = send_to_router(request, done, is_nested)) {
-    problem.may_have_run = false;
-    deliver_response(std::move(done), std::move(problem), deps_.log);
+    deliver_rejection(done, problem, deps_.log);
   }
   return {};
 }
@@ -279,18 +286,22 @@ class routed_service_client::open_call final : public service_call {
   }
   host.assign_ids(request.id, request.trace);
   if (!deps_.calls && deps_.traces && deps_.traces->wants(request.trace)) trace_call(request, done);
+  const time_point sent = request.sent == time_point{} ? now() : request.sent;
   const auto make_job = [&] {
+    // With a constant among these, GCC would first fill the job with zeros.
+    auto [is_batch, begun] = std::pair<bool, decltype(service_job::begun)>();
+    const content_hash content{work_id, work_id};
     return service_job{.id = request.id,
                        .trace = request.trace,
                        .deadline = request.deadline,
                        .cost = deps_.cost,
-                       .content = {work_id, work_id},
+                       .content = content,
                        .hedge = deps_.hedges,
-                       .is_batch = false,
+                       .is_batch = is_batch,
                        .request = std::move(request.content),
                        .attributes = std::move(request.attributes),
-                       .sent = request.sent == time_point{} ? now() : request.sent,
-                       .begun = nullptr};
+                       .sent = sent,
+                       .begun = std::move(begun)};
   };
   std::shared_ptr<service_call> call =
       std::make_shared<open_call>(make_job, open_, std::move(done));

@@ -83,9 +83,11 @@ void cluster_driver::publish(time_point time) {
 template <class Callback>
 auto cluster_driver::on_actor(Callback done) {
   return [actor = actor_, done = std::move(done)](auto&&... results) mutable {
-    post_to(actor,
-            {[done = std::move(done), ... results = std::forward<decltype(results)>(results)](
-                 cluster_state&) mutable { done(std::move(results)...); }});
+    auto kept = std::make_shared<std::tuple<std::decay_t<decltype(results)>...>>(
+        std::forward<decltype(results)>(results)...);
+    post_to(actor, {[done = std::move(done), kept = std::move(kept)](cluster_state&) {
+              std::apply(done, std::move(*kept));
+            }});
   };
 }
 
@@ -94,10 +96,11 @@ void cluster_driver::execute(wire::Call&& call, time_point deadline, key_state s
   if (control.release_key) control.release_key = on_actor(std::move(control.release_key));
   auto service = desired_->services.at(call.service());
   // To decode the request is code of the program.
-  detail::run_off_links([service = std::move(service), call = std::move(call), deadline,
-                         state = std::move(state), control = std::move(control),
-                         done = on_actor(std::move(done))]() mutable {
-    service->execute(std::move(call), deadline, std::move(state), std::move(control),
+  detail::run_off_links([service = std::move(service), deadline, done = on_actor(std::move(done)),
+                         kept = std::make_shared<std::tuple<wire::Call, key_state, call_control>>(
+                             std::move(call), std::move(state), std::move(control))]() mutable {
+    auto& [its_call, its_state, its_control] = *kept;
+    service->execute(std::move(its_call), deadline, std::move(its_state), std::move(its_control),
                      std::move(done));
   });
 }

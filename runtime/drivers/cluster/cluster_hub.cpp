@@ -22,11 +22,12 @@ class pending_reply {
   }
 
   void deliver(wire::Reply&& reply) {
-    detail::run_off_links(
-        [done = std::exchange(done_, {}), reply = std::move(reply), open = open_]() mutable {
-          std::exchange(done, {})(std::move(reply));
-          open->remove();
-        });
+    detail::run_off_links([done = std::exchange(done_, {}),
+                           reply = std::make_shared<wire::Reply>(std::move(reply)),
+                           open = open_]() mutable {
+      std::exchange(done, {})(std::move(*reply));
+      open->remove();
+    });
   }
 
   /// Returns a token that is stopped on the actor after `cancel` was stopped on any thread.

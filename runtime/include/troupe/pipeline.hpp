@@ -28,43 +28,15 @@ struct pipeline_retries {
   duration max_pause = std::chrono::seconds(2);
 };
 
-/// A number that knows whether the program has set it.
-struct stage_concurrency {
-  constexpr stage_concurrency() = default;
-  // NOLINTNEXTLINE(google-explicit-constructor): programs write `.concurrent = 8`
-  constexpr stage_concurrency(std::uint32_t calls) : value(calls), adapts(false) {}
-  // NOLINTNEXTLINE(google-explicit-constructor): and read it as a number
-  constexpr operator std::uint32_t() const { return value; }
-
-  /// A limit that adapts between 1 and `calls`.
-  [[nodiscard]] static constexpr stage_concurrency up_to(std::uint32_t calls) {
-    stage_concurrency limit;
-    limit.value = calls;
-    return limit;
-  }
-
-  std::uint32_t value = 64;
-  bool adapts = true;
-};
-
-/// A duration that knows whether the program has set it.
-struct stage_deadline : troupe::duration {
-  constexpr stage_deadline() : troupe::duration(std::chrono::seconds(10)) {}
-  template <std::convertible_to<troupe::duration> Time>
-  // NOLINTNEXTLINE(google-explicit-constructor): programs write `.deadline = 1s`
-  constexpr stage_deadline(const Time& time) : troupe::duration(time), is_set(true) {}
-
-  bool is_set = false;
-};
-
 struct stage_options {
-  // Open calls. Unless it is set, it falls from 64 to what the service answers in time. A service takes its short
-  // path for calls only while no more than 64 wait for it.
-  stage_concurrency concurrent = {};
-  // Of one call. If it is set, each call that misses it is a failure. Otherwise it is 10 s, and a miss counts only
-  // once it is traced to the item.
-  stage_deadline deadline = {};
+  // Open calls. A service takes its short path for calls only while no more than this default wait for it.
+  std::uint32_t concurrent = 64;
+  // Of one call. With the default, a miss counts as a failure only once it is traced to the item.
+  duration deadline = std::chrono::seconds(10);
   pipeline_retries retries = {};
+  // Whether open calls fall from `concurrent` to what the service answers in time. If it is not set, they do while
+  // that has its default. With false, each miss of the default deadline counts, too.
+  std::optional<bool> adapts = {};
 };
 
 struct pipeline_options {
@@ -204,7 +176,7 @@ class pipeline_stages {
       std::same_as<typename Service::response_type, std::vector<Next>>
   [[nodiscard]] pipeline_stages<In, Next> then_grouped(
       std::string name, const Service& target, std::uint32_t max_group,
-      const stage_options& options = {.concurrent = stage_concurrency::up_to(256)}) const {
+      const stage_options& options = {.concurrent = 256, .adapts = true}) const {
     std::vector<detail::stage_definition> stages = stages_;
     stages.push_back({std::move(name), target.client(), target.attributes(), options});
     stages.back().max_group = max_group;
