@@ -7,6 +7,7 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
+#include <cctype>
 
 #include "actors/cluster/service_directory.hpp"
 
@@ -23,27 +24,44 @@ constexpr std::string_view page_row_prefix = "requests/";
 // Sequence numbers follow the microseconds of their sender's wall clock. A wrong clock only costs refusals.
 constexpr std::uint64_t sender_retention_us = 15ULL * 60 * 1'000'000;
 
-// Protobuf writes the entries of a map in any order, so the order of fields with a length does not count.
-// NOLINTNEXTLINE(misc-no-recursion): `depth` bounds it
-std::uint64_t hash_of_message(std::string_view bytes, int depth) {
-  using format = google::protobuf::internal::WireFormatLite;
+using wire_format = google::protobuf::internal::WireFormatLite;
+
+// Whether the bytes are exactly the fields 1 and 2.
+bool may_be_map_entry(std::string_view bytes) {
   google::protobuf::io::CodedInputStream input(as_bytes(bytes).data(),
                                                static_cast<int>(bytes.size()));
-  const auto offset = [&input] { return static_cast<std::size_t>(input.CurrentPosition()); };
+  for (const int number : {1, 2}) {
+    const std::uint32_t tag = input.ReadTag();
+    if (wire_format::GetTagFieldNumber(tag) != number || !wire_format::SkipField(&input, tag))
+      return false;
+  }
+  return input.CurrentPosition() == std::ssize(bytes);
+}
+
+// Protobuf writes the entries of a map in any order, so that order does not count.
+// NOLINTNEXTLINE(misc-no-recursion): `depth` bounds it
+std::uint64_t hash_of_message(std::string_view bytes, int depth) {
+  google::protobuf::io::CodedInputStream input(as_bytes(bytes).data(),
+                                               static_cast<int>(bytes.size()));
   std::uint64_t ordered = 0;
   std::uint64_t unordered = 0;
-  while (offset() < bytes.size()) {
+  while (input.CurrentPosition() < std::ssize(bytes)) {
     const std::uint32_t tag = input.ReadTag();
-    const bool has_length = format::GetTagWireType(tag) == format::WIRETYPE_LENGTH_DELIMITED;
-    int length = 0;
-    if (depth == 0 || (has_length && !input.ReadVarintSizeAsInt(&length)))
-      return stable_hash(bytes);
-    const std::size_t start = offset();
-    if (has_length ? !input.Skip(length) : !format::SkipField(&input, tag))
-      return stable_hash(bytes);
-    const std::string_view value = bytes.substr(start, offset() - start);
-    if (has_length) unordered += mix(mix(tag), hash_of_message(value, depth - 1));
-    if (!has_length) ordered = mix(mix(ordered, tag), stable_hash(value));
+    const int start = input.CurrentPosition();
+    if (depth == 0 || !wire_format::SkipField(&input, tag)) return stable_hash(bytes);
+    std::string_view value = bytes.substr(
+        static_cast<std::size_t>(start), static_cast<std::size_t>(input.CurrentPosition() - start));
+    const bool has_length =
+        wire_format::GetTagWireType(tag) == wire_format::WIRETYPE_LENGTH_DELIMITED;
+    // The last byte of that length is the first one below 128.
+    if (has_length) value = {std::ranges::find_if(value, isascii) + 1, value.end()};
+    const std::uint64_t field =
+        mix(mix(tag), has_length ? hash_of_message(value, depth - 1) : stable_hash(value));
+    if (has_length && may_be_map_entry(value)) {
+      unordered += field;
+      continue;
+    }
+    ordered = mix(ordered, field);
   }
   return mix(ordered, unordered);
 }
@@ -110,7 +128,7 @@ request_identity::request_identity(const wire::Call& call) : sent(call.identity(
   const XXH128_hash_t hash = XXH3_128bits(scoped.data(), scoped.size());
   key_low = hash.low64 | 1U;
   key_high = hash.high64;
-  constexpr int max_depth = 32;
+  constexpr int max_depth = 101;  // Protobuf reads no deeper.
   request_hash = hash_of_message(call.payload(), max_depth);
 }
 

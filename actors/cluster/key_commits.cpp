@@ -18,6 +18,20 @@ error as_error_of_store(error reason) {
   return reason;
 }
 
+// Such a refusal is no decision of the handler, and may not come again.
+bool is_refusal_of_runtime(const wire::Reply& reply, std::string_view text) {
+  return reply.error_text().find(text) != std::string::npos;
+}
+
+/// Returns the identity under which the reply is kept.
+request_identity identity_to_keep(request_identity identity, wire::Reply& reply) {
+  const bool is_circle = is_refusal_of_runtime(reply, "these keys wait for each other");
+  if (is_circle || is_refusal_of_runtime(reply, "an operator has dropped it")) identity.key_low = 0;
+  if (is_circle && !identity.sent.outbox().empty())
+    reply = failure({errc::unavailable, reply.error_text()});
+  return identity;
+}
+
 }  // namespace
 
 void key_table::count_kept_bytes(key_claim& claimed) {
@@ -31,6 +45,8 @@ void key_table::end_claim(entry& key) {
 }
 
 error key_table::load(entry& key, store_response stored) {
+  // A member with other options has filled this outbox. It is delivered all the same, which takes timers.
+  if (!has_timers() && !key_outbox(stored.rows["timers"], 0).is_idle()) limits_.max_timers = 1;
   const std::string timers_row = has_timers() ? stored.rows["timers"] : "";
   auto timers = decode_timers(timers_row, parts_.context);
   if (!timers) return timers.error();
@@ -82,6 +98,9 @@ void key_table::execute_unless_delivered(const entry_ptr& key, waiting_request r
 
 error key_table::check_change(const entry& key, const key_state& state, const turn& current) const {
   if (auto problem = check_state_size(state, 0, parts_.context.settings)) return problem;
+  // A handover that comes again would undo it.
+  if (is_stored_ && state.is_erased && !parts_.directory.find(service_)->others_have_settled)
+    return {errc::unavailable, "no key can be erased while the keys move into the store"};
   if (state.sends.empty()) return {};
   if (!is_stored_) return missing_outbox();
   const key_outbox& outbox = key.claim->outbox;
@@ -132,7 +151,8 @@ void key_table::write(const entry_ptr& key, store_request request, wire::Reply&&
   if (has_timers())
     request.timers =
         encode_timers(key->state.timers, parts_.context) + claimed.outbox.take_encoded();
-  request.rows = claimed.requests.record(current.identity, reply, parts_.context.wall_clock_ms(),
+  const request_identity identity = identity_to_keep(current.identity, reply);
+  request.rows = claimed.requests.record(identity, reply, parts_.context.wall_clock_ms(),
                                          request.kind == store_request::action::erase_key);
   count_kept_bytes(claimed);
   auto written = [this, key, done = current.done,

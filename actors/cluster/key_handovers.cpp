@@ -89,6 +89,11 @@ wire::Reply key_table::adopt_in_memory(entry& key, wire::KeyHandover& moved) {
 // A handover may come twice, so it never replaces what is stored.
 void key_table::adopt_in_store(const entry_ptr& key, const wire::KeyHandover& moved,
                                const turn& current) {
+  if (key->state.bytes && !moved.repeated()) {
+    parts_.context.log.warn(
+        "keys_dropped",
+        {{"service", service_}, {"keys", "1"}, {"reason", "the store has a state already"}});
+  }
   if (key->state.bytes) return end_turn(key, current.done, {});
   auto timers = decode_timers(moved.timers(), parts_.context);
   if (!timers) return end_turn(key, current.done, failure(timers.error()));

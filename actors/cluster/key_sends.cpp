@@ -53,6 +53,8 @@ void key_table::send_outbox(const entry_ptr& key) {
     if (request->due > parts_.context.now) continue;
     const std::string& service = request->send.service();
     receiving_service& receiver = receivers_[service];
+    // Receivers that hang leave half of the room to others. The key's timer brings this request back.
+    if (request->failures > 0 && receiver.open_sends >= max_open_sends / 2) continue;
     if (receiver.open_sends >= max_open_sends) {
       receiver.waiting_keys.insert(key->name);
       continue;

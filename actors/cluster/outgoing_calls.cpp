@@ -15,6 +15,10 @@ constexpr duration first_pause = std::chrono::milliseconds(2);
 // Relays of all releases pass this text on, and so do services whose own call has lost a member.
 constexpr std::string_view loss_text = " was lost, and the request may have been executed";
 
+bool is_reason_to_go_elsewhere(errc code) {
+  return code == errc::unavailable || code == errc::overloaded || code == errc::stopping;
+}
+
 std::size_t max_attempts_of(const wire::Offer& offer, bool has_sequence) {
   return offer.repeatable() && (has_sequence || !is_keyed(offer)) ? std::max(offer.attempts(), 2U)
                                                                   : 1;
@@ -75,7 +79,8 @@ error outgoing_calls::resolve_key(open_call& open) {
   if (placement == nullptr || !is_keyed(*placement->providers.front().offer)) return {};
   if (call.routing_key().empty()) {
     return no_route(open, errc::bad_input,
-                    "needs a key: send the metadata x-routing-key with 1 to 512 bytes");
+                    "needs a key: send the metadata x-routing-key with 1 to 512 bytes, or give the "
+                    "record a key");
   }
   call.set_key(call.routing_key());
   return {};
@@ -257,7 +262,7 @@ void outgoing_calls::receive(const std::string& name, wire::Reply&& reply) {
     const bool is_lost = ended->hop != ended->target && reply.error_text().ends_with(loss_text);
     return receive_from_stored_key(open, std::move(reply), is_lost);
   }
-  if (code != errc::unavailable && code != errc::overloaded && code != errc::stopping)
+  if (open.request.has_one_attempt || !is_reason_to_go_elsewhere(code))
     return finish(open, std::move(reply));
   if (!reply.misrouted()) open.rejected_by.push_back(ended->target);
   if (!reply.misrouted() && reply.error_text().ends_with(loss_text)) ++open.losses;

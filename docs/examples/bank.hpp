@@ -5,7 +5,7 @@
 #include "bank.pb.h"
 
 /// The debit and the order to credit are one commit, so no money is lost or doubled.
-struct account {
+struct bank_account {
   bank::Account state;
 
   account() { state.set_balance(1000); }
@@ -29,6 +29,6 @@ struct account {
 };
 
 inline auto install_bank(troupe::cluster_handle& cluster) {
-  return cluster.add_keyed<account>("accounts",
-                                    {.recovery = troupe::key_recovery::store, .max_outbox = 100});
+  return cluster.add_keyed<bank_account>(
+      "accounts", {.recovery = troupe::key_recovery::store, .max_outbox = 100});
 }

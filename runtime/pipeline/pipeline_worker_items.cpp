@@ -217,8 +217,10 @@ void pipeline_worker::apply(pipeline_inbox::outcome& outcome) {
                                                       const pipeline_inbox::outcome& outcome) {
   if (discard_if_cancelled(outcome.ticket)) return;
   const error& reason = outcome.response.error();
-  const bool may_be_kept = reason.code == errc::bad_input && stage <= definition_.stages.size() &&
-                           identities_.has_keys(stage);
+  const bool may_be_kept =
+      reason.code == errc::bad_input && stage <= definition_.stages.size() &&
+      identities_.has_keys(stage) &&
+      reason.text.find("the request has succeeded before") == std::string::npos;
   const std::uint32_t replays = items_[flow_.item_of(outcome.ticket)]->read.info.replays;
   if (!may_be_kept || !flow_.renew(outcome.ticket, replays)) flow_.fail(outcome.ticket, reason);
 }

@@ -80,8 +80,18 @@ class letter_sink final : public pipeline_sink<failed_item<void>> {
                        .attempts = item.attempts,
                        .is_replay = info.origin.stream == dead_letter_stream};
     if (!death.is_replay) {
-      death.letter = letter_of(item.value, info);
-      death.text = link_.setup().codec.text(item.value).substr(0, max_letter_text_bytes);
+      try {
+        death.letter = letter_of(item.value, info);
+      } catch (const std::exception& failure) {
+        link_.report({errc::crashed, concat({"the codec's encode threw: ", failure.what()})});
+        throw;
+      }
+      try {
+        death.text = link_.setup().codec.text(item.value);
+      } catch (const std::exception& failure) {
+        death.text = concat({"the codec's text threw: ", failure.what()});
+      }
+      death.text.resize(std::min<std::size_t>(death.text.size(), max_letter_text_bytes));
     }
     death.letter.replays = info.replays;
     waiting_.emplace_back(std::move(death), std::move(done));

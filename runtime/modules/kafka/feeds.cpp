@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 #include <troupe/support/clean_text.hpp>
+#include <troupe/support/sha256.hpp>
 #include <troupe/trace_span.hpp>
 
 #include "runtime/modules/kafka/publisher.hpp"
@@ -317,12 +318,13 @@ feed_start service_feed(const link_ptr& link, detail::kafka_target target, durat
       .client = std::make_shared<record_caller>(of_cluster ? of_cluster : shared->client, options),
       .attributes = detail::merged(shared->attributes, std::make_shared<call_attributes>(
                                                            call_attributes{.caller = "kafka"})),
-      .options = {options.concurrent, options.deadline, endless_retries},
+      .options = {options.concurrent, options.deadline, endless_retries, false},
       .routing_key =
-          [](const detail::any_value& call) {
-            return static_cast<const record_call*>(call.get())
-                ->record()
-                .key.substr(0, max_routing_key_bytes);
+          [is_name = of_cluster != nullptr](const detail::any_value& call) {
+            const std::string& key = static_cast<const record_call*>(call.get())->record().key;
+            return is_name && key.size() > max_routing_key_bytes
+                       ? http::sha256_hex(key)
+                       : key.substr(0, max_routing_key_bytes);
           },
       // The name of the pipeline depends on the order of the feeds.
       .identity_scope = of_cluster ? "kafka" : ""}});

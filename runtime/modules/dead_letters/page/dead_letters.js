@@ -23,7 +23,8 @@ let inspected = {};
 
 async function letterSection(pipeline, { id, deaths }) {
   if (inspected.id !== id || inspected.deaths < deaths) {
-    inspected = await requestJson(`v1/dead-letters/show?${queryOf({ pipeline, id })}`).catch(error => ({ problem: error.message }));
+    await requestJson(`v1/dead-letters/show?${queryOf({ pipeline, id })}`).catch(error => ({ problem: error.message }))
+      .then(letter => { inspected = letter; });
   }
   const { problem, stage, reason, key, caller, type, text } = inspected;
   return section(`Letter ${id}`, problem ? muted(`It cannot be shown: ${problem}.`) : [
