@@ -8,7 +8,7 @@
 struct bank_account {
   bank::Account state;
 
-  account() { state.set_balance(1000); }
+  bank_account() { state.set_balance(1000); }
 
   troupe::result<bank::Account> operator()(bank::Transfer transfer, troupe::call_context& context) {
     const std::int64_t amount = transfer.amount();

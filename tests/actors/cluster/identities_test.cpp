@@ -54,10 +54,10 @@ TEST_F(remembered, an_identity_lasts_24_hours) {
 }
 
 TEST_F(remembered, an_identity_belongs_to_its_caller_and_its_request_in_any_order_of_a_map) {
-  const std::string one = "\n\5\n\1a\20\1";
-  const std::string two = "\n\5\n\1b\20\2";
-  record(named(1, one + two), "first");
-  EXPECT_EQ(again(named(1, two + one)), "first");
+  const std::string apple = "\n\5\n\1a\20\1";
+  const std::string berry = "\n\5\n\1b\20\2";
+  record(named(1, apple + berry), "first");
+  EXPECT_EQ(again(named(1, berry + apple)), "first");
   record(named(2, "\n\1a\n\1b"), "a list");
   EXPECT_EQ(again(named(2, "\n\1b\n\1a")), "bad_input");
   wire::Call other = named(1, "\n\1a\n\1c");
