@@ -53,6 +53,7 @@ class BadInput(ProjectTest):
         self.expect(2, "stays alone", "--nodes", "2", "--", "checked_program")
 
     def test_rejects_a_program_with_two_nodes(self):
+        self.project.write("samples.jsonl", "1\n")  # The first node may be tried before the second listens.
         self.expect(2, "more than one node", "--", "sh", "-c", "checked_program & checked_program")
 
     def test_ends_a_program_without_an_agent_and_keeps_it_from_its_store(self):

@@ -64,7 +64,7 @@ test('each manual page has all options of its --help, and man shows it without a
     const shown = spawnSync('man', ['--warnings', '--local-file', path.join(folder, page)],
       { encoding: 'utf8', env: { PATH: process.env.PATH, MANWIDTH: '200' } });
     assert.equal(shown.stderr, '', page);
-    const help = run(program, [...path.basename(page, '.1').split('-').slice(1), '--help']);
+    const help = run(program, [...path.basename(page, '.1').split(/(?<!-dead)-/).slice(1), '--help']);
     for (const option of help.match(/--[a-z-]+/g)) assert.ok(shown.stdout.includes(option), `${page} lacks ${option}`);
   }
   assert.equal(run(program, ['help', 'operations']), readText(source('docs/guides/operations.md')));
