@@ -71,6 +71,9 @@ OF_PAGE = {
         extern troupe::sink_of<shop::Order> sink;""",
     "jobs": "void send_report();",
     "kafka": "order parse_order(std::string_view); extern troupe::service<shop::Order, shop::Price> quotes;",
+    "keys": """
+        extern troupe::service<shop::Price, shop::Price> alice; extern shop::Price item, deposit;
+        extern std::string order_id; extern troupe::call_context context; using account = cart_worker;""",
     "migrating-from-caf": """
         struct session_table {}; struct booking { int number; }; struct balance {};
         template <class Inspector> auto inspect(Inspector& inspector, booking& value) { return inspector(value.number); }
