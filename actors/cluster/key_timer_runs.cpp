@@ -75,7 +75,7 @@ void key_table::run_timer(const std::string& name) {
   // The key owns this request, so a strong pointer would leak both if the table ends first.
   const auto done = [this, weak_key = std::weak_ptr(key),
                      period = timers_counted_since_](const wire::Reply& reply) {
-    if (period == timers_counted_since_) --open_timers_;
+    open_timers_ -= static_cast<std::size_t>(period == timers_counted_since_);
     const entry_ptr timed = weak_key.lock();
     if (!timed) return;
     timed->awaits_timer = false;

@@ -83,19 +83,26 @@ bool step_recorder::is_new(std::uint64_t content) {
   return content == 0 || contents_.insert(content).second;
 }
 
+namespace {
+
+std::uint64_t unit_or_none(std::string_view routing_key, std::uint64_t salt) {
+  return routing_key.empty() ? 0 : unit_of(routing_key, salt);
+}
+
+}  // namespace
+
 step_recorder::assignment step_recorder::assign(const call& incoming, time_point now) {
   if (!tally_.alarm.empty() && !options_.holds) return {};
-  const std::uint64_t unit =
-      incoming.routing_key.empty() ? 0 : unit_of(incoming.routing_key, salt_);
+  const auto unit = unit_or_none(incoming.routing_key, salt_);
   std::uint32_t arm = arm_of(unit != 0 ? unit : random_());
   const bool is_checked =
       arm != 0 && cross_check_ && cross_check_->is_due(unit) && tally_.alarm.empty();
   if (is_checked && random_.chance(0.5)) arm = 0;
   ++tally_.arms[arm].requests;
   if (rewards_ && owns(unit) && !is_checked) rewards_->add_call(incoming.id, unit, arm, now);
-  if (options_.kind == rollout_kind::shadow)
-    return {arm != 0 && is_new(incoming.content) ? arm : 0};
-  if (open_.size() >= max_open_calls) return {arm};
+  const bool is_shadow = options_.kind == rollout_kind::shadow;
+  if (is_shadow && arm != 0 && !is_new(incoming.content)) return {0};
+  if (is_shadow || open_.size() >= max_open_calls) return {arm};
   // Some repeats are evidence too, one at a time, or a few inputs in a loop would prove nothing.
   if (!is_new(incoming.content) && (!open_.empty() || repeats_++ >= max_repeats)) return {arm};
   open_.push_back({.unit = unit, .arm = arm, .is_cross_checked = is_checked});

@@ -13,7 +13,7 @@ namespace troupe::detail {
   if (!mark) return mark.error();
   const marked_scope marked(screen_.get(), *mark);
   is_in_seam_ = true;
-  const error injected = seam_ ? seam_->before_handler(job, now) : error();
+  error injected = seam_ ? seam_->before_handler(job, now) : error();
   is_in_seam_ = false;
   if (injected) return injected;
   std::optional<any_result> response = worker_->handle(job.request, context, later);

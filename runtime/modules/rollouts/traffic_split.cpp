@@ -77,8 +77,7 @@ result<traffic_split::ticket> traffic_split::choose(const version_query& query, 
                            join(routes_.ready, ", ", name_of)})};
     }
     out.slot = found->second;
-  } else if (recorder_ && !routes_.candidates.empty() &&
-             (overdue_items_.empty() || !overdue_items_.contains(query.id.value))) {
+  } else if (recorder_ && !routes_.candidates.empty() && !overdue_items_.contains(query.id.value)) {
     const auto [arm, serial] = recorder_->assign({query.routing_key, query.id, query.content}, now);
     out.serial = serial;
     out.slot = arm == 0 || is_shadow_ ? routes_.primary : routes_.candidates[arm - 1];
