@@ -10,28 +10,20 @@
 #include <cstring>
 #include <memory>
 
+#include "messages/codecs/utf8.hpp"
+
 namespace troupe::tables {
 namespace {
 
 using namespace std::string_view_literals;
 
 constexpr std::string_view utf8_mark = "\xef\xbb\xbf";
-constexpr char32_t replacement_character = 0xfffd;
 
 // The characters of the bytes 0x80 to 0x9f. From 0xa0 on, a byte is its own code point.
 constexpr std::array<char16_t, 32> windows_1252{
     0x20ac, 0xfffd, 0x201a, 0x0192, 0x201e, 0x2026, 0x2020, 0x2021, 0x02c6, 0x2030, 0x0160,
     0x2039, 0x0152, 0xfffd, 0x017d, 0xfffd, 0xfffd, 0x2018, 0x2019, 0x201c, 0x201d, 0x2022,
     0x2013, 0x2014, 0x02dc, 0x2122, 0x0161, 0x203a, 0x0153, 0xfffd, 0x017e, 0x0178};
-
-void append_utf8(std::string& text, char32_t code) {
-  if (code > 0x10ffff || (code >= 0xd800 && code < 0xe000)) code = replacement_character;
-  if (code < 0x80) return text.push_back(static_cast<char>(code));
-  const unsigned tail = 1U + (code >= 0x800 ? 1U : 0U) + (code >= 0x10000 ? 1U : 0U);
-  text += static_cast<char>(0xff80U >> tail | code >> (6 * tail));
-  for (unsigned shift = 6 * tail; shift > 0; shift -= 6)
-    text += static_cast<char>(0x80U | (code >> (shift - 6) & 0x3fU));
-}
 
 char32_t code_point(std::string_view character) {
   char32_t code = as_bytes(character)[0] & (0xffU >> character.size());
@@ -53,7 +45,7 @@ std::string from_units(std::string_view bytes, std::size_t width, bool is_little
       offset += width;
       code = 0x10000 + ((code & 0x3ffU) << 10U | (unit_at(offset) & 0x3ffU));
     }
-    append_utf8(text, code);
+    codecs::append_utf8(text, code);
   }
   return text;
 }
@@ -118,7 +110,7 @@ std::string to_utf8(std::string_view bytes) {
     offset += size;
     if (size > 0) continue;
     const std::uint8_t byte = as_bytes(bytes)[offset++];
-    append_utf8(text, byte < 0xa0 ? char32_t{windows_1252[byte - 0x80U]} : char32_t{byte});
+    codecs::append_utf8(text, byte < 0xa0 ? char32_t{windows_1252[byte - 0x80U]} : char32_t{byte});
   }
   return text;
 }

@@ -12,8 +12,8 @@ troupe_library(troupe_http
   SOURCES client_socket.cpp handler_runner.cpp http_server.cpp server_config.cpp stream_writer.cpp
   LIBRARIES troupe_http_rules OpenSSL::SSL)
 # Routes whose bodies are Protobuf messages. Programs without such routes do not link Protobuf.
-troupe_library(troupe_protobuf SOURCES protobuf_api.cpp json_scanner.cpp plain_json_reader.cpp plain_json_writer.cpp
-  LIBRARIES troupe_http_rules protobuf::libprotobuf troupe_protobuf_limits)
+troupe_library(troupe_protobuf SOURCES protobuf_api.cpp plain_json_reader.cpp plain_json_writer.cpp
+  LIBRARIES troupe_http_rules protobuf::libprotobuf troupe_protobuf_limits troupe_codecs)
 # Programs without methods of gRPC do not link nghttp2.
 troupe_library(troupe_grpc SOURCES ../grpc/server/grpc_api.cpp ../grpc/server/nghttp2_server.cpp LIBRARIES troupe_protobuf troupe_nghttp2)
 # Requests that block.

@@ -11,7 +11,7 @@
 #include <limits>
 #include <set>
 
-#include "runtime/http/json_scanner.hpp"
+#include "messages/codecs/json_scanner.hpp"
 #include "runtime/http/plain_json.hpp"
 
 namespace troupe::http {
@@ -53,7 +53,7 @@ std::optional<std::uint64_t> literal_bits(const FieldDescriptor& field, std::str
   if (field.type() == FieldDescriptor::TYPE_BOOL && (text == "true" || text == "false"))
     return text == "true" ? 1U : 0U;
   // The converter drops the sign of "-0", but not that of "-0.0".
-  if (!is_json_number(text) || text == "-0") return std::nullopt;
+  if (!codecs::is_json_number(text) || text == "-0") return std::nullopt;
   switch (field.cpp_type()) {
     case FieldDescriptor::CPPTYPE_ENUM:
     case FieldDescriptor::CPPTYPE_INT32: return integer_bits<std::int32_t>(text);
@@ -198,7 +198,7 @@ class plain_json_reader {
     return true;
   }
 
-  json_scanner json_;
+  codecs::json_scanner json_;
   std::string& wire_;
   int depth_ = 0;
 };

@@ -10,6 +10,8 @@
 #include <cmath>
 #include <unordered_map>
 
+#include "messages/codecs/json_scanner.hpp"
+
 namespace troupe::detection {
 namespace {
 
@@ -101,60 +103,33 @@ class json_field_collector {
   std::vector<std::size_t> parents_;  // the sizes of their paths
 };
 
-/// Reads the usual line faster than the parser: one object of plain texts, unsigned numbers and words.
-/// It decides nothing about any other line.
-class flat_json_reader {
- public:
-  explicit flat_json_reader(std::string_view line) : rest_(line) {}
+// The parser rejects numbers that overflow and drops the sign of -0, so it gets all that might.
+std::optional<std::string_view> take_plain_value(codecs::json_scanner& json) {
+  if (json.is_next('"')) return json.take_string();
+  const std::string_view word = json.take_literal();
+  const bool is_short_decimal =
+      word.size() < 40 && std::ranges::all_of(word, [](char c) { return c >= '.' && c <= '9'; });
+  if (is_short_decimal ? codecs::is_json_number(word) : word == "true" || word == "false")
+    return word;
+  return std::nullopt;
+}
 
-  /// After false, `values` may have a part of the line.
-  bool read(std::span<std::string> values) {
-    if (!take('{')) return false;
-    std::string name;
-    do {
-      const auto key = take('"') ? take_text() : std::nullopt;
-      const auto value = key && take(':') ? take_value() : std::nullopt;
-      if (!key || !value) return false;
-      const auto index = log_fields::index_of(name.assign(*key));
-      if (index && !std::exchange(values[*index], *value).empty()) return false;
-    } while (take(','));
-    return take('}') && rest_.empty();
-  }
-
- private:
-  bool take(char expected) {
-    take_while([](char c) { return c == ' '; });
-    if (!rest_.starts_with(expected)) return false;
-    rest_.remove_prefix(1);
-    return true;
-  }
-  template <class Predicate>
-  std::string_view take_while(Predicate fits) {
-    const std::string_view part(rest_.begin(), std::ranges::find_if_not(rest_, fits));
-    rest_.remove_prefix(part.size());
-    return part;
-  }
-  std::optional<std::string_view> take_text() {
-    const std::string_view text =
-        take_while([](char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; });
-    return take('"') ? std::optional(text) : std::nullopt;
-  }
-  std::optional<std::string_view> take_value() {
-    if (take('"')) return take_text();
-    const auto is_digit = [](char c) { return c >= '0' && c <= '9'; };
-    const std::string_view start = rest_;
-    const std::string_view whole = take_while(is_digit);
-    if (whole.empty()) {
-      const std::string_view word = take_while([](char c) { return c >= 'a' && c <= 'z'; });
-      return word == "true" || word == "false" ? std::optional(word) : std::nullopt;
-    }
-    if (whole.size() > 19 || (whole.size() > 1 && whole.front() == '0')) return std::nullopt;
-    if (rest_.starts_with('.') && take('.') && take_while(is_digit).empty()) return std::nullopt;
-    return start.substr(0, start.size() - rest_.size());
-  }
-
-  std::string_view rest_;
-};
+// Reads the usual line faster than the parser: one object of strings, unsigned numbers and booleans. For any
+// other line it returns false, and `values` may have a part of it.
+bool read_flat_json(std::string_view line, std::span<std::string> values) {
+  codecs::json_scanner json(line);
+  if (!json.take('{')) return false;
+  std::string name;
+  do {
+    const std::optional<std::string_view> key = json.take_string();
+    if (!key || !json.take(':')) return false;
+    const std::optional<std::size_t> index = log_fields::index_of(name.assign(*key));
+    const std::optional<std::string_view> value = take_plain_value(json);
+    if (!value || (index && !values[*index].empty())) return false;
+    if (index) values[*index] = *value;
+  } while (json.take(','));
+  return json.take('}') && json.at_end();
+}
 
 struct other_log_name {
   std::string_view name;
@@ -234,7 +209,7 @@ void log_fields::clear() {
 }
 
 error log_fields::read_json(std::string_view line) {
-  if (flat_json_reader(line).read(values_)) return {};
+  if (read_flat_json(line, values_)) return {};
   for (std::string& value : values_) value.clear();
   json_field_collector collector(values_);
   if (nlohmann::json::sax_parse(line, &collector)) return {};

@@ -5,22 +5,18 @@
 #include <troupe/tables/saved_text.hpp>
 
 #include <algorithm>
-#include <array>
 #include <utility>
+
+#include "messages/codecs/json_scanner.hpp"
+#include "messages/codecs/utf8.hpp"
 
 namespace troupe::tracing {
 namespace {
 
-constexpr auto plain_bytes = [] {  // what stands for itself in a string
-  std::array<bool, 256> table{};
-  for (std::size_t byte = ' '; byte < 0x80; ++byte) table[byte] = byte != '"' && byte != '\\';
-  return table;
-}();
-
-bool is_json_space(char c) { return c == ' ' || c == '\n' || c == '\r' || c == '\t'; }
-
 // A crash can leave zeros at the end of a file. The others are the end mark of DOS and the separator of RFC 7464.
-bool is_filler(char c) { return is_json_space(c) || c == '\0' || c == '\x1a' || c == '\x1e'; }
+bool is_filler(char c) {
+  return codecs::is_json_space(c) || c == '\0' || c == '\x1a' || c == '\x1e';
+}
 
 bool is_in_word(char c) {
   return tables::is_digit(c) || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '.' ||
@@ -32,14 +28,6 @@ bool is_value_word(std::string_view word) {
   const auto is_in_number = [](char c) { return c <= '9' || c == 'e' || c == 'E'; };
   return (!word.empty() && std::ranges::all_of(word, is_in_number)) ||
          tables::is_among(word, "true false null NaN Infinity -Infinity");
-}
-
-void append_code_point(std::string& out, std::uint32_t code) {
-  if (code < 0x80) return out.push_back(static_cast<char>(code));
-  unsigned rest = code < 0x800 ? 1 : 2;
-  if (code >= 0x10000) rest = 3;
-  out += static_cast<char>((0xff80U >> rest) | (code >> (6 * rest)));
-  while (rest-- > 0) out += static_cast<char>(0x80U | ((code >> (6 * rest)) & 0x3fU));
 }
 
 }  // namespace
@@ -77,7 +65,7 @@ bool json_stream::is_at_end() {
 char json_stream::peek_behind_space() {
   while (next_ != end_ || refill()) {
     for (; next_ != end_; ++next_) {
-      if (!is_json_space(*next_)) return *next_;
+      if (!codecs::is_json_space(*next_)) return *next_;
       if (*next_ == '\n') ++line_;
     }
   }
@@ -144,15 +132,14 @@ void json_stream::append_escaped(std::uint32_t& high_surrogate) {
   const std::uint32_t high = std::exchange(high_surrogate, code >> 10U == 0x36 ? code : 0);
   if (code >> 10U == 0x37)
     code = high == 0 ? 0xfffd : 0x10000 + ((high & 0x3ffU) << 10U | (code & 0x3ffU));
-  if (high_surrogate == 0) append_code_point(text_, code);
+  if (high_surrogate == 0) codecs::append_utf8(text_, code);
 }
 
 std::string_view json_stream::string() {
   const auto pass_plain = [this] {
-    const char* const start = next_;
-    next_ = std::find_if_not(next_, end_,
-                             [](char c) { return plain_bytes[static_cast<unsigned char>(c)]; });
-    return std::string_view(start, next_).substr(0, max_text_bytes);
+    const std::string_view passed = codecs::plain_json_prefix({next_, end_});
+    next_ += passed.size();
+    return passed.substr(0, max_text_bytes);
   };
   ++next_;
   const std::string_view plain = pass_plain();

@@ -192,11 +192,11 @@ std::vector<std::string> json_values_of(const std::string& line) {
 TEST(log_fields, the_reader_of_flat_json_agrees_with_the_parser_after_any_change_of_one_byte) {
   const std::string flat =
       R"({"ts": 10.5,"proto":"", "proto":"tcp","query":"a b","rtt":0,"ttt":true,"service":false,)"
-      R"("orig_bytes":9999999999999999999})";
+      R"("ur\u0069":"\/\ud83d\ude00ä","duration":1.999,"orig_bytes":9999999999999999999})";
   ASSERT_EQ(json_values_of(flat).at(0), "10.5");
-  // Only the parser takes a line that ends in a tab.
+  // Only the parser takes a line that begins with a byte order mark.
   const auto compare = [](const std::string& line) {
-    EXPECT_EQ(json_values_of(line), json_values_of(line + '\t')) << line;
+    EXPECT_EQ(json_values_of(line), json_values_of("\xef\xbb\xbf" + line)) << line;
   };
   for (std::size_t index = 0; index <= flat.size(); ++index) {
     compare(flat.substr(0, index));

@@ -1,19 +1,14 @@
-#include "runtime/http/json_scanner.hpp"
+#include "messages/codecs/json_scanner.hpp"
 
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
 
-#include <google/protobuf/stubs/strutil.h>
-
-#include <array>
 #include <cstdint>
 
-namespace troupe::http {
-namespace {
+#include "messages/codecs/utf8.hpp"
 
-bool is_json_space(char byte) {
-  return byte == ' ' || byte == '\n' || byte == '\t' || byte == '\r';
-}
+namespace troupe::codecs {
+namespace {
 
 bool take_prefix(std::string_view& text, char prefix) {
   if (!text.starts_with(prefix)) return false;
@@ -61,22 +56,6 @@ bool is_json_number(std::string_view text) {
   return take_digits(text) && text.empty();
 }
 
-void json_scanner::skip_space() {
-  while (!rest_.empty() && is_json_space(rest_.front())) rest_.remove_prefix(1);
-}
-
-bool json_scanner::is_next(char byte) { return !at_end() && rest_.front() == byte; }
-
-bool json_scanner::at_end() {
-  skip_space();
-  return rest_.empty();
-}
-
-bool json_scanner::take(char byte) {
-  skip_space();
-  return take_prefix(rest_, byte);
-}
-
 std::string_view json_scanner::take_literal() {
   skip_space();
   return take_while(rest_, [](char byte) {
@@ -84,8 +63,7 @@ std::string_view json_scanner::take_literal() {
   });
 }
 
-std::optional<std::string_view> json_scanner::take_string() {
-  if (!take('"')) return std::nullopt;
+std::optional<std::string_view> json_scanner::take_rest_of_string() {
   const std::string_view beginning = take_unescaped();
   if (take_prefix(rest_, '"')) return beginning;
   decoded_ = beginning;
@@ -121,10 +99,8 @@ bool json_scanner::take_escape() {
   }
   const std::optional<std::uint32_t> code_point = take_code_point(rest_);
   if (!code_point) return false;
-  std::array<char, 4> bytes{};
-  const int size = google::protobuf::EncodeAsUTF8Char(*code_point, bytes.data());
-  decoded_.append(bytes.data(), static_cast<std::size_t>(size));
+  append_utf8(decoded_, *code_point);
   return true;
 }
 
-}  // namespace troupe::http
+}  // namespace troupe::codecs
