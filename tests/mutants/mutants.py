@@ -21,6 +21,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import sys
 import tempfile
 import time
@@ -54,6 +55,7 @@ FILES = [f"runtime/http/{name}" for name in (
     "access_log.hpp", "access_policy.cpp", "connection.cpp", "connection_table.cpp", "http_rules.cpp", "request_reader.cpp",
     "path_pattern.cpp", "request_slots.hpp", "responses.cpp", "route_request.cpp", "route_table.cpp", "server_state.cpp")]
 INCLUDE = '#include "cmake/mutants/active_mutant.hpp"\n#line 1\n'
+TEST_COMPILER = "clang++-22"  # as in ./dev, so that ccache has the tests
 TABLE = "docs/design/scenario_results.md"
 SIMULATIONS = {"scenarios": "the rules in shipped scenarios", "table": f"{TABLE} alone",
                "swarm": "random scenarios", "services": "random services", "cluster": "random clusters"}
@@ -153,8 +155,9 @@ def build(work, jobs, texts, chosen, previous, finders, only):
     """Builds the copy. Takes back the mutants that do not compile."""
     folder = work / "build" / "release"
     if not (folder / "build.ninja").exists():
+        test_compiler = TEST_COMPILER if shutil.which(TEST_COMPILER) else ""
         process = run(["cmake", "--preset", "release", "-DTROUPE_BUILD_TESTS=ON", "-DTROUPE_BUILD_BENCH=OFF",
-                       "-DCMAKE_CXX_FLAGS=-w"], cwd=work)
+                       "-DCMAKE_CXX_FLAGS=-w", f"-DTROUPE_TEST_COMPILER={test_compiler}"], cwd=work)
         if process.returncode != 0:
             sys.exit(f"mutants: {process.stdout}{process.stderr}")
     all_targets = run(["ninja", "-C", str(folder), "-t", "targets", "all"]).stdout
