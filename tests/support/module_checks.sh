@@ -8,6 +8,16 @@ need_conda() { # FOLDER PACKAGE...: installs programs that Debian lacks from con
   micromamba create -q -y -p "$root/build/$1" -c conda-forge "${@:2}" || fail "micromamba could not install: ${*:2}"
 }
 
+go_in() { # FOLDER ARGS...: runs Go there. One that is missing, or older than go.mod asks for, comes from conda-forge.
+  local -x CGO_ENABLED=0 GOTOOLCHAIN=local
+  local go=go
+  if ! go -C "$1" list -m &>/dev/null; then
+    need_conda go go </dev/null
+    go=$root/build/go/bin/go
+  fi
+  "$go" -C "$@"
+}
+
 check_released() {
   configure release
   build release troupe

@@ -2,14 +2,9 @@
 # grpc-go's interoperability client, grpcurl, grpcio, tritonclient and KServe's clients call real nodes.
 
 check_grpc() {
-  local folder=${root:?}/tests/engines/grpc tools=$root/build/grpc go=go
-  # This fails without Go, and with one that is older than go.mod asks for.
-  if ! GOTOOLCHAIN=local go -C "$folder" list -m >/dev/null 2>&1; then
-    need_conda go go
-    go=$root/build/go/bin/go
-  fi
+  local folder=${root:?}/tests/engines/grpc tools=$root/build/grpc
   need_packages python3-venv openssl
-  CGO_ENABLED=0 GOTOOLCHAIN=local "$go" -C "$folder" build -buildvcs=false -o "$tools/bin/" tool ||
+  go_in "$folder" build -buildvcs=false -o "$tools/bin/" tool ||
     fail "Go could not build the interoperability client and grpcurl"
   [[ -x $tools/python/bin/pip ]] || python3 -m venv "$tools/python"
   "$tools/python/bin/pip" install -q 'tritonclient[grpc,http]==2.75.0' grpcio==1.86.1 grpcio-health-checking==1.81.1 \
