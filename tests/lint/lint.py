@@ -6,7 +6,7 @@ import sys
 from pathlib import Path
 
 from new_files import new_files
-from tidy import Tidy, flags_of
+from tidy import Tidy, flags_of, line_filter
 
 CPP = (".cpp", ".hpp")
 ENDINGS = {"clang-format": CPP, "flake8": (".py",), "mypy": (".py",), "eslint": (".js", ".mjs"), "clang-tidy": CPP}
@@ -40,12 +40,18 @@ def main() -> int:
     parser.add_argument("--tree", type=Path, default=Path(__file__).parents[2])
     parser.add_argument("--build", default="build/lint", help="the folder with compile_commands.json, from the tree")
     parser.add_argument("--base", default="6f3ceb9", help="the commit whose files are left alone")
+    parser.add_argument("--print", choices=("cpp-files", "line-filter"),
+                        help="only prints the new C++ files, or a response file that limits clang-tidy to them")
     arguments = parser.parse_args()
     tree = arguments.tree.resolve()
     if subprocess.run(["git", "-C", str(tree), "cat-file", "-e", arguments.base + "^{commit}"]).returncode != 0:
         sys.exit(f"lint: the history lacks commit {arguments.base}. In a shallow clone, run: git fetch --unshallow")
     paths = [Path(path).resolve(strict=True) for path in arguments.paths] or [tree]
     new = [file for file in new_files(tree, arguments.base) if any(map((tree / file).is_relative_to, paths))]
+    if arguments.print:
+        files = [file for file in new if file.endswith(CPP)]
+        print("\n".join(files) if arguments.print == "cpp-files" else line_filter(tree, files))
+        return 0
     failed = []
     for linter, endings in ENDINGS.items():
         files = [file for file in new if file.endswith(endings) and not (linter == "mypy" and file.startswith("tests/"))]

@@ -86,6 +86,12 @@ class Linters(Repository):
         self.assertEqual(process.returncode, 0, process.stdout)
         self.assertIn("clang-tidy, new files: 2", process.stdout)
 
+    def test_the_names_of_the_new_files_may_be_longer_than_an_argument_of_a_program(self):
+        for number in range(45):
+            self.write("/".join(["runtime", *["f" * 250] * 12, f"{number}.hpp"]), "")
+        self.write("runtime/a.cpp", BADLY_NAMED)
+        self.assertIn("readability-identifier-naming", self.lint().stdout)
+
     def test_a_history_without_the_base_is_an_error(self):
         process = self.lint("0123abc")
         self.assertEqual(process.returncode, 1)

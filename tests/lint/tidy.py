@@ -39,6 +39,11 @@ def batches_of(files: list[str]) -> list[list[str]]:
     return sorted(batches.values(), key=len, reverse=True)
 
 
+def line_filter(tree: Path, files: list[str]) -> str:
+    """The text of a response file that limits findings to these files. Linux allows an argument only 128 KiB."""
+    return json.dumps("--line-filter=" + json.dumps([{"name": str(tree / file)} for file in files]))
+
+
 class Tidy:
     def __init__(self, tree: Path, version: str, flags: list[str], files: list[str]):
         self.tree, self.version, self.flags, self.files = tree, version, flags, files
@@ -96,10 +101,10 @@ class Tidy:
 
     def check(self, batch: list[str]) -> list[str]:
         settings = "tests/.clang-tidy" if batch[0].startswith("tests/") else ".clang-tidy"
-        only_new = json.dumps([{"name": str(self.tree / file)} for file in self.files])
-        with self.source_of(batch) as source:
+        with self.source_of(batch) as source, tempfile.NamedTemporaryFile("w") as only_new:
+            print(line_filter(self.tree, self.files), file=only_new, flush=True)
             process = self.run(f"clang-tidy-{self.version}", "--quiet", f"--config-file={settings}", "--header-filter=.*",
-                               f"--line-filter={only_new}", source.name, "--", *SHALLOW_ANALYSIS)
+                               f"@{only_new.name}", source.name, "--", *SHALLOW_ANALYSIS)
         errors = "\n".join(line for line in process.stdout.splitlines() if line.endswith("[clang-diagnostic-error]"))
         if errors and len(batch) > 1:  # A function has an error, or uses a name that is ambiguous in this batch.
             print(f"lint: clang-tidy reads {len(batch)} files again in parts, because of\n{errors}", flush=True)
