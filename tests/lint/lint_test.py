@@ -47,9 +47,9 @@ class Repository(unittest.TestCase):
         (self.tree / file).parent.mkdir(parents=True, exist_ok=True)
         (self.tree / file).write_text(text)
 
-    def lint(self, base="base"):
-        return subprocess.run([sys.executable, "-B", HERE / "lint.py", "--tree", self.tree, "--base", base], text=True,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+    def lint(self, base="base", *options):
+        return subprocess.run([sys.executable, "-B", HERE / "lint.py", "--tree", self.tree, "--base", base, *options],
+                              text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                               env=os.environ | {"XDG_CACHE_HOME": self.cache})
 
 
@@ -91,6 +91,13 @@ class Linters(Repository):
             self.write("/".join(["runtime", *["f" * 250] * 12, f"{number}.hpp"]), "")
         self.write("runtime/a.cpp", BADLY_NAMED)
         self.assertIn("readability-identifier-naming", self.lint().stdout)
+
+    def test_the_steps_format_and_tidy_get_only_the_new_cpp_files(self):
+        self.write("runtime/a.cpp", BADLY_NAMED)
+        self.write("tests/a.py", UNTYPED)
+        self.assertEqual(self.lint("base", "--print", "cpp-files").stdout, "runtime/a.cpp\n")
+        self.assertEqual(json.loads(self.lint("base", "--print", "line-filter").stdout),
+                         f'--line-filter=[{{"name": "{self.tree}/runtime/a.cpp"}}]')
 
     def test_a_history_without_the_base_is_an_error(self):
         process = self.lint("0123abc")
