@@ -63,7 +63,7 @@ def chart(tables: dict[str, Table]) -> str:
             x = LABEL_WIDTH + column * PANEL_WIDTH
             shapes.append(text(x, y, workload, ' font-weight="bold"'))
             shapes += panel(x, y, table[workload]) if workload in table else [text(x, y + ROW_HEIGHT, "not measured")]
-    shapes.append(text(10, height - 16, "Medians of two or three runs, with their range in brackets. "
+    shapes.append(text(10, height - 16, "Medians of three runs, with their range in brackets. "
                        "Each panel has its own scale, and its highest rate is bold.", ' fill="#666"'))
     return "\n".join([f'<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" '
                       f'viewBox="0 0 {width} {height}" font-family="Helvetica, Arial, sans-serif" '
