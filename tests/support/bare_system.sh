@@ -72,11 +72,6 @@ fresh_inside() { # in the namespace: the mounts, then the commands
     "${part}_inside" "$capture"
     return
   fi
-  # An object is reused only if the bare system has the same compiler and headers, so a missing package still fails.
-  if [[ ${TROUPE_FRESH_CCACHE:-} ]]; then
-    mkdir -p "$fresh_root/root/.cache/ccache"
-    mount --bind "$TROUPE_FRESH_CCACHE" "$fresh_root/root/.cache/ccache"
-  fi
   inside run demo
   inside run --version
   begun=${EPOCHREALTIME/./}
