@@ -1,6 +1,7 @@
 // The edges of layers. `./dev check carriers` compares the traffic of real programs with tshark.
 #include <zlib.h>
 
+#include <algorithm>
 #include <random>
 
 #include "messages/codecs/base64.hpp"
