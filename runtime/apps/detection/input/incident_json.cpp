@@ -1,7 +1,6 @@
 #include "runtime/apps/detection/input/incident_json.hpp"
 
 #include <fmt/core.h>
-#include <openssl/evp.h>
 #include <openssl/sha.h>
 #include <nlohmann/json.hpp>
 
@@ -9,8 +8,10 @@
 
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/mix.hpp>
+#include <troupe/support/text.hpp>
 #include "actors/apps/detection/base/direction.hpp"
 #include "actors/apps/explanation/decision_json.hpp"
+#include "messages/codecs/base64.hpp"
 #include "runtime/apps/detection/input/incident_explainer.hpp"
 #include "runtime/shared/utc_time.hpp"
 
@@ -207,9 +208,7 @@ std::string community_id(flow_key flow) {
   }
   std::array<std::uint8_t, SHA_DIGEST_LENGTH> digest{};
   ::SHA1(bytes.data(), bytes.size(), digest.data());
-  std::array<std::uint8_t, 32> base64{'1', ':'};
-  const int size = ::EVP_EncodeBlock(&base64[2], digest.data(), SHA_DIGEST_LENGTH);
-  return {base64.begin(), base64.begin() + 2 + size};
+  return concat({"1:", codecs::encode_base64(as_text(digest))});
 }
 
 std::string utc_text(traffic_time time) {
