@@ -49,6 +49,8 @@ async function startCluster(context) {
   const nodes = {};
   const start = async service => {
     const cluster = service === 'checkout' ? {} : { join: nodes.checkout.address };
+    // A node finds the note of its crash by its name and address.
+    if (nodes[service]) cluster.listen = nodes[service].address;
     const member = await startMember(context, `${service}-node`, cluster, { store, shop: { service } }, starter);
     Object.assign(nodes, { [service]: member });
   };
