@@ -5,8 +5,9 @@ import subprocess
 import sys
 from pathlib import Path
 
+from deep_tidy import passes_deep_analysis
 from new_files import new_files
-from tidy import Tidy, flags_of, line_filter
+from tidy import Tidy, flags_of
 
 CPP = (".cpp", ".hpp")
 ENDINGS = {"clang-format": CPP, "flake8": (".py",), "mypy": (".py",), "eslint": (".js", ".mjs"), "clang-tidy": CPP}
@@ -40,18 +41,21 @@ def main() -> int:
     parser.add_argument("--tree", type=Path, default=Path(__file__).parents[2])
     parser.add_argument("--build", default="build/lint", help="the folder with compile_commands.json, from the tree")
     parser.add_argument("--base", default="6f3ceb9", help="the commit whose files are left alone")
-    parser.add_argument("--print", choices=("cpp-files", "line-filter"),
-                        help="only prints the new C++ files, or a response file that limits clang-tidy to them")
+    parser.add_argument("--deep", action="store_true", help="only runs clang-tidy's deep analysis of the product's sources")
+    parser.add_argument("--list-cpp", action="store_true", help="only prints the new C++ files")
     arguments = parser.parse_args()
     tree = arguments.tree.resolve()
     if subprocess.run(["git", "-C", str(tree), "cat-file", "-e", arguments.base + "^{commit}"]).returncode != 0:
         sys.exit(f"lint: the history lacks commit {arguments.base}. In a shallow clone, run: git fetch --unshallow")
     paths = [Path(path).resolve(strict=True) for path in arguments.paths] or [tree]
     new = [file for file in new_files(tree, arguments.base) if any(map((tree / file).is_relative_to, paths))]
-    if arguments.print:
-        files = [file for file in new if file.endswith(CPP)]
-        print("\n".join(files) if arguments.print == "cpp-files" else line_filter(tree, files))
+    cpp_files = [file for file in new if file.endswith(CPP)]
+    if arguments.list_cpp:
+        print("\n".join(cpp_files))
         return 0
+    if arguments.deep:
+        flags = flags_of(tree / arguments.build / "compile_commands.json")
+        return 0 if passes_deep_analysis(Tidy(tree, CLANG_VERSION, flags, cpp_files)) else 1
     failed = []
     for linter, endings in ENDINGS.items():
         files = [file for file in new if file.endswith(endings) and not (linter == "mypy" and file.startswith("tests/"))]

@@ -92,12 +92,27 @@ class Linters(Repository):
         self.write("runtime/a.cpp", BADLY_NAMED)
         self.assertIn("readability-identifier-naming", self.lint().stdout)
 
-    def test_the_steps_format_and_tidy_get_only_the_new_cpp_files(self):
+    def test_the_step_format_gets_only_the_new_cpp_files(self):
         self.write("runtime/a.cpp", BADLY_NAMED)
         self.write("tests/a.py", UNTYPED)
-        self.assertEqual(self.lint("base", "--print", "cpp-files").stdout, "runtime/a.cpp\n")
-        self.assertEqual(json.loads(self.lint("base", "--print", "line-filter").stdout),
-                         f'--line-filter=[{{"name": "{self.tree}/runtime/a.cpp"}}]')
+        self.assertEqual(self.lint("base", "--list-cpp").stdout, "runtime/a.cpp\n")
+
+    def test_the_deep_analysis_finds_a_missing_include_that_a_batch_hides_and_remembers_only_clean_sources(self):
+        self.write("runtime/a.cpp", '#include "runtime/old.hpp"\n')
+        self.write("runtime/b.cpp", "int two() { return BadlyNamed() + 1; }\n")
+        self.assertEqual(self.lint().returncode, 0)
+        for known in 0, 1:
+            process = self.lint("base", "--deep")
+            self.assertEqual(process.returncode, 1, process.stdout)
+            self.assertIn(f"known to be clean: {known}\n", process.stdout)
+            self.assertTrue(process.stdout.endswith("lint: failed: runtime/b.cpp\n"), process.stdout)
+
+    def test_the_deep_analysis_follows_a_call_into_a_long_function(self):
+        branches = "".join(f"  if (value == {number}) return {number};\n" for number in range(1, 6))
+        self.write("runtime/a.cpp", f"int same(int value) {{\n{branches}  return 0;\n}}\n"
+                   "int ratio() { return 1 / same(0); }\n")
+        self.assertEqual(self.lint().returncode, 0)
+        self.assertIn("DivideZero", self.lint("base", "--deep").stdout)
 
     def test_a_history_without_the_base_is_an_error(self):
         process = self.lint("0123abc")

@@ -1,0 +1,33 @@
+"""Runs clang-tidy on each source of the product alone, which finds missing includes, with the deep mode of its analyzer."""
+import os
+import re
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
+
+from clean_files import CleanFiles
+from tidy import Tidy, line_filter
+
+PRODUCT_SOURCE = re.compile(r"(messages|actors|runtime|chaos)/.*\.cpp")
+SOURCES_PER_SAVE = 10  # A whole run takes hours, so one that is interrupted keeps its results.
+
+
+def passes_deep_analysis(tidy: Tidy) -> bool:
+    sources = list(filter(PRODUCT_SOURCE.fullmatch, tidy.files))
+    clean_files = CleanFiles(tidy.tree, tidy.flags, tidy.settings() + "deep", sources)
+    unchecked = clean_files.unchecked()
+    unproven = set(unchecked)
+    print(f"lint: deep analysis, known to be clean: {len(sources) - len(unchecked)}", flush=True)
+    with tempfile.NamedTemporaryFile("w") as only_new, ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
+        print(line_filter(tidy.tree, tidy.files), file=only_new, flush=True)
+        command = [f"clang-tidy-{tidy.version}", "--quiet", f"@{only_new.name}"]
+        for index, process in enumerate(pool.map(lambda file: tidy.run(*command, str(tidy.tree / file), "--"), unchecked)):
+            print(f"[{index + 1}/{len(unchecked)}] {unchecked[index]}", flush=True)
+            if process.returncode == 0:
+                unproven.remove(unchecked[index])
+            else:
+                print(process.stdout, flush=True)
+            if index % SOURCES_PER_SAVE == 0:
+                clean_files.remember(unproven)
+    clean_files.remember(unproven)
+    print(f"lint: failed: {' '.join(sorted(unproven))}" if unproven else "lint: no findings")
+    return not unproven
