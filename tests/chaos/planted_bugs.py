@@ -17,6 +17,7 @@ import time
 
 # Each entry has a name, a file, the original code and the code with the bug. The original code must occur exactly once
 # in the file. The swarm must find the bug, unless a fifth value names the shipped scenario that must find it.
+# A bug in a public header would let most of the product be compiled again.
 BUGS = [
     ("cluster: a minority counts as a majority", "actors/cluster/membership.cpp",
      "return lead > 0 ||", "return lead > -2 ||", "cluster partition"),
@@ -64,9 +65,9 @@ BUGS = [
     ("a supervisor also counts restarts that are older than its period", "runtime/supervision/restart_intensity.hpp",
      "    while (recent_.front() < now - period_) recent_.pop_front();\n",
      "", "slow_deaths"),
-    ("rest_for_one restarts only the child that ended", "runtime/include/troupe/module/child_spec.hpp",
-     "  return restart_strategy == strategy::one_for_all || restart_strategy == strategy::rest_for_one;",
-     "  return restart_strategy == strategy::one_for_all;"),
+    ("rest_for_one restarts only the child that ended", "runtime/supervision/restart_policy.cpp",
+     "in_group = restarts_group(rules_.restart_strategy);",
+     "in_group = rules_.restart_strategy == strategy::one_for_all;"),
     ("incarnation numbers are lost together with the heir of a supervisor", "runtime/supervision/child_actors.cpp",
      "  child.incarnation = context_.environment->incarnations->next(child.path);",
      "  child.incarnation = {child.history.incarnations + 1};"),
@@ -98,9 +99,9 @@ BUGS = [
      "static_cast<std::uint64_t>(request.mode),",
      "std::uint64_t{0},"),
     ("the cache returns stale results to callers that do not accept them",
-     "runtime/include/troupe/cache/expiring_cache.hpp",
-     "  if (stale && now - position->expires >= max_staleness) {",
-     "  if (stale && max_staleness < duration{0}) {"),
+     "actors/apps/discovery/cache/cache_shard_actor.cpp",
+     "find(lookup.key, now, lookup.accept_stale_up_to);",
+     "find(lookup.key, now, duration::max());"),
     ("a cached answer has the id of an earlier request", "actors/apps/discovery/coordinator/cached_answer.cpp",
      "  result->id = request.id;\n",
      ""),
