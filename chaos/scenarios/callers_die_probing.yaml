@@ -9,6 +9,7 @@ expect: {good: 97%, p99: 100ms, good_during: 60%, recovery: 3s}
 config:
   breaker.probes: 20
   compute.quarantine_time: 0s # quarantined requests would hide what this scenario tests
+  node.scheduler_threads: 2 # live, a worker that hangs on the pool holds one thread
   supervision.max_restarts: 100000
   supervision.root_max_restarts: 100000
 faults:
