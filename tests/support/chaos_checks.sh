@@ -95,7 +95,7 @@ has_only_known_failures() { # SCENARIO LOG: whether each reason in the log is an
   [[ ${#reasons[@]} -gt 0 ]]
 }
 
-check_live() { # every shipped scenario that can be: about half an hour, for it plays in real time
+check_live() { # every shipped scenario that can be: about 45 minutes, for it plays in real time
   configure release
   build release troupe-chaos troupe
   local file name status ok=yes
