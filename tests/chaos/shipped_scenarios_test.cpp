@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include "chaos/cli/workloads.hpp"
+#include "chaos/engine/runner/heap.hpp"
 #include "chaos/engine/runner/simulate.hpp"
 #include "chaos/engine/scenario/scenario_reader.hpp"
 #include "chaos/mixed/known_failures.hpp"
@@ -29,7 +30,8 @@ TEST_P(a_shipped_scenario, passes) {
   const auto file = source_path("chaos/scenarios/") + GetParam() + ".yaml";
   const auto read = load_scenario(file, shipped_workloads());
   ASSERT_TRUE(read) << read.error().text;
-  const auto& shipped_scenario = *read;
+  auto shipped_scenario = *read;
+  if (heap_in_use() == 0) shipped_scenario.heap_growth = 0;  // A sanitizer hides the heap's size.
   EXPECT_FALSE(shipped_scenario.about.empty());
   for (std::uint64_t seed = 1; seed <= sample_size(1, 3); ++seed) {
     const auto result = simulate(shipped_scenario, {.seed = seed});
