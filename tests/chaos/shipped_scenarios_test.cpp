@@ -4,7 +4,6 @@
 #include <filesystem>
 
 #include "chaos/cli/workloads.hpp"
-#include "chaos/engine/runner/heap.hpp"
 #include "chaos/engine/runner/simulate.hpp"
 #include "chaos/engine/scenario/scenario_reader.hpp"
 #include "chaos/mixed/known_failures.hpp"
@@ -30,8 +29,7 @@ TEST_P(a_shipped_scenario, passes) {
   const auto file = source_path("chaos/scenarios/") + GetParam() + ".yaml";
   const auto read = load_scenario(file, shipped_workloads());
   ASSERT_TRUE(read) << read.error().text;
-  auto shipped_scenario = *read;
-  if (heap_in_use() == 0) shipped_scenario.heap_growth = 0;  // A sanitizer hides the heap's size.
+  const auto& shipped_scenario = *read;
   EXPECT_FALSE(shipped_scenario.about.empty());
   for (std::uint64_t seed = 1; seed <= sample_size(1, 3); ++seed) {
     const auto result = simulate(shipped_scenario, {.seed = seed});

@@ -72,7 +72,7 @@ void scenario_runner::run_until_silent() {
   announce_phase("silent", length);
   world_.clock().run_until(world_.clock().now() + length);
   heap_.after = heap_of_product();
-  if (scenario_.heap_growth > 0 && heap_in_use() == 0) {
+  if (scenario_.heap_growth > 0 && !world_.clock().is_virtual() && heap_in_use() == 0) {
     doubts_.emplace_back("this program's allocator does not tell how much is allocated");
   }
   const auto jobs = world_.count_jobs();
