@@ -3,6 +3,7 @@ import os
 import re
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 from clean_files import CleanFiles
 from tidy import Tidy, line_filter
@@ -13,8 +14,8 @@ SOURCES_PER_SAVE = 10  # A whole run takes hours, so one that is interrupted kee
 
 def passes_deep_analysis(tidy: Tidy) -> bool:
     sources = list(filter(PRODUCT_SOURCE.fullmatch, tidy.files))
-    clean_files = CleanFiles(tidy.tree, tidy.flags, tidy.settings() + "deep", sources)
-    unchecked = clean_files.unchecked()
+    clean_files = CleanFiles(tidy.tree, tidy.flags, tidy.settings() + Path(__file__).read_text(), tidy.files)
+    unchecked = [file for file in clean_files.unchecked() if file in sources]
     unproven = set(unchecked)
     print(f"lint: deep analysis, known to be clean: {len(sources) - len(unchecked)}", flush=True)
     with tempfile.NamedTemporaryFile("w") as only_new, ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:

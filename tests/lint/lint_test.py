@@ -112,7 +112,15 @@ class Linters(Repository):
         self.write("runtime/a.cpp", f"int same(int value) {{\n{branches}  return 0;\n}}\n"
                    "int ratio() { return 1 / same(0); }\n")
         self.assertEqual(self.lint().returncode, 0)
-        self.assertIn("DivideZero", self.lint("base", "--deep").stdout)
+        process = self.lint("base", "--deep")
+        self.assertEqual(process.returncode, 1, process.stdout)
+        self.assertIn("DivideZero", process.stdout)
+
+    def test_a_deep_analysis_of_one_folder_hides_no_finding_in_the_headers_of_another(self):
+        self.write("actors/a.hpp", "inline " + BADLY_NAMED)
+        self.write("runtime/a.cpp", '#include "actors/a.hpp"\n')
+        self.assertEqual(self.lint("base", "--deep", self.tree / "runtime").returncode, 0)
+        self.assertEqual(self.lint("base", "--deep").returncode, 1)
 
     def test_a_history_without_the_base_is_an_error(self):
         process = self.lint("0123abc")
