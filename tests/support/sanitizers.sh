@@ -29,13 +29,13 @@ check_asan_runtime() {
 }
 
 # Debian's CAF is not instrumented: tsan.supp says what is left out, and why. Whole simulations are left out too: they
-# never run two threads at once, and take many minutes each with this sanitizer.
+# never run two threads at once, and take many minutes each with this sanitizer. structure_rules runs no code of the product.
 run_with_tsan() { # LABEL...
   configure tsan TROUPE_BUILD_TESTS
   build tsan "${@/#/troupe_tests_}"
   TSAN_OPTIONS="suppressions=$root/tests/support/tsan.supp second_deadlock_stack=1" TROUPE__NODE__MAX_THROUGHPUT=1 \
     run_ctest tsan --no-tests=error -L "$(tr ' ' '|' <<<"$*")" \
-    -E '^(simulation_kit|a_simulation|found_by_simulation|cluster_rounds|the_coverage)\.'
+    -E '^(structure_rules|simulation_kit|a_simulation|found_by_simulation|cluster_rounds|the_coverage)\.'
 }
 
 check_tsan() { run_with_tsan unit threads; }
