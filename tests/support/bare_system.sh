@@ -62,6 +62,7 @@ prepare_root() { # SOURCES: the machine's way to packages, without its third-par
 }
 
 fresh_inside() { # in the namespace: the mounts, then the commands
+  mount --bind "$fresh_root" "$fresh_root" # Tests can make mount namespaces only if / is a mount point.
   mount -t proc proc "$fresh_root/proc"
   mount --rbind /dev "$fresh_root/dev"
   mount --bind "$archives/packages" "$fresh_root/var/cache/apt/archives"
