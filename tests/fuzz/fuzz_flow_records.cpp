@@ -15,6 +15,7 @@ std::size_t count_flow_records(troupe::detection::byte_view bytes, std::size_t p
       },
       order_of_input);
   troupe::detection::record_file file(order);
+  file.expect(bytes);
   for (std::size_t offset = 0; offset < bytes.size(); offset += piece)
     file.feed(bytes.subspan(offset, std::min(piece, bytes.size() - offset)));
   static_cast<void>(file.finish());

@@ -19,12 +19,11 @@ std::string_view record_file::sniff(byte_view head) {
   return head[1] == 10 ? "IPFIX" : "NetFlow";
 }
 
+void record_file::expect(byte_view head) { lines_.expect(as_text(head)); }
+
 void record_file::feed(byte_view bytes) {
   if (bytes.empty()) return;
-  if (!is_binary_) {
-    is_binary_ = bytes[0] == 0;
-    lines_.expect(as_text(bytes));
-  }
+  if (!is_binary_) is_binary_ = bytes[0] == 0;
   if (!*is_binary_) return read_lines(as_text(bytes));
   buffer_ += as_text(bytes);
   constexpr std::size_t max_message_bytes = 65'535;

@@ -20,6 +20,8 @@ class record_file {
       : own_order_(std::make_unique<record_order>(sink, input_order::arrival)),
         order_(*own_order_) {}
 
+  /// Takes the bytes that `sniff` has seen, before any are fed. Only they show that JSON comes from CloudWatch.
+  void expect(byte_view head);
   void feed(byte_view bytes);
   [[nodiscard]] std::vector<unused_records> finish();
   [[nodiscard]] bool has_rejections() const noexcept { return rejected_.count + lost_bytes_ > 0; }

@@ -123,6 +123,7 @@ class traffic_reading {
 
   result<input_report> read_records(ingest::byte_reader& reader, const std::string& name) {
     record_file file(order_, options_.zone);
+    file.expect(reader.buffered());
     do {
       file.feed(reader.buffered());
       reader.skip(reader.buffered().size());

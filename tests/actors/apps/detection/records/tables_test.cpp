@@ -21,7 +21,9 @@ table_content read_table(std::string_view text, const std::string& zone = "UTC")
   record_order order([&](flow_record&& flow) { out.flows.push_back(std::move(flow)); });
   const result<time_zone> loaded = time_zone::load(zone);
   record_file file(order, *loaded);
-  file.feed(as_bytes(text));
+  file.expect(as_bytes(text));
+  for (std::size_t offset = 0; offset < text.size(); ++offset)
+    file.feed(as_bytes(text.substr(offset, 1)));
   out.unused = join(file.finish(), "; ", [](const unused_records& each) { return each.reason; });
   order.finish();
   return out;
