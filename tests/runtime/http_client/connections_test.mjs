@@ -10,7 +10,7 @@ import { listen, newCertificate, startCaller } from './peers.mjs';
 const certificate = newCertificate('bank');
 const lost = /^unavailable: .*Server returned nothing/;
 
-/** Without HTTP/1.1 it rejects that in the handshake. Node.js 18's own server of HTTP/2 would respond with 403 instead. */
+/** Unless `allowHTTP1` is set, a handshake without h2 fails. Node.js 18's own server would respond with 403 instead. */
 function secureServer(allowHTTP1) {
   if (allowHTTP1) return http2.createSecureServer({ ...certificate, allowHTTP1 });
   const server = tls.createServer({ ...certificate, ALPNCallback: ({ protocols }) => protocols.find(name => name === 'h2') });

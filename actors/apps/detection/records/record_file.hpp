@@ -20,7 +20,7 @@ class record_file {
       : own_order_(std::make_unique<record_order>(sink, input_order::arrival)),
         order_(*own_order_) {}
 
-  /// Takes the bytes that `sniff` has seen, before any are fed. Only they show that JSON comes from CloudWatch.
+  /// Call it before `feed` with the bytes that `sniff` has seen, so that CloudWatch's JSON is known from its first line.
   void expect(byte_view head);
   void feed(byte_view bytes);
   [[nodiscard]] std::vector<unused_records> finish();

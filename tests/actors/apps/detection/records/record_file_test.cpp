@@ -20,6 +20,7 @@ struct file_content {
 file_content content_of(std::string_view bytes, std::size_t piece = 7) {
   file_content out;
   record_file file([&](flow_record&& flow) { out.flows.push_back(std::move(flow)); });
+  file.expect(as_bytes(bytes));
   for (std::size_t offset = 0; offset < bytes.size(); offset += piece)
     file.feed(as_bytes(bytes.substr(offset, piece)));
   out.unused = join(file.finish(), "; ", [](const unused_records& each) {
