@@ -56,6 +56,8 @@ FILES = [f"runtime/http/{name}" for name in (
     "path_pattern.cpp", "request_slots.hpp", "responses.cpp", "route_request.cpp", "route_table.cpp", "server_state.cpp")]
 INCLUDE = '#include "cmake/mutants/active_mutant.hpp"\n#line 1\n'
 TEST_COMPILER = "clang++-22"  # as in ./dev, so that ccache has the tests
+# ccache and cmake/with_checksum ignore it, so other builds share their objects. They use the short form, -w, themselves.
+NO_WARNINGS = "--no-warnings"
 TABLE = "docs/design/scenario_results.md"
 SIMULATIONS = {"scenarios": "the rules in shipped scenarios", "table": f"{TABLE} alone",
                "swarm": "random scenarios", "services": "random services", "cluster": "random clusters"}
@@ -157,7 +159,7 @@ def build(work, jobs, texts, chosen, previous, finders, only):
     if not (folder / "build.ninja").exists():
         test_compiler = TEST_COMPILER if shutil.which(TEST_COMPILER) else ""
         process = run(["cmake", "--preset", "release", "-DTROUPE_BUILD_TESTS=ON", "-DTROUPE_BUILD_BENCH=OFF",
-                       "-DCMAKE_CXX_FLAGS=-w", f"-DTROUPE_TEST_COMPILER={test_compiler}"], cwd=work)
+                       f"-DCMAKE_CXX_FLAGS={NO_WARNINGS}", f"-DTROUPE_TEST_COMPILER={test_compiler}"], cwd=work)
         if process.returncode != 0:
             sys.exit(f"mutants: {process.stdout}{process.stderr}")
     all_targets = run(["ninja", "-C", str(folder), "-t", "targets", "all"]).stdout
@@ -188,7 +190,7 @@ def build(work, jobs, texts, chosen, previous, finders, only):
         output = "".join(errors.values())
         if not errors:
             process = run(["ninja", "-C", str(folder), "-j", str(jobs), "-k", "0", *targets],
-                          env={**os.environ, "CCACHE_IGNOREOPTIONS": "-w"})  # so that it shares the objects of other builds
+                          env={**os.environ, "CCACHE_IGNOREOPTIONS": NO_WARNINGS})
             if process.returncode == 0:
                 return
             output = process.stdout
