@@ -7,6 +7,7 @@ import sys
 import tempfile
 import unittest
 from pathlib import Path
+from unittest import mock
 
 from new_files import new_files
 
@@ -112,12 +113,14 @@ class Linters(Repository):
         self.write("runtime/a.cpp", f"int same(int value) {{\n{branches}  return 0;\n}}\n"
                    "int ratio() { return 1 / same(0); }\n")
         self.assertEqual(self.lint().returncode, 0)
+        with mock.patch.dict(os.environ, TROUPE_TIDY_NODES="5"):  # This result must not count for a larger budget.
+            self.assertEqual(self.lint("base", "--deep").returncode, 0)
         process = self.lint("base", "--deep")
         self.assertEqual(process.returncode, 1, process.stdout)
         self.assertIn("DivideZero", process.stdout)
 
     def test_a_deep_analysis_of_one_folder_hides_no_finding_in_the_headers_of_another(self):
-        self.write("actors/a.hpp", "inline " + BADLY_NAMED)
+        self.write("actors/a.hpp", "inline int global = 0;\n")
         self.write("runtime/a.cpp", '#include "actors/a.hpp"\n')
         self.assertEqual(self.lint("base", "--deep", self.tree / "runtime").returncode, 0)
         self.assertEqual(self.lint("base", "--deep").returncode, 1)
