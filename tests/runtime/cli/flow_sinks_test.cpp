@@ -14,6 +14,8 @@ struct flow_case {
   bool has_payload = true;
   result<discovery_result_ptr> outcome;
   std::size_t width = 80;
+  transport l4 = transport::tcp;
+  std::string group = "TCP/7000";
 };
 
 std::shared_ptr<discovery_result> result_with(std::shared_ptr<const classification> named) {
@@ -25,8 +27,8 @@ std::shared_ptr<discovery_result> result_with(std::shared_ptr<const classificati
 // Returns the table that is printed for a single flow.
 std::string table_of(const flow_case& example) {
   auto input = std::make_shared<traffic_group>();
-  input->name = "TCP/7000";
-  input->l4 = transport::tcp;
+  input->name = example.group;
+  input->l4 = example.l4;
   auto& flow = input->flows.emplace_back();
   flow.client = "192.0.2.1:50000";
   flow.server = "192.0.2.2:7000";
@@ -73,6 +75,11 @@ TEST(flow_table, a_group_without_classification_says_why) {
   EXPECT_TRUE(contains(table_of({true, result, 160}), "the classifier stage was late"));
   EXPECT_TRUE(
       contains(table_of({true, error{errc::unavailable, "nobody serves it"}}), "nobody serves it"));
+}
+
+TEST(flow_table, a_protocol_directly_above_ip_has_its_common_name) {
+  const auto text = table_of({true, result_with(nullptr), 80, transport::raw_ip, "IP/1"});
+  EXPECT_TRUE(contains(text, "ICMP")) << text;
 }
 
 }  // namespace

@@ -114,6 +114,29 @@ TEST(report, works_for_a_group_without_messages) {
   EXPECT_FALSE(group_report(view, plain(80)).empty());
 }
 
+TEST(report, tells_how_much_of_the_bytes_the_format_explains) {
+  auto view = example_group();
+  auto result = std::make_shared<discovery_result>(*view.result);
+  auto parse = std::make_shared<parse_report>(*result->found.parse);
+  parse->explained_share = 0.75;
+  result->found.parse = parse;
+  view.result = result;
+  EXPECT_TRUE(contains(group_report(view, plain(140)), "explains 75 % of the bytes"));
+}
+
+TEST(report, the_bar_of_a_stage_begins_when_the_stage_did) {
+  const auto line_of_stage = [](duration started) {
+    discovery_result result;
+    result.elapsed = result.budget = duration(100);
+    auto& stage = result.stages.emplace_back();
+    stage.state = stage_report::outcome::cut_short;
+    stage.started = started;
+    stage.elapsed = duration(50);
+    return lines_of(time_section(result, plain(77))).end()[-2];  // 40 columns are left for bars.
+  };
+  EXPECT_EQ(line_of_stage(duration(25)).find("█"), line_of_stage({}).find("█") + 10);
+}
+
 TEST(hex_view, marks_the_ends_of_fields_without_colours) {
   const std::vector<std::uint8_t> bytes{1, 2, 3, 4};
   std::vector<parsed_field> leaves(2);

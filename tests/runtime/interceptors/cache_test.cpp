@@ -191,5 +191,12 @@ TEST_F(cached_service, a_fallback_must_exist_and_have_the_same_types) {
   EXPECT_TRUE(contains(problem_with("other"), "'other' has other types"));
 }
 
+TEST_F(cached_service, a_fallback_reports_a_cache_key_that_throws) {
+  const auto target =
+      services_.add_function("a", [](const basket&) { return 1; }, {.fallback = {.stale = 1s}});
+  EXPECT_EQ(describe(target.call({}, 1s)),
+            "crashed: the interceptor 'cache' of services/a threw: empty basket; cache_key threw");
+}
+
 }  // namespace
 }  // namespace troupe::test

@@ -364,5 +364,18 @@ TEST_F(routing_table_test, stop_ends_every_open_job_exactly_once) {
   EXPECT_TRUE(table.stop().empty());
 }
 
+TEST_F(routing_table_test, a_recall_takes_only_the_later_jobs_of_the_same_incarnation) {
+  table.up("w", {1}, placement::pool);
+  admit();
+  const auto before_restart = dispatches().at(0).attempt;
+  table.up("w", {2}, placement::pool);
+  admit();
+  const auto later = admit();
+  const auto kept = dispatches().at(0).attempt;
+  EXPECT_TRUE(table.recall(before_restart).empty());
+  EXPECT_EQ(table.recall(kept), std::vector{later});
+  EXPECT_EQ(dispatches().at(0).job, later);
+}
+
 }  // namespace
 }  // namespace troupe::routing
