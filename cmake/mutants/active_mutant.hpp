@@ -3,6 +3,9 @@
 // Included into every file of a mutated source tree. `mutation.py` guards each of its changes with
 // `TROUPE_MUTANT(n)`, so that one build contains all mutants and the environment switches them on.
 
+#include <fcntl.h>
+#include <unistd.h>
+
 #include <array>
 #include <atomic>
 #include <cstdio>
@@ -26,23 +29,22 @@ inline const std::array<bool, max_count> active = [] {
 
 inline constinit std::array<std::atomic<bool>, max_count> reached{};
 
-/// Writes the numbers of the mutants whose places were executed, at the end of the process.
-struct reached_report {
-  ~reached_report() {
-    const char* path = std::getenv("TROUPE_MUTANTS_REACHED");
-    std::FILE* file = path == nullptr ? nullptr : std::fopen(path, "w");
-    if (file == nullptr) return;
-    for (int n = 0; n < max_count; ++n) {
-      if (reached[static_cast<std::size_t>(n)]) std::fprintf(file, "%d\n", n);
-    }
-    std::fclose(file);
-  }
-};
-inline const reached_report report_at_exit;
+/// Appends the number of a mutant whose place is executed to a file. It does so at once and without
+/// the heap, because this may be a child process that is killed, or the handler of a signal.
+inline void report_reached(int number) noexcept {
+  if (reached[static_cast<std::size_t>(number)].exchange(true, std::memory_order_relaxed)) return;
+  const char* path = std::getenv("TROUPE_MUTANTS_REACHED");
+  const int file = path == nullptr ? -1 : ::open(path, O_WRONLY | O_APPEND | O_CLOEXEC);
+  if (file < 0) return;
+  std::array<char, 16> line{};
+  const int size = std::snprintf(line.data(), line.size(), "%d\n", number);
+  if (::write(file, line.data(), static_cast<std::size_t>(size)) != size) std::abort();
+  ::close(file);
+}
 
 constexpr bool is_active(int number) noexcept {
   if (std::is_constant_evaluated()) return false;
-  reached[static_cast<std::size_t>(number)].store(true, std::memory_order_relaxed);
+  report_reached(number);
   return active[static_cast<std::size_t>(number)];
 }
 

@@ -48,8 +48,10 @@ CHOICES = [*FOLDERS, "runtime/http", *PROGRAMS]
 TESTS_OF = {"runtime/apps/discovery": "runtime/discovery", "runtime/drivers/redis": "runtime/discovery/cache",
             "runtime/include/troupe/module": "runtime/modules", "runtime/include/troupe/resilience": "actors/resilience",
             "runtime/include/troupe/cache": "actors/apps/discovery/cache", "actors/breaker": "actors/apps/discovery/breaker"}
+SHARED_TESTS = ["runtime/assessment", "runtime/cli", "runtime/cluster", "runtime/tracing", "chaos"]  # of several folders
 # Conversions, and commands, which only tests with real processes run.
 LEFT_OUT = re.compile("/wire/|^(" + "|".join(PROGRAMS) + ")/cli/")
+PROGRAMS_LEFT_OUT = ("chaos_scenarios_test", "live_integration_test")  # Scenarios are a finder of their own.
 # The decisions of HTTP.
 FILES = [f"runtime/http/{name}" for name in (
     "access_log.hpp", "access_policy.cpp", "connection.cpp", "connection_table.cpp", "http_rules.cpp", "request_reader.cpp",
@@ -130,7 +132,7 @@ def write(work, texts, chosen, previous):
 def test_folders(only):
     """The folders whose tests all take part. Tests that start whole programs, such as real clusters, are too slow."""
     folders = [TESTS_OF.get(part, part) for part in CHOICES if part.startswith(only) and part not in PROGRAMS]
-    return tuple(f"tests/{part}/" for part in [*folders, *(["runtime/cluster", "chaos"] if len(folders) > 1 else [])])
+    return tuple(f"tests/{part}/" for part in [*folders, *(SHARED_TESTS if len(folders) > 1 else [])])
 
 
 def test_programs(only):
@@ -259,9 +261,8 @@ def test_plays(folder, only, pool):
         properties = {each["name"]: each["value"] for each in test["properties"]}
         command, directory = test.get("command", []), properties.get("WORKING_DIRECTORY")
         names = [part.removeprefix("--gtest_filter=") for part in command if part.startswith("--gtest_filter=")]
-        has_label = {"unit", "unit-core", "integration"} & set(properties.get("LABELS", []))
-        if names and (pathlib.Path(command[0]).name in test_programs(only)
-                      or f"{directory}/".startswith(built) and (has_label or "simulated_cluster" in command[0])):
+        program = pathlib.Path(command[0]).name if names else ""
+        if program in test_programs(only) or names and f"{directory}/".startswith(built) and program not in PROGRAMS_LEFT_OUT:
             tests_of[(command[0], directory, names[0].split(".")[0])].append(names[0])
 
     def play_of(program, directory, name):
@@ -358,7 +359,7 @@ def main():
     parser.add_argument("--without-headers", action="store_true",
                         help="draw no mutants in headers, which make the build several times as long")
     parser.add_argument("--only", choices=CHOICES, nargs="+", default=[*FOLDERS, "runtime/http"], metavar="FOLDER",
-                        help="change only these folders, and build only their own tests; with several, those of chaos too "
+                        help="change only these folders, and build only their own tests; with several, the shared ones too "
                              f"(all but {', '.join(PROGRAMS)})")
     parser.add_argument("--finders", type=lambda text: text.split(","), default="tests,scenarios,swarm,services",
                         help="who tries them (%(default)s); there is also cluster")

@@ -72,7 +72,8 @@ class Choices(unittest.TestCase):
         folders = [*tool.CHOICES, *tool.test_folders(tuple(tool.CHOICES))]
         self.assertEqual([folder for folder in folders if not (root / folder).is_dir()], [])
         declared = "".join(path.read_text(encoding="utf-8") for path in (root / "tests").rglob("CMakeLists.txt"))
-        self.assertEqual([name for name in tool.test_programs(tool.CHOICES) if f"troupe_test({name}" not in declared], [])
+        programs = [*tool.test_programs(tool.CHOICES), *tool.PROGRAMS_LEFT_OUT]
+        self.assertEqual([name for name in programs if f"troupe_test({name}" not in declared], [])
 
 
 if __name__ == "__main__":
