@@ -109,8 +109,10 @@ running_checksum::running_checksum(std::size_t index, std::string_view name,
       reflected_init_(reflected_bits(rule.init, rule.bits)),
       is_common_(is_common) {
   if (rule.kind != checksum_relation::algorithm::crc) return;
-  const std::uint32_t polynomial = rule.reflected ? reflected_bits(rule.polynomial, rule.bits)
-                                                  : rule.polynomial << (32 - rule.bits);
+  // NOLINTNEXTLINE(clang-analyzer-core.BitwiseShift): the rules above have 8 bits or more
+  const std::uint32_t left_aligned = rule.polynomial << (32 - rule.bits);
+  const std::uint32_t polynomial =
+      rule.reflected ? reflected_bits(rule.polynomial, rule.bits) : left_aligned;
   for (std::uint32_t byte = 0; byte < table_.size(); ++byte) {
     std::uint32_t value = rule.reflected ? byte : byte << 24U;
     for (int bit = 0; bit < 8; ++bit)
