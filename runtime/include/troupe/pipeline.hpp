@@ -296,7 +296,7 @@ pipeline add_pipeline(group& parent, const std::string& name, const source_of<In
                          std::move(item.reason), item.attempts});
                    },
                .max_parked = options.max_parked.value_or(source.max_parked)}));
-}
+}  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): it loses track of an assigned std::function
 
 /// A sink that has an item when `function(value)` or `function(value, info)` has returned nothing or no `error`.
 /// An exception counts as `crashed`. It runs on the worker of the pipeline; set `blocks` if it does.

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cmath>
 #include <map>
+#include <utility>
 
 #include "actors/apps/discovery/pipeline/parser/numbers.hpp"
 
