@@ -119,6 +119,10 @@ class Linters(Repository):
         self.assertEqual(process.returncode, 1, process.stdout)
         self.assertIn("DivideZero", process.stdout)
 
+    def test_the_deep_analysis_finds_an_exception_that_leaves_main(self):
+        self.write("runtime/a.cpp", "int main() { throw 1; }\n")
+        self.assertIn("bugprone-exception-escape", self.lint("base", "--deep").stdout)
+
     def test_a_deep_analysis_of_one_folder_hides_no_finding_in_the_headers_of_another(self):
         self.write("actors/a.hpp", "inline int global = 0;\n")
         self.write("runtime/a.cpp", '#include "actors/a.hpp"\n')

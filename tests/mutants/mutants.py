@@ -51,14 +51,14 @@ TESTS_OF = {"runtime/apps/discovery": "runtime/discovery", "runtime/drivers/redi
 SHARED_TESTS = ["runtime/assessment", "runtime/cli", "runtime/cluster", "runtime/tracing", "chaos"]  # of several folders
 # Conversions, and commands, which only tests with real processes run.
 LEFT_OUT = re.compile("/wire/|^(" + "|".join(PROGRAMS) + ")/cli/")
-PROGRAMS_LEFT_OUT = ("chaos_scenarios_test", "live_integration_test")  # Scenarios are a finder of their own.
+PROGRAMS_LEFT_OUT = ("chaos_scenarios_test", "live_integration_test")  # a finder of its own, and runs in real time
 # The decisions of HTTP.
 FILES = [f"runtime/http/{name}" for name in (
     "access_log.hpp", "access_policy.cpp", "connection.cpp", "connection_table.cpp", "http_rules.cpp", "request_reader.cpp",
     "path_pattern.cpp", "request_slots.hpp", "responses.cpp", "route_request.cpp", "route_table.cpp", "server_state.cpp")]
 INCLUDE = '#include "cmake/mutants/active_mutant.hpp"\n#line 1\n'
 TEST_COMPILER = "clang++-22"  # as in ./dev, so that ccache has the tests
-# ccache and cmake/with_checksum ignore it, so other builds share their objects. They use the short form, -w, themselves.
+# ccache and cmake/with_checksum ignore it, so the objects of other builds fit. Some targets have -w in their hash.
 NO_WARNINGS = "--no-warnings"
 TABLE = "docs/design/scenario_results.md"
 SIMULATIONS = {"scenarios": "the rules in shipped scenarios", "table": f"{TABLE} alone",
@@ -130,7 +130,7 @@ def write(work, texts, chosen, previous):
 
 
 def test_folders(only):
-    """The folders whose tests all take part. Tests that start whole programs, such as real clusters, are too slow."""
+    """The folders whose tests take part. Tests that start whole programs, such as real clusters, are too slow."""
     folders = [TESTS_OF.get(part, part) for part in CHOICES if part.startswith(only) and part not in PROGRAMS]
     return tuple(f"tests/{part}/" for part in [*folders, *(SHARED_TESTS if len(folders) > 1 else [])])
 
@@ -191,8 +191,9 @@ def build(work, jobs, texts, chosen, previous, finders, only):
         unchecked = list(errors)
         output = "".join(errors.values())
         if not errors:
+            # An object from here would hide its warnings from other builds, so the cache is only read.
             process = run(["ninja", "-C", str(folder), "-j", str(jobs), "-k", "0", *targets],
-                          env={**os.environ, "CCACHE_IGNOREOPTIONS": NO_WARNINGS})
+                          env={**os.environ, "CCACHE_IGNOREOPTIONS": NO_WARNINGS, "CCACHE_READONLY": "1"})
             if process.returncode == 0:
                 return
             output = process.stdout
@@ -262,7 +263,8 @@ def test_plays(folder, only, pool):
         command, directory = test.get("command", []), properties.get("WORKING_DIRECTORY")
         names = [part.removeprefix("--gtest_filter=") for part in command if part.startswith("--gtest_filter=")]
         program = pathlib.Path(command[0]).name if names else ""
-        if program in test_programs(only) or names and f"{directory}/".startswith(built) and program not in PROGRAMS_LEFT_OUT:
+        is_built = program in test_programs(only) or f"{directory}/".startswith(built)
+        if names and is_built and program not in PROGRAMS_LEFT_OUT:
             tests_of[(command[0], directory, names[0].split(".")[0])].append(names[0])
 
     def play_of(program, directory, name):
@@ -360,7 +362,7 @@ def main():
                         help="draw no mutants in headers, which make the build several times as long")
     parser.add_argument("--only", choices=CHOICES, nargs="+", default=[*FOLDERS, "runtime/http"], metavar="FOLDER",
                         help="change only these folders, and build only their own tests; with several, the shared ones too "
-                             f"(all but {', '.join(PROGRAMS)})")
+                             f"(default: all but {', '.join(PROGRAMS)})")
     parser.add_argument("--finders", type=lambda text: text.split(","), default="tests,scenarios,swarm,services",
                         help="who tries them (%(default)s); there is also cluster")
     parser.add_argument("--jobs", type=int, default=2, help="how many processes at the same time (2)")

@@ -1,6 +1,8 @@
 """Tests of mutation.py."""
 import pathlib
+import subprocess
 import sys
+import tempfile
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "cmake" / "mutants"))
@@ -64,6 +66,17 @@ class Mutation(unittest.TestCase):
         text = function("g({{a, b}});")
         left_out = [change for change in mutation.changes_of(text) if change.rule == "statement left out"]
         self.assertEqual(mutation.apply(text, [(1, left_out[0])]), function("{ if (!TROUPE_MUTANT(1)) g({{a, b}}); }"))
+
+
+class Plays(unittest.TestCase):
+    def test_a_mutant_is_reached_in_a_child_process_that_is_killed(self):
+        source = tool.INCLUDE + "#include <csignal>\nint main() { TROUPE_MUTANT(7); std::raise(SIGKILL); }"
+        root = pathlib.Path(__file__).resolve().parents[2]
+        with tempfile.TemporaryDirectory() as folder:
+            subprocess.run(["c++", "-std=c++20", f"-I{root}", "-xc++", "-"], input=source, text=True, cwd=folder, check=True)
+            play = tool.Play("tests", "parent", ["sh", "-c", "./a.out; true"], folder)
+            self.assertTrue(play.learn(60))
+        self.assertEqual(play.reached, {7})
 
 
 class Choices(unittest.TestCase):

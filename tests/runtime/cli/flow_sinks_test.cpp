@@ -78,7 +78,8 @@ TEST(flow_table, a_group_without_classification_says_why) {
 }
 
 TEST(flow_table, a_protocol_directly_above_ip_has_its_common_name) {
-  const auto text = table_of({true, result_with(nullptr), 80, transport::raw_ip, "IP/1"});
+  const auto text =
+      table_of({.outcome = result_with(nullptr), .l4 = transport::raw_ip, .group = "IP/1"});
   EXPECT_TRUE(contains(text, "ICMP")) << text;
 }
 
