@@ -278,21 +278,21 @@ http_fields invocation::query(const name_list& except) const {
 }
 
 result<std::string> invocation::get(const std::string& path, const http_fields& parameters) const {
-  const result<std::string> bearer = token();
-  if (!bearer) return bearer.error();
+  result<std::string> bearer = token();
+  if (!bearer) return bearer;
   return http::http_get(concat({node_url(), path, query_of(parameters)}), *bearer);
 }
 
 result<std::string> invocation::post(const std::string& path, const http_fields& parameters) const {
-  const result<std::string> bearer = token();
-  if (!bearer) return bearer.error();
+  result<std::string> bearer = token();
+  if (!bearer) return bearer;
   return http::http_post(concat({node_url(), path, query_of(parameters)}), *bearer);
 }
 
 result<std::string> invocation::send(const char* method, const std::string& path,
                                      const http_fields& parameters, std::string_view body) const {
-  const result<std::string> bearer = token();
-  if (!bearer) return bearer.error();
+  result<std::string> bearer = token();
+  if (!bearer) return bearer;
   auto answer =
       http::http_send(method, concat({node_url(), path, query_of(parameters)}), *bearer, body,
                       {.timeout = std::chrono::seconds(65), .max_bytes = 513U << 20U});
