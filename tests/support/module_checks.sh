@@ -24,7 +24,7 @@ check_released() {
   python3 -B "$root/tests/released/mixed_cluster.py" --new "$root/build/release/bin" --work "$root/build/released"
 }
 
-check_calls() { # about an hour of processor time, since this build is not optimized
+check_calls() { # about half an hour of processor time, since this build is not optimized
   configure asan TROUPE_BUILD_TESTS
   build asan service_test
   TROUPE_CALLS=1000000 "$root/build/asan/bin/service_test" --gtest_filter='calls_through_coroutines.*'

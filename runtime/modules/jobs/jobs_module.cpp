@@ -103,6 +103,7 @@ class scheduling_module final : public node_module, public jobs_handle {
                                              int runner, std::shared_ptr<open_attempt> attempt) {
       workers->runners.at(static_cast<std::size_t>(runner)).send(std::move(attempt));
     };
+    // NOLINTNEXTLINE(clang-analyzer-cplusplus.NewDeleteLeaks): it loses track of a std::function
     workers_->leases.start(
         node_, services, "job-leases",
         {.period = std::chrono::milliseconds(500), .first_after = std::chrono::milliseconds(250)},

@@ -2,6 +2,7 @@
 
 #include <troupe/support/sha256.hpp>
 
+#include <algorithm>
 #include <cmath>
 #include <filesystem>
 #include <set>

@@ -205,6 +205,6 @@ std::vector<http_route> rollout_routes(rollouts_module& module) {
       {{.name = "user", .description = "The name of the token.", .required = true}},
       std::bind_front(forget, std::ref(module)), http_access::admin));
   return routes;
-}
+}  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): it loses track of a std::function
 
 }  // namespace troupe::rollouts
