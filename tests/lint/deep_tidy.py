@@ -10,7 +10,7 @@ from tidy import Tidy, line_filter
 
 PRODUCT_SOURCE = re.compile(r"(messages|actors|runtime|chaos)/.*\.cpp")
 SOURCES_PER_SAVE = 10  # A whole run takes hours, so one that is interrupted keeps its results.
-# The lint has run the others on the same files, but it renames `main`.
+# The lint has run these groups. It renames `main`, so exception-escape must run again.
 CHECKS = "-bugprone-*,-modernize-*,-performance-*,-readability-*,bugprone-exception-escape"
 DEFAULT_NODES = 225_000  # as in clang: how many states the analyzer explores in one function
 
@@ -22,7 +22,7 @@ def passes_deep_analysis(tidy: Tidy) -> bool:
     clean_files = CleanFiles(tidy.tree, tidy.flags + budget, tidy.settings() + Path(__file__).read_text(), tidy.files)
     unchecked = [file for file in clean_files.unchecked() if file in sources]
     unproven = set(unchecked)
-    print(f"lint: deep analysis, known to be clean: {len(sources) - len(unchecked)}", flush=True)
+    print(f"lint: deep analysis of {nodes} states, known to be clean: {len(sources) - len(unchecked)}", flush=True)
     with tempfile.NamedTemporaryFile("w") as only_new, ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
         print(line_filter(tidy.tree, tidy.files), file=only_new, flush=True)
         command = [f"clang-tidy-{tidy.version}", "--quiet", f"--checks={CHECKS}", f"@{only_new.name}"]
