@@ -48,7 +48,8 @@ the allowed values.
 
 The folder of `default.yaml` is the one given on the command line, otherwise `TROUPE_CONFIG_DIR`,
 otherwise the installed one beside the executable (`../share/troupe/config`), otherwise that of the
-source tree. If there is none, the built-in values are used.
+source tree. If there is none, the built-in values are used. The models of discovery are in that folder too, so a program that was
+copied alone reports "no grammar model" until it gets `--config-dir`.
 
 Durations have the unit ns, us, ms, s, m or h (`100ms`), sizes B, KiB, MiB or GiB (`64MiB`).
 
