@@ -32,7 +32,8 @@ inline constinit std::array<std::atomic<bool>, max_count> reached{};
 /// Appends the number of a mutant whose place is executed to a file. It does so at once and without
 /// the heap, because this may be a child process that is killed, or the handler of a signal.
 inline void report_reached(int number) noexcept {
-  if (reached[static_cast<std::size_t>(number)].exchange(true, std::memory_order_relaxed)) return;
+  auto& is_reported = reached[static_cast<std::size_t>(number)];
+  if (is_reported.load(std::memory_order_relaxed) || is_reported.exchange(true)) return;
   const char* path = std::getenv("TROUPE_MUTANTS_REACHED");
   const int file = path == nullptr ? -1 : ::open(path, O_WRONLY | O_APPEND | O_CLOEXEC);
   if (file < 0) return;

@@ -51,7 +51,8 @@ TESTS_OF = {"runtime/apps/discovery": "runtime/discovery", "runtime/drivers/redi
 SHARED_TESTS = ["runtime/assessment", "runtime/cli", "runtime/cluster", "runtime/tracing", "chaos"]  # of several folders
 # Conversions, and commands, which only tests with real processes run.
 LEFT_OUT = re.compile("/wire/|^(" + "|".join(PROGRAMS) + ")/cli/")
-PROGRAMS_LEFT_OUT = ("chaos_scenarios_test", "live_integration_test")  # a finder of its own, and runs in real time
+# The scenarios are tried apart from the tests, and live runs take too long.
+PROGRAMS_LEFT_OUT = ("chaos_scenarios_test", "live_integration_test")
 # The decisions of HTTP.
 FILES = [f"runtime/http/{name}" for name in (
     "access_log.hpp", "access_policy.cpp", "connection.cpp", "connection_table.cpp", "http_rules.cpp", "request_reader.cpp",
