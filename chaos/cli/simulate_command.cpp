@@ -19,7 +19,7 @@
 #include "chaos/discovery/world/discovery_core.hpp"
 #include "chaos/engine/runner/simulate.hpp"
 #include "chaos/engine/scenario/scenario_reader.hpp"
-#include "chaos/mixed/known_failures.hpp"
+#include "chaos/known_failures/known_failures.hpp"
 #include "runtime/apps/discovery/models.hpp"
 
 namespace troupe::chaos {

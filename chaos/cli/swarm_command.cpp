@@ -15,7 +15,7 @@
 #include "chaos/engine/scenario/scenario_writer.hpp"
 #include "chaos/engine/swarm/coverage.hpp"
 #include "chaos/engine/swarm/swarm.hpp"
-#include "chaos/mixed/known_failures.hpp"
+#include "chaos/known_failures/known_failures.hpp"
 #include "chaos/selftest/random_group.hpp"
 #include "chaos/selftest/random_histories.hpp"
 #include "chaos/selftest/random_service.hpp"

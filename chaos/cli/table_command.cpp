@@ -7,7 +7,7 @@
 #include "chaos/cli/commands.hpp"
 #include "chaos/engine/runner/simulate.hpp"
 #include "chaos/engine/scenario/scenario_reader.hpp"
-#include "chaos/mixed/known_failures.hpp"
+#include "chaos/known_failures/known_failures.hpp"
 
 #include <troupe/support/clean_text.hpp>
 

@@ -1,4 +1,3 @@
-troupe_actor_library(troupe_chaos_mixed SOURCES application.cpp clients.cpp known_failures.cpp workload.cpp
+troupe_actor_library(troupe_chaos_mixed SOURCES application.cpp clients.cpp workload.cpp
   LIBRARIES troupe_simulation troupe_cluster troupe_http_client troupe_pipelines troupe_protobuf troupe_rollouts
             nlohmann_json::nlohmann_json)
-troupe_embed(troupe_chaos_mixed troupe::chaos::known_failure_files ../known_failures.txt)

@@ -6,7 +6,7 @@
 #include "chaos/cli/workloads.hpp"
 #include "chaos/engine/runner/simulate.hpp"
 #include "chaos/engine/scenario/scenario_reader.hpp"
-#include "chaos/mixed/known_failures.hpp"
+#include "chaos/known_failures/known_failures.hpp"
 #include "tests/support/paths.hpp"
 #include "tests/support/sample_size.hpp"
 

@@ -1,4 +1,5 @@
-troupe_test(caller_invariants_test SOURCES caller_invariants_test.cpp caller_scenarios_test.cpp LIBRARIES troupe_chaos_mixed)
+troupe_test(caller_invariants_test SOURCES caller_invariants_test.cpp caller_scenarios_test.cpp
+  LIBRARIES troupe_chaos_mixed troupe_known_failures)
 troupe_test(protections_test SOURCES protections_test.cpp LIBRARIES troupe_simulation)
 troupe_test(remote_protections_test SOURCES remote_protections_test.cpp LIBRARIES troupe_simulation troupe_cluster)
 

@@ -4,7 +4,7 @@
 #include "chaos/engine/scenario/scenario_reader.hpp"
 #include "chaos/engine/scenario/scenario_writer.hpp"
 #include "chaos/kit/defined_workload.hpp"
-#include "chaos/mixed/known_failures.hpp"
+#include "chaos/known_failures/known_failures.hpp"
 
 namespace troupe::chaos {
 namespace {
@@ -79,6 +79,17 @@ TEST(known_failures, an_unlisted_violation_and_a_listed_case_that_passes_are_sur
   EXPECT_EQ(count("simulate a one_effect\nsimulate a goodput"), 1U);
   EXPECT_EQ(count("simulate a one_effect \"neither\""), 2U);
   EXPECT_THROW(count("simulate a"), std::invalid_argument);
+}
+
+TEST(known_failures, each_suite_gets_only_its_own_lines) {
+  const char* const text =
+      "matrix keyed noisy\nprograms cycle progress \"is pending\" await outbox";
+  EXPECT_TRUE(read_known_failures(text).empty());
+  const known_failure_list programs = read_known_failures(text, "programs");
+  ASSERT_EQ(programs.size(), 1U);
+  EXPECT_TRUE(programs[0].matches({"progress", "a call is pending"}));
+  EXPECT_EQ(join(programs[0].faults, " "), "await outbox");
+  EXPECT_THROW(std::ignore = read_known_failures("matrx keyed noisy"), std::invalid_argument);
 }
 
 TEST(known_failures, a_random_scenario_has_one_only_if_its_fault_has_fired) {

@@ -8,7 +8,8 @@
 
 namespace troupe::chaos {
 
-/// A line `simulate ...` of chaos/known_failures.txt, which describes its format.
+/// A line of chaos/known_failures.txt, which describes its format. The fields are the words after the first, in their
+/// order, and are named after those of `simulate`.
 struct known_failure {
   std::string scenario_name;
   std::string invariant;
@@ -22,10 +23,11 @@ struct known_failure {
 
 using known_failure_list = std::vector<known_failure>;
 
-/// Throws std::invalid_argument with the number of a wrong line.
-[[nodiscard]] known_failure_list read_known_failures(std::string_view text);
+/// Returns the lines whose first word is `suite`. Throws std::invalid_argument with the number of any wrong line.
+[[nodiscard]] known_failure_list read_known_failures(std::string_view text,
+                                                     std::string_view suite = "simulate");
 /// Those of the file, which is compiled in.
-[[nodiscard]] const known_failure_list& known_failures();
+[[nodiscard]] known_failure_list known_failures(std::string_view suite = "simulate");
 /// The invariants that this shipped scenario is known to violate.
 [[nodiscard]] std::set<std::string> known_failures_of(const std::string& scenario_name);
 

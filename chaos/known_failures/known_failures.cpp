@@ -1,5 +1,8 @@
-#include "chaos/mixed/known_failures.hpp"
+#include "chaos/known_failures/known_failures.hpp"
 
+#include <troupe/support/text.hpp>
+
+#include <array>
 #include <iomanip>
 #include <sstream>
 
@@ -8,6 +11,8 @@ namespace troupe::chaos {
 std::map<std::string_view, std::string_view> known_failure_files();  // see troupe_embed
 
 namespace {
+
+constexpr std::array<std::string_view, 4> suites{"simulate", "check", "matrix", "programs"};
 
 bool remove_matches(const known_failure& failure, run_report& report) {
   const auto removed = std::erase_if(report.violations, [&](const violation& found) {
@@ -21,30 +26,29 @@ bool remove_matches(const known_failure& failure, run_report& report) {
 
 }  // namespace
 
-known_failure_list read_known_failures(std::string_view text) {
+known_failure_list read_known_failures(std::string_view text, std::string_view suite) {
   known_failure_list known;
   std::istringstream lines{std::string(text)};
   std::size_t number = 1;
   for (std::string line; std::getline(lines, line); ++number) {
     std::istringstream words(line.substr(0, line.find('#')));
-    std::string command;
-    if (!(words >> command) || command == "check") continue;
-    known_failure& failure = known.emplace_back();
+    std::string first_word;
+    if (!(words >> first_word)) continue;
+    known_failure failure;
     words >> failure.scenario_name >> failure.invariant >> std::quoted(failure.text);
     for (std::string name; words >> name;) failure.faults.push_back(name);
-    if (command != "simulate" || failure.invariant.empty()) {
+    if (std::ranges::count(suites, first_word) == 0 || failure.invariant.empty()) {
       throw std::invalid_argument(
-          concat({"known_failures.txt:", std::to_string(number),
-                  ": expected `simulate SCENARIO INVARIANT [\"TEXT\" [FAULT...]]`"}));
+          concat({"known_failures.txt:", std::to_string(number), ": expected `", join(suites, "|"),
+                  " NAME RULE [\"TEXT\" [WORD...]]`"}));
     }
+    if (first_word == suite) known.push_back(std::move(failure));
   }
   return known;
 }
 
-const known_failure_list& known_failures() {
-  static const known_failure_list known =
-      read_known_failures(known_failure_files().at("known_failures.txt"));
-  return known;
+known_failure_list known_failures(std::string_view suite) {
+  return read_known_failures(known_failure_files().at("known_failures.txt"), suite);
 }
 
 std::set<std::string> known_failures_of(const std::string& scenario_name) {
