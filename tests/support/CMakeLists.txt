@@ -8,3 +8,7 @@ troupe_library(troupe_test_packets SOURCES packet_builder.cpp LIBRARIES troupe_m
 troupe_executable(free_port_holder SOURCES free_port_holder.cpp)
 add_test(NAME support.free_port COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/free_port_test.py $<TARGET_FILE:free_port_holder>)
 set_tests_properties(support.free_port PROPERTIES LABELS integration TIMEOUT 120)
+
+troupe_executable(skipping_tests SOURCES skipping_tests.cpp LIBRARIES GTest::gtest_main)
+add_test(NAME support.skips COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/skips_test.py)
+set_tests_properties(support.skips PROPERTIES LABELS integration TIMEOUT 120 ENVIRONMENT SKIPPING_TESTS=$<TARGET_FILE:skipping_tests>)

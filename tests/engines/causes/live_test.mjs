@@ -8,7 +8,7 @@ import { setTimeout } from 'node:timers/promises';
 import { eventually, run, source, startMember, startProcess, temporaryFolder } from '../../integration/operations/running_node.mjs';
 
 const shop = process.env.TROUPE_SHOP;
-const play = (name, body) => test(name, { skip: !name.match(process.env.RUNS ?? '') }, body);
+const play = (name, body) => test(name, { skip: !name.match(process.env.RUNS ?? '') && 'RUNS does not name it' }, body);
 
 /** It does not wait for one response before the next request. */
 async function load(send) {

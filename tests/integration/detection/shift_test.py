@@ -75,6 +75,7 @@ def incidents(path, address=str, seconds=0):
 def main():
     paths = sorted(Path(sys.argv[1]).glob("*.gz"))[::1 if "TROUPE_ALL_RECORDINGS" in os.environ else 5]
     if not paths:
+        print(f"skipped: {sys.argv[1]} has no recordings")
         sys.exit(77)
     with tempfile.NamedTemporaryFile() as copy:
         for path in paths:

@@ -110,7 +110,7 @@ test('detect explains the vote, the boosted trees and the forest, and changes no
 
 const executablePath = process.env.PATH.split(':').map(folder => path.join(folder, 'chromium')).find(fs.existsSync);
 
-test('the page colours the bytes, and explains an incident', { skip: !executablePath }, async context => {
+test('the page colours the bytes, and explains an incident', { skip: !executablePath && 'there is no chromium in PATH' }, async context => {
   const { default: { chromium } } = await importPackage('playwright-core');
   const node = await startNode(context);
   const browser = await chromium.launch({ executablePath, args: ['--no-proxy-server', '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1'] });

@@ -24,7 +24,7 @@ async function assertReadable(page, picture) {
   assert.deepEqual(violations.map(({ id, nodes }) => `${id}: ${nodes[0].html}`), []);
 }
 
-test('a keyboard judges the queue, which leads to a silence and to insights', { skip: !executablePath }, async context => {
+test('a keyboard judges the queue, which leads to a silence and to insights', { skip: !executablePath && 'there is no chromium in PATH' }, async context => {
   const node = await startNode(context);
   const browser = await chromium.launch({ executablePath, args: ['--no-proxy-server', '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1'] });
   context.after(() => browser.close());

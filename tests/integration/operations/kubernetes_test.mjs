@@ -31,7 +31,7 @@ test('the environment production guards served models', () => {
 
 const hasIpv6 = Object.values(os.networkInterfaces()).flat().some(each => each.address === '::1');
 
-test('a node starts with the arguments, the environment and the configuration of the pod, and answers its probes', { skip: !hasIpv6 }, async context => {
+test('a node starts with the arguments, the environment and the configuration of the pod, and answers its probes', { skip: !hasIpv6 && 'loopback has no IPv6' }, async context => {
   assert.doesNotMatch(text, /podIP|0\.0\.0\.0/, 'the address of a pod may be one of IPv6');
   const folder = temporaryFolder();
   const reserved = net.createServer().listen(0, '::1');

@@ -73,6 +73,7 @@ def main():
     parser.add_argument('--count', type=int, default=24)
     arguments = parser.parse_args()
     if not DATA.is_dir():
+        print(f'skipped: {DATA} is not here')
         return 77
     return 0 if all([checks[part](arguments) for part in arguments.parts]) else 1
 

@@ -391,4 +391,4 @@ class OnPostgresql(OnEitherEngine, UndeclaredTablesOfOtherRoles, unittest.TestCa
 
 
 if __name__ == '__main__':
-    unittest.main()
+    unittest.main(verbosity=2)

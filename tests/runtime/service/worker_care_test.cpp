@@ -40,7 +40,9 @@ TEST(an_isolated_worker, outlives_sigterm_but_its_fork_does_not) {
                                                           {.isolation = {.spares = 0}});
   const result<std::string> signal = shop.call("sigterm", long_time);
   ASSERT_TRUE(signal) << signal.error().text;
-#ifndef __SANITIZE_THREAD__  // It runs no signal handler in the fork of a process with threads.
+#ifdef __SANITIZE_THREAD__
+  GTEST_SKIP() << "ThreadSanitizer runs no signal handler in the fork";
+#else
   EXPECT_EQ(*signal, std::to_string(SIGTERM));
 #endif
 }

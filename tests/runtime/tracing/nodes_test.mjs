@@ -168,7 +168,7 @@ test('three nodes', async context => {
   });
 
   const executablePath = process.env.PATH.split(':').map(folder => path.join(folder, 'chromium')).find(fs.existsSync);
-  await context.test('the page shows the cause, the map and a waterfall', { skip: !executablePath }, async inner => {
+  await context.test('the page shows the cause, the map and a waterfall', { skip: !executablePath && 'there is no chromium in PATH' }, async inner => {
     const browser = await load('playwright-core').chromium.launch(
       { executablePath, args: ['--no-proxy-server', '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1'] });
     inner.after(() => browser.close());
