@@ -1,6 +1,7 @@
 #pragma once
 
 #include <troupe/ids.hpp>
+#include <troupe/support/bindings.hpp>
 
 #include <cstddef>
 #include <cstdint>
@@ -58,18 +59,8 @@ struct call_attributes {
   // The reader of a streamed response. `call_streamed` of <troupe/stream.hpp> sets it. It does not pass on.
   std::shared_ptr<detail::chunk_sink> stream = {};
 
-  /// A structured binding names the first seven members.
-  template <std::size_t Index, class Attributes>
-  requires std::is_same_v<std::remove_cvref_t<Attributes>, call_attributes>
-  friend auto&& get(Attributes&& attributes) noexcept {
-    if constexpr (Index == 0) return std::forward<Attributes>(attributes).caller;
-    if constexpr (Index == 1) return std::forward<Attributes>(attributes).routing_key;
-    if constexpr (Index == 2) return std::forward<Attributes>(attributes).priority;
-    if constexpr (Index == 3) return std::forward<Attributes>(attributes).cancel;
-    if constexpr (Index == 4) return std::forward<Attributes>(attributes).version;
-    if constexpr (Index == 5) return std::forward<Attributes>(attributes).receipt;
-    if constexpr (Index == 6) return std::forward<Attributes>(attributes).trace_state;
-  }
+  TROUPE_BINDS(call_attributes, caller, routing_key, priority, cancel, version, receipt,
+               trace_state)
 
   friend bool operator==(const call_attributes&, const call_attributes&) = default;
 };
@@ -151,9 +142,3 @@ struct linked_attributes : call_attributes {
 
 }  // namespace detail
 }  // namespace troupe
-
-template <>
-struct std::tuple_size<troupe::call_attributes> : std::integral_constant<std::size_t, 7> {};
-template <std::size_t Index>
-struct std::tuple_element<Index, troupe::call_attributes>
-    : std::remove_reference<decltype(get<Index>(std::declval<troupe::call_attributes&>()))> {};

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <troupe/ids.hpp>
+#include <troupe/support/bindings.hpp>
 
 namespace troupe {
 
@@ -60,14 +61,7 @@ struct error {
   bool may_have_run = true;
 
   [[nodiscard]] explicit operator bool() const noexcept { return code != errc::none; }
-  /// For `auto [code, text, retry_after] = problem;`.
-  template <std::size_t Index, class Error>
-  requires std::is_same_v<std::remove_cvref_t<Error>, error>
-  friend auto&& get(Error&& problem) noexcept {
-    if constexpr (Index == 0) return std::forward<Error>(problem).code;
-    if constexpr (Index == 1) return std::forward<Error>(problem).text;
-    if constexpr (Index == 2) return std::forward<Error>(problem).retry_after;
-  }
+  TROUPE_BINDS(error, code, text, retry_after)
 
   /// Ignores `may_have_run`.
   friend bool operator==(const error& a, const error& b) noexcept {
@@ -85,9 +79,3 @@ namespace detail {
 }  // namespace detail
 
 }  // namespace troupe
-
-template <>
-struct std::tuple_size<troupe::error> : std::integral_constant<std::size_t, 3> {};
-template <std::size_t Index>
-struct std::tuple_element<Index, troupe::error>
-    : std::tuple_element<Index, std::tuple<troupe::errc, std::string, troupe::duration>> {};
