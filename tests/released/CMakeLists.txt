@@ -5,10 +5,11 @@ if(NOT TROUPE_SANITIZE)
   add_test(NAME released.sources COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/released_test.py Sources)
   add_test(NAME released.state COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/state_test.py)
   add_test(NAME released.state_0_4 COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/state_0_4_test.py)
+  add_test(NAME released.headers COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/headers_test.py)
   set(tests ${PROJECT_SOURCE_DIR}/tests)
   set(environment TROUPE_BINARY_DIR=${PROJECT_BINARY_DIR} CXX=${CMAKE_CXX_COMPILER}
     PYTHONPATH=${tests}/packaging:${tests}/runtime/kafka:${tests}/support)
-  set_tests_properties(released.files released.sources released.state released.state_0_4
+  set_tests_properties(released.files released.sources released.state released.state_0_4 released.headers
     PROPERTIES LABELS integration TIMEOUT 900 ENVIRONMENT "${environment}")
   set_tests_properties(released.sources PROPERTIES FIXTURES_REQUIRED installed_copy)
 endif()

@@ -7,10 +7,10 @@ import tempfile
 import time
 from pathlib import Path
 
-from programs import ROOT, Node, Programs, run, wait_for
+from programs import RELEASES, ROOT, Node, Programs, run, wait_for
 from servers import webhook
 
-LAST_RELEASE = "00a7140"
+LAST_RELEASE = RELEASES[0][1]
 CAPTURES = sorted((ROOT / "tests/captures").glob("*.pcap"))
 
 

@@ -10,6 +10,8 @@ from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
+# The version and the commit of each release, the last one first.
+RELEASES = re.findall(r"^## ([\d.]+) - .*\n\nCommit (\w+)", (ROOT / "CHANGELOG.md").read_text("utf-8"), re.MULTILINE)
 MAX_SECONDS = 600  # It only keeps a test from hanging.
 
 

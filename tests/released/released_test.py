@@ -6,6 +6,7 @@ import lzma
 import re
 import socket
 import subprocess
+import sys
 import tempfile
 import unittest
 from pathlib import Path
@@ -16,6 +17,7 @@ from servers import postgresql, redis
 from user_builds import BUILD, PREFIX, build
 
 FIRST, SECOND, THIRD, FOURTH = HERE / "a11a076", HERE / "6f3ceb9", HERE / "8acc372", HERE / "00a7140"
+FIFTH = HERE / "5714fd0"
 EXAMPLES = ROOT / "docs/examples"
 CAPTURES = ROOT / "tests/captures"
 
@@ -68,12 +70,17 @@ class Files(InFolder):
     def test_the_files_and_names_of_0_4_pass_its_own_check(self):
         self.check(FOURTH)
 
-    def test_each_log_event_of_0_4_is_still_named_in_the_sources(self):
+    @unittest.skipUnless(sys.version_info[:2] == (3, 11), "the deployed version of 0.5 has recorded Python 3.11")
+    def test_the_files_and_names_of_0_5_pass_its_own_check(self):
+        self.check(FIFTH)
+
+    def test_each_log_event_of_0_4_and_0_5_is_still_named_in_the_sources(self):
         """No run can cause all events, so this only notices one that was renamed or removed."""
         sources = (file for folder in ("messages", "actors", "runtime") for file in (ROOT / folder).rglob("*")
                    if file.suffix in (".cpp", ".hpp", ".py"))
         names = {name for file in sources for name in re.findall(r'"(\w+)"', file.read_text("utf-8"))}
-        self.assertEqual(set((FOURTH / "state/log_events.txt").read_text().split()) - names, set())
+        for release in FOURTH, FIFTH:
+            self.assertEqual(set((release / "state/log_events.txt").read_text().split()) - names, set())
 
     def test_each_element_and_each_checksum_has_the_identity_that_0_2_gave_it(self):
         stored = self.copy(SECOND / "all_elements.json.xz")
@@ -209,8 +216,14 @@ class Sources(InFolder):
         built.options["env"]["CHECK_PORT"] = "0"
         self.assertIn("done", built.run("tour", FOURTH / "trees.txt").stdout)
 
-    def test_the_files_that_0_4_has_added_are_still_installed(self):
-        files = (FOURTH / "programs/installed.txt").read_text().split()
+    def test_the_program_of_0_5_goes_on_with_all_that_waits_in_its_store(self):
+        built = self.build(FIFTH / "programs", "ledger")
+        built.options["env"]["CHECK_PORT"] = str(free_port())
+        driven = run(sys.executable, FIFTH / "programs/drive.py", built.binaries / "ledger", **built.options)
+        self.assertIn("ok     routes and metrics", driven.stdout)
+
+    def test_the_files_that_0_4_and_0_5_have_added_are_still_installed(self):
+        files = [file for release in (FOURTH, FIFTH) for file in (release / "programs/installed.txt").read_text().split()]
         self.assertEqual([file for file in files if not (PREFIX / file).exists()], [])
 
     def call_cluster(self, built):
@@ -249,4 +262,4 @@ class Sources(InFolder):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -119,4 +119,4 @@ class Kafka(state_test.Kafka):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

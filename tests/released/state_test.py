@@ -184,4 +184,4 @@ class Kafka(WithState):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

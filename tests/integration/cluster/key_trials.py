@@ -116,7 +116,7 @@ def build_old_node(release, program):
     release = release or build_release(LAST_RELEASE, ROOT / "build/released").parents[2]
     run(os.environ.get("CXX", "g++"), "-std=c++20", "-DTROUPE_LAST_RELEASE", "-DSPDLOG_FMT_EXTERNAL",
         f"-I{release}/include", f"-I{release}/runtime/include", f"-I{ROOT}",
-        f"-I{ROOT}/runtime/include",  # The release lacks linearizability.hpp, of which its node calls nothing.
+        f"-I{ROOT}/runtime/include",  # Release 0.4.0 lacks linearizability.hpp, of which its node calls nothing.
         pathlib.Path(__file__).with_name("key_node.cpp"), "-o", program, "-Wl,--start-group",
         *release.rglob("libtroupe_*.a"), "-Wl,--end-group", *(f"-l{name}" for name in LIBRARIES.split()))
     return program
