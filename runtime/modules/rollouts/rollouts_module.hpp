@@ -66,6 +66,8 @@ class rollouts_module final : public node_module,
       const std::string& service, const std::string& version) const override;
   void describe_version(const std::string& service, const std::string& version,
                         const file_sets::version_contents& contents) override;
+  void watch_first_version(const std::string& service,
+                           const std::function<std::string()>& warning) override;
   [[nodiscard]] error defer_first_version(const service_definition& first,
                                           const std::function<void()>& add_sources) override;
   void replace_first_version(const service_definition& workers) override;

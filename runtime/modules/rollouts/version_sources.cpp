@@ -124,6 +124,11 @@ void rollouts_module::describe_version(const std::string& service, const std::st
                        [&](versioned_service& target) { target.describe(version, contents); });
 }
 
+void rollouts_module::watch_first_version(const std::string& service,
+                                          const std::function<std::string()>& warning) {
+  versions_->if_in_use(service, [&](versioned_service& target) { target.watch_first(warning); });
+}
+
 version_source_handle::role_map rollouts_module::roles() const {
   role_map out;
   for (const auto& [name, service] : versions_->view().services) {

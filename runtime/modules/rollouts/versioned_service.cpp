@@ -354,6 +354,10 @@ service_report versioned_service::report() const {
       out.versions[version].contents["warning"] =
           "its namesake in rollouts.code_folders is ignored";
   }
+  if (const std::string warning = first_warning_(); !warning.empty()) {
+    std::string& shown = out.versions[first_].contents["warning"];
+    shown = concat({shown, shown.empty() ? "" : "; ", warning});
+  }
   router_->split().visit_figures([&](const std::string& version, const version_figures& figures) {
     const auto found = out.versions.find(version);
     if (found == out.versions.end()) return;

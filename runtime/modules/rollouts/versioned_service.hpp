@@ -2,6 +2,7 @@
 
 #include <troupe/log.hpp>
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -76,6 +77,7 @@ class versioned_service {
   void describe(const std::string& version, const std::map<std::string, std::string>& contents) {
     if (versions_.contains(version)) versions_.at(version).contents = contents;
   }
+  void watch_first(const std::function<std::string()>& warning) { first_warning_ = warning; }
   void defer_first(service_definition definition);
   void note_sources_added() { deferred_->has_sources = true; }
   [[nodiscard]] error check_any_serves() const;
@@ -145,6 +147,7 @@ class versioned_service {
 
   dependencies deps_;
   std::string first_;
+  std::function<std::string()> first_warning_ = [] { return std::string(); };
   std::optional<deferred_first> deferred_;
   std::shared_ptr<split_router> router_;
   std::map<std::string, entry> versions_;

@@ -42,6 +42,11 @@ std::filesystem::path store_file_of(const module_context& node) {
   return node.find<durable_store>().settings().file;
 }
 
+// Versions from folders inherit the first data, and are often made by changing it in place.
+bool keeps_first_data(const module_context& node) {
+  return !node.settings<rollout_settings>().code_folders.empty();
+}
+
 }  // namespace
 
 service_definition define_stand_ins(const declaration& declared, const char* reason,
@@ -69,7 +74,7 @@ python_versions::python_versions(const module_context& node, declaration declare
       rollouts_(node.find<file_sets::served_versions>()),
       package_(std::make_shared<const python_package>(store_file_of(node).parent_path())),
       first_code_(code_of_first(declared_, *package_)),
-      first_data_(data_of_first(declared_, *package_)) {
+      first_data_(data_of_first(declared_, *package_, keeps_first_data(node))) {
   const std::string& first = first_code_.origin;
   loaded_.update(
       [&](auto& by_version) { by_version[first] = origins::of(first_code_, first_data_); });
@@ -88,6 +93,19 @@ void python_versions::describe_first() const {
     }
   }
   describe(first_code_.origin, contents, clean_text(warning));
+  watch_first_data(first_data_);
+}
+
+void python_versions::watch_first_data(const data_part& data) const {
+  if (!data.loaded) return;
+  watched_data_.set(data.loaded);
+  rollouts_.watch_first_version(declared_.model.name,
+                                [loaded = data.loaded] { return loaded->warning(); });
+}
+
+std::string python_versions::data_disagreement() const {
+  const std::shared_ptr<const loaded_data> loaded = *watched_data_.get();
+  return loaded ? loaded->disagreement() : "";
 }
 
 bool python_versions::is_first_active() const {
@@ -124,11 +142,12 @@ void python_versions::describe(const std::string& version, file_sets::version_co
 
 code_part python_versions::reload_first(const std::string& version) const {
   code_part code = code_of_first(declared_, *package_);
-  const data_part data = data_of_first(declared_, *package_);
+  const data_part data = data_of_first(declared_, *package_, keeps_first_data(node_));
   service_definition workers = define(code, data);
   workers.options.version = version;
   rollouts_.replace_first_version(workers);
   rollouts_.describe_version(declared_.model.name, code.origin, contents_of(code, data));
+  watch_first_data(data);
   return code;
 }
 

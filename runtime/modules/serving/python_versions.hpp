@@ -25,6 +25,9 @@ class python_versions {
   /// Returns `bad_input` if a version that is in use has inherited from this one.
   [[nodiscard]] error check_removal(const std::string& version) const;
 
+  /// Empty unless workers have loaded different states of the user's `model`.
+  [[nodiscard]] std::string data_disagreement() const;
+
   [[nodiscard]] const code_part& first_code() const noexcept { return first_code_; }
   /// Reads the files of the first version anew, and gives its calls to workers with the name `version`.
   [[nodiscard]] code_part reload_first(const std::string& version) const;
@@ -65,6 +68,7 @@ class python_versions {
   void warn_of_older_parts(composition& parts) const;
   [[nodiscard]] bool is_first_active() const;
   [[nodiscard]] std::string first_id_setting() const;
+  void watch_first_data(const data_part& data) const;
   void record_first_id(composition& successor) const;
   void describe(const std::string& version, file_sets::version_contents contents,
                 const std::string& warning) const;
@@ -79,6 +83,7 @@ class python_versions {
   const code_part first_code_;
   const data_part first_data_;
   published<std::map<std::string, origins>> loaded_;
+  mutable published<std::shared_ptr<const loaded_data>> watched_data_;  // A reload replaces it.
 };
 
 /// Workers in the node that reject each call. The definition keeps `files` alive.

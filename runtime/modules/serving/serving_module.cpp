@@ -59,6 +59,16 @@ class model_server final : public node_module, public serving_handle {
     }
   }
 
+  [[nodiscard]] std::vector<component_health> health_report() const override {
+    std::vector<component_health> report;
+    for (const auto& [name, workers] : workers_) {
+      if (workers->python() == nullptr) continue;
+      if (const std::string reason = workers->python()->data_disagreement(); !reason.empty())
+        report.push_back({concat({"services/", name, "/data"}), health::degraded, reason});
+    }
+    return report;
+  }
+
   [[nodiscard]] const std::vector<served_model>& models() const override { return models_; }
 
   [[nodiscard]] const served_model* find(std::string_view name) const override {

@@ -125,21 +125,23 @@ error check_file_is_data(const fs::path& folder, const fs::path& name, std::size
   return problem;
 }
 
-void keep_copy_of(data_part& data, const python_package& package) {
+void list_first_data(data_part& data, const python_package& package, bool keeps_copy) {
   const bool is_folder = fs::is_directory(data.path);
   const fs::path name = namesake_of(fs::path(data.path).lexically_normal());
   data.root = is_folder ? fs::path(data.path) : fs::path(data.path).parent_path();
-  const file_paths files =
+  file_paths files =
       is_folder ? file_sets::find_files(data.root, {file_sets::is_tooling, follow_any_link})
                 : file_paths{{name, data.path}};
   const std::uint64_t bytes = file_sets::total_bytes_of(files);
   if (bytes > file_sets::max_copied_bytes) throw std::runtime_error("it has more than 256 MiB");
-  data.scratch = std::make_shared<const private_folder>(package.state_folder(), bytes);
-  const fs::path copy = data.scratch->path() / "data" / name;
-  data.listing =
-      file_listing::of(file_sets::copy_files(files, is_folder ? copy : copy.parent_path()));
+  if (keeps_copy) {
+    data.scratch = std::make_shared<const private_folder>(package.state_folder(), bytes);
+    const fs::path copy = data.scratch->path() / "data" / name;
+    files = file_sets::copy_files(files, is_folder ? copy : copy.parent_path());
+    data.copy = copy;
+  }
+  data.listing = file_listing::of(files);
   data.checks = checks_for(data);
-  data.copy = copy;
 }
 
 }  // namespace
@@ -182,18 +184,21 @@ code_part code_of_first(const declaration& declared, const python_package& packa
   return code;
 }
 
-data_part data_of_first(const declaration& declared, const python_package& package) {
+data_part data_of_first(const declaration& declared, const python_package& package,
+                        bool keeps_copy) {
   data_part data{{declared.first_version(), declared.data}};
   if (data.path.empty()) return data;
   require_file(data.path);
   try {
-    data_part kept = data;
-    keep_copy_of(kept, package);
-    return kept;
+    data_part listed = data;
+    list_first_data(listed, package, keeps_copy);
+    data = std::move(listed);
   } catch (const std::exception& failure) {
     data.problem = failure.what();
-    return data;
   }
+  data.loaded = std::make_shared<const loaded_data>(data.path, !data.listing.files.empty(),
+                                                    package.state_folder());
+  return data;
 }
 
 code_part code_in_folder(const declaration& declared, const python_package& package,
@@ -299,6 +304,7 @@ process_command command_for(const declaration& declared, const python_package& p
                             {"code", nlohmann::json::parse(code.checks)},
                             {"data", nlohmann::json::parse(data.checks)},
                             {"data_copy", data.copy},
+                            {"data_locks", data.loaded ? data.loaded->file().string() : ""},
                             {"environment", code.python.installed},
                             {"requires_environment", code.has_own_python}};
   file_sets::write_file(pins_file,

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/modules/serving/declaration.hpp"
+#include "runtime/modules/serving/loaded_data.hpp"
 #include "runtime/modules/serving/python_package.hpp"
 #include "runtime/shared/file_sets/served_versions.hpp"
 
@@ -36,8 +37,9 @@ struct code_part : version_part {
 };
 
 struct data_part : version_part {
-  std::string copy = {};     // for workers that find `path` changed
-  std::string problem = {};  // why nothing keeps it from changing
+  std::string copy = {};                           // for workers that find `path` changed
+  std::string problem = {};                        // why it has no listing
+  std::shared_ptr<const loaded_data> loaded = {};  // only for the user's own `model`
 };
 
 void require_file(const std::string& path);
@@ -47,7 +49,8 @@ void require_file(const std::string& path);
 /// The modules and packages beside the code of the first version, or only its file if they are too many.
 [[nodiscard]] file_sets::file_paths sources_of(const declaration& declared);
 [[nodiscard]] code_part code_of_first(const declaration& declared, const python_package& package);
-[[nodiscard]] data_part data_of_first(const declaration& declared, const python_package& package);
+[[nodiscard]] data_part data_of_first(const declaration& declared, const python_package& package,
+                                      bool keeps_copy);
 
 [[nodiscard]] code_part code_in_folder(const declaration& declared, const python_package& package,
                                        const std::string& version,

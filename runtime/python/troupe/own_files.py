@@ -6,7 +6,7 @@ import functools
 import io
 import os
 import sys
-from typing import Any, Sequence
+from typing import Any, Callable, Sequence
 
 
 def lies_in(path: str, folder: str) -> bool:
@@ -23,6 +23,7 @@ class OwnFiles:
 
     def __init__(self, places: Sequence[Sequence[str]]) -> None:
         self.written_modules: set[str] = set()
+        self.on_write: Callable[[str, bool], None] = lambda path, is_certain: None  # A database may be only read.
         self._places = [(os.path.normpath(place), os.path.normpath(own)) for place, own in places]
         # On the disk, since all workers must read what one has written, also after a restart.
         self._marks = os.path.abspath(".troupe-written")
@@ -34,6 +35,8 @@ class OwnFiles:
                 self._note_write(arguments[0], keeps_content=not arguments[2] & (os.O_TRUNC | os.O_EXCL))
             elif event == "os.rename":
                 self._note_write(arguments[1], keeps_content=False)
+            elif event == "sqlite3.connect":
+                self._note_database(arguments[0])
 
         sys.addaudithook(audit)
         if self._places:
@@ -57,10 +60,16 @@ class OwnFiles:
             file = self.find(os.path.abspath(os.fsdecode(file))) or file
         return self._usual_open(file, mode, *arguments, **keywords)
 
+    def _note_database(self, file: Any) -> None:
+        path, _, query = os.fsdecode(file).removeprefix("file:").partition("?")
+        if "mode=ro" not in query:
+            self.on_write(os.path.abspath(path), False)
+
     def _note_write(self, file: Any, keeps_content: bool) -> None:
         if not isinstance(file, (str, bytes, os.PathLike)):
             return
         path = os.path.abspath(os.fsdecode(file))
+        self.on_write(path, True)
         if path.endswith(".py"):
             self.written_modules.add(path)
         if "__pycache__" not in path and any(lies_in(path, own) for _, own in self._places):

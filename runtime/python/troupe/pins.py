@@ -1,7 +1,8 @@
 """Gives all workers of a version the same code, data and packages, whenever they start.
 
 The node describes the version in a file of JSON. Modules keep their `__file__`, but their text comes from the node's
-copy. The first worker that imports a module which the node has not copied adds it for all others.
+copy. The first worker that imports a module which the node has not copied adds it for all others. The user's own
+`model` may change; first_data.py has its rules.
 """
 from __future__ import annotations
 
@@ -15,6 +16,7 @@ import os
 import sys
 from typing import Any, Sequence
 
+from .first_data import FirstData
 from .own_files import OwnFiles, lies_in, log_once
 
 _METADATA = (".dist-info", ".egg-info")
@@ -165,6 +167,16 @@ def _link_neighbours(path: str, copy: str) -> None:
             os.symlink(os.path.join(folder, name), os.path.join(os.path.dirname(copy), name))
 
 
+def _path_of_first_data(path: str, version: dict[str, Any], files: OwnFiles) -> str:
+    data = FirstData(path, version["data_copy"], version["data_locks"])
+    if version["data_copy"]:
+        files.on_write = data.note_write
+    chosen = data.choose_path(list(version["data"]), has_changed=bool(_first_changed(version["data"])))
+    if chosen != path:
+        _link_neighbours(path, chosen)
+    return chosen
+
+
 def pin(file: str, arguments: Sequence[str]) -> list[str]:
     """Returns the arguments for the worker, whose last may be `model`. Ends the process if it could not be this version."""
     version = json.loads(_read(file))
@@ -174,8 +186,8 @@ def pin(file: str, arguments: Sequence[str]) -> list[str]:
         if version["requires_environment"]:
             sys.exit(reason)
         print(reason, file=sys.stderr)
-    copy = version["data_copy"]
-    changed = _first_changed(version["code"] if copy else {**version["code"], **version["data"]})
+    has_first_data = bool(version["data_locks"])
+    changed = _first_changed(version["code"] if has_first_data else {**version["code"], **version["data"]})
     if changed:
         sys.exit(f"{changed} has changed or is gone; restore it, or roll out another version")
     files = OwnFiles(version["places"])
@@ -183,9 +195,6 @@ def pin(file: str, arguments: Sequence[str]) -> list[str]:
     if version["is_sealed"]:
         _prefer_own_modules(version["root"], files)
     _pin_sources(version, files)
-    if copy and _first_changed(version["data"]):
-        path = arguments[-1].partition("=")[2]
-        print(f"{path} has changed, so workers read a copy of the old data until the node restarts", file=sys.stderr)
-        _link_neighbours(path, copy)
-        return [*arguments[:-1], f"model={copy}"]
+    if has_first_data:
+        return [*arguments[:-1], "model=" + _path_of_first_data(arguments[-1].partition("=")[2], version, files)]
     return list(arguments)

@@ -38,6 +38,9 @@ class served_versions : public interface {
                                                             const std::string& version) const = 0;
   virtual void describe_version(const std::string& service, const std::string& version,
                                 const version_contents& contents) = 0;
+  /// Each status calls `warning`, and shows its text unless that is empty. It must not block or throw.
+  virtual void watch_first_version(const std::string& service,
+                                   const std::function<std::string()>& warning) = 0;
 
   /// For a service that was added with stand-ins. `first` takes their place, and runs only while a plan or a
   /// failure needs it. `add_sources` loads the active version. Returns why no version serves.

@@ -1,15 +1,18 @@
 """What a version of a served model consists of, and how it is made. TROUPE names the program."""
+import contextlib
 import json
 import os
 import pathlib
 import pickle
 import shutil
 import signal
+import sqlite3
 import subprocess
 import sys
 import tempfile
 import time
 import unittest
+import urllib.error
 import urllib.request
 import venv
 
@@ -25,6 +28,17 @@ class Model:
     def __call__(self, request):
         return eval(request) if request else f"NAME {self.data}"
 """
+INDEX = """
+import os, sqlite3
+
+class Model:
+    def __init__(self, model):
+        self.index = sqlite3.connect(model, isolation_level=None)
+
+    def __call__(self, request):
+        return eval(request) if request else self.index.execute("INSERT INTO entries VALUES (1)").lastrowid
+"""
+WITH_VERSIONS = "--versions", "code"
 
 
 class Versions(unittest.TestCase):
@@ -49,11 +63,11 @@ class Versions(unittest.TestCase):
             self.node.communicate(timeout=60)
             self.assertEqual(self.node.returncode, 0)
 
-    def serve(self, *arguments, code="model.py", data="weights"):
+    def serve(self, *arguments, code="model.py", data="weights", versions=WITH_VERSIONS):
         self.stop()
         self.write({"loads": "", "log": ""})
         self.node = subprocess.Popen(
-            [os.environ["TROUPE"], "serve", f"{code}:Model", "--model", data, "--versions", "code", "--port", "0",
+            [os.environ["TROUPE"], "serve", f"{code}:Model", "--model", data, *versions, "--port", "0",
              "--python", sys.executable, "--deadline", "1m", "--set", "log.file=log", "--set", "store.timeout=30s",
              "--name", "model", *arguments], stdout=subprocess.PIPE, **self.context)
         self.url = self.node.stdout.readline().split()[-1]
@@ -85,8 +99,8 @@ class Versions(unittest.TestCase):
             self.assertLess(time.monotonic(), end, (self.home / "log").read_text())
             time.sleep(0.05)
 
-    def kill_worker(self):
-        pid = self.call("os.getpid()")
+    def kill_worker(self, pid=None):
+        pid = pid or self.call("os.getpid()")
         os.kill(pid, signal.SIGKILL)
         self.wait_until(lambda: not os.path.exists(f"/proc/{pid}"))
 
@@ -169,6 +183,70 @@ class Versions(unittest.TestCase):
         self.assertEqual(self.call(), "old 1")
         self.assertEqual(self.call("[__import__('late').VALUE, __import__('loose.part').part.VALUE, __file__]"),
                          [1, 1, str(self.home / "model.py")])
+
+    def test_a_restarted_worker_adds_to_the_database_of_the_user(self):
+        self.write({"model.py": INDEX})
+        for name, versions in ("plain.db", ()), ("versioned.db", WITH_VERSIONS):
+            with self.subTest(name), contextlib.closing(sqlite3.connect(self.home / name)) as index:
+                index.execute("CREATE TABLE entries (x)")
+                self.serve(data=name, versions=versions)
+                self.assertEqual([self.call(), self.call()], [1, 2])
+                self.kill_worker()
+                self.assertEqual(self.call(), 3)
+                self.assertEqual(index.execute("SELECT COUNT(*) FROM entries").fetchall(), [(3,)])
+
+    def test_a_restarted_worker_reads_what_a_handler_has_written_into_its_folder_of_data(self):
+        self.write({"data/deep/weights": "1"})
+        self.serve(data="data")
+        self.call("pathlib.Path('data/deep/weights').write_text('22')")
+        self.kill_worker()
+        self.assertEqual(self.call(), "old 22")
+
+    def test_a_write_to_the_copy_of_the_data_fails_and_the_next_worker_gets_the_path_of_the_user(self):
+        self.write({"model.py": CODE.replace("path = ", "path = self.path = ")})
+        self.serve()
+        self.write({"weights": "22"})
+        self.kill_worker()
+        self.assertEqual(self.call(), "NAME 1")
+        self.assertIn("a copy of the old data", self.order("rollout status"))
+        with self.assertRaises(urllib.error.HTTPError) as failure:
+            self.call("self.path.write_text('3')")
+        self.assertIn(b"temporary copy", failure.exception.read())
+        self.kill_worker()
+        self.assertEqual(self.call(), "NAME 22")
+
+    def health(self):
+        with urllib.request.urlopen(f"{self.url}/health", timeout=90) as response:
+            return response.read().decode()
+
+    def check_mixed_data_is_reported(self, data, file):
+        self.write({"model.py": CODE.replace("read_text()", "read_text(); print(os.getpid(), file=open('pids', 'a'))")})
+        self.serve("--workers", "2", data=data, versions=())
+
+        def wait_for_loads(count):
+            self.wait_until(lambda: len((self.home / "pids").read_text().split()) == count)
+            return map(int, (self.home / "pids").read_text().split())
+
+        first, second = wait_for_loads(2)
+        self.write({file: "22"})
+        self.assertNotIn("different data", self.health() + self.order("rollout status"))
+        self.kill_worker(first)
+        wait_for_loads(3)
+        self.assertIn("services/model/data", self.health())
+        self.assertIn("different data", self.order("rollout status"))
+        self.kill_worker(second)
+        wait_for_loads(4)
+        self.assertNotIn("different data", self.health() + self.order("rollout status"))
+        self.assertEqual(self.call(), "NAME 22")
+
+    def test_the_health_and_the_status_say_for_as_long_as_workers_have_different_data(self):
+        self.check_mixed_data_is_reported("weights", "weights")
+        self.assertIn("newer data than the id says", self.order("rollout status"))
+
+    def test_different_data_is_also_reported_if_it_is_too_large_for_the_id(self):
+        self.write({"big/deep/weights": "1", "big/table": ""})
+        os.truncate(self.home / "big/table", 257 << 20)
+        self.check_mixed_data_is_reported("big", "big/deep/weights")
 
     def test_reload_replaces_the_workers_unless_the_edit_is_broken(self):
         self.serve("--reload")

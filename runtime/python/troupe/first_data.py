@@ -1,0 +1,71 @@
+"""Chooses the path that a worker gets for the user's own `model`, and reports to the node which data that is.
+
+loaded_data.hpp describes the locks in the node's file. That file is empty until a handler writes to the data.
+"""
+from __future__ import annotations
+
+import contextlib
+import fcntl
+import itertools
+import os
+import sys
+import zlib
+from typing import Iterable, Iterator
+
+from .own_files import lies_in
+
+_ORIGINAL, _COPY, _CHANGED = range(3)
+_MAX_FILES = 10_000
+
+
+def _files_in(path: str) -> Iterator[str]:
+    if not os.path.isdir(path):
+        yield path
+    for folder, folders, names in os.walk(path):
+        folders[:] = sorted(name for name in folders if not name.startswith(".") and name != "__pycache__")
+        yield from (os.path.join(folder, name) for name in sorted(names) if not name.startswith("."))
+
+
+def _stamp_of(files: Iterable[str]) -> int:
+    stamp = 0
+    for file in itertools.islice(files, _MAX_FILES):
+        with contextlib.suppress(OSError):  # The absence of a file changes the stamp too.
+            facts = os.stat(file)
+            stamp = zlib.crc32(b"%d %d %d;" % (facts.st_ino, facts.st_size, facts.st_mtime_ns), stamp)
+    return stamp
+
+
+class FirstData:
+    """`copy` has the data of the node's start. It is empty if the node keeps none."""
+
+    def __init__(self, path: str, copy: str, locks_file: str) -> None:
+        self._path = path
+        self._real_path = os.path.realpath(path)
+        self._copy = copy
+        self._locks = os.open(locks_file, os.O_RDWR)  # To close it would release the lock.
+
+    def choose_path(self, listed_files: list[str], has_changed: bool) -> str:
+        is_written = os.fstat(self._locks).st_size > 0
+        if has_changed and self._copy and not is_written:
+            print(f"{self._path} has changed, so workers read a copy of the old data until the node restarts",
+                  file=sys.stderr)
+            self._report(_COPY)
+            return self._copy
+        is_original = listed_files and not has_changed
+        self._report(_ORIGINAL if is_original else _CHANGED + _stamp_of(listed_files or _files_in(self._path)))
+        return self._path
+
+    def note_write(self, path: str, is_certain: bool) -> None:
+        """Gives the user's path to all later workers if the absolute `path` belongs to the data. Rejects it in the copy."""
+        if "__pycache__" in path:
+            return
+        if any(lies_in(path, data) for data in (os.path.normpath(self._path), self._real_path, self._copy)):
+            os.ftruncate(self._locks, 1)
+        if is_certain and lies_in(path, self._copy):
+            raise PermissionError(f"{self._path} has changed, so this is a temporary copy; restart the node to write")
+
+    def _report(self, state: int) -> None:
+        try:
+            fcntl.lockf(self._locks, fcntl.LOCK_SH | fcntl.LOCK_NB, 1, state)
+        except OSError as error:
+            print(f"the node cannot learn whether its workers have the same data: {error}", file=sys.stderr)
