@@ -7,7 +7,7 @@ endforeach()
 
 if(CAF_INCLUDE_DIR)
   file(STRINGS "${CAF_INCLUDE_DIR}/caf/config.hpp" _caf_version REGEX "^#define CAF_VERSION [0-9]+")
-  string(REGEX MATCH "[0-9]+" _caf_version "${_caf_version}")
+  string(REGEX MATCH "[0-9]+" _caf_version "${_caf_version} 0")  # 0 if the header names none
   math(EXPR _caf_major "${_caf_version} / 10000")
   math(EXPR _caf_minor "(${_caf_version} / 100) % 100")
   math(EXPR _caf_patch "${_caf_version} % 100")

@@ -10,8 +10,8 @@ set(troupe_packages "")
 troupe_package(Threads DEBIAN libc6-dev TARGETS Threads::Threads)
 # TLS, and the hashes and random numbers of tokens
 troupe_package(OpenSSL DEBIAN libssl-dev TARGETS OpenSSL::SSL OpenSSL::Crypto)
-# The actors
-troupe_package(CAF DEBIAN libcaf-dev TARGETS CAF::core CAF::io CAF::openssl)
+# The actors. Later versions have another API.
+troupe_package(CAF DEBIAN libcaf-dev TARGETS CAF::core CAF::io CAF::openssl FIND 0.17 EXACT)
 # Asynchronous logs
 troupe_package(spdlog DEBIAN libspdlog-dev TARGETS spdlog::spdlog)
 # Metrics and their text format

@@ -11,7 +11,7 @@ from tidy import Tidy, flags_of
 
 CPP = (".cpp", ".hpp")
 ENDINGS = {"clang-format": CPP, "flake8": (".py",), "mypy": (".py",), "eslint": (".js", ".mjs"), "clang-tidy": CPP}
-CLANG_VERSION = "22"
+CLANG_VERSION = os.environ.get("TROUPE_CLANG_VERSION", "22")
 FORMATTER_VERSION = os.environ.get("TROUPE_FORMATTER_VERSION", "14")
 
 

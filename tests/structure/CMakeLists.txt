@@ -21,4 +21,6 @@ set_tests_properties(structure.the_measures_find_names_circles_and_sizes
 
 add_test(NAME structure.ci_repeats_only_a_few_failed_tests COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/repeat_failed_test.py)
 add_test(NAME structure.dev_check_resumes COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/dev_check_test.py)
-set_tests_properties(structure.ci_repeats_only_a_few_failed_tests structure.dev_check_resumes PROPERTIES LABELS unit)
+add_test(NAME structure.other_machines COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/other_machines_test.py)
+set_tests_properties(structure.ci_repeats_only_a_few_failed_tests structure.dev_check_resumes structure.other_machines
+  PROPERTIES LABELS unit)

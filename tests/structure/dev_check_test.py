@@ -11,6 +11,7 @@ ROOT = Path(__file__).resolve().parents[2]
 # They are read after the functions of ./dev, so `setup` installs nothing.
 STEPS = """
 setup() { :; }
+check_groups+=([pair]='good moody' [nested]='pair counts')
 check_good() { echo good; }
 check_moody() { echo moody; [[ ! -e $root/build/broken ]] || fail "it is broken"; }
 check_editing() { echo editing; echo 1 >>"$root/source"; }
@@ -96,6 +97,16 @@ class DevCheck(unittest.TestCase):
     def test_steps_get_the_full_counts_and_an_unknown_one_stops_all(self):
         self.assertEqual(self.check("counts"), (0, ["1"]))
         self.assertEqual(self.check("good", "nothing"), (1, []))
+
+    def test_groups_may_contain_groups_and_each_step_runs_once(self):
+        self.assertEqual(self.check("moody", "nested"), (0, ["moody", "good", "1"]))
+
+    def test_the_manual_names_each_step_and_the_default_has_all_that_belong_to_a_group(self):
+        scripts = [ROOT / "dev", *ROOT.glob("tests/**/*.sh")]
+        steps = {name for script in scripts for name in re.findall(r"^check_(\w+)\(\)", script.read_text(), re.M)}
+        grouped, others = (ROOT / "docs/reference/checks.md").read_text().split("| none |")
+        self.assertEqual({step for step in steps if f"`{step}`" not in grouped + others}, set())
+        self.assertEqual(set(self.check("--list")[1]), {step for step in steps - {"trees"} if f"`{step}`" in grouped})
 
 
 unittest.main()

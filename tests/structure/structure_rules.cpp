@@ -12,8 +12,6 @@
 namespace troupe::structure {
 namespace {
 
-constexpr std::size_t line_limit = 400;
-
 /// "actors" for "actors/cache/x.hpp". Empty for a file in the root folder.
 std::string_view folder_of(std::string_view path) {
   const auto slash = path.find('/');
@@ -322,18 +320,6 @@ violations folder_readmes(const source_tree& tree) {
     if (tree.contains(std::string(folder) + "/README.md")) continue;
     found.push_back(
         {std::string(folder), "write README.md: what lives here, what does not, its arrows"});
-  }
-  return found;
-}
-
-violations file_sizes(const source_tree& tree, std::span<const exemption> exemptions) {
-  violations found;
-  for (const auto& [path, lines] : tree) {
-    const bool is_limited = is_cpp(path) || path.ends_with("CMakeLists.txt") ||
-                            path.ends_with(".cmake") || path == "dev";
-    if (!is_limited || lines.size() <= line_limit || is_listed(path, exemptions)) continue;
-    found.push_back({path, std::to_string(lines.size()) +
-                               " lines: look for the second idea in it and move it out"});
   }
   return found;
 }

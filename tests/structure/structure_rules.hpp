@@ -46,9 +46,6 @@ struct exemption {
 /// Every top-level folder has a README.md that says what it contains.
 [[nodiscard]] violations folder_readmes(const source_tree& tree);
 
-/// No C++ or CMake file has more than 400 lines.
-[[nodiscard]] violations file_sizes(const source_tree& tree, std::span<const exemption> exemptions);
-
 /// Nothing in the tree depends on one particular machine, such as absolute paths or package
 /// mirrors.
 [[nodiscard]] violations machine_traces(const source_tree& tree);

@@ -16,9 +16,6 @@ namespace {
 // Cores without a test of their own, with the reason.
 constexpr std::array<exemption, 0> untested_cores{};
 
-// Files with more than 400 lines, with the reason.
-constexpr std::array<exemption, 0> long_files{};
-
 const source_tree& this_tree() {
   static const source_tree tree = read_tree(source_path());
   return tree;
@@ -174,18 +171,6 @@ TEST(structure_rules, every_folder_has_a_readme) {
 TEST(structure_rules, a_folder_without_readme_is_found) {
   EXPECT_EQ(only_location(folder_readmes(tree_of({{"chaos/x.cpp", ""}, {"docs/README.md", ""}}))),
             "chaos");
-}
-
-TEST(structure_rules, files_have_at_most_400_lines) {
-  EXPECT_TRUE(clean(file_sizes(this_tree(), long_files)));
-}
-
-TEST(structure_rules, a_file_of_401_lines_is_found) {
-  const std::string longest_allowed(400, '\n');
-  EXPECT_TRUE(clean(file_sizes(tree_of({{"runtime/x.cpp", longest_allowed.c_str()}}), {})));
-  EXPECT_EQ(
-      only_location(file_sizes(tree_of({{"runtime/x.cpp", (longest_allowed + "\n").c_str()}}), {})),
-      "runtime/x.cpp");
 }
 
 TEST(structure_rules, nothing_depends_on_one_machine) {

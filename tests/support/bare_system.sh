@@ -5,7 +5,7 @@
 fresh() { # [PART] [RELEASE]
   local part=${1:-build} release=${2:-12}
   local -A suites=([12]=bookworm [13]=trixie)
-  [[ $part =~ ^(build|packages|wheel|subproject)$ ]] || fail "fresh proves build, packages, wheel or subproject, not '$part'"
+  [[ $part =~ ^(build|setup|all|packages|wheel|subproject)$ ]] || fail "fresh proves build, setup, all, packages, wheel or subproject, not '$part'"
   [[ ${suites[$release]:-} ]] || fail "fresh makes Debian 12 or 13, not '$release'"
   [[ $EUID -eq 0 ]] || fail "fresh makes a Debian root and needs to be root"
   local tool
@@ -36,6 +36,7 @@ fresh() { # [PART] [RELEASE]
       "$fresh_root" "${sources%% *}" >"$archives/debootstrap.log" 2>&1 ||
       fail "debootstrap failed: $(tail -n 3 "$archives/debootstrap.log")"
     prepare_root "$sources"
+    enabled_services >"$fresh_root/enabled_services"
     git clone -q --no-hardlinks "$root" "$fresh_root/troupe"
     say "the bare system took $((SECONDS - begun)) s"
   fi
@@ -74,12 +75,26 @@ fresh_inside() { # in the namespace: the mounts, then the commands
     return
   fi
   inside run demo
-  inside run --version
   begun=${EPOCHREALTIME/./}
-  inside run --version
-  [[ $((${EPOCHREALTIME/./} - begun)) -lt 2000000 ]] || fail "the second ./dev run --version took 2 s or more"
-  inside run discover "/troupe/$capture"
+  inside run demo --help
+  [[ $((${EPOCHREALTIME/./} - begun)) -lt 2000000 ]] || fail "the second ./dev run demo took 2 s or more"
   inside test
+  setup_inside
+}
+
+enabled_services() { # of the bare root, but for systemd's own
+  find "$fresh_root"/etc/{systemd/system,rc?.d} -type l ! -name 'K[0-9]*' -printf '%l\n' | sed 's|.*/||' | sort -u |
+    grep -Ev '^(getty@|remote-fs\.|systemd-)'
+}
+
+setup_inside() {
+  inside setup
+  enabled_services | diff "$fresh_root/enabled_services" - || fail "./dev has enabled (>) or disabled (<) the services above"
+}
+
+all_inside() { # CAPTURE
+  inside run discover "/troupe/$1"
+  inside test --all
 }
 
 packages_inside() { # CAPTURE: installs both packages, and uses them as a developer and as an analyst would

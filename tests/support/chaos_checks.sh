@@ -10,6 +10,13 @@ check_swarm() { # a fixed set of seeds; failures are left, shrunk, in build/swar
     "$root/build/release/bin/troupe-chaos" cluster --seeds 300
 }
 
+check_programs() { # no alarm without trouble, and with it only the known failures
+  configure release
+  build release troupe-chaos
+  local programs=("$root/build/release/bin/troupe-chaos" programs --jobs "$jobs")
+  "${programs[@]}" --seeds 500 --without-faults && "${programs[@]}" --seeds 2000
+}
+
 check_modules() {
   configure release
   build release troupe-chaos

@@ -38,7 +38,7 @@ run_step() { # STEP RESUME: adds a row to step_rows. Unless RESUME is empty, an 
   commit=$(commit_of_tree)
   say "check: $step"
   (
-    [[ $step == [at]san_runtime ]] || export TROUPE_FULL_COUNTS=1 # See tests/support/sample_size.hpp.
+    [[ $step == [at]san_@(runtime|first|rest) ]] || export TROUPE_FULL_COUNTS=1 # See tests/support/sample_size.hpp.
     "check_$step"
   ) || result=FAILED
   seconds=$((SECONDS - start))

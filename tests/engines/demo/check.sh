@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# `troupe demo` with broken supervision, signals, a busy machine and a user who is not root. `./dev test` plays it once.
+# `troupe demo` with broken supervision, signals, a busy machine and a user who is not root. `./dev test --all` plays it once.
 
 check_demo() {
   configure release

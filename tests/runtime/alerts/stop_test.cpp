@@ -183,7 +183,7 @@ TEST_F(alerts_of_a_short_run, are_stored_by_the_first_flush_that_succeeds) {
   EXPECT_EQ(history_of(module.store(), "fraud"), "firing");
 }
 
-TEST_F(alerts_of_a_short_run, are_named_in_the_log_if_the_store_is_down) {
+TEST_F(alerts_of_a_short_run, are_named_in_the_log_if_postgresql_is_down) {
   store::real_postgresql server;
   use(server);
   server.crash();

@@ -20,6 +20,8 @@ using namespace std::chrono_literals;
 class real_postgresql {
  public:
   real_postgresql() {
+    if (std::getenv("TROUPE_TEST_WITHOUT_SERVERS") != nullptr)
+      throw std::logic_error("the first tier has no servers: put postgresql into the test's name");
     std::ofstream(password_file()) << "open sesame\n";
     if (::geteuid() == 0 && ::chown((folder_ / "").c_str(), 65534, 65534) != 0)
       throw std::runtime_error("chown has failed");
