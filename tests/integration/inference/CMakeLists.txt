@@ -1,5 +1,5 @@
 # Scores of the program on labelled and made-up protocols. The data and the scorers are outside of the repository.
-foreach(script floors questions reported_inputs encoding_claims)
+foreach(script floors questions encoding_claims)
   add_test(NAME inference.${script}
     COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${script}.py --troupe $<TARGET_FILE:troupe> --shared ${PROJECT_SOURCE_DIR}/../shared)
   set_tests_properties(inference.${script} PROPERTIES LABELS data SKIP_RETURN_CODE 77 TIMEOUT 600)
@@ -8,6 +8,10 @@ endforeach()
 add_test(NAME inference.first_example
   COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/first_example.py --troupe $<TARGET_FILE:troupe>)
 set_tests_properties(inference.first_example PROPERTIES LABELS integration TIMEOUT 60)
+
+add_test(NAME inference.reported_inputs COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/reported_inputs.py)
+set_tests_properties(inference.reported_inputs PROPERTIES LABELS integration TIMEOUT 300
+  ENVIRONMENT "TROUPE=$<TARGET_FILE:troupe>;PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}/../inputs")
 
 add_test(NAME inference.devices COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/devices.py $<TARGET_FILE:troupe>)
 set_tests_properties(inference.devices PROPERTIES LABELS integration TIMEOUT 300)

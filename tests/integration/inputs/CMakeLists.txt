@@ -4,7 +4,7 @@ foreach(script logs carriers streams names labelled columns account layouts stru
   set_tests_properties(inputs.${script} PROPERTIES LABELS integration SKIP_RETURN_CODE 77 TIMEOUT 600
     ENVIRONMENT "TROUPE=$<TARGET_FILE:troupe>")
 endforeach()
-set_tests_properties(inputs.labelled inputs.reported PROPERTIES LABELS data)
+set_tests_properties(inputs.labelled PROPERTIES LABELS data)
 
 # Limits, and files as people save them. These need only Python's own library.
 foreach(script limits layers inner_groups saved_files frames device_logs first_screen reported_files reported_devices reported_layers)
@@ -12,4 +12,3 @@ foreach(script limits layers inner_groups saved_files frames device_logs first_s
   set_tests_properties(inputs.${script} PROPERTIES LABELS integration SKIP_RETURN_CODE 77 TIMEOUT 600 ENVIRONMENT
     "TROUPE=$<TARGET_FILE:troupe>;TROUPE_CHAOS=$<TARGET_FILE:troupe-chaos>;TROUPE_SANITIZE=${TROUPE_SANITIZE}")
 endforeach()
-set_tests_properties(inputs.reported_files inputs.reported_devices inputs.reported_layers PROPERTIES LABELS data)

@@ -25,6 +25,13 @@ class Labelled(InFolder):
             for message, labelled in zip(found, truth):  # The log has whole seconds.
                 self.assertAlmostEqual(message["t"] - found[0]["t"], labelled["t"] if has_times else 0, delta=1)
 
+    def test_lines_that_are_whole_messages_stay_as_they_are(self):
+        paths = list(DATA.glob("field/*/input.hex"))
+        self.assertTrue(paths)
+        for path in paths:
+            self.assertEqual(column(read(path).messages, "hex"),
+                             [bytes.fromhex(line).hex() for line in path.read_text().splitlines()], path)
+
     def test_flows_keep_their_names_if_packets_are_cut_to_160_bytes(self):
         for path in LABELLED:
             shell(f"editcap -s 160 {path} {path.name}")

@@ -1,11 +1,9 @@
-"""Small files and request bodies that were once misread. The files are outside of the repository."""
-import sys
+"""Small files and request bodies that were once misread."""
 import unittest
 
-from capped import CHAOS, WithNode, capped
-from harness import ROOT, TROUPE
-
-FILES = ROOT.parent / "shared/data/reports/files"
+from capped import CHAOS, WithNode, capped, write
+from harness import TROUPE
+from saved_files import LOG, table
 
 
 class ReportedFiles(WithNode):
@@ -15,23 +13,27 @@ class ReportedFiles(WithNode):
         return text
 
     def test_true_in_capitals_is_a_boolean(self):
-        self.assertRegex(self.output(TROUPE, "config", "show", "--config", FILES / "config-true/config.yaml"),
-                         "http.enabled +true")
+        config = write("config.yaml", "http:\n  enabled: TRUE\n")
+        self.assertRegex(self.output(TROUPE, "config", "show", "--config", config), "http.enabled +true")
 
-    def test_both_hints_apply(self):
-        for folder in [FILES / "hints-bom", FILES / "hints-cr"]:
-            text = self.output(TROUPE, "discover", folder / "device.pcap", "--hints", folder / "device.hints")
-            self.assertRegex(text, "(?s)temperature.*power")
+    def test_hints_apply_behind_a_byte_order_mark_and_between_carriage_returns(self):
+        hints = "# the tank\n2:2 = depth be /10\n4:2 = inflow\n"
+        for content in ["\ufeff" + hints, hints.replace("\n", "\r")]:
+            text = self.output(TROUPE, "discover", write("tank.log", LOG), "--hints", write("tank.hints", content))
+            self.assertRegex(text, "(?s)depth.*inflow")
+
+    def locate(self, readings):
+        text = self.output(TROUPE, "locate", write("tank.log", LOG), "--values", write("readings.csv", readings))
+        self.assertNotIn("troupe:", text)
+        return text
 
     def test_readings_are_located(self):
-        for name in ["day-first", "empty-row", "other-script", "thousands", "utf16"]:
-            folder = FILES / f"readings-{name}"
-            text = self.output(TROUPE, "locate", folder / "device.pcap", "--values", folder / "readings.csv")
-            first, second = ["column_2", "column_3"] if name == "other-script" else ["temperature", "power"]
-            self.assertRegex(text, f'(?s)5:2 = {first} [a-z ]*le /10".*7:2 = {second}"')
-            self.assertNotIn("troupe:", text)
-            if name == "other-script":
-                self.assertRegex(text, "(?s)Температура.*Мощность")
+        top, row = "time,level,flow\n", "2025-02-07 09:{:02}:00,{},{}".format
+        for readings in [table(top, "07.02.2025 09:{:02}:00,{},{}".format), table(top, row) + ",,\n",
+                         table(top, '2025-02-07 09:{:02}:00,{},"{:,}"'.format), table(top, row).encode("utf-16")]:
+            self.assertRegex(self.locate(readings), '(?s)2:2 = level /10".*4:2 = flow"')
+        self.assertRegex(self.locate(table("time,Уровень,Расход\n", row)),
+                         '(?s)Уровень.*Расход.*2:2 = column_2 /10".*4:2 = column_3"')
 
     def test_deep_json_is_rejected_by_its_depth(self):
         self.start_node()
@@ -43,15 +45,15 @@ class ReportedFiles(WithNode):
         self.assertEqual(self.node.wait(60), 0)
 
     def test_a_deep_scenario_is_rejected_by_its_depth(self):
-        code, text = capped(CHAOS, "simulate", FILES / "scenario-deep/deep.yaml")
+        code, text = capped(CHAOS, "simulate", write("deep.yaml", "about: " + "[" * 3000 + "]" * 3000))
         self.assertEqual(code, 2)
         self.assertIn("nested too deep", text)
 
     def test_the_text_of_a_scenario_is_escaped(self):
-        self.assertIn(r"plain \x1b[1mbold\x0aPASS", self.output(CHAOS, "simulate", FILES / "scenario-escape/scenario.yaml"))
+        scenario = write("scenario.yaml", 'about: "calm \\e[31mred\\nPASS"\nnodes: 1\nload: {rate: 10/s}\n'
+                         "time: {before: 2s, during: 2s, after: 2s}\n")
+        self.assertIn(r"calm \x1b[31mred\x0aPASS", self.output(CHAOS, "simulate", scenario))
 
 
 if __name__ == "__main__":
-    if not FILES.is_dir():
-        sys.exit(77)
     unittest.main()

@@ -1,106 +1,164 @@
-"""Inputs with layers and self-describing encodings that were once misread. They are outside of the repository."""
+"""Layers and self-describing encodings that were once misread, filled with made-up messages."""
+import functools
+import itertools
 import json
-import sys
+import math
+import operator
+import pathlib
+import random
+import struct
 import unittest
+import zlib
 
-from harness import ROOT, InFolder, column, read, troupe
+from capped import write
+from device_logs import with_modbus_crc
+from first_screen import btsnoop, hex_log, notification, pcap, tcp
+from harness import column
+from inner_groups import with_secrets
+from layers import CONNECT, counted, in_tls, packet, write_capture
+from reported import WithInputs, log_of
 
-CASES = ROOT.parent / "shared/data/reports/logs3"
-KEYS = ["--tls-keys", CASES / "tls-key-log/keys.log"]
+RNG = random.Random(1)
+MESSAGES = [with_modbus_crc(struct.pack("<HBBHH", 0x06b9, 1, index, RNG.randrange(999), RNG.randrange(180, 260)))
+            for index in range(30)]
+LEVELS = [max(0, round(190 + 220 * math.sin(index / 5)) + RNG.randrange(20)) for index in range(60)]  # one each second
 
 
-def input_of(name):
-    return next((CASES / name).glob("input*"))
+def varint(value):
+    return bytes([value]) if value < 128 else bytes([value % 128 + 128]) + varint(value // 128)
 
 
-def wanted(name):
-    return (CASES / name / "want.txt").read_text().split()
+def field(number, value):
+    """A field of Protocol Buffers, which leaves out a zero."""
+    if isinstance(value, bytes):
+        return varint(number << 3 | 2) + varint(len(value)) + value
+    return varint(number << 3) + varint(value) if value else b""
 
 
-class Reported(InFolder):
-    def output(self, *arguments):
-        done = troupe(*arguments)
-        self.assertEqual(done.returncode, 0, done.stderr)
-        return done.stdout
+def timed_log(messages_of):
+    return log_of(lambda second, level: "\n".join(f"2025-02-07 09:00:{second:02}.0{index}0 {data.hex(' ')}"
+                                                  for index, data in enumerate(messages_of(second, level))), LEVELS)
 
-    def first_screen(self, *arguments):
-        return " ".join(" ".join(self.output("discover", *arguments).splitlines()[:24]).split())
 
-    def test_inner_messages_are_groups_of_their_own_with_their_checksum(self):
-        for name, layer, arguments in [("websocket-masked", "WebSocket", [input_of("websocket-masked")]),
-                                       ("mqtt-payload", "MQTT", [input_of("mqtt-payload")]),
-                                       ("http-body", "HTTP", [input_of("http-body")]),
-                                       ("tls-key-log", "TLS", [CASES / "tls-key-log/with-keys.pcapng"]),
-                                       ("tls-key-log", "TLS", [input_of("tls-key-log"), *KEYS])]:
-            with self.subTest(arguments[0]):
-                messages = map(json.loads, self.output("messages", *arguments).splitlines())
-                inner = [message for message in messages if f" / {layer}" in message["group"]]
-                self.assertEqual(column(inner, "hex"), wanted(name))
-                [rule] = json.loads(self.output("checksum", "--json", *arguments))
-                self.assertEqual((rule["name"], rule["wrong"]), ("CRC-16/MODBUS", []))
-                self.assertRegex(self.first_screen(*arguments), f" / {layer}.* checksum: CRC-16/MODBUS")
+def masked(data):
+    mask = random.Random(data).randbytes(4)
+    return bytes([0x82, 0x80 + len(data)]) + mask + bytes(map(operator.xor, data, itertools.cycle(mask)))
 
-    def test_tls_without_keys_is_called_encrypted(self):
-        self.assertRegex(self.first_screen(input_of("tls-key-log")), "encrypted.*--tls-keys")
-        self.assertNotRegex(self.output("discover", input_of("tls-key-log")), "fields|compressed")
 
-    def test_files_give_their_messages(self):
-        for name in ["json-document", "jsonl-few-keys", "file-for-each-message"]:
-            with self.subTest(name):
-                self.assertEqual(column(read(input_of(name)).messages, "hex"), wanted(name))
-        frames = json.loads(input_of("json-document").read_text())["frames"]
-        for time, frame in zip(column(read(input_of("json-document")).messages, "t"), frames):
-            self.assertAlmostEqual(time, frame["ts"], places=5)
+class Reported(WithInputs):
+    def first_screen(self, *options):
+        return " ".join(" ".join(self.output("discover", "input", *options).splitlines()[:24]).split())
 
-    def test_levels_of_wires_are_decoded_or_named(self):
-        done = troupe("messages", input_of("logic-levels"))
-        if column(map(json.loads, done.stdout.splitlines()), "hex") != wanted("logic-levels"):
-            self.assertNotEqual(done.returncode, 0)
-            self.assertRegex(done.stderr, "(?s)levels.*(sigrok|UART)")
+    def assert_opened(self, layer, *options):
+        rows = map(json.loads, self.output("messages", "input", *options).splitlines())
+        self.assertEqual([row["hex"] for row in rows if f" / {layer}" in row["group"]], [data.hex() for data in MESSAGES])
+        [rule] = json.loads(self.output("checksum", "--json", "input", *options))
+        self.assertEqual((rule["name"], rule["wrong"]), ("CRC-16/MODBUS", []))
+        self.assertRegex(self.first_screen(*options), f" / {layer}.* checksum: CRC-16/MODBUS")
 
-    def test_named_senders_are_the_two_sides(self):
-        messages = read(input_of("named-senders")).messages
-        senders = [line.split()[0] for line in input_of("named-senders").read_text().splitlines()]
-        sides = set(zip(senders, column(messages, "direction"), strict=True))
-        self.assertEqual((len(sides), set(dict(sides).values())), (2, {"c2s", "s2c"}))
-        self.assertEqual(column(messages, "t")[:2], [1767603600, 1767603601])
+    def assert_located(self, path, period=1):
+        """Returns the candidates for LEVELS."""
+        write("readings.csv", "time,level\n" + "".join(f"{period * row},{LEVELS[row]}\n" for row in range(3, 60, 4)))
+        [candidates] = json.loads(self.output("locate", "input", "--values", "readings.csv", "--json")).values()
+        self.assertEqual((candidates[0]["path"], candidates[0]["match"]), (path, "equal"))
+        self.assertAlmostEqual(candidates[0]["error"], 0, places=4)
+        return candidates
 
-    def test_encodings_are_named_in_the_place_of_fields(self):
-        for name, encoding in [("protobuf-nested", "Protocol Buffers from byte 0"),
-                               ("messagepack-number-keys", "MessagePack from byte 4")]:
-            with self.subTest(name):
-                self.assertIn(encoding, self.first_screen(input_of(name)))
-                self.assertNotIn("confidence", self.output("discover", input_of(name)))
+    def assert_named(self, encoding):
+        self.assertIn(encoding, self.first_screen())
+        self.assertNotIn("confidence", self.output("discover", "input"))
 
-    def test_readings_are_found_by_their_path(self):
-        for name, path in [("protobuf-nested", "1.1.12.2"), ("messagepack-number-keys", "9.2"),
-                           ("json-and-zlib", "line.gain"), ("varint-reading", "1")]:
-            with self.subTest(name):
-                answer = self.output("locate", input_of(name), "--values", CASES / name / "readings.csv", "--json")
-                [[best, *others]] = json.loads(answer).values()
-                self.assertEqual((best["path"], best["match"]), (path, "equal"))
-                self.assertAlmostEqual(best["error"], 0, places=4)
+    def test_masked_messages_of_a_websocket_are_opened(self):
+        upgrade = b"Upgrade: websocket\r\nConnection: Upgrade\r\n\r\n"
+        write_capture("input", [(0, b"GET /live HTTP/1.1\r\nHost: pump.example\r\n" + upgrade),
+                                (1, b"HTTP/1.1 101 Switching Protocols\r\n" + upgrade),
+                                *((0, masked(data)) for data in MESSAGES)])
+        self.assert_opened("WebSocket")
+
+    def test_payloads_of_mqtt_are_opened_also_if_they_share_a_segment(self):
+        packets = [packet(0x30, counted(b"pump/state") + data) for data in MESSAGES]
+        write_capture("input", [(0, CONNECT), (1, packet(0x20, bytes(2))),
+                                *((0, first + second) for first, second in zip(packets[::2], packets[1::2]))])
+        self.assert_opened("MQTT")
+
+    def test_bodies_of_http_are_opened(self):
+        head = (b"POST /state HTTP/1.1\r\nHost: pump.example\r\nContent-Type: application/octet-stream\r\n"
+                b"Content-Length: 10\r\n\r\n")
+        write_capture("input", [turn for data in MESSAGES
+                                for turn in [(0, head + data), (1, b"HTTP/1.1 204 No Content\r\n\r\n")]])
+        self.assert_opened("HTTP")
+
+    def test_tls_is_called_encrypted_unless_a_key_log_or_the_capture_has_its_keys(self):
+        write_capture("input", in_tls(MESSAGES))
+        self.assertRegex(self.first_screen(), "encrypted.*--tls-keys")
+        self.assertNotRegex(self.output("discover", "input"), "fields|compressed")
+        self.assert_opened("TLS", "--tls-keys", "keys.log")
+        write("input", with_secrets("input", pathlib.Path("keys.log").read_bytes()))
+        self.assert_opened("TLS")
+
+    def test_nested_protocol_buffers_are_named_and_searched(self):
+        units = field(40, field(1, b"PUMP-0000-0042") + field(3, 61)) * 4
+        write("input", timed_log(lambda second, level: [
+            field(1, field(1, field(12, field(2, level) + field(4, 415)) + units) + field(2, 2) + field(14, second))]))
+        self.assert_named("Protocol Buffers from byte 0")
+        self.assert_located("1.1.12.2")
+
+    def test_messagepack_with_numbers_as_keys_is_named_and_searched(self):
+        def message(second, level):
+            number = bytes([level]) if level < 128 else bytes([0xcc, level]) if level < 256 else b"\xcd" + level.to_bytes(2)
+            name = b"\xa4tank" if second % 3 else b"\xa5basin"
+            body = b"\x83\5\xcd" + (700 + second).to_bytes(2) + b"\6\x11\x09\x83\1" + name + b"\2" + number + b"\3\xc3"
+            return [struct.pack("<HBB", len(body), 0x1c, second) + body]
+
+        write("input", timed_log(message))
+        self.assert_named("MessagePack from byte 4")
+        self.assert_located("9.2")
+
+    def test_a_reading_is_found_in_json_inside_of_zlib(self):
+        def frame(body):
+            return b"KP" + struct.pack("<H", len(body)) + body
+
+        def turns(index, level):
+            state = json.dumps({"id": index, "tank": {"name": "north", "level": level, "alarm": False}})
+            return [(1, frame(b"ZD" + zlib.compress(state.encode()))), (0, frame(b'JD{"id": %d, "get": "tank"}' % index))]
+
+        write("input", pcap(tcp(4700, [turn for index, level in enumerate(LEVELS) for turn in turns(index, level)])))
+        self.assert_located("tank.level", period=2)
+
+    def test_a_value_that_only_moves_with_the_reading_is_not_taken_for_it(self):
+        write("input", timed_log(lambda second, level: [bytes([0x63, len(body) + 2, 0x44, kind]) + body for kind, body in [
+            (0x21, field(1, 700 + 3 * level + second * 97 % 300) + field(2, 1)), (0x35, field(1, level)), (9, b"\x08\1")]]))
+        best, *others = self.assert_located("1")
         self.assertEqual(best["type"], "type_35")
         self.assertLess(max(column(others, "confidence"), default=0), 0.5)
 
     def test_tagged_values_have_their_tree_and_one_checksum(self):
-        log = input_of("tagged-values")
-        [rule] = json.loads(self.output("checksum", "--json", log))
-        self.assertRegex(rule["name"] + rule["parameters"], "(?i)xor.*0x2d")
-        screen = self.first_screen(log)
+        rng = random.Random(2)
+        values = {tag: bytes(rng.choices([0, 0, 1, 7, 80], k=rng.randrange(3, 26))) for tag in range(0xa1, 0xb3)}
+
+        def message(index):
+            values.update({0xa6: struct.pack("<H5x", LEVELS[index]), 0xa7: struct.pack("<xH2x", rng.randrange(500)),
+                           0xb2: struct.pack("<I", 1738918800 + 3 * index)})
+            body = b"".join(bytes([tag, len(value) + 1, 4]) + value for tag, value in values.items())
+            data = b"\xfd\x08" + struct.pack("<H", len(body) + 7) + b"\3\x12" + body
+            return data + bytes([functools.reduce(operator.xor, data, 0x4e)])
+
+        [rule] = json.loads(self.output("checksum", "--json", write("input", hex_log(map(message, range(40))))))
+        self.assertRegex(rule["name"] + rule["parameters"], "(?i)xor.*0x4e")
+        screen = self.first_screen()
         self.assertIn(f"checksum: {rule['name']} ", screen)
-        self.assertIn("varies: values b6, b7, c2 ", screen)
-        self.assertRegex(self.output("discover", log), "(?s)6 bytes of header.*18 values")
+        self.assertIn("varies: values a6, a7, b2 ", screen)
+        self.assertRegex(self.output("discover", "input"), "(?s)6 bytes of header.*18 values")
 
     def test_the_attribute_comes_before_the_controller(self):
-        log = input_of("bluetooth-chatter")
-        self.assertTrue(self.output("checksum", log).startswith("CRC-16/MODBUS"))
-        self.assertRegex(self.first_screen(log), "ATT 0x002a .* checksum: CRC-16/MODBUS .*/HCI")
-        self.assertEqual(self.output("discover", log).count("/HCI"), 1)
+        rng = random.Random(3)
+        advertisement = bytes.fromhex("043e17 02010001 0a0b0c0d0ec1 0b 020106 07ffffff")
+        write("input", btsnoop(each for data in MESSAGES
+                               for each in [notification(data), *(advertisement + rng.randbytes(5) for _ in range(5))]))
+        self.assertTrue(self.output("checksum", "input").startswith("CRC-16/MODBUS"))
+        self.assertRegex(self.first_screen(), "ATT 0x0011 .* checksum: CRC-16/MODBUS .*/HCI")
+        self.assertEqual(self.output("discover", "input").count("/HCI"), 1)
 
 
 if __name__ == "__main__":
-    if not CASES.exists():
-        print(f"skipped: {CASES} is not here")
-        sys.exit(77)
     unittest.main()
