@@ -1,0 +1,89 @@
+// Each kind of service in each situation. The cells are compared with chaos/known_failures.txt, and that with the table
+// in docs/reference/guarantees.md. The table has no figures, because each change of scheduling would move them.
+
+#include <gtest/gtest.h>
+
+#include <fstream>
+#include <iostream>
+
+#include "chaos/known_failures/known_failures.hpp"
+#include "tests/chaos/matrix/situations.hpp"
+#include "tests/support/paths.hpp"
+
+namespace troupe::matrix {
+namespace {
+
+struct cell {
+  service_kind row;
+  situation column;
+
+  [[nodiscard]] bool is_known_failure() const {
+    return std::ranges::any_of(chaos::known_failures("matrix"), [this](const auto& line) {
+      return line.scenario_name == row.name && line.invariant == column.name;
+    });
+  }
+  friend std::ostream& operator<<(std::ostream& out, const cell& shown) {
+    return out << shown.row.name << '_' << shown.column.name;
+  }
+};
+
+std::vector<cell> all_cells() {
+  std::vector<cell> cells;
+  for (const service_kind& row : service_kinds()) {
+    for (const situation& column : situations()) cells.push_back({row, column});
+  }
+  return cells;
+}
+
+std::string markdown_table() {
+  std::string table = concat({"| kind | ", join(situations(), " | ", &situation::name), " |\n|---|",
+                              join(situations(), "", [](const situation&) { return "---|"; })});
+  for (const service_kind& row : service_kinds()) {
+    table += concat({"\n| ", row.name, " |"});
+    for (const situation& column : situations())
+      table += cell{row, column}.is_known_failure() ? " **no** |" : " yes |";
+  }
+  return table;
+}
+
+class a_cell : public testing::TestWithParam<cell> {};
+
+TEST_P(a_cell, holds_unless_it_is_a_known_failure) {
+  const auto& [row, column] = GetParam();
+  const char* const seed = std::getenv("TROUPE_SEED");
+  cell_run run(row, seed == nullptr ? 1 : std::stoull(seed));
+  if (column.add_trouble) column.add_trouble(run);
+  const cell_outcome outcome = run.play(column.grace);
+  std::cout << GetParam() << ": goodput " << outcome.goodput() << ", " << outcome.calls << " calls";
+  for (const auto& [code, count] : outcome.errors)
+    std::cout << ", " << count << ' ' << to_string(code);
+  std::cout << '\n';
+
+  EXPECT_TRUE(outcome.report.passed()) << outcome.report;
+  EXPECT_EQ(outcome.was_troubled, column.add_trouble != nullptr);
+  if (GetParam().is_known_failure()) {
+    EXPECT_LT(outcome.goodput(), column.min_goodput)
+        << "It holds now: delete its line in chaos/known_failures.txt.";
+  } else {
+    EXPECT_GE(outcome.goodput(), column.min_goodput);
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(service_matrix, a_cell, testing::ValuesIn(all_cells()),
+                         testing::PrintToStringParamName());
+
+TEST(service_matrix, each_known_failure_names_another_cell) {
+  EXPECT_EQ(std::ranges::count_if(all_cells(), &cell::is_known_failure),
+            std::ssize(chaos::known_failures("matrix")));
+}
+
+TEST(service_matrix, is_the_table_in_the_guarantees) {
+  std::ifstream file(source_path("docs/reference/guarantees.md"));
+  const std::string page(std::istreambuf_iterator<char>(file), {});
+  const std::string table = concat({"\n\n", markdown_table(), "\n\n"});
+  EXPECT_NE(page.find(table), std::string::npos)
+      << "Replace the table in docs/reference/guarantees.md with this one:" << table;
+}
+
+}  // namespace
+}  // namespace troupe::matrix
