@@ -94,6 +94,18 @@ std::vector<double> try_samples(started_program& running,
   return latencies;
 }
 
+// The first sample has been written to this key.
+void try_read(started_program& running) {
+  const http_request sent = running.read_request(0);
+  const result<http_response> response = running.call("n1", sent);
+  if (!response) running.fail("--read: the program ended without a response to this request");
+  if (response->status < 400) return;
+  throw std::runtime_error(fmt::format(
+      "--read: {} {} rejects this request with status {}: {}\nIt must succeed after the first "
+      "sample; correct it.",
+      sent.method, sent.path, response->status, trimmed(response->body).substr(0, 500)));
+}
+
 void find_service(const process_world& world, service_profile& profile) {
   constexpr double max_seconds = 30;
   profile.max_deadline = max_seconds;
@@ -173,6 +185,8 @@ service_profile calibrate(const checked_program& program, const scenario& played
                           .start_time = seconds_of(running.world().clock().now() - begin)};
   const std::vector<double> latencies = try_samples(running, program.samples);
   profile.samples = latencies.size();
+  profile.has_read = !program.read.empty();
+  if (profile.has_read) try_read(running);
   find_service(running.world(), profile);
   check_service_names(running.world(), played);
   warm_up(running, profile);
@@ -183,6 +197,7 @@ service_profile calibrate(const checked_program& program, const scenario& played
           ? std::round(std::max({2.0, 20 * profile.latency, 4 * std::ranges::max(latencies)}))
           : profile.max_deadline;
   profile.deadline = std::min(profile.max_deadline, deadline ? seconds_of(*deadline) : ample);
+  profile.is_deadline_stated = deadline.has_value();
   if (profile.latency < profile.deadline) return profile;
   throw std::runtime_error(
       fmt::format("a request takes {:.3g} s without any fault, and its deadline is {:.3g} s: raise "

@@ -26,9 +26,21 @@ std::string badge_of(run_verdict verdict) {
   return fmt::format(R"(<span class="verdict {0}">{0}</span>)", to_string(verdict));
 }
 
+std::string badge_of(const fault_outcome& outcome) {
+  if (outcome.waiver == fault_waiver::none) return badge_of(outcome.report.verdict);
+  return fmt::format(R"(<span class="verdict at_risk">{}</span>)", label_of(outcome));
+}
+
 std::ptrdiff_t count_verdicts(const check_report& checked, run_verdict verdict) {
-  return std::ranges::count(checked.faults, verdict,
-                            [](const fault_outcome& outcome) { return outcome.report.verdict; });
+  return std::ranges::count(checked.faults, to_string(verdict), label_of);
+}
+
+std::ptrdiff_t count_waivers(const check_report& checked, fault_waiver waiver) {
+  return std::ranges::count(checked.faults, waiver, &fault_outcome::waiver);
+}
+
+std::ptrdiff_t count_played(const check_report& checked) {
+  return std::ssize(checked.faults) - count_waivers(checked, fault_waiver::skipped);
 }
 
 // The last second is left out, because the end of the run cuts it short.
@@ -77,7 +89,7 @@ std::string charts_of(const fault_outcome& outcome) {
 std::string section_of(const fault_outcome& outcome) {
   std::string out =
       fmt::format("<h2 id=\"{0}\">{0} {1}</h2>\n<p>{2}</p>\n<ul>", as_markup(outcome.name),
-                  badge_of(outcome.report.verdict), as_markup(outcome.about));
+                  badge_of(outcome), as_markup(outcome.about));
   if (!outcome.callers_saw.empty())
     out += fmt::format("<li>{}</li>", as_markup(outcome.callers_saw));
   for (const std::string& reason : outcome.report.reasons)
@@ -92,28 +104,34 @@ std::string section_of(const fault_outcome& outcome) {
       as_markup(outcome.scenario_text));
 }
 
+std::string test_result_of(const fault_outcome& outcome) {
+  const run_report& run = outcome.report;
+  const std::string details = as_markup(details_of(outcome));
+  if (run.verdict == run_verdict::pass) return fmt::format("<system-out>{}</system-out>", details);
+  const std::string reasons = as_markup(join(run.reasons, "; "));
+  if (outcome.waiver != fault_waiver::none)
+    return fmt::format(R"(<skipped message="{}: {}"/><system-out>{}</system-out>)",
+                       label_of(outcome), reasons, details);
+  const bool has_failed = run.verdict == run_verdict::fail;
+  return fmt::format(R"(<{0} type="{1}" message="{2}">{3}</{0}>)", has_failed ? "failure" : "error",
+                     has_failed ? as_markup(join(outcome.broken_rules, " ")) : "inconclusive",
+                     reasons, details);
+}
+
 std::string test_case_of(const fault_outcome& outcome) {
   const run_report& run = outcome.report;
-  const bool has_failed = run.verdict == run_verdict::fail;
-  const std::string details = as_markup(details_of(outcome));
-  const std::string content =
-      run.verdict == run_verdict::pass
-          ? fmt::format("<system-out>{}</system-out>", details)
-          : fmt::format(R"(<{0} type="{1}" message="{2}">{3}</{0}>)",
-                        has_failed ? "failure" : "error",
-                        has_failed ? as_markup(join(outcome.broken_rules, " ")) : "inconclusive",
-                        as_markup(join(run.reasons, "; ")), details);
   return fmt::format(
       "<testcase classname=\"resilience\" name=\"{}\" time=\"{:.1f}\">{}</testcase>\n",
-      as_markup(outcome.name), seconds_of(run.phases.end - run.phases.begin), content);
+      as_markup(outcome.name), seconds_of(run.phases.end - run.phases.begin),
+      test_result_of(outcome));
 }
 
 }  // namespace
 
 run_verdict check_report::verdict() const {
   if (count_verdicts(*this, run_verdict::fail) > 0) return run_verdict::fail;
-  const bool is_whole =
-      problem.empty() && !faults.empty() && count_verdicts(*this, run_verdict::inconclusive) == 0;
+  const bool is_whole = problem.empty() && count_played(*this) > 0 &&
+                        count_verdicts(*this, run_verdict::inconclusive) == 0;
   return is_whole ? run_verdict::pass : run_verdict::inconclusive;
 }
 
@@ -128,6 +146,21 @@ std::string describe_service(const service_profile& profile) {
       counted(profile.nodes, "node"), counted(profile.samples, "sample"),
       profile.capacity > max_offered_rate ? "at least " : "", profile.capacity,
       profile.capacity < 10 ? 2 : 0, 1000 * profile.latency, profile.deadline);
+}
+
+std::string_view label_of(const fault_outcome& outcome) {
+  if (outcome.waiver == fault_waiver::none) return to_string(outcome.report.verdict);
+  return outcome.waiver == fault_waiver::warning ? "WARN" : "SKIP";
+}
+
+std::string summary_of(const check_report& checked) {
+  std::string text = fmt::format("{}: {} of {} passed", to_string(checked.verdict()),
+                                 count_verdicts(checked, run_verdict::pass), count_played(checked));
+  if (const std::ptrdiff_t count = count_waivers(checked, fault_waiver::warning); count > 0)
+    text += fmt::format(", {} warned (--strict counts warnings)", count);
+  if (const std::ptrdiff_t count = count_waivers(checked, fault_waiver::skipped); count > 0)
+    text += fmt::format(", {} skipped", count);
+  return text;
 }
 
 std::string details_of(const fault_outcome& outcome) {
@@ -153,7 +186,7 @@ std::string to_html(const check_report& checked) {
   for (const fault_outcome& outcome : checked.faults) {
     body +=
         fmt::format("<tr><td><a href=\"#{0}\">{0}</a></td><td>{1}</td><td>{2}</td></tr>\n",
-                    as_markup(outcome.name), badge_of(outcome.report.verdict),
+                    as_markup(outcome.name), badge_of(outcome),
                     outcome.callers_saw.empty() ? "not played" : as_markup(outcome.callers_saw));
   }
   body += "</table>\n";
@@ -167,11 +200,13 @@ std::string to_junit(const check_report& checked) {
     all.faults.emplace_back(fault_outcome{"check"}).report.reasons = {all.problem};
   return fmt::format(
       "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites>\n"
-      "<testsuite name=\"troupe-chaos check\" tests=\"{}\" failures=\"{}\" errors=\"{}\">\n"
+      "<testsuite name=\"troupe-chaos check\" tests=\"{}\" failures=\"{}\" errors=\"{}\" "
+      "skipped=\"{}\">\n"
       "{}<system-out>{}</system-out>\n</testsuite>\n</testsuites>\n",
       all.faults.size(), count_verdicts(all, run_verdict::fail),
-      count_verdicts(all, run_verdict::inconclusive), join(all.faults, "", test_case_of),
-      as_markup(all.subject));
+      count_verdicts(all, run_verdict::inconclusive),
+      std::ssize(all.faults) - count_waivers(all, fault_waiver::none),
+      join(all.faults, "", test_case_of), as_markup(all.subject));
 }
 
 }  // namespace troupe::chaos

@@ -6,6 +6,9 @@
 
 namespace troupe::chaos {
 
+/// Why an advisory fault that has not passed does not count for the verdict of the check.
+enum class fault_waiver : std::uint8_t { none, warning, skipped };
+
 /// What `check` reports of one fault.
 struct fault_outcome {
   std::string name;
@@ -16,6 +19,7 @@ struct fault_outcome {
   std::string advice = {};
   std::vector<second_stats> with_remedy = {};
   std::string scenario_text = {};
+  fault_waiver waiver = fault_waiver::none;
 };
 
 }  // namespace troupe::chaos

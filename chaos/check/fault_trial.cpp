@@ -12,7 +12,8 @@ namespace troupe::chaos {
 namespace {
 
 std::string failure_text(const result<http_response>& response) {
-  if (!response) return "no response";
+  if (!response)
+    return response.error().code == errc::deadline_exceeded ? "their own timeout" : "no response";
   if (response->status < 400) return "a late response";
   const nlohmann::json body = nlohmann::json::parse(response->body, nullptr, false);
   const nlohmann::json::json_pointer code("/error/code");
@@ -24,10 +25,13 @@ std::string failure_text(const result<http_response>& response) {
 /// Callers that send random samples to all nodes.
 class sample_load final : public workload_run {
  public:
-  sample_load(started_program& running, const service_profile& profile, const scenario& played)
-      : running_(running), profile_(profile), played_(played) {}
+  sample_load(started_program& running, const service_profile& profile, const scenario& played,
+              const caller_behavior& callers)
+      : running_(running), profile_(profile), played_(played), callers_(callers) {}
 
   void install() override {
+    if (callers_.times_out) running_.set_client_timeout(plan_.deadline);
+    if (callers_.burst_calls > 0) running_.clients().at(played_.before, [this] { send_burst(); });
     for (const std::string& node : plan_.nodes) {
       running_.clients().load(node,
                               {.rate = plan_.rate / played_.nodes,
@@ -73,6 +77,9 @@ class sample_load final : public workload_run {
           fmt::format(" (p50 {:.0f} ms, p99 {:.0f} ms)", in_milliseconds(quantile(latencies, 0.5)),
                       in_milliseconds(quantile(latencies, 0.99)));
     for (const auto& [failure, count] : counts) text += fmt::format(", {} got {}", count, failure);
+    if (callers_.burst_calls > 0)
+      text +=
+          fmt::format("; of the burst, {} of {} succeeded", burst_successes_, callers_.burst_calls);
     const request_list evaluated =
         caller_view(played_, run.history, phases).innocents({phases.disturbed, phases.healed});
     if (evaluated.size() < calls)
@@ -83,6 +90,16 @@ class sample_load final : public workload_run {
   }
 
  private:
+  void send_burst() {
+    rng random(1);
+    for (std::size_t index = 0; index < callers_.burst_calls; ++index) {
+      running_.clients().request(plan_.nodes[index % plan_.nodes.size()], make_request(random),
+                                 [this](const result<http_response>& response) {
+                                   if (response && response->status < 400) ++burst_successes_;
+                                 });
+    }
+  }
+
   [[nodiscard]] std::size_t count_workers() const {
     std::size_t count = 0;
     for (std::uint32_t node = 1; node <= played_.nodes; ++node) {
@@ -109,7 +126,7 @@ class sample_load final : public workload_run {
   [[nodiscard]] http_request make_request(rng& random) const {
     const std::size_t index = random.below(profile_.samples);
     http_request sent = running_.request_of(index, random());
-    if (profile_.takes_deadline)
+    if (profile_.takes_deadline && !callers_.times_out)
       sent.parameters = {
           {"deadline_ms",
            std::to_string(std::chrono::ceil<std::chrono::milliseconds>(plan_.deadline).count())}};
@@ -125,6 +142,8 @@ class sample_load final : public workload_run {
   started_program& running_;
   const service_profile& profile_;
   const scenario& played_;
+  const caller_behavior callers_;
+  std::size_t burst_successes_ = 0;
   const workload_plan plan_ = plan_of(played_);
   std::map<std::uint64_t, std::string> failures_;  // by the number of the request
 };
@@ -170,11 +189,11 @@ std::string doubt_about(const scenario& played, const run_history& history,
 }
 
 fault_outcome play_on_program(const checked_program& program, const service_profile& profile,
-                              scenario played) {
+                              scenario played, const caller_behavior& callers) {
   started_program running(program, played);
   warm_up(running, profile);
   aim_faults(played, running);
-  sample_load load(running, profile, played);
+  sample_load load(running, profile, played, callers);
   const run_options seeded{.seed = program.seed};
   scenario_runner runner(running.world(), played, seeded, load);
   runner.play();

@@ -22,9 +22,11 @@ struct service_profile {
   double start_time = 0;
   double capacity =
       0;  // requests a second of all nodes; above `max_offered_rate` only a lower bound
-  double latency = 0;       // the 90th percentile, with one request for each worker
-  double max_deadline = 0;  // that a caller can have
-  double deadline = 0;      // of the callers in the standard faults
+  double latency = 0;               // the 90th percentile, with one request for each worker
+  double max_deadline = 0;          // that a caller can have
+  double deadline = 0;              // of the callers in the standard faults
+  bool is_deadline_stated = false;  // by the user
+  bool has_read = false;            // see `checked_program::read`
 
   [[nodiscard]] std::uint32_t all_workers() const { return nodes * options.workers; }
 };

@@ -31,46 +31,11 @@ class fault_planner {
     return finish("One worker crashes. No call may fail.", time_for(10, 3));
   }
 
-  standard_fault overload() {
-    const double offered = std::min(3 * profile_.capacity, max_offered_rate);
-    if (offered < 2 * profile_.capacity) {
-      out_.obstacle = fmt::format(
-          "the harness sends {:.0f} calls a second at most, which cannot overload this service; "
-          "try fewer workers or heavier samples",
-          max_offered_rate);
-    }
-    // What is open must be done well within the deadline.
-    const double open = std::max<double>(
-        profile_.options.workers, profile_.capacity / profile_.nodes * profile_.deadline / 2);
-    if (!profile_.branch.empty())
-      out_.remedy = {setting("bulkhead.concurrent", fmt::format("{:.0f}", open))};
-    out_.advice =
-        "Keep a bulkhead if more calls succeed with it, and check again on an idle machine. "
-        "Otherwise limit the rate in front of the service.";
-    invariants_ = "goodput";
-    grace_ = 1.5 * deadline_;
-    add_fault(fmt::format("overload, factor: {:.2f}", offered / rate_), "*");
-    return finish(
-        fmt::format(
-            "Callers send {:.2g} times the capacity. At least 70 % of the capacity must succeed.",
-            offered / profile_.capacity),
-        grace_ + std::max(10.0, 20 / profile_.capacity));
-  }
+  standard_fault overload() { return plan_overload("", 1.5 * deadline_); }
 
   standard_fault sick_worker() {
     need_workers(2);
-    out_.advice =
-        profile_.options.is_isolated
-            ? "Let the handler end its process when it cannot recover (os._exit in Python): a "
-              "worker that has ended is replaced."
-            : "Let the handler throw when it cannot recover: a worker that throws is replaced.";
-    grace_ = time_for(20, 5);
-    tolerance_percent_ = 2;
-    add_fault("sick_worker", preferred_target);
-    return finish(
-        fmt::format("One worker fails each call. After {:.0f} s, 98 % of the calls must succeed.",
-                    grace_),
-        grace_ + time_for(20, 5) + deadline_);
+    return plan_sickness("One worker", time_for(20, 5));
   }
 
   // The samples may all be quick, so one call is made long: beyond hang_time, if the service allows such calls.
@@ -157,12 +122,104 @@ class fault_planner {
     return finish("The store answers no node. No call may fail.", time_for(20, 12));
   }
 
+  // The default timeout lies well below the deadline of the service, or shedding by that one would hide the fault.
+  standard_fault client_timeout() {
+    if (!profile_.is_deadline_stated)
+      deadline_ = std::min(deadline_, std::max(0.3 * profile_.max_deadline, 4 * profile_.latency));
+    rate_ = rate_at(0.5);
+    recovery_ += profile_.max_deadline - profile_.deadline;  // Abandoned calls may wait that long.
+    out_.callers.times_out = true;
+    standard_fault planned = plan_overload(
+        fmt::format(", name no deadline, and close the connection after {:.2g} s", deadline_),
+        4 * deadline_);
+    planned.advice =
+        "Let callers send their timeout as deadline_ms, or shorten the service's deadline to it.";
+    return planned;
+  }
+
+  // By default a worker has 64 calls in flight, and the burst must exceed that.
+  standard_fault burst() {
+    out_.callers.burst_calls = std::clamp(100 * profile_.all_workers(), 200U, 2000U);
+    out_.advice =
+        "Look for calls that wait for each other, and limit the calls in front of the service.";
+    invariants_.clear();
+    return finish(fmt::format("{} more calls come at once, and may fail. After {:.0f} s, the usual "
+                              "calls must succeed again.",
+                              out_.callers.burst_calls, deadline_ + recovery_),
+                  deadline_);
+  }
+
+  standard_fault sick_sole_worker() {
+    if (profile_.all_workers() > 1)
+      out_.obstacle = "the service has several workers, for which there is sick_worker";
+    need_workers(1);
+    before_ =
+        time_for(20, 2);  // Only its earlier successes show that the requests are not at fault.
+    return plan_sickness("The only worker", time_for(20, 30) + profile_.start_time);
+  }
+
+  standard_fault stored_state() {
+    if (!profile_.has_read)
+      out_.obstacle =
+          "state was not checked; if the service has stored keys, pass --read with a request that "
+          "reads one";
+    out_.about =
+        "All nodes are killed, and started again. Each key must give the same response to --read "
+        "as before.";
+    out_.advice =
+        "The keys need recovery = store, `save` must return all their state, and `restore` must "
+        "take all of it back.";
+    out_.scenario_text = fmt::format("nodes: {}\n", profile_.nodes);
+    out_.compares_state = true;
+    return out_;
+  }
+
  private:
+  standard_fault plan_overload(const std::string& about_callers, double grace) {
+    const double offered = std::min(3 * profile_.capacity, max_offered_rate);
+    if (offered < 2 * profile_.capacity) {
+      out_.obstacle = fmt::format(
+          "the harness sends {:.0f} calls a second at most, which cannot overload this service; "
+          "try fewer workers or heavier samples",
+          max_offered_rate);
+    }
+    // What is open must be done well within the deadline.
+    const double open = std::max<double>(profile_.options.workers,
+                                         profile_.capacity / profile_.nodes * deadline_ / 2);
+    if (!profile_.branch.empty())
+      out_.remedy = {setting("bulkhead.concurrent", fmt::format("{:.0f}", open))};
+    out_.advice =
+        "Keep a bulkhead if more calls succeed with it, and check again on an idle machine. "
+        "Otherwise limit the rate in front of the service.";
+    invariants_ = "goodput";
+    grace_ = grace;
+    add_fault(fmt::format("overload, factor: {:.2f}", offered / rate_), "*");
+    return finish(
+        fmt::format(
+            "Callers send {:.2g} times the capacity{}. At least 70 % of the capacity must succeed.",
+            offered / profile_.capacity, about_callers),
+        grace_ + std::max(10.0, 20 / profile_.capacity));
+  }
+
+  standard_fault plan_sickness(std::string_view victim, double grace) {
+    out_.advice =
+        profile_.options.is_isolated
+            ? "Let the handler end its process when it cannot recover (os._exit in Python): a "
+              "worker that has ended is replaced."
+            : "Let the handler throw when it cannot recover: a worker that throws is replaced.";
+    grace_ = grace;
+    tolerance_percent_ = 2;
+    add_fault("sick_worker", preferred_target);
+    return finish(fmt::format("{} fails each call. After {:.0f} s, 98 % of the calls must succeed.",
+                              victim, grace_),
+                  grace_ + time_for(20, 5) + deadline_);
+  }
+
   // A part of what all workers but one can do. It is less if the deadline leaves no time to wait for a worker.
   [[nodiscard]] double rate_at(double utilization) const {
     constexpr double max_steady_rate = 200;
     const double left = 1 - 1.0 / std::max(2U, profile_.all_workers());
-    const double slack = std::clamp((profile_.deadline / profile_.latency - 1) / 8, 0.3, 1.0);
+    const double slack = std::clamp((deadline_ / profile_.latency - 1) / 8, 0.3, 1.0);
     return std::min(max_steady_rate, profile_.capacity * left * utilization * slack);
   }
   /// The time in which so many requests come, up to a minute.
@@ -196,18 +253,20 @@ class fault_planner {
   }
 
   void add_fault(const std::string& fields, const std::string& target) {
+    if (faults_.empty()) faults_ = "faults:\n";
     faults_ += fmt::format("  - {{fault: {}, target: \"{}\"}}\n", fields, target);
   }
 
   standard_fault finish(std::string about, double during) {
     out_.about = std::move(about);
+    invariants_ += invariants_.empty() ? "full_recovery" : ", full_recovery";
     out_.scenario_text = fmt::format(
         "nodes: {}\n"
         "load: {{rate: {:.3f}/s, deadline: {}}}\n"
         "time: {{before: {}, during: {}, after: {}}}\n"
-        "expect: {{invariants: [{}, full_recovery], capacity: {:.3f}, goodput: 70%,\n"
+        "expect: {{invariants: [{}], capacity: {:.3f}, goodput: 70%,\n"
         "         tolerance: {}%, grace: {}, recovery: {}, good: 0%, p99: 1h}}\n"
-        "{}faults:\n{}",
+        "{}{}",
         profile_.nodes, rate_, time_text(deadline_), time_text(before_), time_text(during),
         time_text(recovery_ + time_for(10, 2)), invariants_, profile_.capacity, tolerance_percent_,
         time_text(grace_), time_text(recovery_), cases_, faults_);
@@ -216,8 +275,8 @@ class fault_planner {
 
   const service_profile& profile_;
   standard_fault out_;
-  double rate_ = rate_at(0.5);
   double deadline_ = profile_.deadline;
+  double rate_ = rate_at(0.5);
   double before_ = time_for(4, 2);
   double grace_ = 0;
   double recovery_ = profile_.deadline + profile_.start_time + 1;
@@ -231,9 +290,11 @@ struct listed_fault {
   std::string_view name;
   standard_fault (fault_planner::*plan)();
   bool is_for_cluster = false;
+  bool is_advisory =
+      false;  // Each further fault must be, so that a check which has passed still does.
 };
 
-constexpr std::array<listed_fault, 9> listed_faults{{
+constexpr std::array<listed_fault, 13> listed_faults{{
     {"worker_crash", &fault_planner::worker_crash},
     {"overload", &fault_planner::overload},
     {"sick_worker", &fault_planner::sick_worker},
@@ -243,6 +304,10 @@ constexpr std::array<listed_fault, 9> listed_faults{{
     {"paused_node", &fault_planner::paused_node, true},
     {"cut_off_node", &fault_planner::cut_off_node, true},
     {"store_outage", &fault_planner::store_outage, true},
+    {.name = "client_timeout", .plan = &fault_planner::client_timeout, .is_advisory = true},
+    {.name = "burst", .plan = &fault_planner::burst, .is_advisory = true},
+    {.name = "sick_sole_worker", .plan = &fault_planner::sick_sole_worker, .is_advisory = true},
+    {.name = "stored_state", .plan = &fault_planner::stored_state, .is_advisory = true},
 }};
 
 }  // namespace
@@ -258,7 +323,9 @@ std::vector<std::string> standard_fault_names(bool has_cluster) {
 standard_fault plan_standard_fault(const std::string& name, const service_profile& profile) {
   const auto* const listed = std::ranges::find(listed_faults, name, &listed_fault::name);
   if (listed == listed_faults.end()) throw std::out_of_range("there is no standard fault " + name);
-  return std::invoke(listed->plan, fault_planner(profile));
+  standard_fault planned = std::invoke(listed->plan, fault_planner(profile));
+  planned.is_advisory = listed->is_advisory;
+  return planned;
 }
 
 }  // namespace troupe::chaos

@@ -1,7 +1,9 @@
 #include "chaos/check/started_program.hpp"
 
 #include <troupe/cluster.hpp>
+#include <troupe/support/number_text.hpp>
 #include <troupe/support/setting_text.hpp>
+#include <troupe/support/token_file.hpp>
 
 #include <fmt/format.h>
 #include <fstream>
@@ -56,7 +58,18 @@ std::string paths_of(const std::map<std::string, bool>& routes) {
       paths_of(services.empty() ? routes : services)));
 }
 
+std::string path_for_key(std::string path, std::uint64_t key) {
+  if (const std::size_t begin = path.find('{'); begin != std::string::npos)
+    path.replace(begin, path.find('}') - begin + 1, fmt::format("key-{}", key));
+  return path;
+}
+
 }  // namespace
+
+std::string without_output(const std::exception& failure) {
+  const std::string_view text = failure.what();
+  return std::string(text.substr(0, text.find('\n')));
+}
 
 workload_ptr program_workload() {
   workload program;
@@ -73,7 +86,25 @@ started_program::started_program(const checked_program& program, const scenario&
   if (played.nodes > 1) std::ofstream(world_.shared_store_file()).close();
   const time_point end = world_.clock().now() + program.start_time;
   watch();
-  start_nodes();
+  if (!world_.try_start()) fail_to_start();
+  await_service(played, end);
+}
+
+void started_program::kill_and_restart(const scenario& played) {
+  for (std::uint32_t node = 1; node <= played.nodes; ++node) {
+    if (!world_.node(node).crash(std::chrono::milliseconds(500)))
+      fail("the program ended without any fault");
+  }
+  wait_until([&] {
+    return std::ranges::count(world_.history().events, event_record::event_kind::node_down,
+                              &event_record::kind) >= played.nodes;
+  });
+  const time_point end = world_.clock().now() + program_.start_time;
+  if (!world_.wait_until_ready()) fail_to_start();
+  await_service(played, end);
+}
+
+void started_program::await_service(const scenario& played, time_point end) {
   const workload_plan plan = plan_of(played);
   for (const std::string& node : plan.nodes) await_route(node, end);
   if (played.nodes > 1) clients_.await_members({.name = {}, .modules = {cluster_module()}}, plan);
@@ -94,8 +125,7 @@ void started_program::watch() {
   });
 }
 
-void started_program::start_nodes() {
-  if (world_.try_start()) return;
+void started_program::fail_to_start() {
   const std::vector<std::string>& ends = world_.history().unexpected_ends;
   if (!ends.empty()) {
     fail(fmt::format(
@@ -130,13 +160,43 @@ void started_program::await_route(const std::string& node, time_point end) {
 
 http_request started_program::request_of(std::size_t index, std::uint64_t key) const {
   constexpr std::size_t keys = 100;
-  std::string path = route_;
-  if (const std::size_t begin = path.find('{'); begin != std::string::npos)
-    path.replace(begin, path.find('}') - begin + 1, fmt::format("key-{}", key % keys));
+  return sample_request(index, key % keys);
+}
+
+http_request started_program::sample_request(std::size_t index, std::uint64_t key) const {
   return {.method = "POST",
-          .path = path,
+          .path = path_for_key(route_, key),
           .headers = {{"Content-Type", "application/json"}},
           .body = program_.samples.at(index).body};
+}
+
+http_request started_program::read_request(std::uint64_t key) const {
+  if (program_.read.starts_with('/'))
+    return {.method = "GET", .path = path_for_key(program_.read, key)};
+  http_request sent = sample_request(0, key);
+  sent.body = program_.read;
+  return sent;
+}
+
+void started_program::set_client_timeout(duration timeout) {
+  const result<std::string> token = http::read_token(folder_.path + "/token", "http.token_file");
+  if (!token) throw std::runtime_error(token.error().text);
+  authorization_ = concat({"Bearer ", *token});
+  timeout_client_.emplace(world_.clock(), timeout);
+}
+
+const std::string& started_program::url_of(std::uint32_t node) {
+  return dynamic_cast<child_node&>(world_.node(node)).url();
+}
+
+void started_program::send(const std::string& node, http_request sent,
+                           http_clients::callback done) {
+  const std::string& url = url_of(parse_number<std::uint32_t>(node.substr(1)).value());
+  if (!timeout_client_ || sent.method != "POST" || url.empty())
+    return world_.request(node, std::move(sent), std::move(done));
+  sent.headers.emplace_back("Authorization", authorization_);
+  timeout_client_->request(parse_number<std::uint16_t>(url.substr(url.rfind(':') + 1)).value(),
+                           sent, std::move(done));
 }
 
 void started_program::wait_until(const std::function<bool()>& is_done) {

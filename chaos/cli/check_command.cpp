@@ -7,11 +7,13 @@
 
 #include <fmt/format.h>
 #include <csignal>
+#include <nlohmann/json.hpp>
 #include <ostream>
 
 #include "chaos/check/check_report.hpp"
 #include "chaos/check/fault_trial.hpp"
 #include "chaos/check/standard_faults.hpp"
+#include "chaos/check/state_trial.hpp"
 #include "chaos/engine/runner/scenario_runner.hpp"
 #include "chaos/engine/scenario/scenario_reader.hpp"
 #include "chaos/kit/live_run.hpp"
@@ -35,6 +37,14 @@ duration time_option(std::string_view name, const std::string& text, duration ma
                                        in_quotes(text), duration_text(max_time)));
 }
 
+std::string read_option(const std::string& text) {
+  const bool is_path = text.starts_with('/') && text.find_first_of(" \t\r\n") == std::string::npos;
+  if (text.empty() || is_path || nlohmann::json::accept(text)) return text;
+  throw std::runtime_error(
+      fmt::format("--read: {} is neither a request in JSON nor a path such as /carts/{{key}}",
+                  in_quotes(text)));
+}
+
 // Each open call has a socket.
 void allow_many_sockets() {
   rlimit files{};
@@ -54,6 +64,7 @@ class check_session {
             .command = request.command,
             .samples = valid_input(load_samples(request.samples_file)),
             .route = request.route,
+            .read = read_option(request.read),
             .start_time = time_option("--start-time", request.start_time, std::chrono::minutes(30)),
             .seed = request.seed,
             .is_interrupted = [] { return interrupting_signal != 0; }} {}
@@ -109,27 +120,59 @@ class check_session {
     console_.out << clean_text(checked_.subject) << "\n\n" << std::flush;
   }
 
-  fault_outcome play(const scenario& played, const std::string& title) {
+  fault_outcome play(const scenario& played, const std::string& title,
+                     const standard_fault& planned = {}) {
+    if (planned.compares_state) {
+      console_.err << step_ << title << '\n';
+      return compare_state_across_kill(program_, profile_, played);
+    }
     const duration time = played.before + played.during + played.after + played.load.deadline +
                           std::chrono::seconds(2);
     console_.err << fmt::format("{}{}, about {:.0f} s\n", step_, clean_text(title),
                                 profile_.start_time + seconds_of(time));
-    return play_on_program(program_, profile_, played);
+    return play_on_program(program_, profile_, played, planned.callers);
   }
 
   fault_outcome play_standard_fault(const std::string& name) {
     const standard_fault planned = plan_standard_fault(name, profile_);
-    if (!planned.obstacle.empty()) {
-      fault_outcome unplayed{name};
-      unplayed.report.reasons = {
+    fault_outcome outcome{name};
+    if (planned.obstacle.empty()) {
+      outcome =
+          only_warns(planned) ? play_for_warning(name, planned) : play_with_advice(name, planned);
+    } else if (planned.is_advisory) {
+      outcome.report.reasons = {planned.obstacle};
+      outcome.waiver = fault_waiver::skipped;
+    } else {
+      outcome.report.reasons = {
           fmt::format("it cannot apply: {}, or pass --skip {}", planned.obstacle, name)};
-      return unplayed;
     }
+    return outcome;
+  }
+
+  [[nodiscard]] bool only_warns(const standard_fault& planned) const {
+    return planned.is_advisory && !request_.is_strict;
+  }
+
+  // Nothing that the program does here may change the exit code, not even a failure to start.
+  fault_outcome play_for_warning(const std::string& name, const standard_fault& planned) {
+    fault_outcome outcome{name, planned.about};
+    try {
+      outcome = play_with_advice(name, planned);
+    } catch (const std::runtime_error& failure) {
+      if (program_.is_interrupted()) throw;
+      outcome.report.reasons = {without_output(failure)};
+    }
+    if (outcome.report.verdict != run_verdict::pass) outcome.waiver = fault_waiver::warning;
+    return outcome;
+  }
+
+  fault_outcome play_with_advice(const std::string& name, const standard_fault& planned) {
     const scenario played =
         with_options(valid_input(read_scenario(planned.scenario_text, name, {program_workload()})));
-    fault_outcome outcome = play(played, name);
+    fault_outcome outcome = play(played, name, planned);
     outcome.about = planned.about;
-    outcome.scenario_text = planned.scenario_text;
+    if (!planned.compares_state && planned.callers == caller_behavior())
+      outcome.scenario_text = planned.scenario_text;
     if (outcome.report.verdict == run_verdict::fail)
       outcome.advice = find_advice(planned, played, outcome);
     return outcome;
@@ -142,24 +185,26 @@ class check_session {
     };
     if (std::ranges::all_of(planned.remedy, is_set)) return planned.advice;
     const std::string flags = concat({"--set ", join(planned.remedy, " --set ")});
+    if (only_warns(planned))
+      return fmt::format("{} {} may help too; --strict tries it.", planned.advice, flags);
     if (!request_.tries_remedies) return flags + " may help; it was not tried.";
     add_overrides(played, planned.remedy);
     try {
-      const fault_outcome tried = play(played, concat({played.name, " again, with ", flags}));
+      const fault_outcome tried =
+          play(played, concat({played.name, " again, with ", flags}), planned);
       outcome.with_remedy = tried.report.seconds;
       if (tried.report.verdict == run_verdict::pass)
         return fmt::format("It passes with {}: {}.", flags, tried.callers_saw);
       return fmt::format("It does not pass with {} either ({}). {}", flags,
                          join(tried.report.reasons, "; "), planned.advice);
     } catch (const std::runtime_error& failure) {
-      const std::string_view reason = failure.what();
-      return fmt::format("{} could not be tried: {}. {}", flags,
-                         reason.substr(0, reason.find('\n')), planned.advice);
+      return fmt::format("{} could not be tried: {}. {}", flags, without_output(failure),
+                         planned.advice);
     }
   }
 
   void add(fault_outcome outcome) {
-    console_.out << to_string(outcome.report.verdict) << "  " << clean_text(outcome.name) << '\n'
+    console_.out << label_of(outcome) << "  " << clean_text(outcome.name) << '\n'
                  << details_of(outcome) << std::endl;
     checked_.faults.push_back(std::move(outcome));
   }
@@ -215,11 +260,8 @@ exit_status check_command(const check_request& request, terminal& terminal) {
     return interrupting_signal == 0 ? status : 128 + interrupting_signal;
   }
   if (!is_written) return 2;
-  const auto passed =
-      std::ranges::count(checked.faults, run_verdict::pass,
-                         [](const fault_outcome& outcome) { return outcome.report.verdict; });
-  terminal.out << fmt::format("{}: {} of {} passed{}{}\n", to_string(checked.verdict()), passed,
-                              checked.faults.size(), request.html_file.empty() ? "" : "; see ",
+  terminal.out << fmt::format("{}{}{}\n", summary_of(checked),
+                              request.html_file.empty() ? "" : "; see ",
                               clean_text(request.html_file));
   return status_of(checked.verdict());
 }

@@ -8,6 +8,7 @@ struct check_request {
   std::vector<std::string> command;
   std::string samples_file;
   std::string route;
+  std::string read;         // see `checked_program`
   std::uint32_t nodes = 0;  // 0: one, or those of the scenario
   std::string scenario_file;
   std::vector<std::string> only;
@@ -17,6 +18,7 @@ struct check_request {
   std::string start_time = "90s";
   std::uint64_t seed = 1;
   bool tries_remedies = true;
+  bool is_strict = false;                       // Advisory faults count like the others.
   std::string html_file = "troupe-check.html";  // Empty means none.
   std::string junit_file = "troupe-check.xml";
 };

@@ -1,5 +1,6 @@
 // A program as a user would write it, which knows nothing of chaos tests: it reads no configuration, has no HTTP
-// server enabled, adds its route late, and handles no signal. With an argument it has stored keys.
+// server enabled, adds its route late, and handles no signal. With an argument it has stored keys, which lose their
+// state if that is "forgetful".
 
 #include <troupe/cluster.hpp>
 #include <troupe/protobuf.hpp>
@@ -25,17 +26,24 @@ struct counter {
   Int32Value sum;
 };
 
+struct forgetful_counter : counter {
+  void restore(const Int32Value& /*saved*/) {}
+};
+
+template <class Counter>
 [[noreturn]] void serve_counters() {
   troupe::cluster_node node;
-  const auto sums = node.add_keyed<counter>("sums", {.recovery = troupe::key_recovery::store});
+  const auto sums = node.add_keyed<Counter>("sums", {.recovery = troupe::key_recovery::store});
   node.add_route(troupe::keyed_route("sums", sums, max_time));
   while (true) ::pause();
 }
 
 }  // namespace
 
-int main(int count, char** /*arguments*/) {
-  if (count > 1) serve_counters();
+int main(int count, char** arguments) {
+  if (count > 1 && std::string_view(arguments[1]) == "forgetful")
+    serve_counters<forgetful_counter>();
+  if (count > 1) serve_counters<counter>();
   const auto work = [](Int32Value milliseconds) {
     ::poll(nullptr, 0, milliseconds.value());
     return milliseconds;

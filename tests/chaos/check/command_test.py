@@ -117,6 +117,56 @@ def score(request):
         self.play(0, "(?s)/sums/{key}.*got 50[34]", "faults: [{fault: store_stall}]", "checked_program", "keys")
 
 
+class AdvisoryFaults(ProjectTest):
+    def check_state(self, code, pattern, keys, *options, sample="1"):
+        self.project.write("samples.jsonl", sample)
+        self.expect(code, pattern, "--only", "stored_state", *options, "--", "checked_program", keys)
+
+    def test_pass_keys_that_keep_their_state(self):
+        self.check_state(0, "10 of 10 keys kept", "keys", "--read", "0", "--strict", "--nodes", "3")
+
+    def test_warn_of_a_restore_that_forgets_and_fail_it_only_if_strict(self):
+        self.check_state(0, "(?s)WARN  stored_state.* 0 of 10 keys kept", "forgetful", "--read", "0")
+        self.assertEqual(self.project.broken_rules(), {"stored_state": set()})
+        self.check_state(1, "gave 3 before the kill, and 0 after", "forgetful", "--read", "0", "--strict")
+        self.assertEqual(self.project.broken_rules(), {"stored_state": {"state_kept"}})
+
+    def test_say_that_state_was_not_checked_unless_a_read_could_show_its_loss(self):
+        self.check_state(3, "(?s)SKIP.*state was not checked.*pass --read", "forgetful")
+        self.check_state(3, "not checked: two responses", "forgetful", "--read", "1", "--strict")
+        self.check_state(3, "not checked: the samples do not", "forgetful", "--read", "0", "--strict", sample="0")
+
+    def test_reject_a_wrong_read(self):
+        self.check_state(2, "neither a request in JSON nor a path", "keys", "--read", "{")
+        self.check_state(2, "GET /sums/key-0 rejects this request with status 404", "keys", "--read", "/sums/{key}")
+
+    def test_only_warn_of_a_program_that_does_not_start_for_them(self):
+        self.project.write("once", "")
+        self.expect(0, "(?s)WARN  burst.*ended before it was ready", "--only", "burst", "--",
+                    "sh", "-c", f"rm once && exec {' '.join(SERVE)}")
+
+    def test_fail_a_service_that_a_burst_breaks_for_good(self):
+        self.project.write("model.py", """import asyncio
+device, waiting = asyncio.Lock(), 0
+async def score(request):
+    global waiting
+    waiting += 1
+    if waiting > 40:
+        waiting = 1000
+        raise RuntimeError("the device is broken")
+    async with device:
+        await asyncio.sleep(0.05)
+    waiting -= 1
+""")
+        self.expect(1, "of the burst, .* of 200 succeeded", "--only", "burst", "--strict", "--deadline", "4s", "--",
+                    *SERVE, "--concurrency", "64")
+        self.assertEqual(self.project.broken_rules(), {"burst": {"full_recovery"}})
+
+    def test_have_clients_that_keep_their_timeout_from_the_service(self):
+        self.expect(0, "got their own timeout", "--only", "client_timeout", "--deadline", "1s", "--",
+                    *SERVE, "--deadline", "4s")
+
+
 class Confinement(ProjectTest):
     def setUp(self):
         super().setUp()

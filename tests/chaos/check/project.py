@@ -57,7 +57,7 @@ class Project(contextlib.ExitStack):
     def broken_rules(self):
         """By fault, as the JUnit XML has them."""
         cases = ElementTree.parse(self.path / "troupe-check.xml").iter("testcase")
-        return {case.get("name"): set(case[0].get("type").split(" ")) if case[0].attrib else set() for case in cases}
+        return {case.get("name"): set(case[0].get("type", "").split()) for case in cases}
 
     def processes(self):
         found = []

@@ -9,12 +9,13 @@ from project import SERVE, Project
 
 KNOWN_FAILURES = Path(__file__).resolve().parents[3] / "chaos" / "known_failures.txt"
 CHECKS = (("--", *SERVE, "--workers", "4"),
+          ("--only", "sick_sole_worker", "--", *SERVE),
           ("--nodes", "3", "--only", "killed_node,paused_node,cut_off_node,store_outage", "--", *SERVE, "--workers", "2"))
 
 
 def failures_of(arguments):
     with Project(sys.argv[1]) as project:
-        code, output = project.check(*arguments)
+        code, output = project.check("--strict", *arguments)
         print(output, flush=True)
         failures = {(name, rule) for name, rules in project.broken_rules().items() for rule in rules}
         assert code == (1 if failures else 0), f"the exit code is {code}"
