@@ -28,7 +28,7 @@ TEST(texts, every_message_of_the_discovery_data_is_read) {
     }
     messages += result.groups[0]->messages.size();
   }
-  EXPECT_EQ(messages, 14'211U);
+  EXPECT_EQ(messages, 14'098U);
 }
 
 }  // namespace

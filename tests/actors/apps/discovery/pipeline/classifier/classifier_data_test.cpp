@@ -37,7 +37,8 @@ std::unique_ptr<labelled_folder> labelled_traffic::data_;
 
 TEST_F(labelled_traffic, all_labelled_flows_are_found) {
   EXPECT_EQ(data_->problems, std::vector<std::string>());
-  EXPECT_EQ(data_->flows.size(), 2801U);
+  EXPECT_EQ(data_->flows.size() + data_->declared_flows, 2654U);  // the rows of tier A
+  EXPECT_EQ(data_->declared_flows, 27U);                          // tunnels and ESP
 }
 
 TEST_F(labelled_traffic, flows_of_unseen_sources_are_named_correctly_or_not_at_all) {

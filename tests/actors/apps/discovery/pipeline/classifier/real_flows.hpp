@@ -30,6 +30,7 @@ inline result<labelled_folder> read_labelled_captures() {
   if (!first || !second) return first ? second : first;
   std::ranges::move(second->flows, std::back_inserter(first->flows));
   std::ranges::move(second->problems, std::back_inserter(first->problems));
+  first->declared_flows += second->declared_flows;
   return first;
 }
 
