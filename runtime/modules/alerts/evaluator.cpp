@@ -340,7 +340,8 @@ void evaluator::remove_if(const alert_filter& is_removed) {
 // The last events stay for as long as the condition holds, or their end would begin an alert without labels.
 void evaluator::explain(watched_rule& watched, finding_map& findings) const {
   if (findings.empty()) return watched.explanation.clear();
-  if (finding_map events = events_.findings({.pattern = watched.definition.explained_by});
+  // The metric was read after `advance`, so it may count an event that has come since.
+  if (finding_map events = events_.findings({.pattern = watched.definition.explained_by}, true);
       !events.empty())
     watched.explanation = std::move(events);
   if (!watched.explanation.empty()) findings = watched.explanation;

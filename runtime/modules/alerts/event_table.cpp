@@ -56,7 +56,7 @@ void event_table::advance(time_point now, bool expires) {
 }
 
 // Higher levels come later, so theirs is the detail that stays.
-finding_map event_table::findings(const rule& definition) const {
+finding_map event_table::findings(const rule& definition, bool includes_new) const {
   finding_map found;
   const std::lock_guard hold(lock_);
   for (const auto& [kind, lasting] : kinds_) {
@@ -66,7 +66,7 @@ finding_map event_table::findings(const rule& definition) const {
     }
     // One that is raised during an evaluation waits for the next, so that all rules see it at once.
     for (const auto& [labels, each] : lasting) {
-      if (each.until) found[labels] = each.detail;
+      if (each.until || includes_new) found[labels] = each.detail;
     }
   }
   return found;

@@ -21,7 +21,8 @@ class event_table {
   /// Begins an evaluation. The time of new events starts now, so each is seen at least once. After an
   /// evaluation that has not ended, `expires` must be false.
   void advance(time_point now, bool expires = true);
-  [[nodiscard]] finding_map findings(const rule& definition) const;
+  /// With `includes_new`, it also has the events that were raised since `advance`.
+  [[nodiscard]] finding_map findings(const rule& definition, bool includes_new = false) const;
   /// Drops the events for which `is_removed(labels, detail)` is true.
   void remove_if(const auto& is_removed) {
     const std::lock_guard hold(lock_);

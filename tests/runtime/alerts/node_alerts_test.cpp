@@ -75,6 +75,16 @@ TEST_F(alert_evaluator, names_a_component_or_event_that_is_nearly_a_known_one) {
   EXPECT_PRED2(contains, after(1s).rules.at(0).problem, "did you mean rollback?");
 }
 
+TEST_F(alert_evaluator, an_event_during_an_evaluation_explains_the_metric_that_is_read_after_it) {
+  use({{"a.metric", "losses_total"}, {"a.threshold", "0"}, {"a.explained_by", "loss"}});
+  metrics_->observable_counter("losses_total", "", [this] {
+    EXPECT_FALSE(events_.raise({"loss"}));
+    return 1;
+  });
+  EXPECT_EQ(after(1s).alerts.at(0).labels, (label_map{{"event", "loss"}}));
+  EXPECT_EQ(after(1s).alerts.size(), 1U);
+}
+
 TEST_F(alert_evaluator, a_source_that_throws_resolves_nothing_and_stops_no_other_rule) {
   use({{"a.metric", "depth_total"},
        {"a.threshold", "1"},
