@@ -22,6 +22,13 @@ async function startShops(context) {
 
 const fetched = async (node, target) => JSON.parse((await node.call(target)).text);
 
+// A refresh gives the links of a sorted list other targets, so none may come between the search and the click.
+const followLink = (list, text) => eventually(() => list.evaluate((parent, wanted) => {
+  const link = [...parent.querySelectorAll('a')].find(each => each.textContent === wanted && each.checkVisibility());
+  link?.click();
+  return link !== undefined;
+}, text));
+
 test('a bad canary on three nodes', async context => {
   const [front, stock, ledger] = await startShops(context);
   const buy = item => front.call('/v1/services/checkout',
@@ -42,7 +49,7 @@ test('a bad canary on three nodes', async context => {
   await page.screenshot({ path: 'on-call-status.png' });
 
   await context.test('the first view leads to a trace of it in three clicks, and the address shows it again', async () => {
-    await page.locator('#problems').getByRole('link', { name: 'rollback of stock' }).click();
+    await followLink(page.locator('#problems'), 'rollback of stock');
     await page.getByRole('link', { name: 'Cause and traces' }).click();
     await page.locator('#traces-list button').first().click();
     const failedVersion = page.locator('#traces-waterfall tr:has(.failed)').getByText('version 3.0');
@@ -67,19 +74,21 @@ test('a bad canary on three nodes', async context => {
 
   await context.test('on another member, the alert leads to the past of its service, and is silenced', async () => {
     await page.goto(`${front.url}/#token=${front.token()}`);
-    await page.locator('#problems').getByRole('link', { name: 'rollback of stock' }).click();
+    await followLink(page.locator('#problems'), 'rollback of stock');
     await page.getByRole('link', { name: 'Service', exact: true }).click();
     await page.getByRole('img', { name: /^Errors: at most [1-9]/ }).waitFor();
     await page.getByRole('img', { name: /^Resident memory: at most [1-9]/ }).waitFor();
-    assert.match(await page.locator('#past-marks').innerText(), /rollout of stock to 3.0: rolled_back[^]*restart of services\/stock.* on node-2/);
-    assert.doesNotMatch(await page.locator('#past-marks').innerText(), /secret/);
-    assert.match(await page.locator('#past-members').innerText(), /node-1\s+–.* MiB\s+node-2\s+[\d.]+\/s.* MiB\s+node-3\s+–.* MiB/);
+    // Any one refresh may lack a member, which has 2 s to answer.
+    const textOf = (id, pattern) => eventually(async () => (await page.locator(id).innerText()).match(pattern)?.input);
+    assert.doesNotMatch(await textOf('#past-marks', /rollout of stock to 3.0: rolled_back[^]*restart of services\/stock.* on node-2/), /secret/);
+    await textOf('#past-members', /node-1\s+–.* MiB\s+node-2\s+[\d.]+\/s.* MiB\s+node-3\s+–.* MiB/);
     await page.screenshot({ path: 'services.png', fullPage: true });
     await page.goBack();
     await page.getByRole('button', { name: 'Silence rollback' }).click();
     await shows('muted by');
     await page.screenshot({ path: 'on-call-alerts.png', fullPage: true });
     await assertAccessible(page);
+    await eventually(async () => (await fetched(ledger, '/v1/alerts')).silences.length > 0);
     assert.deepEqual((await fetched(ledger, '/v1/alerts')).silences.map(({ labels }) => labels), [{ event: 'rollback', service: 'stock', version: '3.0' }]);
     await page.getByRole('button', { name: 'End the silence of rollback' }).click();
     await shows('Nothing is silenced.');
@@ -111,12 +120,13 @@ test('a bad canary on three nodes', async context => {
     await page.getByRole('link', { name: 'Services', exact: true }).click();
     await page.locator('#node-state').getByText('node-3 is').waitFor();
     await page.locator('#past-problem').getByText('Not included: node-3').waitFor();
-    await page.locator('#past-services').getByRole('link', { name: 'checkout' }).click();
+    await followLink(page.locator('#past-services'), 'checkout');
     await page.getByRole('heading', { name: 'checkout runs on node-1' }).waitFor();
     await page.getByRole('img', { name: /^Requests: at most [1-9]/ }).waitFor();
     stock.child.kill('SIGSTOP');
     await page.locator('#node-state').getByText('unknown').waitFor();
     await page.locator('#past-view.stale #past-problem').getByText('the node does not answer').waitFor();
+    await assertAccessible(page); // On a busy machine, the checks above may meet a stale view too.
   });
 });
 

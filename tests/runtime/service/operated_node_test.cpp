@@ -73,17 +73,18 @@ TEST_F(operated_node, a_protobuf_service_is_called_with_json_or_binary_and_is_de
 }
 
 TEST_F(operated_node, a_request_that_a_full_service_rejects_counts_as_failed) {
-  static std::promise<void> release;
-  struct waiter {
-    void operator()(int) const { release.get_future().wait(); }
+  std::promise<void> release;
+  const auto begun = std::make_shared<std::promise<void>>();
+  const auto hold = [begun, released = release.get_future().share()](int number) {
+    if (number == 1) begun->set_value();
+    released.wait();
   };
-  release = {};
-  service_options rules;
-  rules.blocking = true;
-  rules.waiting_limit = 0;
-  const auto busy = node_.add<waiter>("busy", rules);
+  // The first call needs room to wait, since the router may learn of its worker after `add` has returned.
+  const auto busy = node_.add_function("busy", hold, {.blocking = true, .waiting_limit = 1});
   busy.call(1, 1min, [](auto) {});
-  EXPECT_EQ(busy.call(2, 1min).error().code, errc::overloaded);
+  begun->get_future().wait();
+  busy.call(2, 1min, [](auto) {});
+  EXPECT_EQ(busy.call(3, 1min).error().code, errc::overloaded);
   EXPECT_TRUE(contains(node_.metrics_text(), "{outcome=\"failed\",service=\"services/busy\"} 1\n"));
   release.set_value();
 }
