@@ -36,6 +36,10 @@ fresh() { # [PART] [RELEASE]
       "$fresh_root" "${sources%% *}" >"$archives/debootstrap.log" 2>&1 ||
       fail "debootstrap failed: $(tail -n 3 "$archives/debootstrap.log")"
     prepare_root "$sources"
+    # The user's own service has the name of one that a package will bring.
+    mkdir -p "$fresh_root/etc/systemd/system/multi-user.target.wants"
+    printf '[Service]\nExecStart=/opt/prometheus\n[Install]\nWantedBy=multi-user.target\n' >"$fresh_root/etc/systemd/system/prometheus.service"
+    ln -s /etc/systemd/system/prometheus.service "$fresh_root/etc/systemd/system/multi-user.target.wants/"
     enabled_services >"$fresh_root/enabled_services"
     git clone -q --no-hardlinks "$root" "$fresh_root/troupe"
     say "the bare system took $((SECONDS - begun)) s"
@@ -83,7 +87,7 @@ fresh_inside() { # in the namespace: the mounts, then the commands
 }
 
 enabled_services() { # of the bare root, but for systemd's own
-  find "$fresh_root"/etc/{systemd/system,rc?.d} -type l ! -name 'K[0-9]*' -printf '%l\n' | sed 's|.*/||' | sort -u |
+  find "$fresh_root"/etc/{systemd/system,rc?.d} -type l ! -name 'K[0-9]*' -printf '%l\n' | sed 's|.*/||; s/\.service$//' | sort -u |
     grep -Ev '^(getty@|remote-fs\.|systemd-)'
 }
 

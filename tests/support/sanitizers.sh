@@ -29,11 +29,11 @@ run_with_asan_as_in_ci() { # [OPTION...] of ctest
 
 check_asan_first() {
   configure asan TROUPE_BUILD_TESTS
-  build asan troupe_tests_first
-  run_with_asan_as_in_ci -L first
+  build asan troupe_tests_first troupe_tests_threads
+  run_with_asan_as_in_ci -L 'first|threads'
 }
 
-check_asan_rest() { check_asan_build && run_with_asan_as_in_ci -LE first; }
+check_asan_rest() { check_asan_build && run_with_asan_as_in_ci -LE 'first|threads'; }
 
 check_asan_runtime() { check_asan_build && run_with_asan_as_in_ci; }
 
