@@ -14,6 +14,7 @@
 #include "chaos/cli/commands.hpp"
 #include "chaos/cli/workloads.hpp"
 #include "chaos/kit/live_node.hpp"
+#include "chaos/programs/programs_command.hpp"
 
 namespace troupe::chaos {
 namespace {
@@ -89,6 +90,9 @@ CLI::App& add_check_subcommand(CLI::App& program, check_request& request) {
     names->delimiter(',')->allow_extra_args(false)->excludes(file);
     names->check(CLI::IsMember(standard_fault_names(true)).description(""));
   }
+  command.add_option("--read", request.read, "Shows the state of a key: JSON, or a path to GET")
+      ->excludes(file);
+  command.add_flag("--strict", request.is_strict, "Let the last four faults fail, not just warn");
   command.add_option("--deadline", request.deadline, "Of the callers (20 latencies, at least 2s)")
       ->excludes(file);
   command.add_option("--set", request.settings, "KEY=VALUE for all nodes")->allow_extra_args(false);
@@ -104,7 +108,8 @@ CLI::App& add_check_subcommand(CLI::App& program, check_request& request) {
       "Faults: " + join(standard_fault_names(true), ", ") + ".\n\n"
       "Examples:\n"
       "  troupe-chaos check --requests samples.jsonl -- troupe serve model.py:Scorer --workers 4\n"
-      "  troupe-chaos check --requests samples.jsonl --nodes 3 --only killed_node -- ./shop\n\n"
+      "  troupe-chaos check --requests samples.jsonl --nodes 3 --only killed_node -- ./shop\n"
+      "  troupe-chaos check --requests adds.jsonl --read '{}' --strict -- ./shop\n\n"
       "Exit codes: 0 PASS, 1 FAIL, 2 usage, a rejected sample or no start, 3 INCONCLUSIVE (a fault\n"
       "could not apply), 128 + N after the signal N.");
   return command;
@@ -226,6 +231,27 @@ int run(int count, char** values) {
                               "Folder for failures, shrunk and replayable (chaos-failures)");
   swarm_subcommand.footer("Example:\n  troupe-chaos swarm --seeds 1000 --jobs 2");
 
+  programs::programs_request programs_args{.shows_progress = terminal.progress};
+  auto& programs_subcommand = *program.add_subcommand(
+      "programs", "Draw whole programs from seeds, and check that accepted work gets done");
+  programs_subcommand.add_option("--seeds", programs_args.seeds, "How many (100)")
+      ->check(CLI::Range(1, 1'000'000'000));
+  programs_subcommand.add_option("--first", programs_args.first, "The first seed (1)")
+      ->check(seed_validator());
+  programs_subcommand.add_option("--jobs", programs_args.jobs, "At once (1)")
+      ->check(CLI::Range(1, 64));
+  programs_subcommand.add_flag("--without-faults", programs_args.is_calm,
+                               "Only the light, steady loads: no alarm may be raised");
+  programs_subcommand.add_flag("--known", programs_args.reports_known,
+                               "Also fail for the known failures, and shrink them");
+  programs_subcommand.add_flag("--show", programs_args.shows_programs, "Print each program");
+  programs_subcommand
+      .add_option("--shrink", programs_args.max_shrunk, "How many failures are shrunk (3)")
+      ->check(CLI::Range(0, 1'000'000));
+  programs_subcommand.footer(
+      "Examples:\n  troupe-chaos programs --seeds 2000 --jobs 2\n"
+      "  troupe-chaos programs --first 17 --seeds 1 --show --known");
+
   cluster_request cluster_args;
   cluster_args.shows_progress = terminal.progress;
   const auto& cluster_subcommand = add_cluster_subcommand(program, cluster_args);
@@ -263,6 +289,8 @@ int run(int count, char** values) {
   if (simulate_subcommand.parsed()) return simulate_command(simulate_args, terminal);
   if (run_subcommand.parsed()) return run_command(live_args, terminal);
   if (swarm_subcommand.parsed()) return swarm_command(swarm_args, terminal);
+  if (programs_subcommand.parsed())
+    return programs::programs_command(programs_args, terminal.out, terminal.err);
   if (cluster_subcommand.parsed()) return cluster_command(cluster_args, terminal.out, terminal.err);
   if (table_subcommand.parsed()) return table_command(table_args, terminal);
   if (validate_subcommand.parsed()) return validate_command(files, terminal);

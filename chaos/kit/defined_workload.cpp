@@ -32,6 +32,7 @@ class defined_run final : public workload_run {
     definition_.clients(clients_, plan_);
   }
   void start_load() override {
+    if (rule_watch* watch = detail::world_of(world_).watch()) watch->add_faults(played_.faults);
     detail::world_of(world_).begin_load(plan_.time, run_.last_request);
     clients_.start(plan_.time, run_.last_request);
     clients_.watch_readiness(played_);

@@ -6,6 +6,8 @@
 #include <map>
 #include <ostream>
 
+#include "chaos/kit/rule_verdicts.hpp"
+
 namespace troupe {
 
 namespace {
@@ -14,8 +16,14 @@ constexpr const char* seed_variable = "TROUPE_SEED";
 
 using play_function = std::function<simulation_report(const simulation_options&)>;
 
+// The violation of a general rule has other numbers in a smaller run.
+std::string rule_of(const std::string& violation) {
+  const std::string name = violation.substr(0, violation.find(':'));
+  return std::ranges::count(chaos::general_rule_names, name) > 0 ? name : violation;
+}
+
 bool has_violation(const simulation_report& report, const std::string& rule) {
-  return std::ranges::find(report.violations, rule) != report.violations.end();
+  return std::ranges::count(report.violations, rule_of(rule), rule_of) > 0;
 }
 
 /// Makes a failed run smaller as long as it violates the same rule.

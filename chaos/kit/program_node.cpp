@@ -60,6 +60,10 @@ std::unique_ptr<detail::node_core> program_node::make_core(detail::tree_hooks ho
 }
 
 void program_node::on_started() {
+  // Without it, the objective `memory` would make the node degraded.
+  core().parts().node_metrics->observable_gauge(
+      "process_resident_memory_bytes", "What the workers of this simulated node have leaked.",
+      [leaks = work()] { return static_cast<double>(leaks->memory_bytes()); });
   const auto& root = core().find_module<detail::service_module>().root();
   host_->current = root->environment().host;
   host_->open_requests = root->environment().open_requests;
@@ -73,6 +77,12 @@ void program_node::on_ended(std::unique_ptr<detail::node_core> ended) {
   host_->is_complete = false;
   ended_metrics_.push_back(ended->parts().readable_metrics);
   ended_core_ = std::move(ended);
+}
+
+void program_node::on_log_line(log_level level, std::string_view event,
+                               std::span<const log_field> fields) {
+  simulated_node::on_log_line(level, event, fields);
+  if (level >= log_level::warn) ++all_warnings_[std::string(event)];
 }
 
 const detail::module_list& program_node::modules() const {

@@ -26,6 +26,8 @@ class program_node final : public simulated_node {
   [[nodiscard]] const detail::module_list& modules() const;
   /// For the thread of the node. See `simulation::reload`.
   [[nodiscard]] result<reload_report> reload(options wanted);
+  /// Like `observations::warnings`, of all starts.
+  [[nodiscard]] const std::map<std::string, double>& all_warnings() const { return all_warnings_; }
 
   /// Repeats the order each second until all breakers of services have confirmed it.
   bool order_breakers(breaker_order order) override;
@@ -34,6 +36,8 @@ class program_node final : public simulated_node {
   [[nodiscard]] std::unique_ptr<detail::node_core> make_core(detail::tree_hooks hooks) override;
   void on_started() override;
   void on_ended(std::unique_ptr<detail::node_core> ended) override;
+  void on_log_line(log_level level, std::string_view event,
+                   std::span<const log_field> fields) override;
   [[nodiscard]] options confined(options wanted) const;
 
   const std::vector<module_definition> modules_;
@@ -41,6 +45,7 @@ class program_node final : public simulated_node {
   std::optional<temporary_folder> folder_;  // for the store; only modules can have one
   detail::simulated_services surroundings_;
   std::string store_file_;
+  std::map<std::string, double> all_warnings_;
   std::uint64_t breaker_orders_ = 0;
   const std::shared_ptr<lasting_host> host_;
   const std::shared_ptr<lasting_group> members_;

@@ -1,6 +1,7 @@
 #include "chaos/kit/service_world.hpp"
 
 #include <troupe/support/mix.hpp>
+#include <troupe/support/text.hpp>
 
 #include <algorithm>
 #include <optional>
@@ -9,6 +10,7 @@
 
 #include "chaos/engine/scenario/scenario_reader.hpp"
 #include "chaos/engine/system/message_controls.hpp"
+#include "chaos/kit/pending_work.hpp"
 #include "chaos/kit/simulated_client.hpp"
 #include "runtime/http/http_rules.hpp"
 #include "runtime/service/worker_seam.hpp"
@@ -29,6 +31,11 @@ chaos::fault_plan read_fault(const std::string& fault, const std::string& settin
   auto read = chaos::read_scenario(text, "fault '" + fault + "'", {});
   if (!read) throw std::invalid_argument(read.error().text);
   return std::move(read->faults.front());
+}
+
+// That rule covers open requests and held resources.
+bool checks_progress(const chaos::rule_watch* watch) {
+  return watch != nullptr && !watch->chosen().without.contains("progress");
 }
 
 class service_messages final : public chaos::message_controls {
@@ -149,6 +156,12 @@ void service_world::add_faults(const chaos::scenario& scenario) {
   }
 }
 
+general_rules& service_world::require_general_rules(const general_rule_options& chosen) {
+  if (watch_ || planned_faults_)
+    throw std::logic_error("require the general rules once, and before `run`");
+  return *(watch_ = std::make_unique<chaos::rule_watch>(*this, chosen));
+}
+
 void service_world::violate(const std::string& rule) {
   auto& violations = history().violations;
   const bool is_known = std::ranges::count(violations, rule, &chaos::violation::text) > 0;
@@ -198,16 +211,18 @@ void service_world::send(const any_load& load, any_value request,
       record.code = response.error().code;
       ++report_.errors[std::string(to_string(record.code))];
     }
-    if (!load.on_response) return;
     const trace_id outer = std::exchange(answered_trace_, trace_of(index + 1));
     const std::uint64_t outer_request = std::exchange(history().current_request, index + 1);
     try {
-      load.on_response(request, response);
+      if (load.on_response) load.on_response(request, response);
     } catch (const std::exception& thrown) {
       violate(std::string("on_response threw: ") + thrown.what());
     }
     history().current_request = outer_request;
     answered_trace_ = outer;
+    if (!watch_) return;
+    watch_->add_response(static_cast<std::size_t>(&load - loads_.data()), history().requests[index],
+                         response ? error{} : response.error());
   };
   load.client->send({.content = request,
                      .deadline = load.client->now() + planned.deadline,
@@ -232,6 +247,9 @@ void service_world::begin_load(duration time, std::uint64_t last_request) {
   }
   for (std::size_t i = 0; i < loads_.size(); ++i) send_next(loads_[i], load_rngs_[i]);
   planned_faults_->start();
+  if (!watch_) return;
+  watch_->add_faults(scenario_.faults);
+  watch_->begin(load_end_);
 }
 
 // The routers respond by the deadline. A node that is down or paused may take longer, and so may work
@@ -242,6 +260,9 @@ void service_world::end_load() {
   constexpr duration period = std::chrono::milliseconds(100);
   load_end_ = clock().now();
   planned_faults_->end_all();
+  if (!clock().wait_until([this] { return restarts_.is_done(); }, clock().now() + max_wait))
+    violate("each node of a deploy or rollback becomes ready");
+  restarts_.abort();
   duration max_deadline{0};
   for (const auto& load : loads_) max_deadline = std::max(max_deadline, load.deadline);
   const auto end = clock().now() + max_deadline + max_delay;
@@ -254,19 +275,23 @@ void service_world::end_load() {
           std::ranges::any_of(named_, is_down_or_busy) || !held_resources().empty())) {
     clock().run_until(clock().now() + period);
   }
+  if (watch_) watch_->settle();
 }
 
 void service_world::check_rules() {
   for (const auto& [name, checked] : named_) {
     const auto& problem = checked->observed().start_problem;
     if (!problem.empty()) violate("the node '" + name + "' does not start again: " + problem);
-    if (checked->is_up() && checked->core().open_requests() > 0) {
+    if (!checks_progress(watch_.get()) && checked->is_up() && checked->core().open_requests() > 0) {
       violate("no node counts requests as open that have a response");
     }
   }
   for (const auto& [rule, holds] : rules_) {
     if (!holds()) violate(rule);
   }
+  if (!watch_) return;
+  for (const chaos::violation& broken : watch_->evaluate())
+    history().violations.push_back({invariant_, concat({broken.invariant, ": ", broken.text})});
 }
 
 void service_world::count_events() {
@@ -289,7 +314,10 @@ simulation_report service_world::run(duration time) {
   begin_load(time);
   clock().run_until(load_end_);
   end_load();
-  for (const auto& held : held_resources()) violate(held);
+  report_.pending = chaos::summary_of(chaos::find_pending_work(*this));
+  if (!checks_progress(watch_.get())) {
+    for (const auto& held : held_resources()) violate(held);
+  }
   check_rules();
   stop();
   if (actors_running() > actors_before_) violate("no actor is left after all nodes have stopped");

@@ -14,6 +14,8 @@
 #include "chaos/engine/simulator/simulated_world.hpp"
 #include "chaos/kit/program_node.hpp"
 #include "chaos/kit/recent_spans.hpp"
+#include "chaos/kit/rolling_restart.hpp"
+#include "chaos/kit/rule_watch.hpp"
 
 namespace troupe::detail {
 
@@ -48,6 +50,10 @@ class service_world final : public chaos::simulated_world {
   void require(const std::string& rule, std::function<bool()> holds) {
     rules_.emplace_back(rule, std::move(holds));
   }
+  general_rules& require_general_rules(const general_rule_options& chosen);
+  /// Null unless the general rules are required.
+  [[nodiscard]] chaos::rule_watch* watch() const noexcept { return watch_.get(); }
+  [[nodiscard]] chaos::rolling_restart& restarts() noexcept { return restarts_; }
   void violate(const std::string& rule);
   /// The invariant under which the history lists the violations from now on.
   void blame(std::string invariant) { invariant_ = std::move(invariant); }
@@ -90,6 +96,8 @@ class service_world final : public chaos::simulated_world {
   std::uint64_t open_http_requests_ = 0;
   std::string invariant_ = "rules_hold";
   std::unique_ptr<chaos::schedule> planned_faults_;  // while `run` plays and after that
+  std::unique_ptr<chaos::rule_watch> watch_;
+  chaos::rolling_restart restarts_{clock()};
   chaos::recent_spans spans_;
   trace_id answered_trace_;  // while the program looks at a response
   simulation_report report_;

@@ -77,11 +77,29 @@ simulation_report simulation::play(const std::string& scenario_file) {
   return world_->run(scenario->before + scenario->during + scenario->after);
 }
 
+general_rules& require_general_rules(simulation& world, const general_rule_options& options) {
+  return detail::world_of(world).require_general_rules(options);
+}
+
+namespace detail {
+
+// <troupe/cluster_simulation.hpp> declares it. The kit must not include the header of a module.
+void restart_in_turns(simulation& world, const std::vector<std::string>& nodes,
+                      const std::function<bool(std::size_t)>& prepare) {
+  std::vector<chaos::simulated_node*> restarted;
+  restarted.reserve(nodes.size());
+  for (const std::string& name : nodes) restarted.push_back(&world_of(world).named(name));
+  world_of(world).restarts().begin(std::move(restarted), prepare);
+}
+
+}  // namespace detail
+
 std::ostream& operator<<(std::ostream& out, const simulation_report& report) {
   out << (report.passed() ? "passed" : "FAILED") << ": seed " << report.seed << ", "
       << std::chrono::duration<double>(report.time).count() << " s, " << report.requests
       << " requests, " << report.restarts << " restarts\n";
   for (const auto& violation : report.violations) out << "  violated: " << violation << '\n';
+  for (const auto& work : report.pending) out << "  pending at the end: " << work << '\n';
   for (const auto& [fault, times] : report.faults) {
     out << "  fault " << fault << ": " << times << " times\n";
   }

@@ -61,4 +61,6 @@ set_tests_properties(chaos.a_program_plays_its_scenarios_on_real_processes PROPE
 
 add_subdirectory(callers)
 add_subdirectory(check)
+add_subdirectory(matrix)
 add_subdirectory(outbox)
+add_subdirectory(programs)

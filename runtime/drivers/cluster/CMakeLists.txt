@@ -9,7 +9,7 @@ troupe_actor_library(troupe_cluster
   SOURCES node_addresses.cpp socket_network.cpp cluster_actor.cpp local_service.cpp cluster_hub.cpp
           cluster_client.cpp cluster_metrics.cpp cluster_routes.cpp cluster_module.cpp cluster_api.cpp lease_slot.cpp
           cluster_driver.cpp simulated_actor.cpp key_runner.cpp hop_spans.cpp direct_keys.cpp listing_route.cpp
-          quarantine_table.cpp node_quarantine.cpp quarantine_routes.cpp
+          quarantine_table.cpp node_quarantine.cpp quarantine_routes.cpp key_inspection.cpp
           topic_api.cpp topic_parts.cpp topic_publisher.cpp topic_subscription.cpp stored_topic.cpp
   LIBRARIES troupe_store troupe_cluster_state troupe_cluster_tls CAF::io)
 target_compile_definitions(troupe_cluster PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")

@@ -3,6 +3,7 @@
 #include <troupe/cluster.hpp>
 
 #include "runtime/drivers/cluster/cluster_hub.hpp"
+#include "runtime/drivers/cluster/key_inspection.hpp"
 #include "runtime/node/node_context.hpp"
 
 namespace troupe::cluster {
@@ -11,7 +12,9 @@ class listening_socket;
 
 /// Makes a node a member of a cluster. Its actors are the group "services/cluster".
 /// In a node without CAF's I/O module it starts nothing, and only reports that.
-class cluster_module final : public node_module, public cluster_handle {
+class cluster_module final : public node_module,
+                             public cluster_handle,
+                             public detail::background_worker {
  public:
   /// Binds the port and reads the certificate. Throws std::runtime_error if that fails.
   explicit cluster_module(const module_context& node);
@@ -30,6 +33,9 @@ class cluster_module final : public node_module, public cluster_handle {
   void prepare_stop(time_point until) override;
   void close(time_point until) override;
   void release() override { hub_->actor.set(nullptr); }
+  [[nodiscard]] result<detail::background_work> inspect_work() const override {
+    return is_enabled_ ? inspect_keys(*hub_) : detail::background_work{};
+  }
 
  private:
   const detail::tree_parts& parts_;

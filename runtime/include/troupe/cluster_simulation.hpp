@@ -14,6 +14,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <memory>
 #include <stdexcept>
 #include <string>
 #include <utility>
@@ -26,6 +27,11 @@ namespace detail {
 /// Adds the cluster, the store, and a module that calls `install` at each start.
 [[nodiscard]] std::vector<module_definition> with_installer(
     std::vector<module_definition> modules, std::function<void(group&, cluster_handle&)> install);
+
+/// Begins a rolling restart. `prepare` gives the node with this index its release for the next start, and returns whether
+/// it has last started with another. It is called repeatedly.
+void restart_in_turns(simulation& world, const std::vector<std::string>& nodes,
+                      const std::function<bool(std::size_t)>& prepare);
 
 // It needs <troupe/module.hpp>, and with that CAF.
 extern template cluster_handle& find_module<cluster_handle>(const module_list&);
@@ -49,13 +55,38 @@ class cluster_simulation {
   /// does not.
   void add_node(const std::string& name, const installer& install,
                 std::vector<module_definition> modules = {}) {
-    world_.node(name, detail::with_installer(std::move(modules), install));
-    const auto has_joined = [count = ++nodes_](const cluster_view& view) {
+    const release first = std::make_shared<const installer>(install);
+    const auto added = std::make_shared<member>(member{name, {first}, first});
+    const auto start = [added](group& node, cluster_handle& cluster) {
+      (*(added->started = added->next))(node, cluster);
+    };
+    world_.node(name, detail::with_installer(std::move(modules), start));
+    members_.push_back(added);
+    const auto has_joined = [count = std::ssize(members_)](const cluster_view& view) {
       return view.problem.empty() &&
              std::ranges::count(view.members, member_state::up, &cluster_member::state) == count;
     };
     if (!handle(name).wait_until(has_joined, std::chrono::minutes(1)))
       throw std::runtime_error("the node '" + name + "' did not join the cluster");
+  }
+
+  /// After this time of `run`, restarts the nodes one by one with another release, each when the last is ready again.
+  /// `nodes` are their names; empty means all. Call it after `add_node` and before `run`.
+  /// Throws std::invalid_argument for an unknown node.
+  void deploy(duration time, const installer& install, const std::vector<std::string>& nodes = {}) {
+    for (const std::string& name : nodes) static_cast<void>(handle(name));
+    change_releases(time, [nodes, next = std::make_shared<const installer>(install)](member& node) {
+      const bool is_chosen = nodes.empty() || std::ranges::count(nodes, node.name) > 0;
+      node.releases.push_back(is_chosen ? next : node.releases.back());
+    });
+  }
+
+  /// Takes back the latest deploy in the same way, also one that is still going on. Without one, the run fails.
+  void roll_back(duration time) {
+    change_releases(time, [&world = world_](member& node) {
+      if (node.releases.size() == 1) return world.violate("a rollback follows a deploy");
+      node.releases.pop_back();
+    });
   }
 
   /// For `view`, `drain` and `store`. It is valid until the node starts again.
@@ -75,8 +106,30 @@ class cluster_simulation {
   }
 
  private:
+  using release = std::shared_ptr<const installer>;
+  struct member {
+    std::string name;
+    std::vector<release> releases;  // It shall have the last.
+    release next;                   // for its next start
+    release started = {};
+  };
+
+  void change_releases(duration time, const std::function<void(member&)>& change) {
+    world_.at(time, [&world = world_, members = members_, change] {
+      std::vector<std::string> names;
+      for (const std::shared_ptr<member>& node : members) {
+        change(*node);
+        names.push_back(node->name);
+      }
+      detail::restart_in_turns(world, names, [members](std::size_t index) {
+        member& node = *members.at(index);
+        return (node.next = node.releases.back()) != node.started;
+      });
+    });
+  }
+
+  std::vector<std::shared_ptr<member>> members_;
   simulation& world_;
-  std::ptrdiff_t nodes_ = 0;
 };
 
 }  // namespace troupe

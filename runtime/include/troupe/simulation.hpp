@@ -64,7 +64,11 @@ struct simulation_report {
   // A waterfall of the first request that broke a rule: one without exactly one response, or for whose
   // response `violate` was called. Empty if no violation belongs to a request.
   std::string trace = {};
+  // Accepted work that was not done at the end. It is a violation only with <troupe/simulation_rules.hpp>.
+  std::vector<std::string> pending = {};
 
+  TROUPE_BINDS(simulation_report, seed, time, requests, unanswered, answered_twice, errors,
+               restarts, faults, violations, events, hash, trace)
   [[nodiscard]] bool passed() const noexcept { return violations.empty(); }
 };
 

@@ -234,8 +234,6 @@ class anomalies_module final : public node_module, public anomalies_handle {
       if (!shares_traces || series.service != "traces") visit(std::move(series), found);
     };
     read_own_signals(metrics, visit_own);
-    if (const auto bytes = node_.simulated_memory_bytes())
-      visit(identity_of(signal::memory), {.amount = static_cast<double>(*bytes)});
     if (cluster) read_cluster_signals(*cluster, visit_own);
     const auto names = names_.get();
     std::set<std::string> wanted = names->of_program;

@@ -104,6 +104,7 @@ OF_PAGE = {
     "services": """
         using invoice_printer = pricing; using payment = pricing; void remove_old_files();
         struct order_worker { troupe::service<order, double> payments; double operator()(const order&); };""",
+    "general-rules": "void install(troupe::group&, troupe::cluster_handle&);",
     "simulation": """
         struct inventory : any_module { troupe::service<order, double> orders; };
         troupe::module_definition inventory_module(); order random_order(troupe::rng&);

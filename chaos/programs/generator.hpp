@@ -1,0 +1,10 @@
+#pragma once
+
+#include "chaos/programs/program.hpp"
+
+namespace troupe::chaos::programs {
+
+/// The same seed gives the same program. A right runtime keeps all general rules with it.
+[[nodiscard]] program draw_program(std::uint64_t seed);
+
+}  // namespace troupe::chaos::programs

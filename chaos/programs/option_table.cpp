@@ -1,0 +1,112 @@
+#include "chaos/programs/option_table.hpp"
+
+namespace troupe::chaos::programs {
+namespace {
+
+struct drawn_option {
+  const char* name;
+  void (*set)(all_options&, double);
+  std::vector<double> values;  // Times are in milliseconds.
+};
+
+struct option_group {
+  std::set<service_kind> kinds;  // empty means all
+  std::vector<drawn_option> options;
+};
+
+template <class Value>
+void assign_option(Value& option, double value) {
+  if constexpr (std::is_same_v<Value, duration>) {
+    option = std::chrono::milliseconds(static_cast<std::int64_t>(value));
+  } else if constexpr (requires { option.emplace(); }) {
+    assign_option(option.emplace(), value);
+  } else {
+    option = static_cast<Value>(value);
+  }
+}
+
+// clang-format off
+#define DRAWN(path, ...) \
+  drawn_option{#path, [](all_options& all, double value) { assign_option(all.path, value); }, {__VA_ARGS__}}
+
+const std::vector<option_group>& option_groups() {
+  using enum service_kind;
+  static const std::vector<option_group> groups{
+      {{}, {DRAWN(service.concurrent, 32, 256)}},
+      {{}, {DRAWN(service.waiting_limit, 100, 1000)}},
+      {{}, {DRAWN(service.deadline, 500, 60'000), DRAWN(service.hang_time, 1000, 30'000)}},
+      {{}, {DRAWN(service.objective.latency, 1000), DRAWN(service.objective.target, 0.9, 0.99)}},
+      {{}, {DRAWN(service.breaker.enabled, 0)}},
+      {{}, {DRAWN(service.breaker.failure_threshold, 0.6, 0.9), DRAWN(service.breaker.calls, 50, 200),
+            DRAWN(service.breaker.minimum_calls, 20, 50)}},
+      {{}, {DRAWN(service.breaker.open_time, 200, 3000), DRAWN(service.breaker.probes, 1, 10)}},
+      {{}, {DRAWN(service.breaker.slow_call, 800), DRAWN(service.breaker.slow_threshold, 0.5, 0.9)}},
+      {{}, {DRAWN(service.retries.attempts, 1, 3), DRAWN(service.retries.ratio, 0.05, 0.5),
+            DRAWN(service.retries.reserve, 0, 100)}},
+      {{}, {DRAWN(service.restarts.max_restarts, 500, 5000), DRAWN(service.restarts.period, 1000, 5000),
+            DRAWN(service.restarts.pause, 0, 1), DRAWN(service.restarts.when_ejected, 0, 1)}},
+      {{}, {DRAWN(service.rate_limit.per_caller, 150, 500), DRAWN(service.rate_limit.caller_burst, 0, 200),
+            DRAWN(service.rate_limit.max_callers, 10, 1000)}},
+      {{}, {DRAWN(service.rate_limit.total, 300, 1000), DRAWN(service.rate_limit.total_burst, 0, 500)}},
+      {{}, {DRAWN(service.admission.enabled, 1), DRAWN(service.admission.min_running, 32, 64),
+            DRAWN(service.admission.max_running, 64, 500), DRAWN(service.admission.waiting, 100, 2000),
+            DRAWN(service.admission.target, 50, 100), DRAWN(service.admission.interval, 200, 500)}},
+      {{}, {DRAWN(service.bulkhead.concurrent, 48, 128), DRAWN(service.bulkhead.waiting, 0, 1000)}},
+      {{plain, coroutine, blocking, isolated, batched, remote},
+           {DRAWN(service.cache.time_to_live, 100, 10'000), DRAWN(service.cache.max_entries, 10, 1000),
+            DRAWN(service.fallback.stale, 0, 10'000), DRAWN(service.fallback.reserve, 1, 50)}},
+      {{plain, coroutine, blocking, isolated, batched, streaming, remote},
+           {DRAWN(service.min_workers, 1), DRAWN(service.max_workers, 4, 8)}},
+      {{plain, coroutine, blocking, isolated, batched, streaming, keyed, stored, remote},
+           {DRAWN(service.workers, 2, 4)}},
+      {{blocking}, {DRAWN(service.workers, 2), DRAWN(service.retries.hedge_ratio, 0.05, 0.5)}},
+      {{blocking}, {DRAWN(service.thread, 1), DRAWN(service.start_time, 0, 5000)}},
+      {{isolated}, {DRAWN(service.isolation.max_memory_bytes, 0, 1e9), DRAWN(service.isolation.max_run_time, 0, 500),
+                    DRAWN(service.isolation.spares, 0, 2), DRAWN(service.isolation.max_message_bytes, 1e6)}},
+      {{batched}, {DRAWN(service.batch.max_size, 2, 64), DRAWN(service.batch.max_wait, 0, 10)}},
+      {{keyed, stored}, {DRAWN(keys.idle_time, 500, 5000)}},
+      {{stored}, {DRAWN(keys.max_keys, 200, 1000)}},
+      {{stored}, {DRAWN(keys.max_outbox, 64, 1000)}},
+      {{}, {DRAWN(calls.hedge_after, 20, 200), DRAWN(calls.hedges_as_retries, 0, 1)}},
+      {{}, {DRAWN(calls.priority, 0, 2)}},
+      {{}, {DRAWN(topic.max_buffered, 200, 1000), DRAWN(topic.max_outbox, 128, 1024)}},
+      {{}, {DRAWN(subscription.on_each_node, 0, 1), DRAWN(subscription.max_buffered, 200, 1000),
+            DRAWN(subscription.concurrent, 1, 16), DRAWN(subscription.deadline, 2000, 30'000)}},
+      {{}, {DRAWN(pipeline.ordered, 1)}},
+      {{}, {DRAWN(pipeline.max_items, 16, 256), DRAWN(pipeline.max_outputs, 4, 64),
+            DRAWN(pipeline.max_parked, 0, 100), DRAWN(pipeline.idempotency_keys, 0, 1)}},
+      {{}, {DRAWN(stage.concurrent, 4, 32), DRAWN(stage.deadline, 20'000), DRAWN(stage.adapts, 0, 1)}},
+      {{}, {DRAWN(stage.retries.attempts, 0, 100), DRAWN(stage.retries.pause, 5, 100),
+            DRAWN(stage.retries.max_pause, 1000, 5000)}}};
+  return groups;
+}
+
+#undef DRAWN
+// clang-format on
+
+}  // namespace
+
+void draw_options(service_plan& plan, rng& random) {
+  const option_group& group = option_groups().at(random.below(option_groups().size()));
+  if (!group.kinds.empty() && !group.kinds.contains(plan.kind)) return draw_options(plan, random);
+  for (const drawn_option& option : group.options)
+    plan.options[option.name] = option.values.at(random.below(option.values.size()));
+}
+
+all_options options_of(const service_plan& plan) {
+  all_options all;
+  all.service.blocking = plan.kind == service_kind::blocking;
+  all.service.isolated = plan.kind == service_kind::isolated;
+  all.service.batch.max_size = plan.kind == service_kind::batched ? 16 : 1;
+  all.keys.recovery = plan.kind == service_kind::stored ? key_recovery::store : key_recovery::empty;
+  all.keys.max_outbox = 100;  // as in docs/guides/keys.md
+  all.keys.max_timers = 100'000;
+  for (const option_group& group : option_groups()) {
+    for (const drawn_option& option : group.options) {
+      if (plan.options.contains(option.name)) option.set(all, plan.options.at(option.name));
+    }
+  }
+  return all;
+}
+
+}  // namespace troupe::chaos::programs

@@ -1,0 +1,26 @@
+#pragma once
+
+#include <troupe/pipeline.hpp>
+#include <troupe/topic.hpp>
+
+#include "chaos/programs/program.hpp"
+
+namespace troupe::chaos::programs {
+
+/// All options around one service. tests/chaos/programs/undrawn_options.txt lists those that are never drawn.
+struct all_options {
+  service_options service;
+  keyed_options keys;
+  call_options calls;
+  topic_options topic;
+  subscription_options subscription;
+  pipeline_options pipeline;
+  stage_options stage;
+};
+
+/// Adds options that belong together, and that serve a light load.
+void draw_options(service_plan& plan, rng& random);
+
+[[nodiscard]] all_options options_of(const service_plan& plan);
+
+}  // namespace troupe::chaos::programs

@@ -1,0 +1,159 @@
+#pragma once
+
+#include <troupe/error.hpp>
+
+#include <array>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "chaos/engine/scenario/scenario.hpp"
+
+// A program as data. The operations of a load form a tree, so each request is finite, while its services may form cycles.
+
+namespace troupe::chaos::programs {
+
+enum class service_kind : std::uint8_t {
+  plain,
+  coroutine,
+  blocking,
+  isolated,
+  batched,
+  streaming,
+  keyed,
+  stored,
+  singleton,
+  remote
+};
+inline constexpr std::array service_kind_names{"plain",     "coroutine", "blocking", "isolated",
+                                               "batched",   "streaming", "keyed",    "stored",
+                                               "singleton", "remote"};
+
+[[nodiscard]] constexpr bool has_keys(service_kind kind) {
+  return kind == service_kind::keyed || kind == service_kind::stored;
+}
+
+struct service_plan {
+  service_kind kind = service_kind::plain;
+  // By their names in option_table.cpp. They also hold for the calls, topics and pipelines that lead to the service.
+  std::map<std::string, double> options = {};
+};
+
+/// How an operation is reached: by a caller, or by its parent.
+enum class route : std::uint8_t { call, await, send, timer, publish, feed };
+inline constexpr std::array route_names{"call", "await", "send", "timer", "publish", "feed"};
+
+/// What a handler does for one kind of request. It sleeps, awaits children and passes their errors on, computes, and then
+/// starts its other children.
+struct operation {
+  std::size_t service = 0;
+  route via = route::call;
+  std::uint32_t count = 1;  // for each request of the parent
+  duration delay{0};        // of its timer
+  duration sleep{0};
+  duration cost{0};
+  bool erases = false;  // Each request has a key of its own, which it erases.
+  std::vector<std::size_t> children = {};
+};
+
+/// A steady load of innocent calls, far below the capacity.
+struct load_plan {
+  std::size_t root = 0;
+  double rate = 0;
+  std::uint32_t keys = 1;
+  bool retries = false;  // once, with an idempotency key
+};
+
+enum class trouble_kind : std::uint8_t {
+  // A further caller of `root`, with keys of its own.
+  burst,     // `amount` calls at once
+  noisy,     // `amount` calls a second
+  gives_up,  // the same without a deadline, but cancelled after a second
+  refused,   // The handler of `target` responds to its requests with `bad_input`.
+  invalid,   // The validator of that service rejects them.
+  throws,    // The handler throws for them while the trouble lasts.
+  fails,     // It returns `code` for them while the trouble lasts.
+  // Of the service of `target`, for all callers.
+  outage,    // It returns `code`.
+  bad_node,  // It does so on one node.
+  slow,      // Each request takes `amount` milliseconds more.
+  rollout,   // of an equal version
+  // Of the nodes.
+  sessions,  // `amount` services are added, called and removed.
+  fault,     // of the engine
+  deploy
+};
+inline constexpr std::array trouble_kind_names{
+    "burst",  "noisy",    "gives_up", "refused", "invalid",  "throws", "fails",
+    "outage", "bad_node", "slow",     "rollout", "sessions", "fault",  "deploy"};
+
+/// What the smaller of two releases lacks.
+enum class release_change : std::uint8_t {
+  service,      // that of `target`
+  options,      // all of that service
+  background,   // its outbox and timers, and their use
+  request_kind  // the new form of the requests of `target`
+};
+inline constexpr std::array release_change_names{"service", "options", "background",
+                                                 "request_kind"};
+
+struct trouble_plan {
+  trouble_kind kind = trouble_kind::burst;
+  duration from{0};
+  duration lasts{0};
+  std::size_t root = 0;
+  std::size_t target = 0;  // an operation of that tree
+  std::uint32_t amount = 0;
+  std::uint32_t keys = 1;
+  errc code = errc::unavailable;
+  fault_plan fault = {};
+  release_change change = release_change::options;
+  bool adds = true;         // The deploy goes from the smaller release to the larger.
+  bool rolls_back = false;  // at the end of `lasts`
+
+  [[nodiscard]] bool is_caller() const noexcept { return kind <= trouble_kind::fails; }
+  [[nodiscard]] bool has_target() const noexcept {
+    return (kind >= trouble_kind::refused && kind <= trouble_kind::rollout) ||
+           kind == trouble_kind::deploy;
+  }
+};
+
+struct program {
+  std::uint64_t seed = 0;
+  std::uint32_t nodes = 1;
+  std::vector<service_plan> services = {};
+  std::vector<operation> operations = {};  // Those that no load reaches have no effect.
+  std::vector<load_plan> loads = {};
+  std::vector<trouble_plan> troubles = {};
+
+  [[nodiscard]] service_kind kind_of(const operation& handled) const {
+    return services.at(handled.service).kind;
+  }
+  /// The operation and all below it, parents first.
+  [[nodiscard]] std::vector<std::size_t> tree_of(std::size_t root) const;
+  /// The trees of all loads.
+  [[nodiscard]] std::vector<std::size_t> used_operations() const;
+  [[nodiscard]] std::set<std::size_t> used_services() const;
+  /// The time for one request of the operation, if nothing ran in parallel.
+  [[nodiscard]] duration work_of(std::size_t root) const;
+  /// How many requests one of the operation becomes.
+  [[nodiscard]] std::uint32_t requests_of(std::size_t root) const;
+  /// Whether a caller waits for the operation.
+  [[nodiscard]] bool is_awaited(std::size_t index) const;
+  /// Null if there is none.
+  [[nodiscard]] const trouble_plan* find(trouble_kind kind) const;
+};
+
+/// "a", "b" and so on.
+[[nodiscard]] inline std::string service_name(std::size_t index) {
+  return {static_cast<char>('a' + index)};
+}
+
+/// A few lines for people.
+[[nodiscard]] std::string describe(const program& drawn);
+/// The words by which chaos/known_failures.txt tells programs apart.
+[[nodiscard]] std::set<std::string> features_of(const program& drawn);
+
+}  // namespace troupe::chaos::programs

@@ -1,0 +1,122 @@
+#include "chaos/programs/work_book.hpp"
+
+#include <troupe/module/child_spec.hpp>
+
+#include <fmt/format.h>
+
+#include "chaos/programs/option_table.hpp"
+
+namespace troupe::chaos::programs {
+namespace {
+
+std::string item_name(const program& played, const Work& work) {
+  const operation& handled = played.operations.at(work.operation());
+  return fmt::format("the {} of {}.{} in request {}",
+                     route_names.at(static_cast<std::size_t>(handled.via)),
+                     service_name(handled.service), work.operation(), work.id());
+}
+
+}  // namespace
+
+std::uint64_t hash_of(const Work& work) { return supervision::seed_for(0, work.id()); }
+
+// The smaller release may have the default attempts. A hedge is a further one.
+work_book::work_book(const program& played, general_rules& rules)
+    : program_(played), rules_(rules) {
+  for (const service_plan& plan : played.services) {
+    std::uint32_t attempts = options_of(plan).service.retries.attempts;
+    if (played.find(trouble_kind::deploy) != nullptr)
+      attempts = std::max(attempts, service_retries().attempts);
+    const std::size_t hedges =
+        plan.options.count("calls.hedge_after") + plan.options.count("service.retries.hedge_ratio");
+    attempts_.push_back(attempts + static_cast<std::uint32_t>(hedges));
+  }
+}
+
+void work_book::issue(const Work& work) {
+  entry& request = entries_[work.id()];
+  request.work = work;
+  ++request.issues;
+}
+
+// Background work is repeated until it succeeds, and a batch that has crashed is halved until its bad request is alone.
+void work_book::begin(const Work& work) {
+  const operation& handled = program_.operations.at(work.operation());
+  if (handled.via > route::await || program_.kind_of(handled) == service_kind::batched) return;
+  rules_.count_run(item_name(program_, work),
+                   entries_.at(work.id()).issues * attempts_.at(handled.service));
+}
+
+void work_book::finish(const Work& work, const std::string& key,
+                       const std::vector<Work>& children) {
+  entry& request = entries_.at(work.id());
+  request.key = key;
+  request.children.clear();
+  for (const Work& child : children) request.children.push_back(child.id());
+}
+
+void work_book::park(const Work& work, const error& reason) {
+  entries_.at(work.id()).parked = fmt::format("{}: {}", to_string(reason.code), reason.text);
+}
+
+void work_book::settle(const state_reader& read) {
+  for (const std::string& id : confirmed_) settle(entries_.at(id), read);
+}
+
+// An event outside of the store comes at most once. Other work in memory lasts as long as its node.
+bool work_book::is_promised(const operation& parent, const operation& child) const {
+  if (child.via == route::await) return true;
+  if (child.via != route::feed && program_.kind_of(parent) == service_kind::stored) return true;
+  if (child.via == route::publish) return program_.troubles.empty();
+  return program_.find(trouble_kind::fault) == nullptr &&
+         program_.find(trouble_kind::deploy) == nullptr;
+}
+
+// A parent passes the error of its child on, so all above the target are bad as well.
+bool work_book::is_bad(const entry& request) const {
+  if (request.parked && request.parked->starts_with(to_string(errc::bad_input))) return true;
+  if (request.work.caller() == 0) return false;
+  const trouble_plan& trouble = program_.troubles.at(request.work.caller() - 1);
+  const bool is_final = trouble.kind == trouble_kind::refused ||
+                        trouble.kind == trouble_kind::invalid ||
+                        (trouble.kind == trouble_kind::throws && request.parked);
+  return is_final &&
+         std::ranges::count(program_.tree_of(request.work.operation()), trouble.target) > 0;
+}
+
+// Each issue may have an effect, since the program does not make its nested calls idempotent.
+std::uint32_t work_book::effects_of(const entry& request, const state_reader& read) {
+  if (!request.key) return 0;
+  const operation& handled = program_.operations.at(request.work.operation());
+  if (program_.kind_of(handled) != service_kind::stored || handled.erases) return 1;
+  const std::pair key{handled.service, *request.key};
+  if (!states_.contains(key)) states_.emplace(key, read(key.first, key.second));
+  const result<Applied>& state = states_.at(key);
+  if (!state) return 1;  // The reader has reported it.
+  const auto applied = std::ranges::count(state->ids(), hash_of(request.work));
+  const bool is_on_each_node =
+      handled.via == route::publish &&
+      program_.services[handled.service].options.contains("subscription.on_each_node");
+  const std::uint32_t allowed =
+      (handled.via == route::call ? 1 : request.issues) * (is_on_each_node ? program_.nodes : 1);
+  return applied > allowed ? 2 : std::min(static_cast<std::uint32_t>(applied), 1U);
+}
+
+void work_book::settle(const entry& request, const state_reader& read) {
+  const std::string item = item_name(program_, request.work);
+  workload_ledger& ledger = rules_.ledger();
+  ledger.accept(item);
+  if (is_bad(request)) ledger.excuse(item);
+  if (request.parked) ledger.dead_letter(item, *request.parked);
+  const std::uint32_t effects = effects_of(request, read);
+  for (std::uint32_t left = effects; left > 0; --left) ledger.effect(item);
+  if (effects == 0) return;
+  for (const std::string& id : request.children) {
+    const entry& child = entries_.at(id);
+    if (is_promised(program_.operations[request.work.operation()],
+                    program_.operations[child.work.operation()]))
+      settle(child, read);
+  }
+}
+
+}  // namespace troupe::chaos::programs

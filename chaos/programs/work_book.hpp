@@ -1,0 +1,54 @@
+#pragma once
+
+#include <troupe/simulation_rules.hpp>
+
+#include <functional>
+
+#include "chaos/programs/program.hpp"
+#include "chaos/programs/work.pb.h"
+
+namespace troupe::chaos::programs {
+
+/// What has become of each request of a run. It stands outside of the nodes, so no fault reaches it. A call that was
+/// confirmed promises all requests that followed from it.
+class work_book {
+ public:
+  work_book(const program& played, general_rules& rules);
+
+  /// A caller or a handler starts the request, perhaps not for the first time.
+  void issue(const Work& work);
+  void begin(const Work& work);
+  /// The handler has succeeded, which for a key does not mean that it is committed.
+  void finish(const Work& work, const std::string& key, const std::vector<Work>& children);
+  void confirm(const Work& work) { confirmed_.push_back(work.id()); }
+  void park(const Work& work, const error& reason);
+
+  using state_reader = std::function<result<Applied>(std::size_t service, const std::string& key)>;
+  /// Gives the promises and their effects to the rules. Those of a stored key are what its state shows.
+  void settle(const state_reader& read);
+
+ private:
+  struct entry {
+    Work work;
+    std::uint32_t issues = 0;
+    std::optional<std::string> key = {};  // once it has finished
+    std::optional<std::string> parked = {};
+    std::vector<std::string> children = {};
+  };
+
+  void settle(const entry& request, const state_reader& read);
+  [[nodiscard]] std::uint32_t effects_of(const entry& request, const state_reader& read);
+  [[nodiscard]] bool is_promised(const operation& parent, const operation& child) const;
+  [[nodiscard]] bool is_bad(const entry& request) const;
+
+  const program& program_;
+  general_rules& rules_;
+  std::vector<std::uint32_t> attempts_;  // by service
+  std::map<std::string, entry> entries_;
+  std::vector<std::string> confirmed_;
+  std::map<std::pair<std::size_t, std::string>, result<Applied>> states_;
+};
+
+[[nodiscard]] std::uint64_t hash_of(const Work& work);
+
+}  // namespace troupe::chaos::programs

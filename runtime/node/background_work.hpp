@@ -1,0 +1,25 @@
+#pragma once
+
+#include <troupe/interface.hpp>
+#include <troupe/result.hpp>
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+namespace troupe::detail {
+
+struct background_work {
+  // What each piece is, such as "sends from accounts to ledger", by an identity that lasts until it is done.
+  std::map<std::string, std::string> pending = {};
+  std::uint64_t dead_rows = 0;                // of keys that have neither a state nor pending work
+  time_point next_timer = time_point::max();  // of those that are not due yet
+};
+
+/// A module with accepted work for which no caller waits. Only simulations ask it, between two events.
+class background_worker : public interface {
+ public:
+  [[nodiscard]] virtual result<background_work> inspect_work() const = 0;
+};
+
+}  // namespace troupe::detail

@@ -1,0 +1,131 @@
+#include <gtest/gtest.h>
+
+#include <fstream>
+#include <regex>
+
+#include "chaos/programs/findings.hpp"
+#include "chaos/programs/generator.hpp"
+#include "chaos/programs/program_run.hpp"
+#include "tests/support/paths.hpp"
+
+namespace troupe::chaos::programs {
+namespace {
+
+std::set<std::string> all_drawn_features() {
+  std::set<std::string> features;
+  for (std::uint64_t seed = 1; seed <= 5000; ++seed)
+    features.merge(features_of(draw_program(seed)));
+  return features;
+}
+
+using struct_members =
+    std::map<std::string, std::map<std::string, std::string>>;  // types, by struct and name
+
+struct_members members_in(const std::vector<std::string>& headers) {
+  const std::regex beginning(R"(^struct (\w+) \{)");
+  const std::regex member(R"(^  (?:std::optional<)?([\w:]+)[^=/]*? (\w+)( =|\{|;))");
+  struct_members found;
+  for (const std::string& header : headers) {
+    std::ifstream file(std::filesystem::path(source_path()) / header);
+    std::string owner;
+    std::smatch match;
+    for (std::string line; std::getline(file, line);) {
+      if (std::regex_search(line, match, beginning)) owner = match[1];
+      if (line == "};") owner.clear();
+      if (!owner.empty() && std::regex_search(line, match, member))
+        found[owner][match[2]] = match[1];
+    }
+  }
+  return found;
+}
+
+/// Takes each option that it meets out of `covered`, and returns those that were not in it.
+std::set<std::string> uncovered_options(const struct_members& structs, const std::string& owner,
+                                        const std::string& prefix, std::set<std::string>& covered) {
+  std::set<std::string> uncovered;
+  for (const auto& [name, type] : structs.at(owner)) {
+    const std::string path = prefix + name;
+    if (covered.erase(path) > 0) continue;
+    uncovered.merge(structs.contains(type) ? uncovered_options(structs, type, path + ".", covered)
+                                           : std::set{path});
+  }
+  return uncovered;
+}
+
+TEST(drawn_programs, have_each_option_unless_a_reason_is_recorded) {
+  std::set<std::string> covered = all_drawn_features();
+  std::erase_if(covered,
+                [](const std::string& word) { return word.find('.') == std::string::npos; });
+  std::ifstream reasons(std::filesystem::path(source_path()) /
+                        "tests/chaos/programs/undrawn_options.txt");
+  for (std::string name, reason; reasons >> name && std::getline(reasons, reason);) {
+    if (name == "#") continue;
+    EXPECT_TRUE(reason.ends_with('.')) << name << " needs a reason";
+    EXPECT_TRUE(covered.insert(name).second) << name << " is drawn";
+  }
+  const struct_members structs =
+      members_in({"chaos/programs/option_table.hpp", "runtime/include/troupe/service_options.hpp",
+                  "runtime/include/troupe/keyed.hpp", "runtime/include/troupe/cluster.hpp",
+                  "runtime/include/troupe/topic.hpp", "runtime/include/troupe/pipeline.hpp"});
+  EXPECT_EQ(uncovered_options(structs, "all_options", "", covered), std::set<std::string>())
+      << "draw them in chaos/programs/option_table.cpp, or give the reason in undrawn_options.txt";
+  EXPECT_EQ(covered, std::set<std::string>()) << "the headers have no such options";
+}
+
+TEST(drawn_programs, have_each_kind_of_service_route_and_trouble) {
+  const std::set<std::string> features = all_drawn_features();
+  const auto expect_all = [&](const auto& names, const std::string& prefix) {
+    for (const char* name : names) EXPECT_TRUE(features.contains(prefix + name)) << name;
+  };
+  expect_all(service_kind_names, "");
+  expect_all(route_names, "");
+  expect_all(trouble_kind_names, "");
+  expect_all(release_change_names, "deploy:");
+  expect_all(std::array{"await_cycle", "send_cycle", "erase"}, "");
+}
+
+TEST(drawn_programs, give_the_same_run_for_a_seed) {
+  for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+    const simulation_report first = play_program(draw_program(seed));
+    EXPECT_GT(first.requests, 0U);
+    EXPECT_EQ(play_program(draw_program(seed)).hash, first.hash) << "seed " << seed;
+  }
+}
+
+TEST(drawn_programs, shrink_to_what_their_failure_needs) {
+  const auto has_timer = [](const program& tried) { return features_of(tried).contains("timer"); };
+  std::uint64_t seed = 1;
+  while (!has_timer(draw_program(seed)) || draw_program(seed).used_operations().size() < 7) ++seed;
+  const program smallest = shrink_program(draw_program(seed), has_timer);
+  EXPECT_TRUE(has_timer(smallest) && smallest.troubles.empty() && smallest.nodes == 1)
+      << describe(smallest);
+  EXPECT_LE(smallest.used_operations().size(), 4U) << describe(smallest);
+}
+
+TEST(drawn_programs, have_a_known_failure_only_with_its_rule_text_and_features) {
+  const program played{.services = {{service_kind::stored}}, .operations = {{}}, .loads = {{}}};
+  simulation_report report;
+  report.violations = {"progress: sends are stuck"};
+  const auto name_by = [&](const char* line) {
+    return findings_of(played, report, read_known_failures(line, "programs")).at(0).known_name;
+  };
+  EXPECT_EQ(name_by("programs x progress \"sends\" keyed|stored call seed=3"), "x");
+  EXPECT_EQ(name_by("programs x recovery \"sends\" stored"), "");
+  EXPECT_EQ(name_by("programs x progress \"timers\" stored"), "");
+  EXPECT_EQ(name_by("programs x progress \"sends\" stored burst"), "");
+}
+
+TEST(drawn_programs, still_show_each_known_failure_at_its_seed) {
+  for (const known_failure& line : known_failures("programs")) {
+    ASSERT_TRUE(!line.faults.empty() && line.faults.back().starts_with("seed="))
+        << line.scenario_name;
+    const program played = draw_program(std::stoull(line.faults.back().substr(5)));
+    const std::vector<program_finding> findings = findings_of(played, play_program(played), {line});
+    EXPECT_GT(std::ranges::count(findings, line.scenario_name, &program_finding::known_name), 0)
+        << line.scenario_name << " " << line.faults.back()
+        << ": delete its line in chaos/known_failures.txt, or name another seed";
+  }
+}
+
+}  // namespace
+}  // namespace troupe::chaos::programs
