@@ -27,9 +27,9 @@ class defined_run final : public workload_run {
   void install() override {
     for (const auto& name : plan_.nodes) world_.node(name, definition_.modules);
     if (definition_.install) definition_.install(world_, plan_);
-    if (!definition_.clients) return;
-    clients_.await_members(definition_, plan_);
-    definition_.clients(clients_, plan_);
+    if (definition_.clients || detail::world_of(world_).watch() != nullptr)
+      clients_.await_members(definition_, plan_);
+    if (definition_.clients) definition_.clients(clients_, plan_);
   }
   void start_load() override {
     if (rule_watch* watch = detail::world_of(world_).watch()) watch->add_faults(played_.faults);

@@ -7,6 +7,7 @@
 namespace troupe::chaos {
 namespace {
 
+constexpr duration last_window = std::chrono::seconds(3);
 constexpr duration health_window = std::chrono::seconds(10);
 constexpr std::uint64_t min_calls_for_health = 20;
 constexpr double nearly_all = 0.9;
@@ -26,10 +27,10 @@ struct call_tally {
     return calls == 0 ? 0 : static_cast<double>(failures) / static_cast<double>(calls);
   }
   /// There must be a failure.
-  [[nodiscard]] std::string text(std::size_t load) const {
+  [[nodiscard]] std::string text(const std::string& load) const {
     const auto most =
         std::ranges::max_element(reasons, {}, [](auto& entry) { return entry.second; });
-    return fmt::format("{} of {} calls of load {} fail, most with {}", failures, calls, load + 1,
+    return fmt::format("{} of {} calls of {} fail, most with {}", failures, calls, load,
                        most->first);
   }
 };
@@ -46,7 +47,7 @@ class rule_check {
     for (const std::string& work : evidence_.stuck) add("progress", "still pending: " + work);
     check_items(items);
     check_deletions();
-    for (const auto& [load, calls] : evidence_.calls) check_load(load, calls);
+    check_loads();
     check_cost();
     check_health_at_rest();
     for (const auto& [load, calls] : evidence_.calls) check_health_under(load, calls);
@@ -98,13 +99,40 @@ class rule_check {
     return phase;
   }
 
-  void check_load(std::size_t load, const std::vector<rule_evidence::call>& calls) {
+  // Many small loads could each stay within the tolerance.
+  void check_loads() {
+    const std::size_t found_before = found_.size();
+    std::vector<rule_evidence::call> all;
+    for (const auto& [load, calls] : evidence_.calls) {
+      check_load(fmt::format("load {}", load + 1), calls);
+      all.insert(all.end(), calls.begin(), calls.end());
+    }
+    if (found_.size() == found_before) check_load("all loads", all);
+    if (all.empty()) return;
+    const time_point end = std::ranges::max(all, {}, &rule_evidence::call::sent).sent;
+    call_tally last;
+    for (const rule_evidence::call& ended : all) {
+      if (ended.sent > end - last_window && phase_of(ended) == call_phase::in_general)
+        last.add(ended);
+    }
+    if (!exceeds_tolerance(last, 0)) return;
+    add("recovery",
+        "the run is too short to show one; end each fault, and run for longer than recovery_time "
+        "after it. In the end, " +
+            last.text("all loads"));
+  }
+
+  [[nodiscard]] bool exceeds_tolerance(const call_tally& tally, double expected) const {
+    return tally.failures > options_.tolerated_calls &&
+           tally.failed_fraction() > expected + options_.tolerated_fraction;
+  }
+
+  void check_load(const std::string& load, const std::vector<rule_evidence::call>& calls) {
     std::map<call_phase, call_tally> tallies;
     for (const rule_evidence::call& ended : calls) tallies[phase_of(ended)].add(ended);
     const auto check = [&](call_phase phase, const char* rule, const char* time, double expected) {
       const call_tally& tally = tallies[phase];
-      if (tally.failures > options_.tolerated_calls &&
-          tally.failed_fraction() > expected + options_.tolerated_fraction)
+      if (exceeds_tolerance(tally, expected))
         add(rule, fmt::format("{}, {}", time, tally.text(load)));
     };
     const double usual = tallies[call_phase::before].failed_fraction();
@@ -153,7 +181,8 @@ class rule_check {
       }
       if (calls.front().sent <= begin && tally.calls >= min_calls_for_health &&
           tally.failed_fraction() >= nearly_all)
-        return add("honest_health", "all nodes are healthy while " + tally.text(load));
+        return add("honest_health",
+                   "all nodes are healthy while " + tally.text(fmt::format("load {}", load + 1)));
     }
   }
 

@@ -141,9 +141,8 @@ class program_generator {
     faults.during = trouble.lasts = 6s;
     add_random_faults(faults, service_paths, random_);
     if (random_.chance(0.5)) {
-      const char* text = any_of({"sick_worker, target: '*/services/*/workers/*'",
-                                 "poison_request, target: '*/a/workers/*'", "segfault", "hang",
-                                 "leak", "impatient_caller", "overload, factor: 3", "store_stall",
+      const char* text = any_of({"sick_worker", "poison_request", "segfault", "hang", "leak",
+                                 "impatient_caller", "overload, factor: 3", "store_stall",
                                  "partition, how: alone", "node_crash", "node_crash, how: stop"});
       const auto read = read_scenario(concat({"time: {during: 6s}\nfaults: [{fault: ", text, "}]"}),
                                       "a program", {});
@@ -152,6 +151,9 @@ class program_generator {
     }
     trouble.fault = faults.faults.front();
     const std::string_view family = trouble.fault.family->name;
+    if (family == "sick_worker" || family == "poison_request")
+      trouble.fault.targets.path =
+          concat({"*/", service_name(drawn_.operations[trouble.target].service), "/workers/*"});
     if (family == "byzantine" || family == "corruption" || family == "duplication")
       draw_fault(trouble);
   }

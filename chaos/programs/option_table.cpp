@@ -44,7 +44,7 @@ const std::vector<option_group>& option_groups() {
       {{}, {DRAWN(service.retries.attempts, 1, 3), DRAWN(service.retries.ratio, 0.05, 0.5),
             DRAWN(service.retries.reserve, 0, 100)}},
       {{}, {DRAWN(service.restarts.max_restarts, 500, 5000), DRAWN(service.restarts.period, 1000, 5000),
-            DRAWN(service.restarts.pause, 0, 1), DRAWN(service.restarts.when_ejected, 0, 1)}},
+            DRAWN(service.restarts.when_ejected, 0, 1)}},
       {{}, {DRAWN(service.rate_limit.per_caller, 150, 500), DRAWN(service.rate_limit.caller_burst, 0, 200),
             DRAWN(service.rate_limit.max_callers, 10, 1000)}},
       {{}, {DRAWN(service.rate_limit.total, 300, 1000), DRAWN(service.rate_limit.total_burst, 0, 500)}},

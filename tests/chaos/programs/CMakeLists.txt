@@ -1,4 +1,5 @@
-troupe_test(general_rules_test SOURCES general_rules_test.cpp rule_verdicts_test.cpp LIBRARIES troupe_simulation troupe_cluster LABELS chaos)
+troupe_test(general_rules_test SOURCES general_rules_test.cpp rule_verdicts_test.cpp
+  LIBRARIES troupe_simulation troupe_cluster troupe_pipelines LABELS chaos)
 troupe_test(programs_test SOURCES programs_test.cpp LIBRARIES troupe_chaos_programs LABELS chaos TIMEOUT 600)
 
 # `./dev check programs` has the full counts.

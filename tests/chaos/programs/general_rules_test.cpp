@@ -1,7 +1,13 @@
 #include <google/protobuf/wrappers.pb.h>
 #include <gtest/gtest.h>
 #include <troupe/cluster_simulation.hpp>
+#include <troupe/pipeline.hpp>
+#include <troupe/pipeline_inlet.hpp>
 #include <troupe/simulation_rules.hpp>
+
+#include <fstream>
+
+#include "chaos/engine/base/temporary_folder.hpp"
 
 namespace troupe {
 namespace {
@@ -11,6 +17,7 @@ using ruled_number = google::protobuf::Int64Value;
 
 struct scripted_key {
   ruled_number operator()(const ruled_number& request, call_context& context) const {
+    context.simulated_cost(cost);
     script(request.value(), this_key(context));
     return request;
   }
@@ -18,6 +25,7 @@ struct scripted_key {
   static void restore(const ruled_number& /*saved*/) {}
 
   std::function<void(std::int64_t, const key_context&)> script;
+  duration cost;
 };
 
 ruled_number first_request() {
@@ -31,13 +39,14 @@ class a_ruled_simulation : public testing::Test {
   /// One key gets the request 1.
   void start_key(key_recovery recovery,
                  const std::function<void(std::int64_t, const key_context&)>& script) {
-    const cluster_simulation cluster(world, 1, [=](group& /*node*/, cluster_handle& members) {
-      members.add_keyed<scripted_key>(
-          "keys",
-          {.recovery = recovery,
-           .max_timers = 1,
-           .max_outbox = recovery == key_recovery::store ? 10U : 0U},
-          [script](const std::string& /*key*/) { return scripted_key{script}; });
+    const cluster_simulation cluster(world, 1, [=, this](group& /*node*/, cluster_handle& members) {
+      members.add_keyed<scripted_key>("keys",
+                                      {.recovery = recovery,
+                                       .max_timers = 1,
+                                       .max_outbox = recovery == key_recovery::store ? 10U : 0U},
+                                      [script, this](const std::string& /*key*/) {
+                                        return scripted_key{script, cost};
+                                      });
     });
     ASSERT_TRUE((
         cluster.service<ruled_number, ruled_number>("n1", "keys", "a").call(first_request(), 10s)));
@@ -67,6 +76,7 @@ class a_ruled_simulation : public testing::Test {
   using rule_names = std::set<std::string>;
 
   bool is_broken = false;
+  duration cost{0};
   simulation world;
   simulation_report report;
 };
@@ -109,12 +119,45 @@ TEST_P(a_ruled_timer, may_do_its_work_after_the_loads_have_ended) {
   EXPECT_EQ(broken_rules(1s), rule_names{}) << report;
 }
 
-TEST_P(a_ruled_timer, passes_if_it_is_set_again_for_ever) {
+TEST_P(a_ruled_timer, passes_if_it_keeps_its_key_busy_for_ever) {
+  cost = 1999ms;
   require_general_rules(world);
   start_key(GetParam(), [](std::int64_t /*request*/, const key_context& key) {
     key.set_timer("again", 1ms, ruled_number());
   });
   EXPECT_EQ(broken_rules(3s), rule_names{}) << report;
+}
+
+TEST_F(a_ruled_simulation, fails_progress_for_an_item_that_its_stage_never_takes) {
+  require_general_rules(world, {.without = {"honest_health"}});
+  const pipeline_inlet<int> inlet(1);
+  const cluster_simulation cluster(world, 1, [&](group& node, cluster_handle& /*members*/) {
+    add_pipeline(node, "orders", inlet.source(), stage("missing", service<int, int>()),
+                 sink_function<int>([](const int& /*item*/) {}));
+  });
+  ASSERT_FALSE(inlet.offer(1));
+  EXPECT_EQ(broken_rules(1s), rule_names{"progress"});
+  ASSERT_EQ(report.violations.size(), 2U) << report;
+  EXPECT_EQ(report.violations[0], "progress: still pending: items of orders (1)");
+  EXPECT_TRUE(report.violations[1].starts_with("progress: still pending: open calls or items"));
+}
+
+TEST(a_ruled_workload, begins_its_loads_when_its_cluster_has_formed) {
+  std::size_t members = 0;
+  const workload_definition workload{
+      .name = "shop",
+      .modules = {cluster_module(), store_module()},
+      .install = [&](simulation& world, const workload_plan& /*plan*/) {
+        require_general_rules(world);
+        world.at(0s,
+                 [&] { members = world.find_module<cluster_handle>("n3").view().members.size(); });
+      }};
+  const chaos::temporary_folder folder;
+  const std::string file = folder.path + "/calm.yaml";
+  std::ofstream(file) << "nodes: 3\ntime: {before: 1s, during: 1s, after: 3s}\n";
+  const std::array arguments{"shop", "simulate", file.c_str()};
+  EXPECT_NE(chaos_main(3, arguments.data(), {workload}), 2);
+  EXPECT_EQ(members, 3U);
 }
 
 TEST_F(a_ruled_simulation, fails_conservation_for_an_item_without_an_effect) {

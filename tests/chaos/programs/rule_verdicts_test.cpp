@@ -37,9 +37,24 @@ TEST_F(the_general_rules, tolerate_four_failed_calls_or_two_percent) {
 TEST_F(the_general_rules, expect_recovery_twenty_seconds_after_a_trouble) {
   evidence.troubles = {{disturbance::general, start, start + 1s}};
   add_calls(5, 21s - 1ns, "failed");
+  add_calls(1, 30s, "");
   EXPECT_EQ(broken(), "");
   add_calls(5, 21s, "failed");
   EXPECT_EQ(broken(), "recovery");
+}
+
+TEST_F(the_general_rules, do_not_pass_a_run_that_ends_while_a_trouble_still_fails_calls) {
+  evidence.troubles = {{disturbance::general, start, start + 1h}};
+  add_calls(5, 10s, "failed");
+  add_calls(1, 13s - 1ns, "");
+  EXPECT_EQ(broken(), "recovery");
+  add_calls(1, 13s, "");
+  EXPECT_EQ(broken(), "");
+}
+
+TEST_F(the_general_rules, add_up_the_failures_of_small_loads) {
+  for (std::size_t load = 0; load < 5; ++load) evidence.calls[load] = {{start, start, "failed"}};
+  EXPECT_EQ(broken(), "isolation");
 }
 
 TEST_F(the_general_rules, let_only_a_bad_item_be_parked_and_none_have_two_effects) {
