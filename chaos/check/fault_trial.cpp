@@ -65,9 +65,9 @@ class sample_load final : public workload_run {
       ++calls;
       if (request.good()) {
         latencies.push_back(request.latency());
-      } else {
-        ++counts[failures_.contains(request.number) ? failures_.at(request.number) : "no response"];
+        continue;
       }
+      ++counts[failures_.contains(request.number) ? failures_.at(request.number) : "no response"];
     }
     std::string text =
         fmt::format("{} of {} {}calls succeeded", latencies.size(), calls,

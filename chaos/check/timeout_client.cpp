@@ -48,7 +48,7 @@ void timeout_client::request(std::uint16_t port, const http_request& sent,
                            .sin_addr = {htonl(INADDR_LOOPBACK)},
                            .sin_zero = {}};
   // If this fails, now or later, so does the first read.
-  static_cast<void>(::connect(socket, reinterpret_cast<const sockaddr*>(&server), sizeof server));
+  std::ignore = ::connect(socket, reinterpret_cast<const sockaddr*>(&server), sizeof server);
   calls_.push_back({.socket = socket,
                     .deadline = clock_.now() + timeout_,
                     .done = std::move(done),

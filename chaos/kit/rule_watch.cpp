@@ -38,6 +38,13 @@ bool has_spare_worker(const run_history& history, const std::string& fault_name)
   });
 }
 
+disturbance disturbance_of(const run_history& history, std::string_view family,
+                           const std::string& fault_name) {
+  const bool is_contained = family == "impatient_caller" ||
+                            (family == "sick_worker" && has_spare_worker(history, fault_name));
+  return is_contained ? disturbance::contained : disturbance::general;
+}
+
 bool is_fault_of_request(errc code) {
   return code == errc::bad_input || code == errc::too_large || code == errc::poisoned ||
          code == errc::cancelled;
@@ -153,21 +160,23 @@ void rule_watch::settle() {
 void rule_watch::add_troubles_of_history() {
   using kind = event_record::event_kind;
   std::map<std::string, std::size_t> open;  // indexes of troubles, by fault or node
+  const auto begin_trouble = [&](const std::string& name, time_point time) {
+    if (families_[name] == "node_crash" || !open.emplace(name, evidence_.troubles.size()).second)
+      return;
+    evidence_.troubles.push_back(
+        {disturbance_of(world_.history(), families_[name], name), time, world_.clock().now()});
+  };
+  const auto end_trouble = [&](const std::string& name, time_point time) {
+    if (const auto ended = open.extract(name)) evidence_.troubles[ended.mapped()].end = time;
+  };
   for (const event_record& event : world_.history().events) {
-    const bool is_fault = event.kind == kind::fault_on || event.kind == kind::fault_off;
-    const std::string name = is_fault ? event.text : std::to_string(event.node);
-    const std::string_view family = is_fault ? families_[name] : "";
-    if (family == "node_crash") continue;
-    const bool is_contained = family == "impatient_caller" ||
-                              (family == "sick_worker" && has_spare_worker(world_.history(), name));
-    if (event.kind == kind::fault_on || event.kind == kind::node_stopping ||
-        event.kind == kind::node_down) {
-      if (!open.emplace(name, evidence_.troubles.size()).second) continue;
-      evidence_.troubles.push_back({is_contained ? disturbance::contained : disturbance::general,
-                                    event.time, world_.clock().now()});
-    } else if (event.kind == kind::fault_off || event.kind == kind::node_up) {
-      if (const auto ended = open.extract(name))
-        evidence_.troubles[ended.mapped()].end = event.time;
+    switch (event.kind) {
+      case kind::fault_on: begin_trouble(event.text, event.time); break;
+      case kind::fault_off: end_trouble(event.text, event.time); break;
+      case kind::node_stopping:
+      case kind::node_down: begin_trouble(std::to_string(event.node), event.time); break;
+      case kind::node_up: end_trouble(std::to_string(event.node), event.time); break;
+      default: break;
     }
   }
 }

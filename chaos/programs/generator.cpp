@@ -70,6 +70,18 @@ class program_generator {
     return kind != service_kind::isolated;
   }
 
+  std::vector<operation> possible_children(const operation& parent, int depth) {
+    std::vector<operation> candidates;
+    for (const route via : routes_) {
+      const operation child{
+          .service = via == route::timer ? parent.service : random_.below(drawn_.services.size()),
+          .via = via,
+          .count = any_of({1U, 1U, 1U, 3U})};
+      if (depth > 0 && can_start(parent, child)) candidates.push_back(child);
+    }
+    return candidates;
+  }
+
   std::size_t add_operation(operation added, int depth) {
     const service_kind kind = drawn_.kind_of(added);
     added.cost = any_of({0ms, 1ms, 2ms, 10ms});
@@ -79,14 +91,7 @@ class program_generator {
     if (added.via == route::timer) added.delay = any_of({300ms, 8000ms});
     const std::size_t index = drawn_.operations.size();
     drawn_.operations.push_back(added);
-    std::vector<operation> candidates;
-    for (const route via : routes_) {
-      const operation child{
-          .service = via == route::timer ? added.service : random_.below(drawn_.services.size()),
-          .via = via,
-          .count = any_of({1U, 1U, 1U, 3U})};
-      if (depth > 0 && can_start(added, child)) candidates.push_back(child);
-    }
+    const std::vector<operation> candidates = possible_children(added, depth);
     for (int left = candidates.empty() ? 0 : any_of({0, 1, 1, 1, 2}); left > 0; --left) {
       const operation child = any_of(candidates);
       const std::size_t below =

@@ -45,9 +45,9 @@ std::string describe_fault(const fault_plan& plan) {
 std::string describe_trouble(const program& drawn, const trouble_plan& trouble) {
   const std::string target = operation_name(drawn, trouble.target);
   const std::string owner = service_name(drawn.operations.at(trouble.target).service);
-  const std::string calls = fmt::format("{} calls{} to {} with {} keys", trouble.amount,
-                                        trouble.kind == trouble_kind::burst ? "" : " a second",
-                                        operation_name(drawn, trouble.root), trouble.keys);
+  std::string calls = fmt::format("{} calls{} to {} with {} keys", trouble.amount,
+                                  trouble.kind == trouble_kind::burst ? "" : " a second",
+                                  operation_name(drawn, trouble.root), trouble.keys);
   switch (trouble.kind) {
     case trouble_kind::burst:
     case trouble_kind::noisy:

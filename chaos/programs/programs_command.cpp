@@ -79,7 +79,11 @@ class program_search {
     if (request_.shows_programs) text += describe(played);
     for (const program_finding& finding : findings) text += finding_line(finding);
     if (has_failed && failed_++ < request_.max_shrunk) text += shrunk_text(played, *failure);
+    count_and_print(seed, findings, has_failed || request_.shows_programs ? text + "\n" : "");
+  }
 
+  void count_and_print(std::uint64_t seed, const std::vector<program_finding>& findings,
+                       const std::string& text) {
     const std::lock_guard hold(lock_);
     ++finished_;
     passed_ += findings.empty() ? 1U : 0U;
@@ -87,7 +91,7 @@ class program_search {
       if (!finding.known_name.empty()) known_seeds_[finding.known_name].insert(seed);
     }
     if (request_.shows_progress) err_ << "\r\x1b[K";
-    if (has_failed || request_.shows_programs) out_ << text << std::endl;
+    out_ << text << std::flush;
     if (request_.shows_progress && finished_ < request_.seeds)
       err_ << finished_ << " of " << request_.seeds << std::flush;
   }
