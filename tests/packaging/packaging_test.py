@@ -163,7 +163,7 @@ class Installed(Project):
     def test_a_missing_package_or_component_is_named(self):
         self.assert_refused(self.find("COMPONENTS cluster", without={"xxhash", "pcap"}),
                             "cluster needs xxhash, which CMake did not find. On Debian: apt-get install libxxhash-dev")
-        self.assert_refused(self.find("", without={"CAF"}), "troupe::runtime needs CAF, which")
+        self.assert_refused(self.find("", without={"CAF"}), "troupe::runtime needs CAF 0.17")
         self.assert_refused(self.find("COMPONENTS shop"), "there is no component 'shop': use runtime, ")
         self.assert_works(self.find("OPTIONAL_COMPONENTS cluster", without={"xxhash"}))
 
