@@ -1,7 +1,7 @@
 # troupe_messages contains plain values and links without CAF. troupe_conversations adds the typed
 # actor handles and what CAF must know about them.
 troupe_library(troupe_messages
-  SOURCES ids.cpp error.cpp objective.cpp breaker_state.cpp hex.cpp number_text.cpp rng.cpp text.cpp
+  SOURCES ids.cpp error.cpp failure_rules.cpp objective.cpp breaker_state.cpp hex.cpp number_text.cpp rng.cpp text.cpp
           json_limits.cpp clean_text.cpp output_file.cpp)
 
 troupe_library(troupe_spans SOURCES span.cpp LIBRARIES troupe_messages)

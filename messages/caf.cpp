@@ -1,5 +1,8 @@
 #include <troupe/module/caf.hpp>
 
+#include "messages/error_with_cause.hpp"
+#include "messages/failure_rules.hpp"
+
 namespace troupe {
 
 namespace {
@@ -42,6 +45,14 @@ errc code_of(const caf::error& error) noexcept {
 troupe::error to_error(const caf::error& error) {
   if (!error) return {};  // an empty error of CAF has no category
   const auto code = code_of(error);
+  if (has_cause(error)) {
+    const caf::message& context = error.context();
+    return {.code = code,
+            .text = text_of(error),
+            .retry_after = context.get_as<duration>(1),
+            .cause = cause_of_number(context.get_as<std::uint8_t>(2)),
+            .is_passed_on = context.get_as<bool>(3)};
+  }
   if (error.category() == errc_category) return {code, text_of(error), retry_after_of(error)};
   if (error.category() == caf::atom("exit"))
     return {errc::unavailable, "the serving actor was stopped"};

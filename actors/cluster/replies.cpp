@@ -8,6 +8,8 @@ wire::Reply failure(const error& reason) {
   reply.set_error_text(reason.text);
   reply.set_retry_after_ns(reason.retry_after.count());
   reply.set_not_run(!reason.may_have_run);
+  reply.set_cause(static_cast<std::uint32_t>(reason.cause));
+  reply.set_passed_on(reason.is_passed_on);
   return reply;
 }
 
@@ -25,7 +27,12 @@ error error_in(const wire::Reply& reply) {
   while (code != errc::internal && to_string(code) != reply.error_code()) {
     code = static_cast<errc>(static_cast<int>(code) + 1);
   }
-  return {code, reply.error_text(), duration(reply.retry_after_ns()), !reply.not_run()};
+  return {.code = code,
+          .text = reply.error_text(),
+          .retry_after = duration(reply.retry_after_ns()),
+          .may_have_run = !reply.not_run(),
+          .cause = cause_of_number(reply.cause()),
+          .is_passed_on = reply.passed_on()};
 }
 
 wire::Call order_call(wire::Order::Kind kind, const std::string& service, const std::string& key) {

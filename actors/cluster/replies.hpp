@@ -6,6 +6,7 @@
 #include <string>
 
 #include "actors/cluster/cluster_context.hpp"
+#include "messages/failure_rules.hpp"
 
 // What both ends of a call use.
 

@@ -97,7 +97,7 @@ void pipeline_worker::call_stage(flow_call& call, time_point now) {
         .trace = item.read.info.trace,
         .attributes = item.attributes,
         .sent = now,
-        .is_item = true};
+        .origin = {.source = detail::call_origin::kind::item}};
   };
   detail::service_client* const client = plain_clients_[call.stage];
   if (client == nullptr) return adjust_and_send(call, make_request());
@@ -142,7 +142,7 @@ void pipeline_worker::call_stage(flow_call& call, time_point now) {
                                    .id = {},
                                    .trace = {},
                                    .attributes = step.attributes,
-                                   .is_item = true};
+                                   .origin = {.source = detail::call_origin::kind::item}};
   try {
     request.content = step.join(next_group_.values);
   } catch (...) {

@@ -24,6 +24,7 @@ struct service_job {
   time_point sent = {};
   // When the worker has begun a traced attempt. The router reads it, also if no response comes.
   std::shared_ptr<std::atomic<time_point>> begun = {};
+  call_origin origin = {};
 };
 
 struct service_response {

@@ -15,7 +15,7 @@ namespace {
 std::unique_ptr<const call_context> derived_context(const call_context& base, time_point deadline,
                                                     shared_attributes attributes) {
   auto out = std::make_unique<call_context>(base.id(), base.trace(), deadline, base.scope(),
-                                            std::move(attributes));
+                                            std::move(attributes), base.origin());
   out->set_open_request_key(base.open_request_key());
   return out;
 }
@@ -132,7 +132,8 @@ void awaited_sleep::begin(task_frame& frame) {
   state_ = std::make_shared<state>(frame);
   const call_context& context = frame.context();
   const awaiting_key awaiting(context.key().get());
-  outgoing_request request = nested_request(std::move(call_->request), context, call_->attributes);
+  outgoing_request request =
+      nested_request(std::move(call_->request), context, call_->attributes, true);
   if (frame.max_time) {
     request.sent = context.now();
     request.deadline = std::min(request.deadline, deadline_after(request.sent, *frame.max_time));

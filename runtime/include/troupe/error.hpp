@@ -51,6 +51,10 @@ enum class responsibility : std::uint8_t { caller, operator_, developer };
 /// Returns who can fix the cause of the error.
 [[nodiscard]] responsibility responsible_for(errc code) noexcept;
 
+namespace detail {
+enum class failure_cause : std::uint8_t;
+}  // namespace detail
+
 /// An error as a plain value: the code for programs and the text for people. The text says what is
 /// wrong, where, and what to do next.
 struct error {
@@ -59,11 +63,15 @@ struct error {
   duration retry_after{0};  // after this time the same request may succeed; 0 means unknown
   // Of a call: it is false only if no handler has begun the request, and none will.
   bool may_have_run = true;
+  // The runtime sets these two. A handler keeps them by returning the error of its own call, also with another text.
+  // They decide whether background work is tried again; see docs/reference/failures.md.
+  detail::failure_cause cause = {};
+  bool is_passed_on = false;
 
   [[nodiscard]] explicit operator bool() const noexcept { return code != errc::none; }
   TROUPE_BINDS(error, code, text, retry_after)
 
-  /// Ignores `may_have_run`.
+  /// Compares only these three members.
   friend bool operator==(const error& a, const error& b) noexcept {
     return a.code == b.code && a.text == b.text && a.retry_after == b.retry_after;
   }

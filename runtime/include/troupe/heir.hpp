@@ -18,13 +18,20 @@ class heir_slot {
   [[nodiscard]] std::shared_ptr<T> get(Args&&... args) {
     auto* held = std::any_cast<std::shared_ptr<T>>(&held_);
     if (held != nullptr && held->use_count() == 1) return *held;
+    has_lost_state_ = held != nullptr;
     auto fresh = std::make_shared<T>(std::forward<Args>(args)...);
     held_ = fresh;
     return fresh;
   }
 
+  /// True until the first `get`.
+  [[nodiscard]] bool is_empty() const noexcept { return !held_.has_value(); }
+  /// Returns true once after `get` has replaced a state that was still in use.
+  [[nodiscard]] bool take_loss() noexcept { return std::exchange(has_lost_state_, false); }
+
  private:
   std::any held_;
+  bool has_lost_state_ = false;
 };
 
 }  // namespace troupe

@@ -95,6 +95,7 @@ struct call_content {
   trace_id trace = {};
   shared_attributes attributes = {};
   bool is_internal = false;  // a notice of the runtime to a worker, which no interceptor sees
+  call_origin origin = {};
 };
 
 using resume_function = std::function<void(held_call_key, interception)>;
@@ -128,6 +129,9 @@ class intercepted_call {
   [[nodiscard]] const call_attributes& attributes() const {
     return detail::or_defaults(attributes_);
   }
+  /// Whether a request that this service has accepted waits for the call. A limit that holds it back may deadlock.
+  [[nodiscard]] bool is_admitted() const noexcept { return origin_.is_admitted; }
+  [[nodiscard]] const detail::call_origin& origin() const noexcept { return origin_; }
   [[nodiscard]] const log_context& ids() const noexcept { return ids_; }
   [[nodiscard]] time_point deadline() const noexcept { return deadline_; }
   /// When the call reached the first interceptor.
@@ -173,6 +177,7 @@ class intercepted_call {
   detail::held_call_key key_;
   detail::shared_attributes attributes_;
   detail::any_value request_;
+  detail::call_origin origin_;
   log_context ids_;
   time_point deadline_;
   time_point arrival_;

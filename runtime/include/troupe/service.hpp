@@ -28,7 +28,7 @@ struct outgoing_request {
   trace_id trace = {};
   shared_attributes attributes = {};
   time_point sent = {};  // if the caller has just read the clock
-  bool is_item = false;  // of a pipeline; see `routed_call::is_item`
+  call_origin origin = {};
 };
 
 /// Sends requests to one service. It stays valid over restarts, and after the service was removed
@@ -82,15 +82,17 @@ template <class Response, class AnyResult = any_result>
   }
 }
 
-/// A call that is part of the request of this context.
+/// A call that is part of the request of this context. See `call_context::nested_origin` for `waits`.
 [[nodiscard]] inline outgoing_request nested_request(any_value content, const call_context& context,
-                                                     const shared_attributes& attributes) {
+                                                     const shared_attributes& attributes,
+                                                     bool waits) {
   return {.content = std::move(content),
           .deadline = context.deadline(),
           .id = context.id(),
           .trace = context.trace(),
           .attributes = attributes ? merged(attributes, context.nested_attributes())
-                                   : context.nested_attributes()};
+                                   : context.nested_attributes(),
+          .origin = context.nested_origin(waits)};
 }
 
 template <class Response>
@@ -170,7 +172,7 @@ class service {
   /// For workers that are `blocking`: like the first function, with the deadline and the ids of the
   /// request that the worker handles.
   [[nodiscard]] result<Response> call(Request request, const call_context& context) const {
-    return detail::typed<Response>(client_->call(part_of(std::move(request), context)));
+    return detail::typed<Response>(client_->call(part_of(std::move(request), context, true)));
   }
 
   /// For workers: like the second function, with the deadline and the ids of the request that the
@@ -179,7 +181,7 @@ class service {
   void call(Request request, const call_context& context,
             std::function<void(result<Response>)> done) const {
     client_->send(
-        part_of(std::move(request), context),
+        part_of(std::move(request), context, context.open_request_key() != 0),
         [scope = context.scope(), key = context.open_request_key(), keyed = context.key(),
          call = context.as_running(), done = std::move(done)](detail::any_result response) mutable {
           scope->post(
@@ -237,9 +239,9 @@ class service {
                     static_cast<void>(done(detail::typed<Response>(response)));
                   });
   }
-  [[nodiscard]] detail::outgoing_request part_of(Request request,
-                                                 const call_context& context) const {
-    return detail::nested_request(detail::to_any(std::move(request)), context, attributes_);
+  [[nodiscard]] detail::outgoing_request part_of(Request request, const call_context& context,
+                                                 bool waits) const {
+    return detail::nested_request(detail::to_any(std::move(request)), context, attributes_, waits);
   }
 
   std::shared_ptr<detail::service_client> client_;

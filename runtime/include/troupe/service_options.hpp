@@ -2,6 +2,7 @@
 
 #include <troupe/ids.hpp>
 #include <troupe/interceptor.hpp>
+#include <troupe/support/bindings.hpp>
 
 #include <chrono>
 #include <cstdint>
@@ -147,6 +148,11 @@ struct service_batch {
   duration max_wait = std::chrono::milliseconds(2);
 };
 
+/// The members of `service_options` that count as set although they have their defaults. A configuration key sets them.
+struct stated_service_options {
+  bool concurrent = false;
+};
+
 /// The properties of a service. The configuration keys `services.<name>.<member>` override them,
 /// for example `services.pricing.workers: 8` or `services.pricing.breaker.enabled: false`.
 struct service_options {
@@ -154,7 +160,8 @@ struct service_options {
   // Each worker gets a thread of its own and may block. Others share the threads of the node and
   // must not.
   bool blocking = false;
-  // Unanswered requests that each worker gets at most. A `blocking` worker gets one at a time.
+  // If it is set, each worker gets at most this many unanswered requests, besides the calls that these wait for. Otherwise
+  // suspended requests beyond it count against `waiting_limit`. A `blocking` worker gets one at a time.
   std::uint32_t concurrent = 64;
   std::uint32_t waiting_limit = 10'000;  // requests that wait for a worker; more are rejected
   // For requests that name no deadline themselves: those of other actors.
@@ -196,6 +203,12 @@ struct service_options {
   // are at most 10,000. Keyed services, singletons and `direct` services can have none.
   std::uint32_t min_workers = 0;  // 0: `workers`
   std::uint32_t max_workers = 0;  // 0: the number is fixed
+  stated_service_options stated = {};
+
+  TROUPE_BINDS(service_options, workers, blocking, concurrent, waiting_limit, deadline, objective,
+               breaker, direct, retries, restarts, rate_limit, admission, bulkhead, cache, fallback,
+               interceptors, hang_time, version, quality, shadow, warm_up, start_time, thread,
+               isolated, isolation, batch, min_workers, max_workers)
 };
 
 }  // namespace troupe

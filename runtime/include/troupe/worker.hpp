@@ -11,6 +11,8 @@
 #include <troupe/time_limit.hpp>
 #include <troupe/trace_span.hpp>
 
+#include <array>
+#include <cstring>
 #include <functional>
 #include <memory>
 #include <stop_token>
@@ -23,6 +25,18 @@ class call_context;
 
 namespace detail {
 class worker_scope;
+
+/// Where a call comes from. Nested calls inherit `source` and `is_repeated`.
+struct call_origin {
+  enum class kind : std::uint8_t { caller, timer, outbox, item };
+
+  // The ids of the nearest services whose requests wait for the call, and then zeros.
+  std::array<std::uint32_t, 7> waiting = {};
+  kind source = kind::caller;
+  bool is_repeated = false;  // background work that has failed before
+  bool is_nested = false;
+  bool is_admitted = false;  // The called service is among `waiting`. Its client sets this.
+};
 
 /// The part of a `key_session` that callbacks need.
 struct key_lifetime {
@@ -126,6 +140,7 @@ class worker_scope : public interface {
   const logger log;
   shared_attributes as_caller = {};  // names its service, for nested calls that have no caller
   std::shared_ptr<tracer> traces = {};
+  std::uint32_t service_id = 0;  // the same on all nodes, and for all versions
 };
 
 /// Delivers the response to one request, at any time and from any thread.
@@ -147,12 +162,14 @@ class call_context {
  public:
   call_context(request_id request, trace_id request_trace, time_point request_deadline,
                std::shared_ptr<detail::worker_scope> scope,
-               detail::shared_attributes request_attributes = {})
+               detail::shared_attributes request_attributes = {},
+               const detail::call_origin& request_origin = {})
       : id_(request),
         trace_(request_trace),
         deadline_(request_deadline),
         scope_(std::move(scope)),
-        attributes_(std::move(request_attributes)) {}
+        attributes_(std::move(request_attributes)),
+        origin_(request_origin) {}
 
   [[nodiscard]] request_id id() const noexcept { return id_; }
   /// Its position is the innermost open span of the handler or the coroutine that asks.
@@ -210,6 +227,18 @@ class call_context {
     if (!scope_ || (attributes_ && !attributes_->caller.empty())) return attributes_;
     return attributes_ ? detail::merged(attributes_, scope_->as_caller) : scope_->as_caller;
   }
+  [[nodiscard]] const detail::call_origin& origin() const noexcept { return origin_; }
+  /// `waits` says that this request stays open for the call.
+  [[nodiscard]] detail::call_origin nested_origin(bool waits) const noexcept {
+    detail::call_origin out{
+        .source = origin_.source, .is_repeated = origin_.is_repeated, .is_nested = true};
+    if (!waits || !scope_) return out;
+    out.waiting[0] = scope_->service_id;
+    const std::size_t first = origin_.waiting[0] == out.waiting[0] ? 1 : 0;
+    std::memcpy(&out.waiting[1], &origin_.waiting[first],
+                sizeof out.waiting - sizeof out.waiting[0]);
+    return out;
+  }
   [[nodiscard]] detail::running_call as_running() const noexcept {
     return {{id_, trace()}, scope_ ? scope_->traces.get() : nullptr};
   }
@@ -226,6 +255,7 @@ class call_context {
   time_point deadline_;
   std::shared_ptr<detail::worker_scope> scope_;
   detail::shared_attributes attributes_;
+  detail::call_origin origin_;
   std::uint64_t open_request_key_ = 0;         // 0 unless the worker responds later
   std::shared_ptr<detail::key_lifetime> key_;  // null unless the worker is keyed
 };
