@@ -78,6 +78,8 @@ http:
   max_connection_age: 0s
   # how long a busy node that stops still serves its connections, with its port closed
   handover_time: 1s
+  # whether a client of one request is gone when it closes its sending side; for nginx
+  half_close_cancels: false
 
 retry:
   # additional attempts, as a fraction of the first attempts of the last 10 s

@@ -120,6 +120,7 @@ using values_by_key = std::map<std::string_view, std::vector<std::string>>;
           {"http.max_connection_age", {"0s", "1h"}},
           {"http.handover_time", {"0s", "1s"}},
           {"http.prefer_http2", {"true", "false"}},
+          {"http.half_close_cancels", {"true", "false"}},
           {"http.max_connections", {"16", "20", "100"}},
           {"http.client_connections", {"4", "50"}},
           {"http.max_requests", {"1", "50"}},

@@ -88,6 +88,8 @@ std::vector<config_key> make_keys() {
            24 * hour, "after this time a client is asked to connect anew; 0: never"),
       time("http.handover_time", slot_of<&o::http, &http_section::handover_time>, 0 * ms, hour,
            "how long a busy node that stops still serves its connections, with its port closed"),
+      flag("http.half_close_cancels", slot_of<&o::http, &http_section::half_close_cancels>,
+           "whether a client of one request is gone when it closes its sending side; for nginx"),
 
       number("retry.share", slot_of<&o::retry, &retry_section::share>, 0, 1,
              "additional attempts, as a fraction of the first attempts of the last 10 s"),

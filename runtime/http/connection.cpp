@@ -105,10 +105,14 @@ void connection::dispatch(time_point now) {
   enter(phase::handling, now);
   server_.io.execute(id_, route, std::move(request));
   reader_.finish();
-  // Only by reading does the server learn that the client has left. One that has announced the end of the
-  // connection may close its sending side and still wait, which looks the same.
-  if (is_work && keeps_alive_ && reader_.unread_bytes() == 0 && !has_input_ended_)
-    server_.io.receive(id_);
+  if (is_work) watch_for_disconnect();
+}
+
+// Only by reading does the server learn that the client has left. One that has announced the end of the
+// connection may close its sending side and still wait, which looks the same.
+void connection::watch_for_disconnect() {
+  if (!keeps_alive_ && !server_.settings.half_close_cancels) return;
+  if (reader_.unread_bytes() == 0 && !has_input_ended_) server_.io.receive(id_);
 }
 
 void connection::input_ended(time_point now) {
@@ -140,8 +144,10 @@ void connection::responded(const http_response& response, time_point now) {
   if (phase_ != phase::handling) return;
   if (!request_->is_cancelled()) return respond(response, now);
   interrupt({errc::cancelled,
-             "the client seems to have left; one that closes its sending side and "
-             "still waits has to send `Connection: close`"},
+             server_.settings.half_close_cancels
+                 ? "the client has closed its sending side, and http.half_close_cancels is set"
+                 : "the client seems to have left; one that closes its sending side and "
+                   "still waits has to send `Connection: close`"},
             now);
 }
 
@@ -162,7 +168,7 @@ void connection::streamed(response_piece&& piece, time_point now) {
 }
 
 void connection::begin_stream(const http_response& head, time_point now) {
-  if (keeps_alive_ && reader_.unread_bytes() == 0 && !has_input_ended_) server_.io.receive(id_);
+  watch_for_disconnect();
   keeps_alive_ = may_stay(now) && knows_chunks_ && request_->wants_body();
   stream_ = std::make_unique<open_stream>(open_stream{.status = head.status});
   const body_framing framing = knows_chunks_ ? body_framing::chunks : body_framing::none;

@@ -74,6 +74,7 @@ class connection {
 
   void read(time_point now);
   void receive_more(time_point now);
+  void watch_for_disconnect();
   route_request& identified_request();
   [[nodiscard]] bool may_stay(time_point now) const;
   void begin_stream(const http_response& head, time_point now);

@@ -8,6 +8,8 @@
 #include <bit>
 #include <cstring>
 
+#include "messages/failure_rules.hpp"
+
 namespace troupe::isolation {
 namespace {
 
@@ -249,12 +251,17 @@ void layout(auto& io, holds<metric_message> auto& message) {
   list_field(io, message.bounds, [&io](auto& bound) { io.number(bound); });
 }
 
-void layout(auto& io, holds<error_message> auto& message) {
+template <class Io>
+void layout(Io& io, holds<error_message> auto& message) {
   field(io, message.code);
   if (io.reads && message.code == errc::none) reject_frame("an error has no code");
   io.text(message.text);
   field(io, message.retry_after);
   if (io.has_more()) flag_field(io, message.may_have_run);
+  if (io.has_more()) io.number(message.cause);
+  if (io.has_more()) flag_field(io, message.is_passed_on);
+  if constexpr (Io::reads)
+    message.cause = cause_of_number(static_cast<std::uint8_t>(message.cause));
 }
 
 void layout(auto& io, holds<log_message> auto& message) {

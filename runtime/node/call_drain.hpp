@@ -14,7 +14,8 @@ class call_drain : public interface {
 
   /// False if the user has chosen the drain time.
   [[nodiscard]] static bool is_extended(const node_section& settings) {
-    return settings.extends_drain && settings.drain_time == node_section().drain_time;
+    return settings.extends_drain && !settings.stated.drain_time &&
+           settings.drain_time == node_section().drain_time;
   }
   /// Blocks until each call has its response, which its deadline enforces, or `until` is reached.
   virtual void await_calls(time_point until) = 0;

@@ -3,6 +3,7 @@
 #include <troupe/ids.hpp>
 #include <troupe/log.hpp>
 #include <troupe/objective.hpp>
+#include <troupe/support/bindings.hpp>
 
 #include <any>
 #include <chrono>
@@ -26,6 +27,11 @@ namespace troupe {
 // line, and checks them against the ranges in docs/reference/configuration.md. In YAML, durations and sizes
 // carry their unit (`100ms`, `64MiB`). All structs are plain values, and a node keeps its own copy.
 
+/// The members of `node_section` that count as set although they have their defaults.
+struct stated_node_options {
+  bool drain_time = false;
+};
+
 struct node_section {
   std::string name = "troupe";
   std::uint32_t scheduler_threads = 1;  // CAF pool: 1 when embedded, 2 or more for a server
@@ -35,9 +41,13 @@ struct node_section {
   // How long the supervision tree may take to end. Actors that have not ended are left behind.
   std::chrono::nanoseconds stop_time = std::chrono::seconds(10);
   std::uint64_t seed = 1;  // root of all random numbers of the runtime
-  // While `drain_time` has its default, a stop lets calls of services run until their deadlines, for up to 25 s.
+  // Unless `drain_time` is changed or `stated`, a stop lets calls of services run until their deadlines, for up to 25 s.
   // Not a key: `load_options` clears it if `node.drain_time` is set. Simulated nodes ignore it.
   bool extends_drain = true;
+  stated_node_options stated = {};
+
+  TROUPE_BINDS(node_section, name, scheduler_threads, max_throughput, drain_time, stop_time, seed,
+               extends_drain)
 };
 
 struct log_section {
@@ -75,7 +85,7 @@ struct http_section {
   std::string allowed_hosts;     // DNS names of this node, with commas between them
   std::string certificate_file;  // with these two files in PEM format, the node speaks only TLS
   std::string key_file;
-  std::string client_header;  // header in which a trusted proxy names the client
+  std::string client_header;          // header in which a trusted proxy names the client
   bool writes_need_operator = false;  // whether viewers and callers without a token store nothing
   std::string ofrep_origins = {};     // web sites that may use /ofrep, with commas between them
   // Threads that serve the connections. 0: one for every four `node.scheduler_threads`, from 1 to 16.
@@ -85,6 +95,14 @@ struct http_section {
   std::chrono::nanoseconds max_connection_age{0};
   // How long a node that stops under load still serves its connections, with its port closed. 0: not at all.
   std::chrono::nanoseconds handover_time = std::chrono::seconds(1);
+  // Whether a client that closes its sending side counts as gone even after `Connection: close`. Set it behind nginx.
+  bool half_close_cancels = false;
+
+  TROUPE_BINDS(http_section, enabled, address, port, threads, body_limit_bytes, buffer_bytes,
+               request_time, idle_time, max_connections, client_connections, max_requests,
+               client_requests, access_log_rate, token_file, trust_loopback, allowed_hosts,
+               certificate_file, key_file, client_header, writes_need_operator, ofrep_origins,
+               event_loops, prefer_http2, max_connection_age, handover_time)
 };
 
 struct discovery_section {

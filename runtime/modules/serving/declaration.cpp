@@ -219,6 +219,7 @@ void set_defaults(declaration& entry, const options& settings) {
     if (entry.python.empty()) entry.python = settings.of<serving_settings>().python;
     own.isolated = true;
     own.concurrent = entry.concurrency;
+    own.stated.concurrent = true;
     own.start_time = 60s;
     own.isolation.spares = 0;  // Each would hold a model in its memory.
   } else {

@@ -58,11 +58,12 @@ def failure(identifier: int, error: BaseException) -> bytes:
     if isinstance(error, MemoryError):
         raise error  # Only a new process mends that.
     if isinstance(error, Error) and error.code in CODES:
-        reason, retry_after = error.reason, min(error.retry_after, 1e9)
+        reason, retry_after, cause = error.reason, min(error.retry_after, 1e9), error._cause
     else:
-        reason, retry_after = HIDDEN if running.hides_exceptions else describe(error), 0
+        reason, retry_after, cause = HIDDEN if running.hides_exceptions else describe(error), 0, b""
         _log.error("the handler has failed", exc_info=error)
-    return frame(ERROR, identifier, text(code_of(error)) + text(reason) + U64.pack(int(retry_after * 1e9)))
+    body = text(code_of(error)) + text(reason) + U64.pack(int(retry_after * 1e9))
+    return frame(ERROR, identifier, body + b"\1" + cause if cause else body)
 
 
 def _execute_fault(fault: int) -> None:

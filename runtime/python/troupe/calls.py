@@ -196,6 +196,7 @@ class Call:
             reason, offset = read_sized(body, offset)
             error = Error(content.decode(), reason.decode(errors="replace"), U64.unpack_from(body, offset)[0] / 1e9)
             error.may_have_run = body[offset + 8:offset + 9] != b"\0"
+            error._cause = body[offset + 9:offset + 10]
             raise error
         return payload.decode(content)[0] if self._response_type is None else self._response_type.FromString(content)
 

@@ -16,6 +16,7 @@ class Error(Exception):
     """
 
     may_have_run = True
+    _cause = b""  # The node has named it, and gets it back if the handler passes this error on.
 
     def __init__(self, code: str, reason: str, retry_after: float = 0) -> None:
         super().__init__(code, reason, retry_after)

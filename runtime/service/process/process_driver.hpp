@@ -15,6 +15,7 @@ struct process_heir {
   std::shared_ptr<process_service> service = {};
   std::uint32_t failed_starts = 0;  // in a row
   std::string last_failure = {};
+  failure_streak failures = {};
 };
 
 /// Starts one process for a worker's actor, passes its requests on, and watches it. If the process fails, it ends
@@ -42,6 +43,7 @@ class process_driver {
   /// Runs `step`, and then passes on whatever is ready.
   void take_turn(const std::function<void()>& step);
   [[nodiscard]] std::size_t open_requests() const noexcept { return requests_.size(); }
+  [[nodiscard]] std::uint64_t taken_attempts() const noexcept { return requests_.taken(); }
   [[nodiscard]] bool is_idle() const noexcept {
     return phase_ == phase::serving && open_requests() == 0 && queue_->reports.empty();
   }

@@ -5,7 +5,9 @@
 
 #include <ranges>
 
+#include "messages/failure_rules.hpp"
 #include "runtime/isolation/border_codec.hpp"
+#include "runtime/service/process/process_requests.hpp"
 #include "runtime/telemetry/tracer.hpp"
 
 namespace troupe::detail {
@@ -58,7 +60,11 @@ void process_relay::accept(const isolation::frame& arrived) {
   if (arrived.kind == frame_kind::cancel) {
     const auto found = calls_.find(arrived.id);
     if (found != calls_.end()) found->second.cancel.request_stop();
-  } else if (const error problem = call(arrived.id, read_body<isolation::call_message>(arrived))) {
+    return;
+  }
+  const auto message = read_body<isolation::call_message>(arrived);
+  if (const error problem = call(arrived.id, message)) {
+    requests_.note_failed_call(message.context.id, problem);
     answer(arrived.id, not_run(problem));
   }
 }
@@ -126,7 +132,8 @@ error process_relay::call(std::uint64_t id, const isolation::call_message& messa
   if (calls_.contains(id)) throw isolation::protocol_error("has two open calls with one id");
   if (calls_.size() >= max_open_calls ||
       call_bytes_ > max_held_messages * max_bytes + isolation::max_overhead_bytes)
-    return {errc::overloaded, "the worker's process has as many open calls as it may"};
+    return caused_by(failure_cause::limit,
+                     {errc::overloaded, "the worker's process has as many open calls as it may"});
   const std::string name = reported_text(message.service);
   const process_hub::listed_service listed = service_.node.processes->find(name);
   std::shared_ptr<service_client> client = listed.client.lock();
@@ -138,12 +145,14 @@ error process_relay::call(std::uint64_t id, const isolation::call_message& messa
     client = remote(name, codecs = wanted);
   if (!client) return {errc::unavailable, concat({"the node has no service '", name, "'"})};
   if (!codecs.is_serializable() || codecs.signature() != wanted.signature()) {
-    return {errc::bad_input,
-            concat({"the service '", name, "' does not have the types ", wanted.signature()})};
+    return caused_by(failure_cause::conversion,
+                     {errc::bad_input, concat({"the service '", name, "' does not have the types ",
+                                               wanted.signature()})});
   }
   const any_result request = isolation::decode(codecs.request, message.payload);
-  if (!request) return request.error();
-  const open_call& added = calls_[id] = {.bytes = message.payload.size()};
+  if (!request) return caused_by(failure_cause::conversion, request.error());
+  const open_call& added =
+      calls_[id] = {.bytes = message.payload.size(), .request = message.context.id};
   call_bytes_ += added.bytes;
   isolation::wire_context context = message.context;
   const std::string own_name = concat({"services/", service_.start.service});
@@ -153,10 +162,13 @@ error process_relay::call(std::uint64_t id, const isolation::call_message& messa
        .deadline = std::min(context.deadline, deadline_after(client->now(), duration::max())),
        .id = context.id,
        .trace = context.trace,
-       .attributes = isolation::attributes_of(context, added.cancel.get_token(), message.version)},
+       .attributes = isolation::attributes_of(context, added.cancel.get_token(), message.version),
+       .origin = requests_.nested_origin(context.id)},
       [this, post = post_, id, max_bytes, type = codecs.response](const any_result& response) {
         post([this, id, max_bytes, type, response] {
-          call_bytes_ -= calls_.extract(id).mapped().bytes;
+          const auto ended = calls_.extract(id);
+          call_bytes_ -= ended.mapped().bytes;
+          if (!response) requests_.note_failed_call(ended.mapped().request, response.error());
           answer(id, response ? isolation::encode(type, *response, max_bytes) : response.error());
         });
       });
@@ -171,10 +183,9 @@ void process_relay::answer(std::uint64_t id, const result<std::string>& response
   if (response) {
     isolation::append_frame(unsent_, id, isolation::response_message{*response});
   } else {
-    const auto& [code, text, retry_after] = response.error();
-    isolation::append_frame(unsent_, id,
-                            isolation::error_message{{code, text.substr(0, max_reported_bytes),
-                                                      retry_after, response.error().may_have_run}});
+    isolation::error_message failure{response.error()};
+    failure.text.resize(std::min(failure.text.size(), max_reported_bytes));
+    isolation::append_frame(unsent_, id, failure);
   }
   unread_answer_bytes_ += unsent_.size() - size_before;
 }

@@ -12,6 +12,8 @@
 
 namespace troupe::detail {
 
+class process_requests;
+
 /// Passes on to the node what a process sends besides its responses: output, log lines, metrics, spans and calls. It
 /// trusts no size. For the thread of its worker.
 class process_relay {
@@ -21,8 +23,12 @@ class process_relay {
 
   /// The answers to calls are appended to `unsent`.
   process_relay(const process_service::setup& service, std::string worker_path, poster post,
-                std::string& unsent)
-      : service_(service), path_(std::move(worker_path)), post_(std::move(post)), unsent_(unsent) {}
+                std::string& unsent, process_requests& requests)
+      : service_(service),
+        path_(std::move(worker_path)),
+        post_(std::move(post)),
+        unsent_(unsent),
+        requests_(requests) {}
   /// Cancels the open calls.
   ~process_relay();
   process_relay(const process_relay&) = delete;
@@ -41,6 +47,7 @@ class process_relay {
   struct open_call {
     std::stop_source cancel = {};
     std::size_t bytes = 0;
+    request_id request = {};
   };
 
   void log(const isolation::log_message& line) const;
@@ -53,6 +60,7 @@ class process_relay {
   const std::string path_;
   const poster post_;
   std::string& unsent_;
+  process_requests& requests_;
   isolation::output_lines output_;
   std::map<std::uint64_t, open_call> calls_;
   std::set<std::string> rejected_metrics_;  // that were logged

@@ -3,6 +3,8 @@
 #include <troupe/module/actor_base.hpp>
 #include <troupe/support/text.hpp>
 
+#include "messages/error_with_cause.hpp"
+#include "messages/failure_rules.hpp"
 #include "runtime/isolation/border_codec.hpp"
 #include "runtime/service/batch_job.hpp"
 
@@ -18,13 +20,24 @@ constexpr duration max_short_round_trip = std::chrono::milliseconds(1);
 any_result outcome_in(const isolation::frame& arrived, const codec& type) {
   if (arrived.kind == isolation::frame_kind::error) {
     const auto failure = isolation::read_body<isolation::error_message>(arrived);
-    return error{failure.code, reported_text(failure.text), failure.retry_after};
+    return from_handler({.code = failure.code,
+                         .text = reported_text(failure.text),
+                         .retry_after = failure.retry_after,
+                         .cause = failure.cause});
   }
   any_result value =
       isolation::decode(type, isolation::read_body<isolation::response_message>(arrived).payload);
   if (value) return value;
-  return error{errc::internal,
-               concat({"the response of the worker's process is broken: ", value.error().text})};
+  return caused_by(failure_cause::conversion,
+                   {errc::internal, concat({"the response of the worker's process is broken: ",
+                                            value.error().text})});
+}
+
+void add_waiting_service(call_origin& origin, std::uint32_t id) {
+  for (std::uint32_t& slot : origin.waiting) {
+    if (slot == 0) slot = id;
+    if (slot == id) return;
+  }
 }
 
 }  // namespace
@@ -45,6 +58,13 @@ bool process_requests::take() {
   std::ranges::move(queue_.taken, std::back_inserter(waiting_));
   queue_.taken.clear();
   return has_any;
+}
+
+bool process_requests::has_waiting() const {
+  if (!seam_ || !seam_->is_slow() || open_.empty()) return !waiting_.empty();
+  return std::ranges::any_of(waiting_, [](const assigned_attempt& attempt) {
+    return attempt.job->origin.is_admitted;  // An open request may wait for it.
+  });
 }
 
 void process_requests::write(time_point now) {
@@ -90,7 +110,7 @@ error process_requests::write_request(const service_job& job, open_attempt& adde
   if (attributes.cancel.stop_requested()) return {errc::cancelled, "the call was cancelled"};
   const result<std::string> payload =
       isolation::encode(service_.codecs.request, job.request, service_.start.max_message_bytes);
-  if (!payload) return payload.error();
+  if (!payload) return caused_by(failure_cause::conversion, payload.error());
   if (job.begun) *job.begun = now;
   isolation::request_message message{
       .context = isolation::context_of(job.deadline, job.id, job.trace, attributes),
@@ -98,7 +118,11 @@ error process_requests::write_request(const service_job& job, open_attempt& adde
       .is_cancellable = attributes.cancel.stop_possible()};
   if (seam_) {
     const live_seam::request_fault injected = seam_->next_fault(job);
-    if (injected.failure) return injected.failure;
+    if (injected.failure) {
+      error failure = from_handler(injected.failure);
+      record_outcome(added, failure, now);
+      return failure;
+    }
     message.fault = injected.defect;
     pause_ = std::max(pause_, injected.delay);
     is_paused_ = is_paused_ || pause_ > duration{0};
@@ -163,6 +187,7 @@ void process_requests::answer(const isolation::frame& arrived, time_point now) {
   streams_.close(arrived.id);
   any_result response = outcome_in(arrived, service_.codecs.response);
   open_attempt& open = open_.erase(found, found)->second;  // the same, to be changed
+  record_outcome(open, response, now);
   if (!open.results.empty()) {
     if (const auto member = open.unanswered.extract(arrived.id))
       open.results[member.mapped()] = std::move(response);
@@ -171,7 +196,54 @@ void process_requests::answer(const isolation::frame& arrived, time_point now) {
   }
   report(open.attempt.ticket, std::move(response));
   open_.erase(found);
-  queue_.pace.record_run(now - std::exchange(run_start_, now) <= max_short_round_trip || suspends_);
+  const bool was_short = now - std::exchange(run_start_, now) <= max_short_round_trip || suspends_;
+  queue_.pace.record_run(was_short && !failures_.is_too_long());
+}
+
+// A caller chooses its deadline, so a late failure is no evidence.
+void process_requests::record_outcome(const open_attempt& open, const any_result& response,
+                                      time_point now) {
+  std::atomic<bool>& has_succeeded = *service_.has_succeeded;
+  if (response) {
+    if (!has_succeeded) has_succeeded = true;
+    return failures_.record_success(now);
+  }
+  const service_job& job = *open.attempt.job;
+  if (!has_succeeded || open.has_failed_call || job.origin.is_repeated || now >= job.deadline)
+    return;
+  if (is_caused_by(failure_cause::handler, response.error()) &&
+      evidence_in(response.error()) == call_outcome::failed)
+    failures_.record_failure(now);
+}
+
+const service_job* process_requests::job_in(const open_attempt& open, request_id request) const {
+  const service_job& job = *open.attempt.job;
+  if (service_.options.batch.max_size <= 1) return job.id == request ? &job : nullptr;
+  for (const auto& member : static_cast<const batch_job*>(job.request.get())->members) {
+    if (member->id == request) return member.get();
+  }
+  return nullptr;
+}
+
+call_origin process_requests::nested_origin(request_id request) const {
+  call_origin out{.is_nested = request != request_id{}};
+  for (const auto& [number, open] : open_) {
+    const service_job* const job = job_in(open, request);
+    if (job == nullptr) continue;
+    out.source = job->origin.source;
+    out.is_repeated = job->origin.is_repeated;
+    add_waiting_service(out, service_.id);
+    for (const std::uint32_t id : job->origin.waiting) add_waiting_service(out, id);
+  }
+  return out;
+}
+
+// This also covers a worker that sends no cause, and a handler that wraps the error in one of its own.
+void process_requests::note_failed_call(request_id request, const error& failure) {
+  if (verdict_on(failure).is_final) return;
+  for (auto& [number, open] : open_) {
+    if (job_in(open, request) != nullptr) open.has_failed_call = true;
+  }
 }
 
 void process_requests::observe(const isolation::child_status& status, time_point now) {
@@ -185,8 +257,9 @@ void process_requests::observe(const isolation::child_status& status, time_point
   suspends_ = (is_concurrent_ || ignores_page || has_left_one_open) && !is_stuck && !is_paused_;
 }
 
-// A worker that replaces its process counts as busy.
+// A worker that replaces its process, or is about to, counts as busy.
 std::uint64_t process_requests::through(bool serves) const {
+  if (failures_.is_too_long()) return taken_ - std::max<std::size_t>(size(), 1);
   if (!serves && size() == 0 && taken_ > 0) return taken_ - 1;
   return taken_ - (suspends_ ? waiting_.size() : size());
 }
@@ -195,7 +268,8 @@ void process_requests::report(const attempt_ticket& ticket, any_result response)
   if (response) {
     queue_.reports.emplace_back(ended_attempt<any_value>{ticket, *std::move(response)});
   } else {
-    queue_.reports.emplace_back(ended_attempt<caf::error>{ticket, make_error(response.error())});
+    queue_.reports.emplace_back(
+        ended_attempt<caf::error>{ticket, error_with_cause(response.error())});
   }
 }
 

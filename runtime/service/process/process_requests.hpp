@@ -11,6 +11,7 @@
 #include "runtime/isolation/child_watch.hpp"
 #include "runtime/service/dispatcher.hpp"
 #include "runtime/service/fault_agent.hpp"
+#include "runtime/service/process/failure_streak.hpp"
 #include "runtime/service/process/process_relay.hpp"
 #include "runtime/service/process/process_streams.hpp"
 
@@ -22,8 +23,14 @@ class process_requests {
  public:
   /// Frames are appended to `unsent`.
   process_requests(const process_service::setup& service, worker_queue& queue,
-                   process_relay::poster post, std::string& unsent)
-      : service_(service), queue_(queue), post_(std::move(post)), unsent_(unsent) {}
+                   process_relay::poster post, std::string& unsent, failure_streak& failures)
+      : service_(service),
+        queue_(queue),
+        post_(std::move(post)),
+        unsent_(unsent),
+        failures_(failures) {
+    failures_.clear();
+  }
 
   /// Takes over `taken`. Returns whether there was any.
   bool take();
@@ -58,13 +65,18 @@ class process_requests {
   /// The same without a crash.
   void give_back(std::uint64_t begun);
 
+  // Each worker copies the id of a request into its calls, so the origin need not cross the border.
+  /// Like `call_context::nested_origin`. If several open requests have the id, all of them count as waiting.
+  [[nodiscard]] call_origin nested_origin(request_id request) const;
+  /// Unless the call was refused for good, a failure of that request says nothing about the process.
+  void note_failed_call(request_id request, const error& failure);
+
+  [[nodiscard]] std::uint64_t taken() const noexcept { return taken_; }
   [[nodiscard]] log_context ids_of(std::uint64_t number) const;
   [[nodiscard]] std::uint64_t oldest() const { return open_.empty() ? 0 : open_.begin()->first; }
   [[nodiscard]] std::size_t size() const noexcept { return open_.size() + waiting_.size(); }
   /// Those of a slow process count only when it is free, so that each gets a pause of its own.
-  [[nodiscard]] bool has_waiting() const {
-    return !waiting_.empty() && !(seam_ && seam_->is_slow() && !open_.empty());
-  }
+  [[nodiscard]] bool has_waiting() const;
   [[nodiscard]] bool has_sent_any() const noexcept { return last_number_ > warm_ups_; }
 
  private:
@@ -74,12 +86,16 @@ class process_requests {
     // Of a batch: a result for each member, and the members that have none yet, by their ids.
     any_results results = {};
     std::map<std::uint64_t, std::size_t> unanswered = {};
+    bool has_failed_call = false;
   };
   using open_table = std::map<std::uint64_t, open_attempt>;  // by the first id
 
   [[nodiscard]] std::shared_ptr<live_seam> make_seam() const;
   void write_batch(open_attempt& added, time_point now);
   [[nodiscard]] error write_request(const service_job& job, open_attempt& added, time_point now);
+  /// Returns the request of the attempt that has this id, or null.
+  [[nodiscard]] const service_job* job_in(const open_attempt& open, request_id request) const;
+  void record_outcome(const open_attempt& open, const any_result& response, time_point now);
   void end_warm_up(const any_result& response);
   /// Also finds a batch by any of its open ids.
   [[nodiscard]] open_table::const_iterator find(std::uint64_t number) const;
@@ -89,6 +105,7 @@ class process_requests {
   worker_queue& queue_;
   const process_relay::poster post_;
   std::string& unsent_;
+  failure_streak& failures_;
   const std::shared_ptr<process_hub::fault_slot> fault_ = service_.node.processes->faults_of(
       queue_.path, service_.options.isolation.max_memory_bytes > 0);
   const std::shared_ptr<live_seam> seam_ = make_seam();  // null in production

@@ -10,6 +10,7 @@
 #include "runtime/isolation/border_codec.hpp"
 #include "runtime/node/worker_process.hpp"
 #include "runtime/service/process/process_worker_actor.hpp"
+#include "runtime/service/service_id.hpp"
 #include "runtime/service/worker_pool.hpp"
 #include "runtime/telemetry/control_group.hpp"
 
@@ -51,7 +52,7 @@ std::shared_ptr<process_hub> make_process_hub() { return std::make_shared<proces
 
 void process_hub::list(const std::string& name, listed_service added) {
   const std::lock_guard hold(lock_);
-  std::erase_if(services_, [](const auto& entry) { return entry.second.client.expired(); });
+  service_pruner_.prune(services_, [](const auto& entry) { return entry.second.client.expired(); });
   services_[name] = std::move(added);
 }
 
@@ -66,7 +67,7 @@ std::shared_ptr<process_hub::fault_slot> process_hub::faults_of(const std::strin
   auto slot = std::make_shared<fault_slot>();
   slot->has_memory_limit = has_memory_limit;
   const std::lock_guard hold(lock_);
-  std::erase_if(faults_, [](const auto& entry) { return entry.second.expired(); });
+  fault_pruner_.prune(faults_, [](const auto& entry) { return entry.second.expired(); });
   faults_[worker_path] = slot;
   return slot;
 }
@@ -181,7 +182,11 @@ void process_service::count_hello() {
 std::string count_addition(const std::string& service, const std::string& version) {
   addition_log& additions = addition_log::of_process();
   const std::lock_guard hold(additions.lock);
-  if (version.empty()) additions.modules[service] = module_that_adds_services();
+  if (version.empty()) {
+    additions.modules.erase(service);
+    if (!module_that_adds_services().empty())
+      additions.modules.emplace(service, module_that_adds_services());
+  }
   const std::uint64_t count = ++additions.counts[{service, version}];
   return count == 1 ? std::string() : std::to_string(count);
 }
@@ -266,7 +271,8 @@ supervision::spawn_function process_workers(const tree_parts& parts,
       .log = parts.log,
       .traces = parts.traces,
       .pool = connections.pool,
-      .own_metrics = connections.node.processes->metrics_of(connections.site.service, parts)};
+      .own_metrics = connections.node.processes->metrics_of(connections.site.service, parts),
+      .id = service_id(connections.caller)};
   return [setup, running = std::make_shared<std::weak_ptr<process_service>>()](
              supervision::spawn_context& context) {
     const auto heir = context.heir.get<process_heir>();

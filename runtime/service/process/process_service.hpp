@@ -16,6 +16,7 @@
 #include "runtime/service/process/worker_metrics.hpp"
 #include "runtime/service/service_branch.hpp"
 #include "runtime/service/service_roster.hpp"
+#include "runtime/shared/lazy_pruner.hpp"
 
 // What the workers of isolated services share (docs/decisions/0045-workers-in-processes.md).
 
@@ -61,6 +62,8 @@ class process_hub {
   mutable std::mutex lock_;
   std::map<std::string, listed_service> services_;
   std::map<std::string, std::weak_ptr<fault_slot>> faults_;
+  lazy_pruner service_pruner_;
+  lazy_pruner fault_pruner_;
   std::map<std::string, std::shared_ptr<exported_worker_metrics>> metrics_;
 };
 
@@ -81,6 +84,9 @@ class process_service {
     std::shared_ptr<tracer> traces;
     std::weak_ptr<worker_pool> pool;
     std::shared_ptr<exported_worker_metrics> own_metrics;
+    std::uint32_t id = 0;  // see `service_id`
+    // In any process. Until then, nothing suggests that a new one would do better.
+    std::shared_ptr<std::atomic<bool>> has_succeeded = std::make_shared<std::atomic<bool>>(false);
   };
 
   explicit process_service(setup shared) : parts(std::move(shared)) {}

@@ -39,18 +39,26 @@ process_worker_state::~process_worker_state() {
 
 void process_worker_state::take_turn(const std::function<void()>& step) {
   driver_->take_turn(step);
-  if (queue_->is_ejected && driver_->is_idle()) replace_process();
+  if (!driver_->is_idle()) return;
+  if (queue_->is_ejected) {
+    const duration served = std::chrono::steady_clock::now() - driver_->hello_time();
+    ejections_ = served < min_healthy_process_time ? ejections_ + 1 : 1;
+    replace_process(pause_after_ejections(ejections_), "it was ejected");
+  } else if (heir_->failures.is_too_long()) {
+    // No sibling may be left to serve, so the pause stays short. The streak has the backoff.
+    heir_->failures.record_replacement(std::chrono::steady_clock::now());
+    replace_process(process_driver::stop_grace, "it fails all requests");
+  }
 }
 
-void process_worker_state::replace_process() {
-  const duration served = std::chrono::steady_clock::now() - driver_->hello_time();
-  ejections_ = served < min_healthy_process_time ? ejections_ + 1 : 1;
+void process_worker_state::replace_process(duration pause, const char* reason) {
   heir_->failed_starts = 0;
   queue_->pace.record_run(false);
-  const duration pause = pause_after_ejections(ejections_);
+  queue_->through = driver_->taken_attempts();  // The next driver counts on from here.
   service_.log.warn("worker_process_replaced",
                     {{"worker", queue_->path},
-                     {"pause_ms", std::to_string(pause / std::chrono::milliseconds(1))}});
+                     {"pause_ms", std::to_string(pause / std::chrono::milliseconds(1))},
+                     {"reason", reason}});
   driver_ = std::make_unique<process_driver>(self_, heir_, queue_, pause);
 }
 

@@ -9,7 +9,8 @@
 namespace troupe::detail {
 
 /// One worker of an isolated service. It has one process at a time, and ends if that fails. If the router ejects it,
-/// it finishes its requests and then replaces the process itself, so that its supervisor counts no restart.
+/// or its `failure_streak` is too long, it finishes its requests and then replaces the process itself, so that its
+/// supervisor counts no restart.
 class process_worker_state {
  public:
   using handle = process_driver::handle;
@@ -28,7 +29,7 @@ class process_worker_state {
 
  private:
   void take_turn(const std::function<void()>& step);
-  void replace_process();
+  void replace_process(duration pause, const char* reason);
 
   handle::pointer self_;
   const std::shared_ptr<process_heir> heir_;

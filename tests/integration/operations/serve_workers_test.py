@@ -13,7 +13,7 @@ import urllib.error
 import urllib.request
 
 MODEL = """
-import os, pathlib, time
+import os, pathlib, time, troupe
 
 assert not os.path.exists("broken")
 while os.path.exists("slow"):
@@ -22,6 +22,10 @@ while os.path.exists("slow"):
 def handle(request):
     if os.path.exists(f"sick-{os.getpid()}"):
         raise RuntimeError("the device is lost")
+    if request == "refuse":
+        raise troupe.Error("bad_input", "no")
+    if request == "pass on":
+        troupe.context().call("absent", None)
     if request == "orphan":
         return int(os.popen("sleep 0.1 & echo $!").read())
     if isinstance(request, dict):
@@ -115,6 +119,21 @@ class Workers(unittest.TestCase):
         self.assertEqual(self.send("/health/live")[0], 200)
         (self.folder / "broken").unlink()
         self.wait_until(lambda: {self.send(path)[0] for path in PROBES} == {200})
+
+    def test_the_only_process_is_replaced_without_a_restart_when_it_fails_all_requests(self):
+        self.serve("--set", "services.model.restarts.max_restarts=0")
+        sick = self.call()[1]
+        (self.folder / f"sick-{sick}").touch()
+        self.wait_until(lambda: self.call()[0] == 200)
+        self.assertEqual({status for status, _ in self.pool.map(self.call, [0.01] * 8)}, {200})
+
+    def test_refusals_and_errors_of_other_services_replace_no_process(self):
+        self.serve()
+        before = self.call()
+        for _ in range(12):
+            self.assertEqual((self.call("refuse")[0], self.call("pass on")[0]), (400, 503))
+            time.sleep(0.5)
+        self.assertEqual(self.call(), before)
 
     def test_an_ejected_process_is_replaced_without_a_restart_and_shows_in_health_until_then(self):
         self.serve("--workers", "2", "--set", "services.model.restarts.max_restarts=0")

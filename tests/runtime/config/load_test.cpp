@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <fstream>
 
+#include "runtime/config/service_keys.hpp"
 #include "tests/support/paths.hpp"
 
 using namespace std::chrono_literals;
@@ -71,6 +72,14 @@ TEST_F(config_loading, a_drain_time_of_the_user_holds_even_if_it_equals_the_defa
   EXPECT_TRUE(load().values.node.extends_drain);
   request_.user_file = write("shop.yaml", "node:\n  drain_time: 2s\n");
   EXPECT_FALSE(load().values.node.extends_drain);
+}
+
+TEST(the_key_concurrent, counts_as_stated_even_if_it_equals_the_default) {
+  service_options chosen;
+  ASSERT_FALSE(apply_setting({"shop", "workers", "2"}, chosen));
+  EXPECT_FALSE(chosen.stated.concurrent);
+  ASSERT_FALSE(apply_setting({"shop", "concurrent", "64"}, chosen));
+  EXPECT_TRUE(chosen.stated.concurrent);
 }
 
 TEST_F(config_loading, each_source_overrides_the_earlier_ones) {

@@ -88,6 +88,19 @@ TEST_F(http_limits, a_probe_or_a_last_request_still_gets_its_response_after_the_
   }
 }
 
+TEST_F(http_limits, with_half_close_cancels_a_last_request_ends_with_its_input) {
+  settings.half_close_cancels = true;
+  configure();
+  const std::string request = work("", "Connection: close\r\n");
+  EXPECT_EQ(call(request).status, 200);
+  const auto id = connect(request);
+  leave(id);
+  EXPECT_TRUE(peers[id].at_handler->stop.stop_requested());
+  finish(id);
+  EXPECT_TRUE(contains(last_response(id).body, "http.half_close_cancels"));
+  EXPECT_TRUE(peers[id].is_closed);
+}
+
 TEST_F(http_limits, bodies_at_handlers_leave_a_quarter_of_the_buffers_free) {
   settings.buffer_bytes = 4000;
   configure();

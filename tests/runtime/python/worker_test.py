@@ -138,6 +138,14 @@ class Surroundings(WorkerTest):
             node.send(frame(ERROR, identifier, sized("overloaded") + sized("full") + bytes(8) + bytes([may_have_run])))
             self.assertEqual(node.answers(1), {1: as_json([outer, may_have_run])})
 
+    def test_an_error_that_is_passed_on_keeps_its_cause_if_the_node_has_named_one(self):
+        node = self.start(EVALUATOR)
+        error = sized("overloaded") + sized("full") + bytes(8)
+        for received, passed_on in ((b"\0\2\0", b"\1\2"), (b"\0", b"")):
+            node.send(request(1, "troupe.context().call('a', 1)"))
+            node.send(frame(ERROR, node.expect(CALL)[0], error + received))
+            self.assertEqual(node.expect(ERROR)[1].rest, error + passed_on)
+
     def test_calls_run_at_once_below_their_span_and_also_before_the_hello(self):
         node = self.enterContext(PlayedNode("""
             import troupe

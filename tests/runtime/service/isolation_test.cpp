@@ -11,10 +11,12 @@
 #include <fstream>
 #include <future>
 
+#include "messages/failure_rules.hpp"
 #include "runtime/isolation/border_codec.hpp"
 #include "runtime/isolation/child_process.hpp"
 #include "runtime/isolation/frames.hpp"
 #include "runtime/isolation/output_lines.hpp"
+#include "runtime/service/process/failure_streak.hpp"
 #include "tests/runtime/service/worker_process.hpp"
 #include "tests/support/temporary_folder.hpp"
 
@@ -80,6 +82,33 @@ TEST_F(worker_process, idempotency_keys_and_may_have_run_cross_the_border_and_ar
       add_shop("shop").with_attributes({.idempotency_key = "outer"}).call("identity", 1min).error();
   EXPECT_EQ(problem.text, "outer||inner|not run");
   EXPECT_TRUE(problem.may_have_run);
+}
+
+TEST_F(worker_process, an_error_is_that_of_its_handler_unless_that_has_passed_it_on) {
+  node_.remove("stock");
+  node_.add_function("stock", [](const std::string&) -> result<std::string> {
+    return caused_by(failure_cause::circle, {errc::bad_input, "later"});
+  });
+  const text_service shop = add_shop("shop");
+  EXPECT_TRUE(is_caused_by(failure_cause::handler, shop.call("reject", 1min).error()));
+  const error passed_on = shop.call("stock", 1min).error();
+  EXPECT_EQ(passed_on.cause, failure_cause::circle);
+  EXPECT_TRUE(passed_on.is_passed_on);
+}
+
+TEST_F(worker_process, a_call_that_returns_by_way_of_another_service_needs_no_second_slot) {
+  const auto patient =
+      add_process<std::string, std::string>(node_.add_group("inner"), "patient", {shop_program()},
+                                            {.concurrent = 1, .isolation = {.spares = 0}});
+  node_.remove("stock");
+  node_.add_function("stock",
+                     [patient](const std::string& rest, call_context&) -> task<std::string> {
+                       if (rest.empty()) co_return std::string("bottom");
+                       std::string shorter = rest.substr(1);
+                       co_return co_await patient.call(std::move(shorter));
+                     });
+  std::array responses{send(patient, "abc"), send(patient, "ab"), send(patient, "a")};
+  for (auto& response : responses) EXPECT_EQ(response.get(), "bottom");
 }
 
 TEST_F(worker_process, a_cancellation_reaches_a_running_handler) {
@@ -287,6 +316,37 @@ TEST(child_watch, memory_is_blamed_only_on_a_request_that_ran_at_two_samples) {
                   .culprit,
               second == 1 ? 1U : 0U);
   }
+}
+
+/// Begins a new process, whose `count` failures span `time`.
+bool is_too_long(detail::failure_streak& streak, int count, duration time) {
+  streak.clear();
+  for (int index = 0; index < count; ++index)
+    streak.record_failure(time_point(time * index / (count - 1)));
+  return streak.is_too_long();
+}
+
+TEST(a_failure_streak, needs_ten_failures_over_five_seconds_and_ends_with_a_success) {
+  detail::failure_streak streak;
+  EXPECT_FALSE(is_too_long(streak, 1000, 5s - 1ns));
+  EXPECT_FALSE(is_too_long(streak, 9, 1h));
+  streak.record_failure(time_point(1h));
+  EXPECT_FALSE(streak.is_too_long()) << "that was the same batch";
+  EXPECT_TRUE(is_too_long(streak, 10, 5s));
+  streak.record_success(time_point(6s));
+  EXPECT_FALSE(streak.is_too_long());
+}
+
+TEST(a_failure_streak, must_last_twice_as_long_after_each_replacement_until_one_has_helped) {
+  detail::failure_streak streak;
+  for (const duration time : {10s, 20s, 40s, 80s, 160s, 320s, 600s, 600s}) {
+    streak.record_replacement(time_point(1h));
+    streak.record_success(time_point(70min - 1ns));
+    EXPECT_FALSE(is_too_long(streak, 10, time - 1ns));
+    EXPECT_TRUE(is_too_long(streak, 10, time));
+  }
+  streak.record_success(time_point(70min));
+  EXPECT_TRUE(is_too_long(streak, 10, 5s));
 }
 
 TEST(output_lines, a_second_has_a_hundred_lines_and_the_rest_is_counted) {

@@ -111,6 +111,7 @@ TEST(a_reload, gives_no_call_to_a_thread_that_is_still_in_its_constructor) {
 TEST(a_drain, is_not_extended_if_its_time_was_chosen) {
   EXPECT_FALSE(detail::call_drain::is_extended({.drain_time = 2001ms}));
   EXPECT_FALSE(detail::call_drain::is_extended({.extends_drain = false}));
+  EXPECT_FALSE(detail::call_drain::is_extended({.stated = {.drain_time = true}}));
 }
 
 TEST(a_drain, lets_a_call_run_until_its_deadline_by_default) {
