@@ -7,6 +7,8 @@
 
 #include <algorithm>
 
+#include "messages/failure_rules.hpp"
+
 namespace troupe::interceptors {
 
 namespace {
@@ -41,6 +43,7 @@ void call_table::fill(call_record& record, request_id id, time_point deadline,
   call.attributes_ = std::move(content.attributes);
   call.request_ = std::move(content.request);
   call.ids_ = {id, content.trace};
+  call.origin_ = content.origin;
   call.deadline_ = deadline;
   call.arrival_ = arrival;
   record.response.was_accepted_ = false;
@@ -120,6 +123,8 @@ void call_table::apply(call_record& record, const chain::link& link, interceptio
     link.rejected.Increment();
     response.failure_ = std::move(decision.reason);
     response.failure_.may_have_run = true;  // It may be the error of another call.
+    if (response.failure_.cause == failure_cause::unknown)
+      response.failure_.cause = failure_cause::validator;
   } else if (decision.kind == action::reject) {
     response.failure_ = report(link, "rejected the call without an error code", record.call.ids_);
   } else if (decision.kind == action::delay) {
@@ -176,8 +181,9 @@ call_table::step call_table::hold(call_record& record, duration time, time_point
   record.may_be_forwarded |= chain_->links[position].may_forward;
   if (held_.size() >= held_limit_) {
     return end(record,
-               {errc::overloaded, "as many calls wait at interceptors as may",
-                std::chrono::milliseconds(100)},
+               caused_by(failure_cause::limit,
+                         {errc::overloaded, "as many calls wait at interceptors as may",
+                          std::chrono::milliseconds(100)}),
                now);
   }
   chain_->links[position].delayed.Increment();

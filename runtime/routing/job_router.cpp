@@ -2,7 +2,8 @@
 
 #include <utility>
 
-#include "runtime/routing/too_little_time.hpp"
+#include "messages/error_with_cause.hpp"
+#include "messages/failure_rules.hpp"
 
 namespace troupe::routing {
 
@@ -13,9 +14,10 @@ using interceptors::call_table;
 caf::error rejection(routing_table::admission verdict) {
   switch (verdict) {
     case routing_table::admission::overloaded:
-      return make_error(error{errc::overloaded,
-                              "as many jobs wait for a worker as may (waiting_limit)",
-                              std::chrono::milliseconds(100)});
+      return error_with_cause(
+          caused_by(failure_cause::limit,
+                    {errc::overloaded, "as many jobs wait for a worker as may (waiting_limit)",
+                     std::chrono::milliseconds(100)}));
     case routing_table::admission::unavailable:
       return make_error(errc::unavailable, "no worker is left and none will come");
     case routing_table::admission::expired:
@@ -27,6 +29,16 @@ caf::error rejection(routing_table::admission verdict) {
     case routing_table::admission::accepted: break;
   }
   return make_error(errc::stopping, "the router is stopping");
+}
+
+// Each kind of background work is a caller of its own.
+job_caller caller_of(const detail::call_content& content) {
+  const call_attributes& attributes = detail::or_defaults(content.attributes);
+  const std::size_t name =
+      attributes.caller.empty() ? 0 : std::hash<std::string>()(attributes.caller);
+  return {.id = name + static_cast<std::size_t>(content.origin.source),
+          .is_admitted = content.origin.is_admitted,
+          .may_cancel = attributes.cancel.stop_possible()};
 }
 
 }  // namespace
@@ -54,8 +66,11 @@ job_router::~job_router() {
 
 void job_router::accept(const job_spec& job, detail::call_content&& content, time_point now) {
   const call_attributes* const attributes = content.attributes.get();
+  const job_caller caller = caller_of(content);
   const auto step = calls_.open(job.id, job.deadline, std::move(content), now);
-  add_job(step.index, attributes).spec = job;
+  open_job& added = add_job(step.index, attributes);
+  added.spec = job;
+  added.caller = caller;
   execute(step, now);
   send_waiting(now);
   arm(now);
@@ -105,7 +120,7 @@ void job_router::failed(const dispatch& sent, const caf::error& error, bool spar
   } else if (table_.answered(sent, kind, now)) {
     const bool is_excused = table_.end_of(sent.job) == job_end::too_little_time &&
                             to_error(error).code == errc::deadline_exceeded;
-    is_excused ? reject(sent.job, errc::deadline_exceeded, std::string(too_little_time))
+    is_excused ? reject_as_excused(sent.job)
                : fail(call_of_[sent.job.index], to_error(error), error, true, now);
   }
   continue_sending(now);
@@ -116,16 +131,16 @@ void job_router::expire(time_point now) {
 }
 
 caf::error job_router::shed_error() const {
-  return make_error(error{errc::overloaded,
-                          "the service is overloaded, and could not answer before the deadline",
-                          std::max<duration>(table_.queue_time(), std::chrono::milliseconds(1))});
+  return error_with_cause(caused_by(
+      failure_cause::limit,
+      {errc::overloaded, "the service is overloaded, and could not answer before the deadline",
+       std::max<duration>(table_.queue_time(), std::chrono::milliseconds(1))}));
 }
 
 void job_router::reject_unserved(job_key job, const char* reason) {
   switch (table_.end_of(job)) {
     case job_end::other: return reject(job, errc::deadline_exceeded, reason);
-    case job_end::too_little_time:
-      return reject(job, errc::deadline_exceeded, std::string(too_little_time));
+    case job_end::too_little_time: return reject_as_excused(job);
     case job_end::shed: break;
   }
   const caf::error shed = shed_error();
@@ -136,6 +151,7 @@ job_router::formed_batch job_router::next_batch(time_point now) {
   const auto worker = table_.worker_for_batch(now);
   if (!worker) return {.waited = batches_->is_waiting() ? batches_->end_wait(now) : duration{0}};
   expire(now);
+  while (const auto shed = table_.shed_before_batch(now)) reject_unserved(*shed, "");
   std::vector<dispatch> members = table_.next_batch(*batches_, *worker, now);
   if (!members.empty()) {
     publish_metrics();
@@ -233,7 +249,8 @@ void job_router::cancel(detail::held_call_key key, time_point now) {
 void job_router::execute(call_table::step step, time_point now) {
   if (step.reached == call_table::phase::ended) return deliver_intercepted(step.index, false);
   if (step.reached != call_table::phase::passed) return;
-  const auto [verdict, key] = table_.admit(open_jobs_[step.index].spec, now);
+  const auto [verdict, key] =
+      table_.admit(open_jobs_[step.index].spec, now, open_jobs_[step.index].caller);
   if (verdict != routing_table::admission::accepted) {
     const auto reason =
         verdict == routing_table::admission::shed ? shed_error() : rejection(verdict);
@@ -325,7 +342,7 @@ void job_router::deliver_error(std::uint32_t call, const caf::error& reason, boo
 
 void job_router::deliver_intercepted(std::uint32_t call, bool was_sent) {
   const error& failure = calls_.response(call).failure();
-  failure ? deliver_error(call, make_error(failure), was_sent) : deliver_value(call, true);
+  failure ? deliver_error(call, error_with_cause(failure), was_sent) : deliver_value(call, true);
 }
 
 // Interceptors see `failure`. The caller gets `original` unless they replace it.
@@ -339,6 +356,14 @@ void job_router::fail(std::uint32_t call, error failure, const caf::error& origi
 
 void job_router::reject(job_key job, errc code, const std::string& reason) {
   fail(call_of_[job.index], {code, reason}, make_error(code, reason), true, read_clock());
+}
+
+void job_router::reject_as_excused(job_key job) {
+  const error late =
+      caused_by(failure_cause::too_little_time,
+                {errc::deadline_exceeded,
+                 "no answer before the deadline, which left a worker too little time"});
+  fail(call_of_[job.index], late, error_with_cause(late), true, read_clock());
 }
 
 void job_router::reject_all(const std::vector<job_key>& jobs, errc code,

@@ -51,7 +51,7 @@ class job_router {
   /// In place of `accept`, for a transport that knows that the interceptors would only count the call. Does nothing,
   /// and returns no attempt, unless a worker is free. The transport sends the attempt.
   [[nodiscard]] dispatch start(const job_spec& job, const call_attributes* attributes,
-                               time_point now);
+                               bool is_admitted, time_point now);
   /// In place of `answered`, for such a call while it is open. The transport counts it, responds, and continues sending.
   void succeed(const dispatch& sent, time_point now);
 
@@ -120,6 +120,7 @@ class job_router {
 
   struct open_job {
     job_spec spec;
+    job_caller caller;
     job_key admitted;
     std::unique_ptr<cancel_callback> on_cancel;
   };
@@ -143,6 +144,7 @@ class job_router {
   void fail(std::uint32_t call, error failure, const caf::error& original, bool was_accepted,
             time_point now);
   void reject(job_key job, errc code, const std::string& reason);
+  void reject_as_excused(job_key job);
   void reject_all(const std::vector<job_key>& jobs, errc code, const std::string& reason);
 
   caf::actor_clock& clock_;
@@ -179,8 +181,8 @@ inline void job_router::link(std::uint32_t call, job_key admitted) {
 }
 
 inline dispatch job_router::start(const job_spec& job, const call_attributes* attributes,
-                                  time_point now) {
-  const dispatch sent = table_.start(job, now);
+                                  bool is_admitted, time_point now) {
+  const dispatch sent = table_.start(job, now, is_admitted);
   if (!sent.attempt) return sent;
   const std::uint32_t call = calls_.reserve();
   add_job(call, attributes);

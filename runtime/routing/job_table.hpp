@@ -16,6 +16,13 @@ enum class job_end : std::uint8_t {
   too_little_time  // see `load_shedder::record_miss`
 };
 
+/// What a service knows of the caller of a job.
+struct job_caller {
+  std::size_t id = 0;
+  bool is_admitted = false;  // see `call_origin`
+  bool may_cancel = false;
+};
+
 /// An open job.
 struct job_record {
   job_key key;
@@ -30,6 +37,8 @@ struct job_record {
   time_point arrival = {};
   job_end end = job_end::other;
   bool has_ended_attempt = false;  // one that its worker may have begun
+  bool is_admitted = false;
+  bool may_be_cancelled = false;
 
   [[nodiscard]] bool is_waiting() const noexcept { return !primary; }
 };

@@ -37,7 +37,59 @@ duration load_shedder::queue_time(std::size_t waiting, std::size_t running) cons
          static_cast<duration::rep>(waiting);
 }
 
+duration load_shedder::patience(duration budget) const {
+  const auto [first, second, third] = waits_;
+  const duration median = std::clamp(third, std::min(first, second), std::max(first, second));
+  return median == duration{0} ? budget : std::min(budget, median);
+}
+
+[[gnu::noinline]] void load_shedder::record_loaded_success(const job_record& job, bool others_wait,
+                                                           time_point now) {
+  if (job.may_be_cancelled && now - job.arrival > patience(duration::max()))
+    record_patience(now - job.arrival);
+  if (limit_.is_on(now)) {
+    if (!limit_.covers(job.start_time) || job.is_admitted) return;
+    limit_.record_success(now - job.start_time, others_wait, now);
+  }
+  record_success(now - job.start_time, now);
+}
+
+void load_shedder::record_cancellation(job_record job, time_point now) {
+  job.spec.deadline = now;
+  if (record_miss(job, now) && now - job.arrival >= usual().high)
+    record_patience(now - job.arrival);
+}
+
+// A queue makes jobs slower and slower before they are late. An outage makes them late at once.
+bool load_shedder::have_runs_grown_to(duration run_time, time_point now) const {
+  if (successes_ < min_misses || fastest_ > run_time / 3 || now - last_success_ > run_time / 2)
+    return false;
+  for (std::uint64_t age = 1; age <= min_misses; ++age) {
+    if (run_times_[(successes_ - age) % run_times_.size()] <= run_time / 2) return false;
+  }
+  return true;
+}
+
+void load_shedder::record_late_run(const job_record& job, std::size_t workers, bool were_computing,
+                                   time_point now) {
+  if (limit_.is_on(now)) {
+    if (limit_.covers(job.start_time)) limit_.record_miss();
+    return;
+  }
+  const duration run_time = now - job.start_time;
+  const duration budget = now - job.arrival;
+  if (run_time < budget / 4 || ++late_runs_ < min_late_runs) return;
+  if (!(were_computing || have_runs_grown_to(run_time, now)) || !limit_.begin(workers, budget, now))
+    return;
+  run_times_ = {};  // They include the wait behind other jobs.
+  successes_ = 0;
+  reserve_ = budget / 2;
+  is_shedding_ = true;
+  last_shed_ = now;
+}
+
 bool load_shedder::record_miss(const job_record& job, time_point now) {
+  if (limit_.is_on(now)) return true;
   const duration budget = job.spec.deadline - job.arrival;
   const duration at_worker = job.attempts == 0 ? duration{0} : job.spec.deadline - job.start_time;
   const duration high = usual().high;
@@ -59,11 +111,15 @@ bool load_shedder::rejects(duration budget, std::size_t waiting, std::size_t run
   if (waiting == 0) {
     standing_since_ = now;
     misses_ = 0;
-    is_shedding_ = is_shedding_ && now - last_shed_ < calm_time &&
-                   (running > 0 || now - last_success_ < 4 * usual().high);
-    if (!is_shedding_) reserve_ = {};
+    is_shedding_ = is_shedding_ &&
+                   (limit_.is_on(now) || (now - last_shed_ < calm_time &&
+                                          (running > 0 || now - last_success_ < 4 * usual().high)));
+    if (!is_shedding_) {
+      reserve_ = {};
+      waits_ = {};
+    }
   }
-  most_running_ = is_shedding_ ? std::max(most_running_, running) : 0;
+  most_running_ = is_shedding_ && !limit_.is_on(now) ? std::max(most_running_, running) : 0;
   if (!is_shedding_ || waiting == 0 || running == 0) return false;
   // With the margin, few jobs are accepted only to be dropped later.
   const duration wait = queue_time(waiting + 1, running);
@@ -74,10 +130,11 @@ bool load_shedder::rejects(duration budget, std::size_t waiting, std::size_t run
 
 bool load_shedder::drops(const job_record& job, time_point now) {
   // A job that a worker has had may have taken effect, which `overloaded` would deny.
-  if (!is_shedding_ || job.start_time != time_point{} ||
-      job.spec.deadline - now >= time_to_run(job.spec.deadline - job.arrival)) {
-    return false;
-  }
+  if (!is_shedding_ || job.start_time != time_point{} || job.is_admitted) return false;
+  const duration waited = now - job.arrival;
+  duration budget = job.spec.deadline - job.arrival;
+  if (job.may_be_cancelled && waited < patience(budget)) budget = patience(budget);
+  if (budget - waited >= time_to_run(budget)) return false;
   last_shed_ = now;
   return true;
 }

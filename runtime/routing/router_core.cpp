@@ -1,5 +1,6 @@
 #include <utility>
 
+#include "messages/error_with_cause.hpp"
 #include "runtime/routing/job_router.hpp"
 
 namespace troupe::routing {
@@ -80,7 +81,7 @@ class table_router final : public detail::router_core, private job_transport {
     take_promise(call).deliver(std::move(answer));
   }
   void fail(std::uint32_t call, const caf::error& reason, bool /*may_have_run*/) override {
-    take_promise(call).deliver(reason);
+    take_promise(call).deliver(has_cause(reason) ? make_error(to_error(reason)) : reason);
   }
   void wake_after(duration delay) override { sender_.wake_after(delay); }
 

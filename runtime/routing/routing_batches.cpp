@@ -10,7 +10,8 @@ namespace {
 
 /// A job that has killed a worker stays alone.
 bool may_share_batch(const job_record& first, const job_record& other) {
-  return first.half == other.half && first.kills == 0 && other.kills == 0;
+  return first.half == other.half && first.kills == 0 && other.kills == 0 &&
+         first.is_admitted == other.is_admitted;
 }
 
 }  // namespace
@@ -21,9 +22,17 @@ placement routing_table::lane_of_batches() const {
 
 std::optional<worker_index> routing_table::worker_for_batch(time_point now) {
   end_pauses(now);
-  if (jobs_.waiting() == 0) return std::nullopt;
+  if (jobs_.waiting() == 0 || awaits_retry()) return std::nullopt;
   if (settings_.reclaims_slots) workers_.reclaim_overdue(now);
-  return workers_.least_loaded(lane_of_batches(), now);
+  const job_record* const first = front_of(lane_of_batches());
+  return first == nullptr ? std::nullopt : worker_for(*first, now);
+}
+
+std::optional<job_key> routing_table::shed_before_batch(time_point now) {
+  job_record* const first = front_of(lane_of_batches());
+  if (first == nullptr) return std::nullopt;
+  const job_key key = first->key;
+  return sheds_front(*first, now) ? std::optional(key) : std::nullopt;
 }
 
 // It looks beyond the first `max_size` jobs only for as many as have no time for a full batch.
@@ -32,8 +41,8 @@ routing_table::batch_candidates routing_table::candidates_for(const batch_planne
   batch_candidates found;
   const duration full_time = planner.time_for(planner.max_size());
   std::size_t relaxed = 0;
-  for (const job_key key : queue_.jobs(lane_of_batches())) {
-    job_record* const job = jobs_.find(key);
+  for (const job_queue::entry& queued : queue_.jobs(lane_of_batches())) {
+    job_record* const job = jobs_.find(queued.job);
     if (job == nullptr) continue;
     if (!found.jobs.empty() && !may_share_batch(*found.jobs.front(), *job)) break;
     found.jobs.push_back(job);
@@ -55,6 +64,7 @@ std::vector<dispatch> routing_table::next_batch(batch_planner& planner, worker_i
   const std::size_t leader = *std::ranges::max_element(
       chosen, {}, [&](std::size_t index) { return jobs[index]->spec.deadline; });
   const attempt with_slot = workers_.assign(worker);
+  workers_.record_start(with_slot, now);
   const attempt without_slot{.worker = worker, .sequence = with_slot.sequence};
   std::vector<dispatch> batch;
   batch.reserve(chosen.size());
@@ -90,7 +100,7 @@ std::vector<job_key> routing_table::split(std::span<const dispatch> batch, time_
     if (index == 0 || index == suspects.size() / 2) last_half_ = last_half_ % UINT32_MAX + 1;
     job.half = last_half_;
     --job.attempts;  // Each split halves the batch, so they need no limit.
-    queue_.add(job.lane, job.key);
+    requeue(job);
     ++counters_.reissued;
   }
   return ended.empty() ? ended : abandon_all(std::move(ended));

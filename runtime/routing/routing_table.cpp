@@ -15,10 +15,11 @@ routing_table::routing_table(routing_options settings)
   settings_.backoff.attempts = settings.kills_limit;
 }
 
-routing_table::admission_result routing_table::admit(const job_spec& spec, time_point now) {
+routing_table::admission_result routing_table::admit(const job_spec& spec, time_point now,
+                                                     const job_caller& caller) {
   if (settings_.reclaims_slots && jobs_.waiting() >= settings_.waiting_limit)
     workers_.reclaim_overdue(now);
-  const auto verdict = check_admission(spec, now);
+  const auto verdict = check_admission(spec, caller, now);
   if (verdict != admission::accepted) {
     ++(verdict == admission::quarantined ? counters_.quarantined : counters_.refused);
     return {verdict, {}};
@@ -28,15 +29,18 @@ routing_table::admission_result routing_table::admit(const job_spec& spec, time_
   job.arrival = now;
   // Jobs on the pool end before the router could check whether they are slow.
   if (lane == placement::pool || settings_.retries.hedge_ratio <= 0) job.spec.hedge = false;
-  queue_.add(lane, job.key);
+  job.is_admitted = caller.is_admitted;
+  job.may_be_cancelled = caller.may_cancel;
+  job.is_admitted ? requeue(job) : queue_.add(lane, job.key, caller.id);
   retry_budget_.first_attempt(now);
   ++counters_.accepted;
   return {verdict, job.key};
 }
 
-[[gnu::flatten]] dispatch routing_table::start(const job_spec& spec, time_point now) {
+[[gnu::flatten]] dispatch routing_table::start(const job_spec& spec, time_point now,
+                                               bool is_admitted) {
   if (waiting() > 0 || stopping_ || spec.hedge || spec.deadline <= now ||
-      quarantine_.holds(spec.content, now)) {
+      quarantine_.holds(spec.content, now) || !shedder_.may_start(open(), now)) {
     return {};
   }
   const placement lane = lane_of(spec);
@@ -44,6 +48,7 @@ routing_table::admission_result routing_table::admit(const job_spec& spec, time_
   if (!worker || shedder_.rejects(spec.deadline - now, 0, open(), now)) return {};
   job_record& job = jobs_.add(spec, lane);
   job.arrival = now;
+  job.is_admitted = is_admitted;
   const attempt first = workers_.assign(*worker);
   jobs_.start(job, first, now);
   workers_.record_start(first, now);
@@ -62,53 +67,102 @@ bool routing_table::can_start(const job_spec& spec, time_point now) const {
   return !queue_.front(lane) && workers_.least_loaded(lane, now).has_value();
 }
 
-routing_table::admission routing_table::check_admission(const job_spec& spec, time_point now) {
+routing_table::admission routing_table::check_admission(const job_spec& spec,
+                                                        const job_caller& caller, time_point now) {
   if (stopping_) return admission::stopping;
   if (spec.deadline <= now) return admission::expired;
   if (workers_.all_gone()) return admission::unavailable;
   if (quarantine_.holds(spec.content, now)) return admission::quarantined;
+  if (caller.is_admitted) return admission::accepted;  // Its client has a bound for these.
   // The jobs for the free slots of busy workers wait here too.
   const bool may_wait =
       waiting() < settings_.waiting_limit ||
-      (is_protected_ && waiting() - settings_.waiting_limit < workers_.free_slots());
+      (monitor_ != nullptr && waiting() - settings_.waiting_limit < workers_.free_slots());
   if (!may_wait && !can_start(spec, now)) return admission::overloaded;
-  if (shedder_.rejects(spec.deadline - now, waiting(), open() - waiting(), now))
-    return admission::shed;
-  return admission::accepted;
+  if (monitor_ == nullptr) return admission::accepted;
+
+  const duration budget =
+      caller.may_cancel ? shedder_.patience(spec.deadline - now) : spec.deadline - now;
+  plan_turns(budget, now);
+  std::size_t ahead = waiting();
+  if (queue_.takes_turns())
+    ahead = std::min(ahead, std::max<std::size_t>(queue_.ahead_of(lane_of(spec), caller.id), 1));
+  if (queue_.is_shared() && ahead >= crowded_size() && crowded_size() < settings_.waiting_limit)
+    return admission::overloaded;
+  return shedder_.rejects(budget, ahead, running(), now) ? admission::shed : admission::accepted;
+}
+
+// Callers take turns from when a standing queue puts a new job at risk, until that queue is gone.
+void routing_table::plan_turns(duration budget, time_point now) {
+  if (waiting() == 0 && !shedder_.is_shedding()) {
+    if (queue_.takes_turns()) queue_.end_turns();
+    return;
+  }
+  const bool is_due =
+      queue_.takes_turns()
+          ? now >= next_turns_
+          : shedder_.is_shedding() || (shedder_.has_standing_queue(now) &&
+                                       (waiting() >= crowded_size() || queue_time() > budget / 2));
+  if (!is_due) return;
+  next_turns_ = now + load_shedder::min_standing_time;
+  queue_.remove_if([this](job_key key) { return !is_open(key); });
+  queue_.take_turns();
 }
 
 std::optional<dispatch> routing_table::next(time_point now) {
   end_pauses(now);
-  if (jobs_.waiting() == 0) return std::nullopt;
+  if (jobs_.waiting() == 0 || awaits_retry()) return std::nullopt;
   if (settings_.reclaims_slots) workers_.reclaim_overdue(now);
   auto sent = next_of(placement::pool, now);
   if (!sent) sent = next_of(placement::detached, now);
   return sent;
 }
 
+job_record* routing_table::front_of(placement lane) {
+  for (auto key = queue_.front(lane); key; key = queue_.front(lane)) {
+    if (job_record* const job = jobs_.find(*key)) return job;
+    queue_.pop(lane);
+  }
+  return nullptr;
+}
+
+std::optional<worker_index> routing_table::worker_for(const job_record& job, time_point now) const {
+  constexpr duration max_stall = std::chrono::milliseconds(50);
+  const bool is_urgent = now - job.arrival > job.spec.deadline - now;
+  if (job.is_admitted) return workers_.least_loaded(job.lane, now, is_urgent, slot_claim::admitted);
+  if (!shedder_.may_start(running(), now)) return std::nullopt;
+  const bool is_stalled =
+      is_urgent || now - std::max(job.arrival, shedder_.last_success()) > max_stall;
+  return workers_.least_loaded(job.lane, now, is_urgent,
+                               is_stalled ? slot_claim::stalled : slot_claim::none);
+}
+
+bool routing_table::sheds_front(job_record& job, time_point now) {
+  if (jobs_.waiting() <= 1 || !shedder_.drops(job, now)) return false;
+  queue_.pop(job.lane);
+  job.end = job_end::shed;
+  end(job, now);
+  ++counters_.abandoned;
+  return true;
+}
+
 std::optional<dispatch> routing_table::next_of(placement lane, time_point now) {
-  auto key = queue_.front(lane);
-  for (; key && !is_open(*key); key = queue_.front(lane)) queue_.pop(lane);
-  if (!key) return std::nullopt;
-  auto& job = *jobs_.find(*key);
+  job_record* const first = front_of(lane);
+  if (first == nullptr) return std::nullopt;
+  job_record& job = *first;
+  const job_key key = job.key;
   if (job.spec.deadline <= now) {
     queue_.pop(lane);
     record_miss(job, now);
     end(job, now);
     ++counters_.expired;
-    return dispatch{.job = *key, .attempt = {}};
+    return dispatch{.job = key, .attempt = {}};
   }
-  const bool is_urgent = now - job.arrival > job.spec.deadline - now;
-  const auto worker = workers_.least_loaded(lane, now, is_urgent);
+  const auto worker = worker_for(job, now);
   if (!worker) return std::nullopt;
+  if (sheds_front(job, now)) return dispatch{.job = key, .attempt = {}};
   queue_.pop(lane);
-  if (jobs_.waiting() > 1 && shedder_.drops(job, now)) {
-    job.end = job_end::shed;
-    end(job, now);
-    ++counters_.abandoned;
-    return dispatch{.job = *key, .attempt = {}};
-  }
-  const dispatch sent{.job = *key, .attempt = workers_.assign(*worker)};
+  const dispatch sent{.job = key, .attempt = workers_.assign(*worker)};
   workers_.record_start(sent.attempt, now);
   jobs_.start(job, sent.attempt, now);
   if (job.spec.hedge) hedges_.add(sent, job.spec.cost, now);
@@ -143,7 +197,7 @@ std::vector<job_key> routing_table::recall(const attempt& last_kept) {
     jobs_.drop_attempt(job, sent);
     job.has_ended_attempt = had_ended_attempt;
     --job.attempts;
-    queue_.add(job.lane, key);
+    requeue(job);
   }
   workers_.release_overdue_after(last_kept);
   return recalled;
@@ -152,6 +206,10 @@ std::vector<job_key> routing_table::recall(const attempt& last_kept) {
 // To search the queue for each cancelled job would take quadratic time.
 void routing_table::cancel(job_key job, time_point now) {
   const bool was_waiting = jobs_.find(job)->is_waiting();
+  if (monitor_ != nullptr) {
+    record_late_run(*jobs_.find(job), now);
+    shedder_.record_cancellation(*jobs_.find(job), now);
+  }
   end(*jobs_.find(job), now);
   ++counters_.abandoned;
   if (!was_waiting || ++cancelled_in_queue_ <= jobs_.waiting()) return;
@@ -183,7 +241,7 @@ time_point routing_table::next_check(time_point now) const {
   job_record& job = *jobs_.find(sent.job);
   workers_.release(sent.attempt);
   workers_.record_answer(sent.attempt);
-  if (is_protected_) record_answer(job, sent.attempt, answer::result, now);
+  if (monitor_ != nullptr) record_answer(job, sent.attempt, answer::result, now);
   ++counters_.answered;
   jobs_.remove(sent.job);
 }
@@ -194,7 +252,7 @@ bool routing_table::answered(const dispatch& sent, answer kind, time_point now) 
   if (job == nullptr) return false;
   if (kind == answer::result && job->spec.hedge)
     hedges_.record_elapsed(job->spec.cost, now - job->start_time, now);
-  if (is_protected_) record_answer(*job, sent.attempt, kind, now);
+  if (monitor_ != nullptr) record_answer(*job, sent.attempt, kind, now);
   if (sent.attempt == job->hedge) ++counters_.hedges_won;
   ++(kind == answer::result ? counters_.answered : counters_.failed);
   jobs_.drop_attempt(*job, sent.attempt);
@@ -207,18 +265,27 @@ void routing_table::record_answer(job_record& job, const attempt& ended, answer 
   using enum outlier_detector::outcome;
   if (kind != answer::result && now >= job.spec.deadline) return record_miss(job, now);
   const duration run_time = now - job.start_time;
-  if (kind == answer::result) shedder_.record_success(run_time, now);
+  if (kind == answer::result) shedder_.record_success(job, waiting() > 0, now);
   if (ended == job.hedge) return;  // Its own time is unknown.
+  if (!has_slot(ended)) return;    // A batch counts once.
   const auto of_error = kind == answer::error ? failure : neutral;
   workers_.record_end(ended, kind == answer::result ? success : of_error, run_time, now);
 }
 
+void routing_table::record_late_run(const job_record& job, time_point now) {
+  if (job.is_waiting() || job.is_admitted || workers_.slots_in_use() <= workers_.running()) return;
+  const time_point halfway = job.start_time + (now - job.start_time) / 2;
+  shedder_.record_late_run(job, workers_.running(), monitor_->were_computing_at(halfway), now);
+}
+
 void routing_table::record_miss(job_record& job, time_point now) {
   using enum outlier_detector::outcome;
-  if (!is_protected_) return;
+  if (monitor_ == nullptr) return;
+  record_late_run(job, now);
   const bool is_excused = shedder_.record_miss(job, now);
   if (is_excused) job.end = job_end::too_little_time;
-  if (job.primary) workers_.record_end(job.primary, is_excused ? neutral : failure, {}, now);
+  if (has_slot(job.primary))
+    workers_.record_end(job.primary, is_excused ? neutral : failure, {}, now);
 }
 
 routing_table::fate routing_table::lost(const dispatch& sent, loss cause, std::string_view reason,
@@ -255,7 +322,7 @@ routing_table::fate routing_table::send_again(const job_record& job, loss cause,
                                               double jitter) {
   if (workers_.all_gone() || job.attempts >= settings_.attempts_limit) return fate::abandoned;
   if (cause == loss::dropped) {
-    queue_.add(job.lane, job.key);
+    requeue(job);
   } else {
     const auto pause = settings_.backoff.pause(job.kills, jitter, job.spec.deadline - now);
     if (!pause) return fate::no_time;

@@ -43,8 +43,8 @@ namespace troupe::routing {
 ///              +-- parked --+  when the worker died, either of this job (poisoned after
 ///                              `kills_limit` times) or before it reached this job
 ///
-/// There are two lanes, one for pool workers and one for detached workers, each with one queue in
-/// order of admission. The workers of one lane also serve the other if that has no workers.
+/// There are two lanes, one for pool workers and one for detached workers, each with one queue
+/// (see `job_queue`). The workers of one lane also serve the other if that has no workers.
 ///
 /// A worker has a limited number of slots for jobs in flight (see `worker_slots`). This also limits
 /// how fast jobs are sent again after a restart: the next one leaves when an answer frees a slot.
@@ -100,8 +100,9 @@ class routing_table {
   explicit routing_table(routing_options settings);
 
   /// From now on it sheds load, ejects outliers and keeps jobs from busy workers. To be called first.
+  /// No job then passes one that pauses before its retry at a sole worker.
   void protect(worker_monitor& monitor, std::uint64_t seed) {
-    is_protected_ = true;
+    monitor_ = &monitor;
     workers_.watch_by(monitor, seed);
   }
   /// Why a job has ended. It is known until the next job is admitted.
@@ -111,10 +112,11 @@ class routing_table {
     return shedder_.queue_time(waiting(), open() - waiting());
   }
 
-  [[nodiscard]] admission_result admit(const job_spec& spec, time_point now);
+  [[nodiscard]] admission_result admit(const job_spec& spec, time_point now,
+                                       const job_caller& caller = {});
 
   /// `admit` and `next` in one step. Does nothing, and returns no attempt, unless the job can leave at once.
-  [[nodiscard]] dispatch start(const job_spec& spec, time_point now);
+  [[nodiscard]] dispatch start(const job_spec& spec, time_point now, bool is_admitted = false);
 
   /// Returns the next job that can leave the queue. Call it until it returns `nullopt`.
   [[nodiscard]] std::optional<dispatch> next(time_point now);
@@ -155,6 +157,8 @@ class routing_table {
 
   /// Returns a worker with a free slot if jobs wait.
   [[nodiscard]] std::optional<worker_index> worker_for_batch(time_point now);
+  /// Ends the first job if it is shed. Call it before `next_batch`, until it returns `nullopt`.
+  [[nodiscard]] std::optional<job_key> shed_before_batch(time_point now);
   /// Empty if the worker waits. `sweep` must have ended the jobs whose deadline has passed.
   [[nodiscard]] std::vector<dispatch> next_batch(batch_planner& planner, worker_index worker,
                                                  time_point now);
@@ -196,12 +200,28 @@ class routing_table {
   [[nodiscard]] batch_candidates candidates_for(const batch_planner& planner, time_point now);
   void end_pauses(time_point now) {
     while (const auto key = pauses_.pop(now)) {  // also those of jobs that have ended meanwhile
-      if (const auto* job = jobs_.find(*key)) queue_.add(job->lane, *key);
+      if (const auto* job = jobs_.find(*key)) requeue(*job);
     }
   }
   [[nodiscard]] placement lane_of(const job_spec& spec) const;
   [[nodiscard]] bool can_start(const job_spec& spec, time_point now) const;
-  [[nodiscard]] admission check_admission(const job_spec& spec, time_point now);
+  [[nodiscard]] admission check_admission(const job_spec& spec, const job_caller& caller,
+                                          time_point now);
+  void plan_turns(duration budget, time_point now);
+  [[nodiscard]] std::size_t running() const noexcept { return open() - waiting(); }
+  /// The last eighth of the queue is for callers below their share.
+  [[nodiscard]] std::size_t crowded_size() const noexcept {
+    return settings_.waiting_limit - settings_.waiting_limit / 8;
+  }
+  [[nodiscard]] bool awaits_retry() const {
+    return monitor_ != nullptr && pauses_.next_due() != time_point::max() &&
+           workers_.running() == 1;
+  }
+  [[nodiscard]] job_record* front_of(placement lane);
+  [[nodiscard]] std::optional<worker_index> worker_for(const job_record& job, time_point now) const;
+  [[nodiscard]] bool sheds_front(job_record& job, time_point now);
+  void record_late_run(const job_record& job, time_point now);
+  void requeue(const job_record& job) { queue_.add_ahead(job.lane, job.key, job.is_admitted); }
   [[nodiscard]] std::optional<dispatch> next_of(placement lane, time_point now);
   [[nodiscard]] job_record* release_slot(const dispatch& sent);
   void end(const job_record& job, time_point now);
@@ -218,7 +238,8 @@ class routing_table {
   worker_set workers_;
   hedge_schedule hedges_;
   load_shedder shedder_;
-  bool is_protected_ = false;
+  worker_monitor* monitor_ = nullptr;  // null unless it is protected
+  time_point next_turns_;              // see `job_queue::take_turns`
   resilience::retry_budget retry_budget_;
   quarantine quarantine_;
   dead_letter_log dead_letters_;

@@ -131,9 +131,12 @@ bool worker_set::all_gone() const {
          });
 }
 
-bool worker_set::takes_job(worker_index worker, placement lane, time_point now) const {
-  return workers_[worker].has_room(lane, now) &&
-         (monitor_ == nullptr || !monitor_->is_busy(worker, now));
+bool worker_set::takes_job(worker_index worker, placement lane, time_point now,
+                           slot_claim claim) const {
+  if (!workers_[worker].is_ready(lane, now)) return false;
+  const bool has_slot = !workers_[worker].slots.full();
+  if (monitor_ == nullptr) return has_slot;
+  return (has_slot || monitor_->exceeds_slots(worker, claim)) && !monitor_->is_busy(worker, now);
 }
 
 // A suspect that has a thread would otherwise take a whole burst before its siblings have begun.
@@ -147,10 +150,11 @@ bool worker_set::awaits_healthy_worker(time_point now) const {
   return false;
 }
 
-std::optional<worker_index> worker_set::least_loaded(placement lane, time_point now,
-                                                     bool is_urgent) const {
+std::optional<worker_index> worker_set::least_loaded(placement lane, time_point now, bool is_urgent,
+                                                     slot_claim claim) const {
   using rank = outlier_detector::rank;
-  if (preferred_ < workers_.size() && are_all_healthy() && workers_[preferred_].has_room(lane, now))
+  if (preferred_ < workers_.size() && are_all_healthy() &&
+      workers_[preferred_].is_ready(lane, now) && !workers_[preferred_].slots.full())
     return preferred_;
   if (!has_workers(lane)) lane = lane == placement::pool ? placement::detached : placement::pool;
   std::optional<worker_index> best;
@@ -162,7 +166,7 @@ std::optional<worker_index> worker_set::least_loaded(placement lane, time_point 
     // A worker that fails at once is always the least loaded.
     const std::tuple order{std::max(ranked, rank::healthy), workers_[index].slots.taken(), ranked};
     if (ranked > worst || (best && order >= best_order)) continue;
-    if (!takes_job(index, lane, now)) continue;
+    if (!takes_job(index, lane, now, claim)) continue;
     best = index;
     best_order = order;
   }
@@ -181,7 +185,7 @@ std::optional<worker_index> worker_set::idle_besides(worker_index busy, time_poi
 
 attempt worker_set::assign(worker_index worker) {
   auto& record = workers_[worker];
-  record.slots.take();
+  monitor_ == nullptr ? record.slots.take() : record.slots.overdraw();
   return {.worker = worker, .incarnation = record.incarnation, .sequence = ++last_sequence_};
 }
 

@@ -20,6 +20,13 @@ namespace troupe::routing {
 
 inline constexpr worker_index no_worker = UINT32_MAX;
 
+/// The reason that a job has to begin at a worker whose slots are all taken.
+enum class slot_claim : std::uint8_t {
+  none,
+  stalled,  // It has waited for long, or the requests in the slots do not end.
+  admitted  // An accepted request waits for it.
+};
+
 /// Connects a router with workers that tell it more than their answers.
 class worker_monitor : public interface {
  public:
@@ -27,6 +34,12 @@ class worker_monitor : public interface {
   [[nodiscard]] virtual bool is_busy(worker_index worker, time_point now) = 0;
   /// Whether it has a job, and only waits for a thread.
   [[nodiscard]] virtual bool is_about_to_begin(worker_index /*worker*/) { return false; }
+  /// Whether it can begin a job although all its slots are taken.
+  [[nodiscard]] virtual bool exceeds_slots(worker_index /*worker*/, slot_claim /*claim*/) {
+    return false;
+  }
+  /// Whether the workers were then busy with jobs that they had suspended before.
+  [[nodiscard]] virtual bool were_computing_at(time_point /*time*/) { return false; }
   virtual void set_ejected(worker_index worker, bool is_ejected) = 0;
 };
 
@@ -84,7 +97,8 @@ class worker_set {
   /// workers, the other lane serves it. `nullopt` means that no worker has a free slot.
   /// An urgent job may also get an outlier that is only slow.
   [[nodiscard]] std::optional<worker_index> least_loaded(placement lane, time_point now,
-                                                         bool is_urgent = false) const;
+                                                         bool is_urgent = false,
+                                                         slot_claim claim = slot_claim::none) const;
   /// `least_loaded` returns this worker while it has a free slot. An index of no worker ends that.
   void prefer(worker_index worker) noexcept { preferred_ = worker; }
   /// Returns another worker of the same lane that has no job in flight.
@@ -124,8 +138,8 @@ class worker_set {
     [[nodiscard]] bool serves() const noexcept {
       return state == worker_state::running && !is_cordoned;
     }
-    [[nodiscard]] bool has_room(placement wanted, time_point now) const noexcept {
-      return serves() && lane == wanted && now >= pause_end && !slots.full();
+    [[nodiscard]] bool is_ready(placement wanted, time_point now) const noexcept {
+      return serves() && lane == wanted && now >= pause_end;
     }
   };
 
@@ -135,7 +149,8 @@ class worker_set {
   [[nodiscard]] worker_index index_of(const std::string& path) const;
   [[nodiscard]] bool awaits_healthy_worker(time_point now) const;
   [[nodiscard]] bool has_workers(placement lane) const;
-  [[nodiscard]] bool takes_job(worker_index worker, placement lane, time_point now) const;
+  [[nodiscard]] bool takes_job(worker_index worker, placement lane, time_point now,
+                               slot_claim claim = slot_claim::none) const;
 
   depths max_in_flight_;
   std::vector<worker_record> workers_;

@@ -27,10 +27,12 @@ class worker_slots {
   [[nodiscard]] std::uint32_t in_use() const noexcept {
     return taken_ - static_cast<std::uint32_t>(overdue_.size());
   }
-  [[nodiscard]] std::uint32_t free() const noexcept { return depth_ - taken_; }
+  [[nodiscard]] std::uint32_t free() const noexcept { return full() ? 0 : depth_ - taken_; }
   [[nodiscard]] bool full() const noexcept { return taken_ >= depth_; }
 
   void take();
+  /// Like `take`, also beyond `depth`.
+  void overdraw() noexcept { ++taken_; }
   /// Releases the slot of an attempt that is not overdue.
   void release();
 

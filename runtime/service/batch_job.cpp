@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "messages/failure_rules.hpp"
+
 namespace troupe::detail {
 
 namespace {
@@ -14,6 +16,7 @@ struct skipped_member {
 
 /// Puts the errors of the skipped members between the results of the others.
 struct batch_gaps {
+  bool marks_errors = false;
   std::size_t handled = 0;
   std::vector<skipped_member> skipped = {};
 
@@ -21,8 +24,11 @@ struct batch_gaps {
     if (!response) return response;
     const auto& results = *static_cast<const any_results*>(response->get());
     if (results.size() != handled) return miscounted_batch(results.size(), handled);
-    if (skipped.empty()) return response;
+    if (skipped.empty() && std::ranges::all_of(results, &any_result::has_value)) return response;
     any_results all = results;
+    for (any_result& each : all) {
+      if (!each && marks_errors) each = from_handler(each.error());
+    }
     for (const auto& [index, reason] : skipped)
       all.insert(all.begin() + static_cast<std::ptrdiff_t>(index), reason);
     return to_any(std::move(all));
@@ -43,7 +49,8 @@ class late_batch_response final : public late_response {
 
 class batch_unpacker final : public any_worker {
  public:
-  explicit batch_unpacker(std::unique_ptr<any_worker> worker) : worker_(std::move(worker)) {}
+  batch_unpacker(std::unique_ptr<any_worker> worker, bool marks_errors)
+      : worker_(std::move(worker)), marks_errors_(marks_errors) {}
 
   [[nodiscard]] std::optional<any_result> handle(const any_value& request, call_context& context,
                                                  const make_late_response& later) override {
@@ -51,10 +58,11 @@ class batch_unpacker final : public any_worker {
     const time_point now = context.now();
     any_batch entries;
     entries.reserve(members.size());
-    batch_gaps gaps;
+    batch_gaps gaps{marks_errors_};
     for (std::size_t index = 0; index < members.size(); ++index) {
       const service_job& job = *members[index];
-      call_context own(job.id, job.trace, job.deadline, context.scope(), job.attributes);
+      call_context own(job.id, job.trace, job.deadline, context.scope(), job.attributes,
+                       job.origin);
       if (now >= job.deadline) {
         gaps.skipped.push_back(
             {index, {errc::deadline_exceeded, "the deadline had passed when the worker was free"}});
@@ -75,12 +83,13 @@ class batch_unpacker final : public any_worker {
 
  private:
   const std::unique_ptr<any_worker> worker_;
+  const bool marks_errors_;
 };
 
 }  // namespace
 
-std::unique_ptr<any_worker> unpack_batches(std::unique_ptr<any_worker> worker) {
-  return std::make_unique<batch_unpacker>(std::move(worker));
+std::unique_ptr<any_worker> unpack_batches(std::unique_ptr<any_worker> worker, bool marks_errors) {
+  return std::make_unique<batch_unpacker>(std::move(worker), marks_errors);
 }
 
 }  // namespace troupe::detail

@@ -24,6 +24,8 @@ struct batch_job {
 }
 
 /// Returns a worker that takes a `batch_job` and calls `handle_batch` with the members that are still wanted.
-[[nodiscard]] std::unique_ptr<any_worker> unpack_batches(std::unique_ptr<any_worker> worker);
+/// `marks_errors` applies `from_handler`. For a child process, its node does that.
+[[nodiscard]] std::unique_ptr<any_worker> unpack_batches(std::unique_ptr<any_worker> worker,
+                                                         bool marks_errors = false);
 
 }  // namespace troupe::detail

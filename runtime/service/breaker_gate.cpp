@@ -8,7 +8,7 @@
 
 #include "actors/breaker/circuit_breaker_metrics.hpp"
 #include "messages/breaker.hpp"
-#include "runtime/routing/too_little_time.hpp"
+#include "messages/failure_rules.hpp"
 #include "runtime/service/keyed_work.hpp"
 #include "runtime/service/service_metrics.hpp"
 #include "runtime/service/short_deadline.hpp"
@@ -19,6 +19,7 @@ namespace {
 
 constexpr std::size_t max_batch_calls = 64;
 constexpr duration report_period = std::chrono::milliseconds(100);
+constexpr duration caller_memory = std::chrono::seconds(10);
 constexpr duration permit_time = std::chrono::seconds(1);
 
 struct permit_note {
@@ -46,6 +47,8 @@ interception breaker_gate::before(intercepted_call& call) {
   note_permit(call, permit);
   if (permit.generation != 0) return interception::pass();
   lock hold(lock_);
+  if (call.origin().source == call_origin::kind::caller) last_asking_caller_ = call.now();
+  if (needs_no_permit(call)) return interception::pass();
   const breaker_view& view = published_.view;
   const auto permission = view.permission_at(call.now());
   const bool is_clear = backlog_.changes == 0 && permission == breaker_view::permission::rejected;
@@ -56,37 +59,53 @@ interception breaker_gate::before(intercepted_call& call) {
                        : std::max(view.retry_at - call.now(), duration{0}));
 }
 
-// The caller has the lock.
+// The caller of these two has the lock.
+bool breaker_gate::needs_no_permit(const intercepted_call& call) const {
+  if (published_.view.state == breaker_state::forced_open) return false;
+  if (call.is_admitted()) return true;
+  const bool is_open =
+      published_.view.permission_at(call.now()) == breaker_view::permission::rejected;
+  if (call.origin().source == call_origin::kind::caller) return has_background_failed_ && is_open;
+  return !is_open && call.origin().is_repeated && call.now() < last_asking_caller_ + caller_memory;
+}
+
 interception breaker_gate::rejection(duration retry_after) const {
   const char* const reason = published_.view.state == breaker_state::forced_open
                                  ? "an operator has ordered it"
                                  : "many of its latest requests failed or were slow";
   return interception::reject(
-      {errc::unavailable,
-       "the circuit breaker of the service '" + service_ + "' is open, because " + reason,
-       retry_after});
+      caused_by(failure_cause::breaker,
+                {errc::unavailable,
+                 "the circuit breaker of the service '" + service_ + "' is open, because " + reason,
+                 retry_after}));
 }
 
 interception breaker_gate::ask(intercepted_call& call, lock& hold) {
   const std::uint64_t id = ++last_question_;
   permits_[id] = {};
   call.set_note(permit_note{{}, call.now(), id});
+  const bool may_pass = has_background_failed_ && call.origin().source == call_origin::kind::caller;
   bool is_sent = false;
   flush(hold, [&](const caf::actor& actor) {
     is_sent = true;
-    send_request(actor.home_system(), actor,
-                 std::bind_front(&breaker_gate::grant, shared_from_this(), id, call.handle()),
-                 permit_request{call.deadline()});
+    send_request(
+        actor.home_system(), actor,
+        std::bind_front(&breaker_gate::grant, shared_from_this(), id, may_pass, call.handle()),
+        permit_request{call.deadline()});
   });
   return is_sent ? interception::delay(std::min(permit_time, (call.deadline() - call.now()) / 2))
                  : interception::pass();
 }
 
-void breaker_gate::grant(std::uint64_t id, const held_call& call,
+void breaker_gate::grant(std::uint64_t id, bool may_pass, const held_call& call,
                          const caf::type_erased_tuple* response) {
   if (response == nullptr || !response->match_elements<permit_response>()) return call.resume();
   const auto& [granted, retry_after] = response->get_as<permit_response>(0);
   lock hold(lock_);
+  if (!granted && may_pass && published_.view.state != breaker_state::forced_open) {
+    hold.unlock();
+    return call.resume();
+  }
   if (!granted) {
     interception verdict = rejection(retry_after);
     hold.unlock();
@@ -112,29 +131,41 @@ interception breaker_gate::after(const intercepted_call& call, const call_respon
     note.permit = permits_.extract(note.question).mapped();
   }
   const bool counts = response.was_accepted() &&
-                      !routing::had_too_little_time(response.failure()) &&
+
                       !has_missed_short_deadline(call, response, promised_latency_);
-  count(note.permit, call.shared_request(), counts ? response.failure().code : errc::cancelled,
-        call.now() - note.entered, call.now());
+  count(note.permit, call.origin(), call.shared_request(),
+        counts ? evidence_in(response.failure()) : call_outcome::ignored, call.now() - note.entered,
+        call.now());
   return interception::pass();
 }
 
-void breaker_gate::count(const breaker_permit& permit, const any_value& request, errc outcome,
-                         duration elapsed, time_point now) {
-  const bool is_good =
-      outcome == errc::none && (rules_.slow_call == duration{0} || elapsed <= rules_.slow_call);
+void breaker_gate::count(const breaker_permit& permit, const call_origin& origin,
+                         const any_value& request, call_outcome outcome, duration elapsed,
+                         time_point now) {
+  if (origin.source == call_origin::kind::caller && outcome != call_outcome::ignored)
+    serves_callers_until_ = outcome == call_outcome::succeeded ? now + caller_memory : time_point{};
+  const bool is_good = outcome == call_outcome::succeeded &&
+                       (rules_.slow_call == duration{0} || elapsed <= rules_.slow_call);
   const bool counts =
-      is_good || (outcome_of(outcome) != call_outcome::ignored && !is_repeated(request));
+      is_good || (outcome != call_outcome::ignored && counts_bad_call(origin, request, now));
   if (counts) ++counted_calls_;
   if (is_good && is_flawless_ && now < next_report_) {
     ++skipped_calls_;
   } else if (permit.generation != 0) {
-    report(permit, {counts ? outcome_of(outcome) : call_outcome::ignored, elapsed},
-           counts && !is_good, now);
+    report(permit, {counts ? outcome : call_outcome::ignored, elapsed}, counts && !is_good, now);
   }
 }
 
-[[gnu::noinline]] bool breaker_gate::is_repeated(const any_value& request) {
+[[gnu::noinline]] bool breaker_gate::counts_bad_call(const call_origin& origin,
+                                                     const any_value& request, time_point now) {
+  const bool is_background = origin.source != call_origin::kind::caller;
+  if (origin.is_repeated || (is_background && now < serves_callers_until_) || is_repeated(request))
+    return false;
+  has_background_failed_ = is_background;
+  return true;
+}
+
+bool breaker_gate::is_repeated(const any_value& request) {
   const auto* keyed = envelope_of<key_envelope>(request);
   if (keyed == nullptr) return false;
   if (keyed->depends_on_key) return true;

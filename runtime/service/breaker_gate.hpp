@@ -23,6 +23,7 @@ namespace troupe::detail {
 /// half open, or if unconfirmed reports or orders may have changed it. Without a response they pass.
 ///
 /// A key has at most one failed or slow call in the window, so that it cannot open the breaker for the others.
+/// Neither can background work open it for callers, and an admitted call needs no permit.
 /// Thread-safe, but only the thread that routes calls `before`, `after` and `count`.
 class breaker_gate final : public interceptor, public std::enable_shared_from_this<breaker_gate> {
  public:
@@ -38,8 +39,8 @@ class breaker_gate final : public interceptor, public std::enable_shared_from_th
   [[nodiscard]] breaker_permit closed_permit() const noexcept { return {closed_generation_}; }
   /// In place of `before`, for a call that has passed with such a permit.
   static void note_permit(intercepted_call& call, const breaker_permit& permit);
-  void count(const breaker_permit& permit, const any_value& request, errc outcome, duration elapsed,
-             time_point now);
+  void count(const breaker_permit& permit, const call_origin& origin, const any_value& request,
+             call_outcome outcome, duration elapsed, time_point now);
 
   /// For each incarnation of the actor. The reference is weak.
   void attach(const caf::actor& actor);
@@ -61,12 +62,16 @@ class breaker_gate final : public interceptor, public std::enable_shared_from_th
   using lock = std::unique_lock<std::mutex>;
 
   [[nodiscard]] interception ask(intercepted_call& call, lock& hold);
-  void grant(std::uint64_t id, const held_call& call, const caf::type_erased_tuple* response);
+  void grant(std::uint64_t id, bool may_pass, const held_call& call,
+             const caf::type_erased_tuple* response);
   void give_back(lock& hold, const permit_return& returned);
   void report(const breaker_permit& permit, call_sample sample, bool is_bad, time_point now);
   confirmation flush(lock& hold, const std::function<void(const caf::actor&)>& question = {},
                      bool may_change = false);
   void update();
+  [[nodiscard]] bool needs_no_permit(const intercepted_call& call) const;
+  [[nodiscard]] bool counts_bad_call(const call_origin& origin, const any_value& request,
+                                     time_point now);
   [[nodiscard]] bool may_have_opened() const;
   [[nodiscard]] bool is_repeated(const any_value& request);
   [[nodiscard]] interception rejection(duration retry_after) const;
@@ -89,7 +94,10 @@ class breaker_gate final : public interceptor, public std::enable_shared_from_th
 
   // Only the thread that routes uses these.
   time_point next_report_;
-  std::uint32_t skipped_calls_ = 0;  // good ones that only the metrics will get
+  time_point serves_callers_until_;
+  time_point last_asking_caller_ = time_point::min();
+  bool has_background_failed_ = false;  // The latest bad call that counted was no caller's.
+  std::uint32_t skipped_calls_ = 0;     // good ones that only the metrics will get
   std::uint64_t counted_calls_ = 0;
   std::unordered_map<std::size_t, std::uint64_t> bad_keys_;  // `counted_calls_` at their bad call
 };

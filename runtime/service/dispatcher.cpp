@@ -90,7 +90,7 @@ dispatcher::worker_summary dispatcher::summarize_workers() const {
   for (const auto& queue : queues_) {
     if (queue->is_ejected) continue;
     summary.suspended += queue->suspended;
-    if (queue->is_cordoned) continue;
+    if (queue->is_cordoned || queue->is_replaced) continue;
     ++summary.count;
     summary.has_brisk_one |= queue->pace.keeps_up();
   }
@@ -223,14 +223,14 @@ void dispatcher::assign(worker_queue* queue, assigned_attempt&& attempt) {
 }
 
 void dispatcher::begin(const caf::actor_addr& router, routing::router_setup setup,
-                       bool is_protected) {
+                       call_protection protection) {
   const std::lock_guard hold(lock_);
   router_ = router;
   is_router_woken_ = true;  // by its start
-  inbox_.emplace_back([this, router, is_protected, setup = std::move(setup)] {
+  inbox_.emplace_back([this, router, protection, setup = std::move(setup)] {
     ++epoch_;
     transport_.reset();
-    transport_ = std::make_unique<transport>(*this, router, setup, is_protected);
+    transport_ = std::make_unique<transport>(*this, router, setup, protection);
   });
 }
 
@@ -275,6 +275,20 @@ void dispatcher::end(const caf::actor_addr& router) {
   });
   route(hold, nullptr);
   wake_router(hold);
+}
+
+std::vector<caf::actor> dispatcher::end_replaced_workers() {
+  std::vector<caf::actor> replaced;
+  lock hold(lock_);
+  for (const auto& queue : queues_) {
+    if (!queue->is_replaced) continue;
+    if (auto alive = caf::actor_cast<caf::actor>(queue->worker))
+      replaced.push_back(std::move(alive));
+  }
+  hold.unlock();
+  for (const caf::actor& worker : replaced)
+    caf::anon_send_exit(worker, caf::exit_reason::user_shutdown);
+  return replaced;
 }
 
 void dispatcher::list_held(held_resources& held) const {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "runtime/node/watchdog.hpp"
+#include "runtime/service/later_work.hpp"
 #include "runtime/service/service_policies.hpp"
 #include "runtime/service/worker_queue.hpp"
 
@@ -17,6 +18,12 @@ class job_router;
 }  // namespace troupe::routing
 
 namespace troupe::detail {
+
+/// See `routing_table::protect`.
+struct call_protection {
+  bool is_on = false;
+  bool frees_slots = false;  // of suspended requests, since `concurrent` is not set
+};
 
 /// The path of the calls of one service (docs/decisions/0040-workers-route-their-own-calls.md).
 ///
@@ -56,14 +63,16 @@ class dispatcher final : public std::enable_shared_from_this<dispatcher> {
   void run_alone(const std::function<void()>& function);
 
   // For the router's actor and its supervisor.
-  /// See `routing_table::protect`.
-  void begin(const caf::actor_addr& router, routing::router_setup setup, bool is_protected);
+  void begin(const caf::actor_addr& router, routing::router_setup setup,
+             call_protection protection);
   void publish(const caf::actor& decorated);
   /// Routes, and executes the order unless it is empty.
   void run(const caf::actor_addr& router, std::function<void(routing::job_router&)> order = {});
   void tick(const caf::actor_addr& router);
   void run_call(std::shared_ptr<service_call> call);
   void end(const caf::actor_addr& router);
+  /// Orders the workers to end that their supervisor has replaced already, and returns them.
+  std::vector<caf::actor> end_replaced_workers();
   void list_held(held_resources& held) const;
 
   // For the `worker_pool`.
@@ -83,6 +92,9 @@ class dispatcher final : public std::enable_shared_from_this<dispatcher> {
   void retire(worker_queue& queue);
   /// The attempts that the worker has not begun go to others.
   void remove(worker_queue& queue);
+  void record_later_work(time_point start, time_point end) noexcept {
+    later_work_.record(start, end);
+  }
 
  private:
   class transport;
@@ -107,6 +119,8 @@ class dispatcher final : public std::enable_shared_from_this<dispatcher> {
   const std::shared_ptr<breaker_gate> breaker_;  // may be null
   const service_batch batch_options_;
   const std::shared_ptr<batch_metrics> batch_metrics_;  // null without batches
+
+  later_work later_work_;
 
   mutable spin_lock lock_;
   std::vector<std::shared_ptr<service_call>> arrivals_;

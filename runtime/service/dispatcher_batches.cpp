@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "messages/error_with_cause.hpp"
 #include "runtime/service/batch_job.hpp"
 #include "runtime/service/batch_metrics.hpp"
 #include "runtime/service/chunk_sink.hpp"
@@ -41,6 +42,7 @@ void dispatcher::transport::send_batch(std::vector<routing::dispatch> members, t
     whole->id = job.id;
     whole->trace = job.trace;
     whole->deadline = job.deadline;
+    whole->origin = job.origin;
     // One caller must neither cancel the requests of the others, nor lend them its name.
     if (members.size() == 1) whole->attributes = job.attributes;
   }
@@ -89,7 +91,7 @@ void dispatcher::transport::measure(const running_batch& ended) {
     if (response) {
       answered(ended.members[index], any_value(*response));
     } else if (response.error()) {
-      failed(ended.members[index], make_error(response.error()));
+      failed(ended.members[index], error_with_cause(response.error()));
     } else {
       failed(ended.members[index],
              make_error(errc::internal, "the worker responded with an error without a code"));

@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "runtime/routing/too_little_time.hpp"
+#include "messages/failure_rules.hpp"
 #include "runtime/service/chunk_sink.hpp"
 #include "runtime/service/fault_seam.hpp"
 #include "runtime/service/keyed_work.hpp"
@@ -27,7 +27,8 @@ call_content content_of(const service_job& job) {
   return {.request = job.request,
           .trace = job.trace,
           .attributes = job.attributes,
-          .is_internal = job.request == nullptr};
+          .is_internal = job.request == nullptr,
+          .origin = job.origin};
 }
 
 // The router tries no call again that ends with this.
@@ -41,12 +42,12 @@ caf::error broken_stream_error(const caf::error& loss) {
 
 // The reference is weak, because interceptors may keep the handles of calls for any time.
 dispatcher::transport::transport(dispatcher& owner, const caf::actor_addr& actor,
-                                 routing::router_setup setup, bool is_protected)
+                                 routing::router_setup setup, call_protection protection)
     : owner_(owner),
       actor_(actor),
       time_(setup.time),
       repeats_requests_(setup.rules.kills_limit > 1),
-      is_protected_(is_protected),
+      protection_(protection),
       router_(actor.home_system(), *this, std::move(setup),
               [weak = owner.weak_from_this(), epoch = owner.epoch_](held_call_key key,
                                                                     interception decision) {
@@ -56,7 +57,7 @@ dispatcher::transport::transport(dispatcher& owner, const caf::actor_addr& actor
                   if (self->epoch_ == epoch) self->transport_->router_.resume({key, decision});
                 });
               }) {
-  if (is_protected) router_.protect(*this);
+  if (protection.is_on) router_.protect(*this);
   if (owner.batch_metrics_)
     router_.use_batches({owner.batch_options_.max_size, owner.batch_options_.max_wait});
 }
@@ -70,7 +71,9 @@ bool dispatcher::transport::accept(std::shared_ptr<service_call>&& call, time_po
   if (router_.spans().is_on()) router_.spans().begin(index, job.trace, std::min(job.sent, now));
   if (owner_.breaker_) record.permit = owner_.breaker_->closed_permit();
   if (owner_.only_counts_ && job.request && (!owner_.breaker_ || record.permit.generation != 0)) {
-    if (const auto sent = router_.start(spec_of(job), job.attributes.get(), now); sent.attempt) {
+    if (const auto sent =
+            router_.start(spec_of(job), job.attributes.get(), job.origin.is_admitted, now);
+        sent.attempt) {
       record.has_bypassed = true;
       record.routed = now;
       send(index, sent, now);
@@ -110,7 +113,8 @@ void dispatcher::transport::answered(const routing::dispatch& sent, any_value&& 
   }
   const service_call& record = *calls_[*index];
   if (owner_.breaker_)
-    owner_.breaker_->count(record.permit, record.job.request, errc::none, now - record.routed, now);
+    owner_.breaker_->count(record.permit, record.job.origin, record.job.request,
+                           call_outcome::succeeded, now - record.routed, now);
   owner_.metrics_->count(errc::none, now - std::min(record.job.sent, record.routed));
   router_.succeed(sent, now);
   std::exchange(calls_[*index], {})->respond(std::move(value));
@@ -125,8 +129,7 @@ void dispatcher::transport::failed(const routing::dispatch& sent, const caf::err
   if (is_lost && call && !claim_further_attempt(calls_[*call]->job.attributes))
     return router_.failed(sent, broken_stream_error(reason), false,
                           routing::routing_table::answer::error);
-  const bool blames_worker =
-      outcome_of(failure.code) == call_outcome::failed && !routing::had_too_little_time(failure);
+  const bool blames_worker = evidence_in(failure) == call_outcome::failed;
   using answer = routing::routing_table::answer;
   router_.failed(sent, reason,
                  call && envelope_of<key_envelope>(calls_[*call]->job.request) != nullptr,
@@ -172,6 +175,19 @@ bool dispatcher::transport::is_about_to_begin(routing::worker_index index) {
   return queue != nullptr && queue->is_woken && queue->is_free && queue->pace.backlog() > 0;
 }
 
+// A burst of requests that each make many calls would overflow the queues of the called services, so it is paced.
+bool dispatcher::transport::exceeds_slots(routing::worker_index index, routing::slot_claim claim) {
+  constexpr std::uint32_t max_awaited_calls = 1000;
+  constexpr std::uint64_t max_backlog = 16;
+  if (claim != routing::slot_claim::admitted && !protection_.frees_slots) return false;
+  worker_queue* const queue = queue_of(index);
+  if (queue == nullptr) return false;
+  if (claim == routing::slot_claim::none && queue->awaited_calls >= max_awaited_calls) return false;
+  // A handler that blocks may be the one that waits for the job.
+  if (!queue->can_skip) return queue->pace.has_backlog_below(1) && queue->is_free;
+  return queue->suspended > 0 && queue->pace.has_backlog_below(max_backlog);
+}
+
 void dispatcher::transport::set_ejected(routing::worker_index index, bool is_ejected) {
   worker_queue* const queue = queue_of(index);
   if (queue == nullptr) return;
@@ -191,7 +207,8 @@ void dispatcher::transport::send(std::uint32_t call, const routing::dispatch& se
 }
 
 bool dispatcher::transport::may_recall(const worker_link& worker) const {
-  return router_.has_siblings() && is_protected_ && worker.queue && worker.queue->can_skip &&
+  return router_.has_siblings() && protection_.is_on && !owner_.batch_metrics_ && worker.queue &&
+         worker.queue->can_skip &&
          worker.queue->pace.backlog() > (worker.queue->is_free ? 1U : 0U) &&
          worker.last_assigned > 0;
 }

@@ -10,7 +10,7 @@ class dispatcher::transport final : private routing::job_transport,
                                     private routing::worker_monitor {
  public:
   transport(dispatcher& owner, const caf::actor_addr& actor, routing::router_setup setup,
-            bool is_protected);
+            call_protection protection);
 
   /// Returns true if no code of the program has run.
   bool accept(std::shared_ptr<service_call>&& call, time_point now);
@@ -53,6 +53,10 @@ class dispatcher::transport final : private routing::job_transport,
   void wake_after(duration delay) override;
   [[nodiscard]] bool is_busy(routing::worker_index index, time_point now) override;
   [[nodiscard]] bool is_about_to_begin(routing::worker_index index) override;
+  [[nodiscard]] bool exceeds_slots(routing::worker_index index, routing::slot_claim claim) override;
+  [[nodiscard]] bool were_computing_at(time_point time) override {
+    return owner_.later_work_.was_busy_at(time);
+  }
   void set_ejected(routing::worker_index index, bool is_ejected) override;
 
   void answered(const routing::dispatch& sent, any_value&& value, time_point now = {});
@@ -85,7 +89,7 @@ class dispatcher::transport final : private routing::job_transport,
   const caf::actor_addr actor_;
   const actor_clock time_;
   const bool repeats_requests_;
-  const bool is_protected_;
+  const call_protection protection_;
   std::vector<std::shared_ptr<service_call>> calls_;  // by their index
   std::vector<worker_link> links_;                    // by `worker_index`
   std::vector<std::vector<running_batch>> batches_;   // likewise

@@ -3,7 +3,7 @@
 #include <troupe/module/actor_base.hpp>
 #include <troupe/support/text.hpp>
 
-#include "runtime/interceptors/limits.hpp"
+#include "messages/failure_rules.hpp"
 #include "runtime/service/chunk_sink.hpp"
 
 namespace troupe::detail {
@@ -36,8 +36,7 @@ routed_versions::routed_versions(std::shared_ptr<const service_identity> service
     : service_(std::move(service)),
       host_(std::move(host)),
       router_(std::move(router)),
-      log_(host_->parts().log),
-      limit_text_(concat({"services/", service_->name, interceptors::rate_limit_words})) {}
+      log_(host_->parts().log) {}
 
 // A keyed service is divided by its keys, so that a state does not change its version with each caller.
 result<version_route> routed_versions::route_of(const outgoing_request& request) const try {
@@ -139,7 +138,7 @@ void routed_versions::repeat(outgoing_request request, const std::string& versio
 // A worker can give these three codes too.
 bool routed_versions::is_imposed(const error& problem, bool is_local,
                                  const std::stop_token& cancel) const {
-  if (problem.code == errc::rate_limited) return problem.text.starts_with(limit_text_);
+  if (problem.code == errc::rate_limited) return is_caused_by(failure_cause::limit, problem);
   if (problem.code == errc::cancelled) return cancel.stop_requested();
   return problem.code == errc::stopping && !(is_local && host_->enter());
 }

@@ -81,7 +81,6 @@ class routed_versions final : public versioned_calls,
   const std::shared_ptr<service_host> host_;
   const std::shared_ptr<version_router> router_;
   const logger log_;
-  const std::string limit_text_;  // begins each rejection by the service's own rate limit
   std::atomic<std::uint64_t> open_requests_ = 0;  // at the versions on this node
 };
 

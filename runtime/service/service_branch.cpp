@@ -17,6 +17,7 @@
 #include "runtime/service/batch_job.hpp"
 #include "runtime/service/policy_branch.hpp"
 #include "runtime/service/process/process_service.hpp"
+#include "runtime/service/service_id.hpp"
 #include "runtime/service/service_router_actor.hpp"
 #include "runtime/service/service_worker_actor.hpp"
 
@@ -67,7 +68,7 @@ class worker_factory {
   [[nodiscard]] std::unique_ptr<any_worker> make(worker_context& context) {
     try {
       auto worker = (*make_)(context);
-      if (has_batches_) worker = unpack_batches(std::move(worker));
+      if (has_batches_) worker = unpack_batches(std::move(worker), true);
       if (--missing_ == 0) outcome_->set({});
       return worker;
     } catch (...) {
@@ -116,6 +117,9 @@ supervised_child worker_child(const tree_parts& parts, const service_definition&
   const auto ejections = definition.options.restarts.when_ejected
                              ? std::make_shared<std::atomic<std::uint32_t>>()
                              : nullptr;
+  // A singleton must not exist twice, and the exception of a key does not end its worker.
+  const bool may_overlap = !blocks && definition.unoffered_codecs.request.type == nullptr;
+  const auto overlap = may_overlap ? std::make_shared<worker_overlap>() : nullptr;
   auto child = leaf_child(
       parts, id,
       [factory, host = connections.host, log = parts.log, traces = parts.traces, runs_on,
@@ -123,7 +127,8 @@ supervised_child worker_child(const tree_parts& parts, const service_definition&
        timer_time = std::min<duration>(definition.options.deadline, std::chrono::years(1)),
        hang_time = definition.options.direct ? duration{0} : definition.options.hang_time,
        on_hang = definition.on_hang, calls = connections.calls, quick_time, site = connections.site,
-       thread = definition.options.thread, ejections,
+       thread = definition.options.thread, ejections, overlap,
+       own_id = service_id(connections.caller),
        screen = screen_of_service(parts, definition, connections.site),
        repeats = definition.options.retries.attempts > 1](spawn_context& context) {
         const bool has_own_thread =
@@ -154,7 +159,9 @@ supervised_child worker_child(const tree_parts& parts, const service_definition&
                 .site = site,
                 .schedule = has_own_thread ? nullptr : &scheduled_worker::schedule,
                 .ejections = ejections,
-                .screen = screen});
+                .screen = screen,
+                .overlap = overlap,
+                .service_id = own_id});
       },
       runs_on);
   return child;
@@ -178,15 +185,18 @@ supervised_child router_child(const tree_parts& parts, const service_definition&
   setup.rules.reclaims_slots =
       !parts.watch || !(options.blocking || options.isolated) || options.hang_time == duration{0};
   setup.rules.detached_depth = connections.requests_per_thread;
-  // Keys have queues and owners, batches a planner, and the copies for a shadow a limit of their own.
-  const bool is_protected = definition.unoffered_codecs.request.type == nullptr &&
-                            options.batch.max_size == 1 && connections.requests_per_thread == 1;
+  // The copies for a shadow have a limit of their own.
+  const call_protection protection{
+      .is_on = connections.requests_per_thread == 1,
+      .frees_slots = options.concurrent == service_options().concurrent &&
+                     !options.stated.concurrent && !options.blocking && !options.isolated &&
+                     options.batch.max_size == 1};
   auto child = leaf_child(parts, "router",
-                          [setup, is_protected, calls = connections.calls,
+                          [setup, protection, calls = connections.calls,
                            pool = connections.pool](spawn_context& context) {
                             return spawn_worker<actor_base<service_router_state>>(
                                 context, placement::pool, calls, for_incarnation(setup, context),
-                                is_protected, pool);
+                                protection, pool);
                           });
   child.publish = [slot = connections.router, calls = connections.calls](const caf::actor& handle) {
     slot->set(handle);

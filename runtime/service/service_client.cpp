@@ -7,12 +7,14 @@
 #include <deque>
 #include <utility>
 
+#include "messages/failure_rules.hpp"
 #include "messages/versions.hpp"
 #include "runtime/routing/call_spans.hpp"
 #include "runtime/service/caller_list.hpp"
 #include "runtime/service/dispatcher.hpp"
 #include "runtime/service/fault_seam.hpp"
 #include "runtime/service/keyed_work.hpp"
+#include "runtime/service/service_id.hpp"
 
 namespace troupe::detail {
 
@@ -39,6 +41,15 @@ any_result response_in(caf::type_erased_tuple* content, const void* request) {
     call->respond(response_in(content, sent));
   };
   send_request(receiver.home_system(), receiver, std::move(respond), std::move(call->job));
+}
+
+[[gnu::noinline]] error no_room(bool is_admitted) {
+  const char* const reason = is_admitted
+                                 ? "the requests of the service await as many calls of itself as "
+                                   "they may: end the recursion, or raise waiting_limit"
+                                 : "as many requests wait for a worker as may (waiting_limit)";
+  return caused_by(failure_cause::limit,
+                   {errc::overloaded, reason, std::chrono::milliseconds(100)});
 }
 
 class missing_client final : public service_client {
@@ -142,7 +153,9 @@ void deliver_response(std::function<void(any_result)> done, any_result response,
 }
 
 routed_service_client::routed_service_client(dependencies deps)
-    : hosted_client(deps.host, deps.deadline, deps.log), deps_(std::move(deps)) {
+    : hosted_client(deps.host, deps.deadline, deps.log),
+      deps_(std::move(deps)),
+      id_(service_id(concat({"services/", deps_.span_name}))) {
   const std::shared_ptr<watchdog> watch = deps_.host->watch();
   open_ = std::make_shared<caller_list>(deps_.open_in_node, watch, deps_.calls, deps_.log);
   if (watch) watch->add_calls(open_);
@@ -234,7 +247,9 @@ class routed_service_client::open_call final : public service_call {
   template <class Make>
   open_call(Make make, const std::shared_ptr<caller_list>& list,
             std::function<void(any_result)>&& done)
-      : service_call(make), list_(list), entry_{std::move(done), std::max(job.deadline, job.sent)} {
+      : service_call(make),
+        list_(list),
+        entry_{std::move(done), std::max(job.deadline, job.sent), job.origin.is_admitted} {
     list_->add(entry_);
   }
   ~open_call() override {
@@ -262,6 +277,14 @@ class routed_service_client::open_call final : public service_call {
   caller_list::entry entry_;
 };
 
+// New and admitted calls have a bound each, so that neither kind shuts out the other.
+inline bool routed_service_client::has_room(bool is_admitted) const {
+  constexpr std::uint64_t min_admitted = 20'000;
+  const std::uint64_t max_open = deps_.max_open + (deps_.calls ? deps_.calls->capacity() : 0);
+  if (is_admitted) return open_->admitted() < std::max(2 * max_open, min_admitted);
+  return open_->size() < max_open + open_->admitted();
+}
+
 [[gnu::flatten]] error routed_service_client::send_to_router(outgoing_request& request,
                                                              std::function<void(any_result)>& done,
                                                              bool is_nested) {
@@ -273,11 +296,9 @@ class routed_service_client::open_call final : public service_call {
   if (receiver && !*receiver) {
     return reject(request, {errc::unavailable, "the service '" + deps_.name + "' does not run"});
   }
-  if (open_->size() >= deps_.max_open + (deps_.calls ? deps_.calls->capacity() : 0)) {
-    return reject(request,
-                  {errc::overloaded, "as many requests wait for a worker as may (waiting_limit)",
-                   std::chrono::milliseconds(100)});
-  }
+  call_origin& origin = request.origin;
+  origin.is_admitted = origin.waiting[0] != 0 && std::ranges::count(origin.waiting, id_) > 0;
+  if (!has_room(origin.is_admitted)) return reject(request, no_room(origin.is_admitted));
   std::uint64_t work_id = 0;
   try {
     work_id = deps_.work_id(request.content);  // a function of the program
@@ -301,7 +322,8 @@ class routed_service_client::open_call final : public service_call {
                        .request = std::move(request.content),
                        .attributes = std::move(request.attributes),
                        .sent = sent,
-                       .begun = std::move(begun)};
+                       .begun = std::move(begun),
+                       .origin = origin};
   };
   std::shared_ptr<service_call> call =
       std::make_shared<open_call>(make_job, open_, std::move(done));
@@ -315,7 +337,7 @@ class routed_service_client::open_call final : public service_call {
 
 [[gnu::noinline]] error routed_service_client::reject(const outgoing_request& request,
                                                       error reason) const {
-  count_failure();
+  count_failure(reason.code);
   if (!deps_.traces || !deps_.traces->wants(request.trace)) return reason;
   trace_id trace = request.trace;
   if (trace == trace_id{}) trace = deps_.traces->new_trace_id();

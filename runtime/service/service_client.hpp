@@ -162,8 +162,8 @@ class routed_service_client final : public hosted_client {
   class open_call;
 
   // The metrics belong to the node, so this needs a permit.
-  void count_failure() const {
-    if (deps_.metrics) deps_.metrics->count_failure();
+  void count_failure(errc code = errc::none) const {
+    if (deps_.metrics) deps_.metrics->count_failure(code);
   }
   [[nodiscard]] error try_send(outgoing_request& request,
                                std::function<void(any_result)>& done) override;
@@ -175,7 +175,10 @@ class routed_service_client final : public hosted_client {
   void trace_call(outgoing_request& request, std::function<void(any_result)>& done) const;
   [[nodiscard]] error name_version(outgoing_request& request) const;
 
+  [[nodiscard]] bool has_room(bool is_admitted) const;
+
   const dependencies deps_;
+  const std::uint32_t id_;  // see `service_id`
   std::shared_ptr<caller_list> open_;
   std::shared_ptr<versioned_calls> owned_versions_;
   std::atomic<versioned_calls*> versions_ = nullptr;

@@ -5,17 +5,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "messages/failure_rules.hpp"
 #include "runtime/interceptors/chain.hpp"
 #include "runtime/service/chunk_sink.hpp"
 
 namespace troupe::detail {
 
 namespace {
-
-bool has_fallback(errc code) {
-  return code == errc::crashed || code == errc::poisoned || code == errc::overloaded ||
-         code == errc::unavailable || code == errc::internal || code == errc::deadline_exceeded;
-}
 
 prometheus::Counter& fallbacks_of(const interceptor_context& context, const char* source) {
   return context.metrics->counter(
@@ -42,7 +38,7 @@ fallback_path::callback fallback_path::cover(outgoing_request& request, time_poi
   if (request.deadline <= now) return done;
   callback covered = [self = shared_from_this(), request,
                       done = std::move(done)](any_result response) mutable {
-    if (response || !has_fallback(response.error().code)) return done(std::move(response));
+    if (response || !verdict_on(response.error()).has_fallback) return done(std::move(response));
     if (!claim_further_attempt(request.attributes)) return done(std::move(response));
     self->fall_back(std::move(request), std::move(response).error(), std::move(done));
   };

@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "messages/error_with_cause.hpp"
 #include "runtime/routing/job_router.hpp"
 #include "runtime/service/dispatcher.hpp"
 #include "runtime/service/worker_pool.hpp"
@@ -22,14 +23,15 @@ class service_router_state {
   static constexpr const char* name = "service_router";
 
   service_router_state(handle::pointer self, std::shared_ptr<dispatcher> calls,
-                       routing::router_setup setup, bool is_protected,
+                       routing::router_setup setup, call_protection protection,
                        std::shared_ptr<worker_pool> pool)
       : self_(self), calls_(std::move(calls)), pool_(std::move(pool)), time_(setup.time) {
-    calls_->begin(address_, std::move(setup), is_protected);
+    calls_->begin(address_, std::move(setup), protection);
     if (pool_) pool_->attach(address_);
   }
   ~service_router_state() {
     if (pool_) pool_->detach(address_);
+    calls_->end_replaced_workers();
     calls_->end(address_);
   }
   service_router_state(const service_router_state&) = delete;
@@ -41,7 +43,7 @@ class service_router_state {
     using routing::job_router;
     self_->set_exit_handler([this](const caf::exit_msg& message) {
       calls_->run(address_, &job_router::stop);
-      self_->quit(message.reason);
+      quit_after_workers(message.reason);
     });
     calls_->run(address_);
     plan_step();
@@ -74,7 +76,7 @@ class service_router_state {
     void respond(any_result&& response) override {
       sender_->enqueue(nullptr, id_,
                        response ? caf::make_message(service_response{job.request, *response})
-                                : caf::make_message(make_error(response.error())),
+                                : caf::make_message(error_with_cause(response.error())),
                        current_unit(*sender_->home_system));
       sender_ = nullptr;
     }
@@ -88,6 +90,17 @@ class service_router_state {
   void announce(void (routing::job_router::*receive)(const Event&), const Event& event) {
     calls_->run(address_,
                 [receive, event](routing::job_router& router) { (router.*receive)(event); });
+  }
+
+  // No handler may run once the service has stopped.
+  void quit_after_workers(const caf::error& reason) {
+    const std::vector<caf::actor> replaced = calls_->end_replaced_workers();
+    if (replaced.empty()) return self_->quit(reason);
+    for (const caf::actor& worker : replaced) self_->monitor(worker);
+    ending_workers_ += replaced.size();
+    self_->set_down_handler([this, reason](const caf::down_msg&) {
+      if (--ending_workers_ == 0) self_->quit(reason);
+    });
   }
 
   void plan_step() {
@@ -107,6 +120,7 @@ class service_router_state {
   const std::shared_ptr<worker_pool> pool_;
   const actor_clock time_;
   bool is_step_planned_ = false;
+  std::size_t ending_workers_ = 0;
 };
 
 }  // namespace troupe::detail

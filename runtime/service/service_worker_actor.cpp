@@ -73,6 +73,7 @@ class service_worker_state::running_handler {
  public:
   running_handler(service_worker_state& worker, time_point now, time_point deadline)
       : worker_(worker),
+        alone_(worker.exclude_others()),
         site_(worker.site_),
         outer_(std::exchange(scope::of_thread, worker.scope_.get())) {
     worker_.queue_->is_free.store(false, std::memory_order_relaxed);
@@ -92,6 +93,7 @@ class service_worker_state::running_handler {
 
  private:
   service_worker_state& worker_;
+  const std::unique_lock<std::mutex> alone_;
   const site_scope site_;
   const scope* const outer_;
 };
@@ -149,11 +151,14 @@ service_worker_state::service_worker_state(handle::pointer self, dependencies de
       max_quick_time_(deps.quick_time.value_or(duration::min())),
       drain_time_(deps.hang_time > duration{0} ? deps.hang_time : std::chrono::years(1)),
       time_(std::move(deps.time)),
-      ejections_(std::move(deps.ejections)) {
+      ejections_(std::move(deps.ejections)),
+      overlap_(std::move(deps.overlap)) {
   queue_->schedule = deps.schedule;
   queue_->can_skip = deps.quick_time.has_value();
   queue_->through = 0;
   scope_->is_direct = !calls_;
+  scope_->service_id = deps.service_id;
+  scope_->awaited_calls = &queue_->awaited_calls;
   scope_->as_caller = std::move(deps.as_caller);
   scope_->traces = std::move(deps.traces);
   deps.context.stop = stop_.get_token();
@@ -161,7 +166,15 @@ service_worker_state::service_worker_state(handle::pointer self, dependencies de
   watch(deps);
   auto create = [this, make = std::move(deps.make_worker), context = deps.context]() mutable {
     const site_scope constructing(site_);
+    const auto alone = exclude_others();
     worker_ = make(context);
+    if (!context.stop.stop_requested() && context.heir.take_loss()) {
+      context.log.warn(
+          "worker_state_lost",
+          {{"worker", context.path},
+           {"reason",
+            "its heir was still in use: keep no copy of that shared_ptr outside of the worker"}});
+    }
   };
   try {
     if (deps.has_own_thread) {
@@ -174,6 +187,7 @@ service_worker_state::service_worker_state(handle::pointer self, dependencies de
     posts_.close();
     throw;
   }
+  if (overlap_ && deps.context.heir.is_empty()) supervisor_ = deps.supervisor;
   if (calls_) calls_->add(queue_);
 }
 
@@ -224,8 +238,10 @@ service_worker_state::~service_worker_state() {
   std::ranges::move(batch_, std::back_inserter(queue_->taken));
   if (calls_) calls_->remove(*queue_);
   queue_->taken.clear();
+  const auto alone = exclude_others();
   worker_.reset();
   posts_.close();
+  if (queue_->is_replaced) overlap_->leave();
 }
 
 // Handles the current exception. The request with this key gets the error by which the router knows the culprit.
@@ -244,7 +260,7 @@ service_worker_state::~service_worker_state() {
     return isolating->discard(key);
   }
   if (!crash_) crash_ = crash_error(thrown, request, static_cast<bool>(request));
-  drain(drains ? drain_time_ : duration{0});
+  if (!drains || !queue_->is_replaced) drain(drains ? drain_time_ : duration{0});
 }
 
 void service_worker_state::plan_restart() {
@@ -260,6 +276,17 @@ void service_worker_state::plan_restart() {
   };
   scope_->start_timer(
       {.due = now + resilience::exponential_backoff(1s, 30s, ++*ejections_), .call = restart});
+}
+
+// It has given back the attempts that it has not begun, so its successor gets them in their order.
+[[gnu::noinline]] void service_worker_state::make_way() {
+  const auto supervisor = caf::actor_cast<caf::actor>(supervisor_);
+  if (!crash_ || !supervisor || queue_->is_ejected || !overlap_->make_way()) return;
+  supervisor_ = nullptr;
+  queue_->is_replaced = true;
+  own_life_ = self_->ctrl();
+  drain_end_ = time_point::max();
+  caf::anon_send(supervisor, caf::down_msg{self_->address(), *crash_});
 }
 
 void service_worker_state::drain(duration max_time) {
@@ -284,7 +311,7 @@ std::optional<any_result> service_worker_state::handle_request(const service_job
   }
   if (now >= job.deadline)
     return error{errc::deadline_exceeded, "the deadline had passed when the worker was free"};
-  call_context context(job.id, job.trace, job.deadline, scope_, job.attributes);
+  call_context context(job.id, job.trace, job.deadline, scope_, job.attributes, job.origin);
   if (context.cancelled()) return error{errc::cancelled, "the call was cancelled"};
   if (job.begun) *job.begun = now;
   running_call call{{job.id, job.trace}, scope_->traces.get()};
@@ -332,9 +359,14 @@ void service_worker_state::run_timers() {
     call_context context(id, trace, host_->now() + timer_time_, scope_);
     running_call call = context.as_running();
     const call_scope in_call(call);
+    const time_point start = host_->now();
     run_later_work(
-        order->open_request_key, [&] { order->call(context); }, host_->now());
+        order->open_request_key, [&] { order->call(context); }, start);
     if (end_if_due()) return;
+    // Its response leaves before the next timer runs.
+    const bool was_long =
+        measure_later_work(start) > max_short_run || (seam_ && seam_->owes_time());
+    if (was_long && timers_.next_due() <= now) return self_->send(self_, timers_atom::value);
   }
 }
 
@@ -348,6 +380,11 @@ service_worker_state::handle::behavior_type service_worker_state::make_behavior(
       [this](const service_job& job) { return handle_message(job); },
       [this](const posted_function& function) {
         run_later_work(function.open_request_key, function.call, host_->now());
+        hand_in();
+      },
+      [this](timers_atom) {
+        run_timers();
+        set_timer();
         hand_in();
       },
       [this](tick_atom) {

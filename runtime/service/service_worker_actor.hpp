@@ -17,12 +17,17 @@
 #include "runtime/service/service_job.hpp"
 #include "runtime/service/suspended_requests.hpp"
 #include "runtime/service/timer_table.hpp"
+#include "runtime/service/worker_overlap.hpp"
 
 namespace troupe::detail {
 
-using service_worker_actor = caf::typed_actor<caf::replies_to<service_job>::with<service_response>,
-                                              caf::reacts_to<posted_function>,
-                                              caf::reacts_to<tick_atom>, caf::reacts_to<wake_atom>>;
+/// From a worker to itself: more timers are due.
+using timers_atom = caf::atom_constant<caf::atom("timers")>;
+
+using service_worker_actor =
+    caf::typed_actor<caf::replies_to<service_job>::with<service_response>,
+                     caf::reacts_to<posted_function>, caf::reacts_to<tick_atom>,
+                     caf::reacts_to<wake_atom>, caf::reacts_to<timers_atom>>;
 
 /// The scope of a worker, as its coroutines know it.
 class task_scope : public worker_scope {
@@ -38,6 +43,7 @@ class task_scope : public worker_scope {
 /// One worker of a service. It passes requests to the worker object of the embedding program.
 ///
 /// An exception ends it. After that of a coroutine it first finishes its other open requests, and begins none.
+/// Its successor starts meanwhile, unless that needs its heir.
 class service_worker_state {
  public:
   using handle = service_worker_actor;
@@ -65,6 +71,8 @@ class service_worker_state {
     // The ejections in a row, over all incarnations. Null without `service_restarts::when_ejected`.
     std::shared_ptr<std::atomic<std::uint32_t>> ejections = {};
     std::shared_ptr<const request_screen> screen = {};  // null without a cluster
+    std::shared_ptr<worker_overlap> overlap = {};  // null if its successor must wait for its end
+    std::uint32_t service_id = 0;
   };
 
   service_worker_state(handle::pointer self, dependencies deps);
@@ -95,7 +103,7 @@ class service_worker_state {
     void deliver(caf::error reason) const;
   };
 
-  [[nodiscard]] static caf::error failure(error reason);
+  [[nodiscard]] caf::error failure(error reason);
   /// Returns false if the worker pauses or has ended.
   bool run_posts(duration& elapsed);
   void run_requests(int count, duration elapsed);
@@ -106,6 +114,12 @@ class service_worker_state {
   duration measure(time_point start);
   void report(const attempt_ticket& ticket, any_value&& value);
   void plan_restart();
+  void make_way();
+  [[nodiscard]] std::unique_lock<std::mutex> exclude_others() const {
+    return overlap_ ? overlap_->exclude_others() : std::unique_lock<std::mutex>();
+  }
+  /// Like `measure`, for a timer or a posted function.
+  duration measure_later_work(time_point start);
   void exchange();
   void hand_in();
   void finish(finished_request& finished);
@@ -135,11 +149,14 @@ class service_worker_state {
   /// Ends a worker that has failed and need not wait any more. Returns whether it has ended.
   bool end_if_due();
 
+  static constexpr duration max_short_run = std::chrono::microseconds(100);  // see `worker_pace`
+
   handle::pointer self_;
   std::shared_ptr<service_host> host_;
   const std::shared_ptr<worker_seam> seam_;  // may be null
   bool is_pausing_ = false;                  // see `pauses_for_cost`
   bool is_in_seam_ = false;                  // An exception comes before the handler.
+  bool has_screen_rejected_ = false;         // The next error is no handler's.
   const std::atomic<bool> has_seam_ = seam_ != nullptr;
   time_point pause_start_;
   const code_site site_;
@@ -175,6 +192,9 @@ class service_worker_state {
   const std::shared_ptr<std::atomic<std::uint32_t>> ejections_;
   const time_point start_ = host_->now();
   bool is_restart_planned_ = false;
+  const std::shared_ptr<worker_overlap> overlap_;
+  caf::actor_addr supervisor_;      // null unless it may make way
+  caf::strong_actor_ptr own_life_;  // once its supervisor has let go of it
 };
 
 /// The actor of such a worker. On the pool it can take a turn without a message: whoever unblocks its empty mailbox

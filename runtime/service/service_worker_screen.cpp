@@ -10,6 +10,7 @@ namespace troupe::detail {
     const any_worker::make_late_response& later) {
   const result<fatal_mark> mark =
       screen_ ? screen_->check(job, seam_ && is_poisoned(job)) : fatal_mark();
+  has_screen_rejected_ = !mark;
   if (!mark) return mark.error();
   const marked_scope marked(screen_.get(), *mark);
   is_in_seam_ = true;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "messages/error_with_cause.hpp"
+#include "messages/failure_rules.hpp"
 #include "runtime/service/service_worker_actor.hpp"
 #include "runtime/service/worker_seam.hpp"
 
@@ -13,7 +15,6 @@ namespace {
 // A turn counts as one message for `node.max_throughput`.
 constexpr int max_turn_requests = 64;
 constexpr duration max_turn_time = std::chrono::microseconds(200);
-constexpr duration max_short_run = std::chrono::microseconds(100);  // see `worker_pace`
 // After this many quick responses in a row, a worker keeps the calls that it routes.
 constexpr std::uint32_t min_quick_requests = 32;
 
@@ -31,7 +32,8 @@ bool has_results(const worker_queue& queue) {
 // CAF would take an error without a code for a success without a value.
 [[gnu::noinline]] caf::error service_worker_state::failure(error reason) {
   if (!reason) reason = {errc::internal, "the worker responded with an error without a code"};
-  return make_error(reason);
+  if (std::exchange(has_screen_rejected_, false)) return error_with_cause(reason);
+  return error_with_cause(from_handler(std::move(reason)));
 }
 
 inline void service_worker_state::report(const attempt_ticket& ticket, any_value&& value) {
@@ -97,6 +99,7 @@ void service_worker_state::take_turn() {
   queue_->now = {};
   if (std::exchange(is_pausing_, false)) {  // It only ends the turn in which that work began.
     if (host_->now() - pause_start_ > max_short_run) queue_->pace.record_run(false);
+    if (calls_ && open_.size() > 0) calls_->record_later_work(pause_start_, host_->now());
     queue_->is_free = true;
     if (has_run_posts_) queue_->wake();
     return run_requests(0, duration{0});
@@ -120,7 +123,7 @@ void service_worker_state::take_turn() {
       const posted_function function = posts_.next();
       run_later_work(function.open_request_key, function.call, start);
     }
-    elapsed += measure(start);
+    elapsed += measure_later_work(start);
     if (!settle()) return false;
     if (!posts_.has_next() || elapsed >= max_turn_time) return true;
     if (calls_ && has_results(*queue_)) exchange();
@@ -132,6 +135,7 @@ void service_worker_state::take_turn() {
   for (; settle() && calls_; --count) {
     exchange();
     if (batch_.empty()) {
+      if (queue_->taken.empty() && crash_) make_way();
       if (queue_->taken.empty()) break;
       batch_.swap(queue_->taken);
       std::ranges::reverse(batch_);
@@ -148,6 +152,12 @@ inline duration service_worker_state::measure(time_point start) {
   const time_point end = host_->now();
   queue_->now = seam_ ? time_point{} : end;
   return end - start;
+}
+
+duration service_worker_state::measure_later_work(time_point start) {
+  const duration elapsed = measure(start);
+  if (elapsed > max_short_run && calls_) calls_->record_later_work(start, start + elapsed);
+  return elapsed;
 }
 
 inline duration service_worker_state::run_attempt(const service_job& job,

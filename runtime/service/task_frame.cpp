@@ -49,8 +49,13 @@ void wait_until(time_point end, const std::shared_ptr<suspension::state>& wait,
   const call_context& context = wait->frame->context();
   const std::uint64_t key = context.open_request_key();
   const auto ring = [wait, late_reason, is_late = end >= context.deadline()](call_context&) {
-    if (is_late) return interrupt(*wait, errc::deadline_exceeded, late_reason);
-    if (auto* sleeper = std::exchange(wait->frame, nullptr)) sleeper->resume();
+    if (wait->frame == nullptr) return;
+    // A busy worker rings late, when nobody may wait for the rest of the work.
+    const call_context& sleeper = wait->frame->context();
+    if (is_late || sleeper.now() > sleeper.deadline())
+      return interrupt(*wait, errc::deadline_exceeded, late_reason);
+    if (sleeper.cancelled()) return interrupt(*wait, errc::cancelled, "the call was cancelled");
+    std::exchange(wait->frame, nullptr)->resume();
   };
   const auto cancel = [wait, scope = context.scope(), key] {
     scope->post(key, [wait] { interrupt(*wait, errc::cancelled, "the call was cancelled"); });
@@ -62,10 +67,13 @@ void wait_until(time_point end, const std::shared_ptr<suspension::state>& wait,
 }
 
 /// The result may be called once, on any thread.
-std::function<void(any_result)> resumer_of(std::shared_ptr<suspension::state> wait) {
+std::function<void(any_result)> resumer_of(std::shared_ptr<suspension::state> wait,
+                                           std::atomic<std::uint32_t>* open = nullptr) {
+  if (open != nullptr) open->fetch_add(1, std::memory_order_relaxed);
   const call_context& context = wait->frame->context();
-  return [wait = std::move(wait), scope = context.scope(),
+  return [wait = std::move(wait), open, scope = context.scope(),
           key = context.open_request_key()](any_result&& response) mutable {
+    if (open != nullptr) open->fetch_sub(1, std::memory_order_relaxed);
     wait->response.emplace(std::move(response));
     scope->post(key, [wait = std::move(wait)] {
       if (auto* caller = std::exchange(wait->frame, nullptr)) caller->resume();
@@ -138,7 +146,7 @@ void awaited_sleep::begin(task_frame& frame) {
     request.sent = context.now();
     request.deadline = std::min(request.deadline, deadline_after(request.sent, *frame.max_time));
   }
-  call_->client->send(std::move(request), resumer_of(state_));
+  call_->client->send(std::move(request), resumer_of(state_, context.scope()->awaited_calls));
 }
 
 void awaited_reply::begin(task_frame& frame) {

@@ -42,6 +42,12 @@ class worker_pace {
     return through_ < assigned_;  // The worker may have missed the flag.
   }
 
+  /// If not, the worker notifies the router of its next progress.
+  [[nodiscard]] bool has_backlog_below(std::uint64_t attempts) noexcept {
+    if (backlog() >= attempts) is_awaited_ = true;
+    return backlog() < attempts;
+  }
+
   /// For any thread. Whether it is brisk, and the router has not seen it stand still.
   [[nodiscard]] bool keeps_up() const noexcept { return is_brisk() && !is_awaited_; }
 

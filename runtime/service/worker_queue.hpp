@@ -61,6 +61,8 @@ struct worker_queue {
   std::atomic<bool> is_ejected = false;        // The worker is woken when this changes.
   std::atomic<bool> is_woken = false;          // The worker resets it before that turn.
   std::atomic<bool> calls_came_first = false;  // It was woken for them, before any posted function.
+  std::atomic<bool> is_replaced = false;       // see `worker_overlap`
+  std::atomic<std::uint32_t> awaited_calls = 0;  // of its coroutines
   worker_pace pace;
 
   // Only the worker's thread uses these.

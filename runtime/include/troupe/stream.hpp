@@ -49,7 +49,8 @@ class chunk_writer {
 
  private:
   [[nodiscard]] error check() const;
-  [[nodiscard]] task<success> hand_over(any_value chunk) const;
+  [[nodiscard]] task<success> hand_over(any_value chunk,
+                                        std::shared_ptr<std::atomic<bool>> is_taken) const;
   /// The reason why a chunk was not taken.
   [[nodiscard]] error give_up() const;
 

@@ -12,6 +12,7 @@
 #include <troupe/trace_span.hpp>
 
 #include <array>
+#include <atomic>
 #include <cstring>
 #include <functional>
 #include <memory>
@@ -141,6 +142,8 @@ class worker_scope : public interface {
   shared_attributes as_caller = {};  // names its service, for nested calls that have no caller
   std::shared_ptr<tracer> traces = {};
   std::uint32_t service_id = 0;  // the same on all nodes, and for all versions
+  std::atomic<std::uint32_t>* awaited_calls =
+      nullptr;  // of its coroutines, if the worker counts them
 };
 
 /// Delivers the response to one request, at any time and from any thread.

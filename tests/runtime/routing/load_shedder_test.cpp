@@ -90,6 +90,26 @@ TEST_F(a_load_shedder, excuses_the_workers_for_a_short_deadline_and_a_long_queue
   EXPECT_FALSE(miss(200ms, 100ms + 1ns));
 }
 
+TEST_F(a_load_shedder, learns_from_callers_that_leave_how_long_they_wait) {
+  now_ += 500ms;
+  for (const duration waited : {300ms, 400ms, 1ms, 450ms}) {
+    EXPECT_FALSE(sheds());
+    shedder_.record_cancellation(job_with(10s, 10s - waited), now_);
+  }
+  EXPECT_TRUE(sheds());
+  EXPECT_EQ(shedder_.patience(10s), 400ms);
+}
+
+TEST_F(a_load_shedder, limits_running_jobs_when_they_have_grown_slow_but_not_in_an_outage) {
+  job_record late = job_with(1s, 0s);
+  late.start_time = late.arrival;
+  for (int count = 0; count < 10; ++count) shedder_.record_late_run(late, 1, false, now_);
+  EXPECT_TRUE(shedder_.may_start(1, now_));
+  for (const duration time : {700ms, 800ms, 900ms}) shedder_.record_success(time, now_);
+  shedder_.record_late_run(late, 1, false, now_);
+  EXPECT_FALSE(shedder_.may_start(1, now_));
+}
+
 TEST_F(a_load_shedder, ends_when_the_workers_have_been_idle) {
   miss_after(500ms, 3);
   EXPECT_FALSE(shedder_.rejects(1s, 0, 0, now_));

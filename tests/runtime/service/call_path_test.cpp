@@ -32,14 +32,18 @@ class call_path : public virtual_node {
   }
 
   /// Its requests say how many milliseconds they sleep.
-  int_service add_sleeping(const service_options& options) {
+  int_service add_sleeping(const service_options& options, bool has_heir = false) {
     const auto handle = [this](const int& value, call_context& context) -> task<int> {
       handled_.push_back(value);
       if (value == throwing) throw std::runtime_error("thrown");
       co_await context.sleep(value * 1ms);
       co_return value;
     };
-    return services_.add_function("a", handle, options);
+    const auto make = [handle, has_heir](worker_context& context) {
+      if (has_heir) ++*context.heir.get<int>(0);
+      return handle;
+    };
+    return services_.add_workers("a", make, options);
   }
 
   void wait(duration time) {
@@ -151,15 +155,15 @@ TEST_F(call_path, after_an_exception_the_other_coroutines_finish_and_new_calls_g
   EXPECT_EQ(*send(target, throwing), "poisoned: thrown");
   const auto next = send(target, 1);
   wait(49ms);
-  EXPECT_EQ(handled_, (std::vector{50, throwing}));
-  EXPECT_EQ(starts_of("a/workers/worker-1"), 1U);
+  EXPECT_EQ(handled_, (std::vector{50, throwing, 1}));
+  EXPECT_EQ((texts{*open, *next}), (texts{"open", "1"}));
   wait(5ms);
   EXPECT_EQ((texts{*open, *next}), (texts{"50", "1"}));
   EXPECT_EQ(starts_of("a/workers/worker-1"), 2U);
 }
 
-TEST_F(call_path, after_an_exception_the_other_coroutines_have_the_hang_time) {
-  const auto target = add_sleeping({.retries = {.attempts = 1}, .hang_time = 2s});
+TEST_F(call_path, after_an_exception_the_coroutines_of_a_worker_with_an_heir_have_the_hang_time) {
+  const auto target = add_sleeping({.retries = {.attempts = 1}, .hang_time = 2s}, true);
   const auto open = send(target, 30'000);
   send(target, throwing);
   wait(1999ms);

@@ -1,0 +1,46 @@
+#pragma once
+
+#include <troupe/ids.hpp>
+
+#include <algorithm>
+#include <cstddef>
+
+namespace troupe::routing {
+
+/// Limits the jobs that run at once while they queue behind their start: for a worker's thread, a device or a dependency.
+/// They then wait at the router, which can shed them (docs/decisions/0080-one-rule-of-admission.md).
+///
+///   off -- `begin` --> on: one job for each worker, and more while jobs stay quick
+///    ^                  |
+///    +------------------+  for two deadlines, no job was quick while others waited
+///
+/// If no job was quick at all, their number was not the cause, and the next `begin` must wait.
+class running_limit {
+ public:
+  /// `budget` is the time that the late jobs have had. Returns false while it is on, or must wait.
+  bool begin(std::size_t workers, duration budget, time_point now);
+  [[nodiscard]] bool is_on(time_point now) const noexcept { return now < end_; }
+  [[nodiscard]] bool allows(std::size_t running, time_point now) const noexcept {
+    return !is_on(now) || static_cast<double>(running) < limit_;
+  }
+  /// While it is on: whether a job has begun under it.
+  [[nodiscard]] bool covers(time_point start) const noexcept { return start > begin_; }
+
+  // For such jobs.
+  void record_success(duration run_time, bool others_wait, time_point now);
+  void record_miss() { shrink(1); }
+
+ private:
+  void shrink(double jobs);
+
+  time_point begin_;
+  time_point end_;
+  duration budget_{0};
+  duration unloaded_time_{0};  // of jobs at the lowest limit
+  double min_limit_ = 1;
+  double limit_ = 1;
+  bool has_shrunk_ = false;
+  std::uint32_t useless_begins_ = 0;  // in a row
+};
+
+}  // namespace troupe::routing
