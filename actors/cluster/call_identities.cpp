@@ -42,7 +42,7 @@ void outgoing_calls::receive_from_stored_key(open_call& open, wire::Reply&& repl
   if (!open.attempts.empty()) return;
   if (is_lost) return repeat_after_loss(open, std::move(reply));
   if (reply.watermark() != 0 && open.losses > 0) return finish(open, failure(error_in(reply)));
-  pause(open, reply.error_text());
+  pause(open, error_in(reply));
 }
 
 }  // namespace troupe::cluster

@@ -27,8 +27,8 @@ void frame_stream::write(segment kind, std::string_view content) {
   output_ += content;
 }
 
-void frame_stream::send(std::string message) {
-  if (message.size() <= piece_bytes) {
+void frame_stream::send(std::string message, bool keeps_order) {
+  if (message.size() <= piece_bytes && (!keeps_order || waiting_.empty())) {
     unconfirmed_bytes_ += message.size();
     return write(segment::message, message);
   }

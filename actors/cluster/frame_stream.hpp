@@ -22,7 +22,8 @@ class frame_stream {
   static constexpr std::size_t piece_bytes = 32U << 10U;
   static constexpr std::size_t window = 4;
 
-  void send(std::string message);
+  /// A message that `keeps_order` overtakes no earlier one.
+  void send(std::string message, bool keeps_order = false);
   /// The bytes that are ready for the socket.
   [[nodiscard]] std::string take_output() { return std::exchange(output_, {}); }
   /// The size of the messages that the peer has not read yet, exact to one piece.

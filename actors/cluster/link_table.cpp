@@ -155,7 +155,7 @@ error link_table::send(const std::string& name, const wire::Frame& frame) {
     std::string bytes(size, '\0');
     // NOLINTNEXTLINE(cppcoreguidelines-pro-type-reinterpret-cast): Protobuf takes unsigned bytes
     frame.SerializeWithCachedSizesToArray(reinterpret_cast<std::uint8_t*>(bytes.data()));
-    link.stream.send(std::move(bytes));
+    link.stream.send(std::move(bytes), frame.has_chunk() || frame.reply().follows_chunks());
     flush(link);
   }
   return {};

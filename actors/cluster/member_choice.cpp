@@ -32,6 +32,10 @@ provider outgoing_calls::balance(const open_call& open, std::vector<provider> ca
   const std::string& key = open.frame.call().key();
   if (key.empty()) {
     const bool is_balanced = open.is_balanced(*candidates.front().offer);
+    // A node that runs the service sends the others too few calls to compare them, so it believes their reports.
+    if (open.request.runs_locally)
+      prefer(candidates,
+             [this](const provider& candidate) { return !loads_.of(candidate).is_failing; });
     if (open.request.spills) prefer_room(candidates);
     if (is_balanced) ranking_.narrow(candidates, loads_);
     if (open.request.spills) prefer(candidates, is_remote);
@@ -71,7 +75,9 @@ double outgoing_calls::spill_threshold(const provider& candidate, const wire::Of
   const bool takes_calls = !node.is_self && node.is_reachable() && !node.record.draining() &&
                            candidate.offer->signature() == own.signature() &&
                            !ranking_.is_ejected(candidate);
-  return takes_calls ? max_load_ratio * loads_.of(candidate).calls_per_worker() : no_room;
+  if (!takes_calls) return no_room;
+  const service_loads::estimate load = loads_.of(candidate);
+  return load.is_failing ? no_room : max_load_ratio * load.calls_per_worker();
 }
 
 void outgoing_calls::prefer_room(std::vector<provider>& candidates) const {

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <troupe/breaker_state.hpp>
+
 #include <string>
 #include <vector>
 
@@ -12,8 +14,7 @@ class member_ranking : public interface {
  public:
   /// The call was sent to its target.
   virtual void record_start(const wire::Call& call) = 0;
-  /// An attempt that says nothing about the service ends with `cancelled`.
-  virtual void record_end(const wire::Call& call, const std::string& target, errc code,
+  virtual void record_end(const wire::Call& call, const std::string& target, call_outcome evidence,
                           duration elapsed) = 0;
   /// Keeps the providers of one service that should get its next call, and at least one.
   virtual void narrow(std::vector<provider>& candidates, const service_loads& loads) const = 0;

@@ -12,12 +12,6 @@ namespace {
 using extra = resilience::retry_budget::extra;
 
 constexpr duration first_pause = std::chrono::milliseconds(2);
-// Relays of all releases pass this text on, and so do services whose own call has lost a member.
-constexpr std::string_view loss_text = " was lost, and the request may have been executed";
-
-bool is_reason_to_go_elsewhere(errc code) {
-  return code == errc::unavailable || code == errc::overloaded || code == errc::stopping;
-}
 
 std::size_t max_attempts_of(const wire::Offer& offer, bool has_sequence) {
   return offer.repeatable() && (has_sequence || !is_keyed(offer)) ? std::max(offer.attempts(), 2U)
@@ -50,7 +44,9 @@ void outgoing_calls::start(call_request&& request) {
   call.set_cancellable(open.request.cancel.stop_possible());
   if (call.cancellable()) {
     open.on_cancel = std::make_unique<std::stop_callback<std::function<void()>>>(
-        open.request.cancel, [this, id = last_id_] { cancel(id); });
+        open.request.cancel, [this, id = last_id_] {
+          cancel(calls_.at(id), {errc::cancelled, "the call was cancelled"});
+        });
   }
   open.fixed_target = call.target();
   budget_.first_attempt(context_.now);
@@ -63,12 +59,15 @@ void outgoing_calls::start(call_request&& request) {
 }
 
 // If a frame is lost, the work goes on until its deadline.
-void outgoing_calls::cancel(std::uint64_t id) {
-  auto& open = calls_.at(id);
+void outgoing_calls::send_cancel(const open_call& open, const std::string& hop) {
   wire::Frame frame;
-  frame.mutable_cancel()->set_id(id);
-  for (const auto& sent : open.attempts) static_cast<void>(send_(sent.hop, frame));
-  finish(open, failure({errc::cancelled, "the call was cancelled"}));
+  frame.mutable_cancel()->set_id(open.frame.call().id());
+  static_cast<void>(send_(hop, frame));
+}
+
+void outgoing_calls::cancel(open_call& open, const error& reason) {
+  for (const attempt& sent : open.attempts) send_cancel(open, sent.hop);
+  finish(open, failure(reason));
 }
 
 // A node that joins learns the kind of a service only while the call waits.
@@ -99,7 +98,7 @@ void outgoing_calls::dispatch(open_call& open) {
     if (is_unknown || members_.self().has_left() || chosen.error().code != errc::unavailable) {
       return finish(open, failure(chosen.error()));
     }
-    return pause(open, chosen.error().text);
+    return pause(open, chosen.error());
   }
   if (request.cancels_if_local && chosen->hop->is_self)
     return finish(open, failure({errc::cancelled, {}}));
@@ -123,13 +122,15 @@ error outgoing_calls::send(open_call& open, const route& chosen) {
   call.set_target(chosen.target.node->name());
   call.set_remaining_ns((open.request.deadline - context_.now).count());
   call.set_monotonic_ns(context_.now.time_since_epoch().count());
+  call.set_reads_stream(open.request.on_chunk && chosen.hop == chosen.target.node &&
+                        chosen.target.offer->streams());
   assign_sequence(open, *chosen.target.offer);
   const auto& observer = open.request.observer;
   const std::uint64_t span = observer ? observer->begin(call.target(), context_.now) : 0;
   if (observer) call.mutable_position()->set_span(span);
   if (auto problem = send_(chosen.hop->name(), open.frame)) {
     if (observer) observer->end(span, problem.code, false, context_.now);
-    return problem;
+    return on_the_way(std::move(problem));
   }
   if (!chosen.hop->is_self) context_.count(event::call_sent);
   open.max_attempts = open.request.has_one_attempt
@@ -151,8 +152,9 @@ error outgoing_calls::send(open_call& open, const route& chosen) {
 }
 
 error outgoing_calls::no_route(const open_call& open, errc code, std::string_view reason) const {
-  return {code, concat({"the service '", open.frame.call().service(), "' ", reason,
-                        members_.is_partitioned() ? "; this node is partitioned" : ""})};
+  return on_the_way(
+      {code, concat({"the service '", open.frame.call().service(), "' ", reason,
+                     members_.is_partitioned() ? "; this node is partitioned" : ""})});
 }
 
 result<std::vector<provider>> outgoing_calls::candidates_for(const open_call& open) {
@@ -191,6 +193,11 @@ result<outgoing_calls::route> outgoing_calls::choose(const open_call& open) {
   prefer(candidates, [&](const provider& candidate) {
     return candidate.offer->signature() == call.signature();
   });
+  if (open.request.on_chunk) {
+    prefer(candidates, [](const provider& candidate) {
+      return candidate.offer->streams() && candidate.node->is_reachable();
+    });
+  }
   const auto is_in_use = [&](const member& node) {
     return std::ranges::any_of(open.attempts, [&](const attempt& sent) {
       return sent.hop == node.name() || sent.target == node.name();
@@ -229,7 +236,7 @@ const member* outgoing_calls::hop_to(const member& target) {
 
 std::optional<outgoing_calls::attempt> outgoing_calls::end_attempt(open_call& open,
                                                                    const std::string& hop,
-                                                                   errc code) {
+                                                                   call_outcome evidence) {
   const auto found = std::ranges::find(open.attempts, hop, &attempt::hop);
   if (found == open.attempts.end()) return std::nullopt;
   const auto sent = calls_by_hop_.find(hop);
@@ -239,7 +246,7 @@ std::optional<outgoing_calls::attempt> outgoing_calls::end_attempt(open_call& op
   open.attempts.erase(found);
   if (ended.is_balanced) {
     loads_.record_end(ended.target, open.frame.call().service());
-    ranking_.record_end(open.frame.call(), ended.target, code, context_.now - ended.start);
+    ranking_.record_end(open.frame.call(), ended.target, evidence, context_.now - ended.start);
   }
   return ended;
 }
@@ -248,39 +255,61 @@ void outgoing_calls::receive(const std::string& name, wire::Reply&& reply) {
   const auto found = calls_.find(reply.id());
   if (found == calls_.end()) return;  // Its deadline has passed, or another attempt was faster.
   auto& open = found->second;
-  const auto code = error_in(reply).code;
-  const errc outcome = reply.misrouted() ? errc::cancelled : code;
-  const auto ended = end_attempt(open, name, outcome);
+  const error problem = error_in(reply);
+  const auto ended =
+      end_attempt(open, name, reply.misrouted() ? call_outcome::ignored : evidence_in(problem));
   if (!ended) return;
   const std::string& service = open.frame.call().service();
   if (reply.has_load()) loads_.record_report(ended->target, service, reply.load());
   if (open.request.spills) publish_room(service);
   if (const auto& observer = open.request.observer)
-    observer->end(ended->span, outcome, true, context_.now);
+    observer->end(ended->span, reply.misrouted() ? errc::cancelled : problem.code, true,
+                  context_.now);
   open.may_have_run |= !reply.not_run();
   if (open.sequence) {
-    const bool is_lost = ended->hop != ended->target && reply.error_text().ends_with(loss_text);
+    const bool is_lost = ended->hop != ended->target && is_caused_by(failure_cause::link, problem);
     return receive_from_stored_key(open, std::move(reply), is_lost);
   }
-  if (open.request.has_one_attempt || !is_reason_to_go_elsewhere(code))
+  if (open.request.has_one_attempt || !problem || !verdict_on(problem).goes_elsewhere)
     return finish(open, std::move(reply));
-  if (!reply.misrouted()) open.rejected_by.push_back(ended->target);
-  if (!reply.misrouted() && reply.error_text().ends_with(loss_text)) ++open.losses;
+  if (!reply.misrouted()) open.record_failure(ended->target, problem);
   if (!open.attempts.empty()) return;
-  if (reply.misrouted()) return pause(open, reply.error_text());
+  if (reply.misrouted()) return pause(open, problem);
   if (!try_extra_attempt(open, extra::retry)) give_up(open, std::move(reply));
 }
 
+void outgoing_calls::receive(const std::string& name, wire::Chunk&& chunk) {
+  const auto found = calls_.find(chunk.id());
+  if (found == calls_.end() || !found->second.request.on_chunk) return;
+  open_call& open = found->second;
+  if (std::ranges::count(open.attempts, name, &attempt::hop) == 0) return;
+  if (++open.untaken_chunks > max_untaken_chunks)
+    return cancel(open, {errc::internal, concat({name, " has sent more chunks than it may"})});
+  open.max_attempts = 1;
+  while (open.attempts.size() > 1) {
+    const std::string other = open.attempts[open.attempts.front().hop == name ? 1 : 0].hop;
+    send_cancel(open, other);
+    end_attempt(open, other);
+  }
+  open.request.on_chunk(std::move(*chunk.mutable_payload()), [this, name, id = chunk.id()] {
+    const auto read = calls_.find(id);
+    if (read == calls_.end() || read->second.untaken_chunks == 0) return;
+    --read->second.untaken_chunks;
+    wire::Frame frame;
+    frame.mutable_chunk_taken()->set_id(id);
+    static_cast<void>(send_(name, frame));  // The loss of the link ends the call.
+  });
+}
+
 void outgoing_calls::link_down(const std::string& name) {
-  const auto reason = concat({"the link to ", name, loss_text});
   while (calls_by_hop_.contains(name)) {
     auto& open = calls_.at(*calls_by_hop_.at(name).begin());
-    const std::uint64_t span = end_attempt(open, name, errc::cancelled).value().span;
+    const std::uint64_t span = end_attempt(open, name).value().span;
     ++open.losses;
     open.may_have_run = true;
     if (const auto& observer = open.request.observer)
       observer->end(span, errc::unavailable, false, context_.now);
-    if (open.attempts.empty()) repeat_after_loss(open, failure({errc::unavailable, reason}));
+    if (open.attempts.empty()) repeat_after_loss(open, failure(lost_link(name)));
   }
 }
 
@@ -288,7 +317,7 @@ void outgoing_calls::repeat_after_loss(open_call& open, wire::Reply&& reply) {
   if (open.may_repeat() && budget_.try_take(extra::retry, context_.now)) {
     context_.count(event::retry);
     open.frame.mutable_call()->set_extra_attempt(true);
-    pause(open, reply.error_text());
+    pause(open, error_in(reply));
   } else {
     give_up(open, std::move(reply));
   }
@@ -322,7 +351,8 @@ void outgoing_calls::wake() {
       finish(open, failure({errc::deadline_exceeded,
                             concat({open.attempts.front().target, " did not respond in time"})}));
     } else if (open.pauses > 0) {
-      finish(open, failure({errc::unavailable, open.wait_reason}));
+      finish(open, failure(caused_by(open.wait_reason.cause,
+                                     {errc::unavailable, open.wait_reason.text})));
     } else {
       finish(open, failure({errc::deadline_exceeded,
                             "the deadline had passed before the call was sent"}));
@@ -343,8 +373,8 @@ void outgoing_calls::give_up(open_call& open, wire::Reply&& reply) {
   finish(open, std::move(reply));
 }
 
-void outgoing_calls::pause(open_call& open, std::string reason) {
-  if (open.request.has_one_attempt) return finish(open, misrouted(std::move(reason)));
+void outgoing_calls::pause(open_call& open, error reason) {
+  if (open.request.has_one_attempt) return finish(open, misrouted(std::move(reason.text)));
   open.wait_reason = std::move(reason);
   const auto max_pause =
       resilience::exponential_backoff(first_pause, context_.interval, ++open.pauses);
@@ -361,15 +391,15 @@ void outgoing_calls::set_due(open_call& open, time_point due) {
 void outgoing_calls::finish(open_call& open, wire::Reply&& reply) {
   reply.set_not_run(!open.may_have_run && open.attempts.empty());
   release_sequence(open);
-  const errc unanswered =
-      context_.now >= open.request.deadline ? errc::deadline_exceeded : errc::cancelled;
+  const bool is_late = context_.now >= open.request.deadline && open.untaken_chunks == 0;
+  const call_outcome unanswered = is_late ? call_outcome::failed : call_outcome::ignored;
   while (!open.attempts.empty())
     end_attempt(open, std::string(open.attempts.back().hop), unanswered);
   if (is_retryable(error_in(reply).code) && !open.request.has_one_attempt)
     context_.count(event::call_failed);
   const auto id = open.frame.call().id();
   const auto done = std::move(open.request.done);
-  slots_.release(open.frame.call().payload().size());
+  slots_.release(call_slots::slot_of(open.frame.call()));
   due_.erase({open.due, id});
   calls_.erase(id);
   done(std::move(reply));

@@ -32,6 +32,7 @@ struct call_request {
   bool cancels_if_local = false;
   bool has_one_attempt = false;  // It neither waits for a member nor is it repeated.
   bool may_be_relayed = true;
+  bool runs_locally = false;   // This node has the service.
   bool prefers_local = false;  // This node has a free worker for it.
   bool spills = false;  // It would wait on this node, and leaves only for a member with room.
   bool uses_routing_key = false;  // as its key, if it has none and the service is keyed
@@ -39,6 +40,7 @@ struct call_request {
   error local_rejection = {};
   std::stop_token cancel = {};  // It may be stopped only within `cluster_state::run`.
   std::shared_ptr<attempt_observer> observer = {};
+  chunk_callback on_chunk = {};  // Its `taken` may be called only within `cluster_state::run`.
 };
 
 /// Brings each call to a member that runs its service, and gives it exactly one reply by its deadline.
@@ -51,6 +53,7 @@ struct call_request {
 /// If only others hear the chosen member, one of them relays the call. If nobody can take it now, it
 /// waits. It is sent again after it may have been executed only if its service allows that. A call may be what
 /// ends a process, so each member that is lost with it, or still has it, uses one of the service's attempts.
+/// So does each member whose handler has begun it. After its first chunk, a call stays with its member.
 class outgoing_calls {
  public:
   /// Sends a frame to a member, which may be this node. The reply must not come before it has returned.
@@ -65,6 +68,7 @@ class outgoing_calls {
   /// Sends this order to each other member that offers its service, and logs those that do not confirm it.
   void invalidate(wire::Call order);
   void receive(const std::string& name, wire::Reply&& reply);
+  void receive(const std::string& name, wire::Chunk&& chunk);
   void link_down(const std::string& name);
   /// Gives calls that wait for a suspect another attempt elsewhere.
   void avoid_suspects();
@@ -99,15 +103,22 @@ class outgoing_calls {
     std::vector<std::string> rejected_by = {};  // members whose service has rejected it
     std::size_t max_attempts = 1;
     std::size_t losses = 0;  // members that were lost while they had it
+    std::size_t runs = 0;    // members that have failed it after their handler had begun
+    std::size_t untaken_chunks = 0;
     std::uint32_t pauses = 0;
     bool may_have_run = false;                            // in an attempt that has ended
     std::optional<sequence_set::iterator> sequence = {};  // of a call to a stored key
-    std::string wait_reason = {};
+    error wait_reason = {};
     time_point due = {};
     std::unique_ptr<std::stop_callback<std::function<void()>>> on_cancel = {};
 
+    void record_failure(const std::string& target, const error& problem) {
+      rejected_by.push_back(target);
+      // Relays pass a loss on, and so do handlers whose own call has lost a member.
+      if (problem.may_have_run) ++(problem.cause == failure_cause::link ? losses : runs);
+    }
     [[nodiscard]] bool may_repeat() const noexcept {
-      return max_attempts > 1 && losses + attempts.size() < max_attempts;
+      return max_attempts > 1 && losses + runs + attempts.size() < max_attempts;
     }
     [[nodiscard]] bool is_bound_to_sequence() const noexcept {
       return sequence && (losses > 0 || !attempts.empty());
@@ -129,7 +140,8 @@ class outgoing_calls {
   };
 
   void send_invalidation(const wire::Call& order);
-  void cancel(std::uint64_t id);
+  void cancel(open_call& open, const error& reason);
+  void send_cancel(const open_call& open, const std::string& hop);
   [[nodiscard]] error resolve_key(open_call& open);
   void dispatch(open_call& open);
   bool try_extra_attempt(open_call& open, resilience::retry_budget::extra kind);
@@ -151,10 +163,11 @@ class outgoing_calls {
   void publish_room(const std::string& service);
 
   [[nodiscard]] const member* hop_to(const member& target);
-  std::optional<attempt> end_attempt(open_call& open, const std::string& hop, errc code);
+  std::optional<attempt> end_attempt(open_call& open, const std::string& hop,
+                                     call_outcome evidence = call_outcome::ignored);
   void repeat_after_loss(open_call& open, wire::Reply&& reply);
   void give_up(open_call& open, wire::Reply&& reply);
-  void pause(open_call& open, std::string reason);
+  void pause(open_call& open, error reason);
   void set_due(open_call& open, time_point due);
   void finish(open_call& open, wire::Reply&& reply);
 

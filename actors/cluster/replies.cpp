@@ -1,6 +1,50 @@
 #include "actors/cluster/replies.hpp"
 
+#include <troupe/support/text.hpp>
+
+#include <algorithm>
+#include <array>
+
 namespace troupe::cluster {
+namespace {
+
+using call_source = detail::call_origin::kind;
+
+// Releases up to 0.5.0 send no cause, and recognize these texts in the errors of later ones.
+constexpr std::string_view loss_text = " was lost, and the request may have been executed";
+constexpr auto causes_by_text = std::to_array<std::pair<std::string_view, failure_cause>>({
+    {loss_text, failure_cause::link},
+    {"to_proto threw: ", failure_cause::conversion},
+    {"from_proto threw: ", failure_cause::conversion},
+    {"the message is no valid ", failure_cause::conversion},
+    {"these keys wait for each other", failure_cause::circle},
+    {"an operator has dropped it", failure_cause::quarantine},
+    {"the request has succeeded before", failure_cause::kept_response},
+    {"which left a worker too little time", failure_cause::too_little_time},
+});
+
+failure_cause cause_in(const wire::Reply& reply, errc code) {
+  if (reply.has_cause()) return cause_of_number(reply.cause());
+  for (const auto& [text, cause] : causes_by_text) {
+    if (reply.error_text().find(text) != std::string::npos) return cause;
+  }
+  // The replies of their stateless services have a load.
+  const bool may_be_of_route =
+      code == errc::too_large || code == errc::overloaded || code == errc::unavailable;
+  return may_be_of_route && !reply.has_load() ? failure_cause::route : failure_cause::unknown;
+}
+
+call_source source_in(const wire::Call& call) {
+  if (call.has_source()) {
+    const bool is_known = call.source() <= static_cast<std::uint32_t>(call_source::item);
+    return is_known ? static_cast<call_source>(call.source()) : call_source::caller;
+  }
+  // In those releases only its identity shows where a call comes from.
+  if (!call.identity().outbox().empty()) return call_source::outbox;
+  return call.identity().accepts_changed_request() ? call_source::item : call_source::caller;
+}
+
+}  // namespace
 
 wire::Reply failure(const error& reason) {
   wire::Reply reply;
@@ -16,7 +60,7 @@ wire::Reply failure(const error& reason) {
 wire::Reply rejected(const error& reason) { return failure(detail::not_run(reason)); }
 
 wire::Reply misrouted(std::string reason) {
-  auto reply = rejected({errc::unavailable, std::move(reason)});
+  auto reply = rejected(on_the_way({errc::unavailable, std::move(reason)}));
   reply.set_misrouted(true);
   return reply;
 }
@@ -31,8 +75,33 @@ error error_in(const wire::Reply& reply) {
           .text = reply.error_text(),
           .retry_after = duration(reply.retry_after_ns()),
           .may_have_run = !reply.not_run(),
-          .cause = cause_of_number(reply.cause()),
+          .cause = cause_in(reply, code),
           .is_passed_on = reply.passed_on()};
+}
+
+error lost_link(const std::string& name) {
+  return caused_by(failure_cause::link,
+                   {errc::unavailable, concat({"the link to ", name, loss_text})});
+}
+
+void set_origin(wire::Call& call, const detail::call_origin& origin) {
+  call.set_source(static_cast<std::uint32_t>(origin.source));
+  call.set_repeated(origin.is_repeated);
+  call.set_nested(origin.is_nested);
+  call.clear_waiting_services();
+  for (const std::uint32_t service : origin.waiting) {
+    if (service == 0) break;
+    call.add_waiting_services(service);
+  }
+}
+
+detail::call_origin origin_in(const wire::Call& call) {
+  detail::call_origin origin{
+      .source = source_in(call), .is_repeated = call.repeated(), .is_nested = call.nested()};
+  const auto count = static_cast<std::size_t>(call.waiting_services_size());
+  std::copy_n(call.waiting_services().begin(), std::min(count, origin.waiting.size()),
+              origin.waiting.begin());
+  return origin;
 }
 
 wire::Call order_call(wire::Order::Kind kind, const std::string& service, const std::string& key) {
@@ -45,22 +114,30 @@ wire::Call order_call(wire::Order::Kind kind, const std::string& service, const 
   return call;
 }
 
+error call_slots::full_error() {
+  return on_the_way({errc::overloaded,
+                     "as many calls between nodes are open as may (cluster.max_calls)",
+                     std::chrono::milliseconds(100)});
+}
+
 error call_slots::acquire(const wire::Call& call) {
   std::uint64_t tenths = 9;
   if (call.priority() == wire::Call::BACKGROUND) tenths = 5;
   if (call.priority() == wire::Call::URGENT) tenths = 10;
-  if (10 * calls_ >= tenths * max_calls_ || 10 * bytes_ >= tenths * max_bytes_) {
-    return {errc::overloaded, "as many calls between nodes are open as may (cluster.max_calls)",
-            std::chrono::milliseconds(100)};
-  }
-  ++calls_;
-  bytes_ += call.payload().size();
+  const slot wanted = slot_of(call);
+  pool& used = wanted.is_awaited ? awaited_ : new_;
+  const std::uint64_t max_calls = max_calls_ * (wanted.is_awaited ? awaited_calls_per_slot : 1);
+  if (10 * used.calls >= tenths * max_calls || 10 * used.bytes >= tenths * max_bytes_)
+    return full_error();
+  ++used.calls;
+  used.bytes += wanted.bytes;
   return {};
 }
 
-void call_slots::release(std::size_t payload_bytes) {
-  --calls_;
-  bytes_ -= payload_bytes;
+void call_slots::release(slot taken) {
+  pool& used = taken.is_awaited ? awaited_ : new_;
+  --used.calls;
+  used.bytes -= taken.bytes;
 }
 
 }  // namespace troupe::cluster

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <troupe/resilience/retry_budget.hpp>
+#include <troupe/worker.hpp>
 
 #include <functional>
 #include <string>
@@ -20,11 +21,22 @@ using reply_callback = std::function<void(wire::Reply&&)>;
 [[nodiscard]] wire::Reply rejected(const error& reason);
 /// See `Reply.misrouted`. The caller gets the text only if its deadline passes.
 [[nodiscard]] wire::Reply misrouted(std::string reason);
-/// A code of a newer version becomes `internal`, and keeps its text.
+/// A code of a newer version becomes `internal`, and keeps its text. An error of an older one gets its cause.
 [[nodiscard]] error error_in(const wire::Reply& reply);
+/// A failure for which the way to a service is to blame, and not the service.
+[[nodiscard]] inline error on_the_way(error reason) noexcept {
+  return caused_by(failure_cause::route, std::move(reason));
+}
+[[nodiscard]] error lost_link(const std::string& name);
+
+void set_origin(wire::Call& call, const detail::call_origin& origin);
+[[nodiscard]] detail::call_origin origin_in(const wire::Call& call);
 
 [[nodiscard]] wire::Call order_call(wire::Order::Kind kind, const std::string& service,
                                     const std::string& key = {});
+
+/// Of one stream: those that were sent, and that its reader has not taken.
+inline constexpr std::size_t max_untaken_chunks = 16;
 
 /// The ratio is Finagle's. The reserve is larger than that of a service, because a node that fails takes
 /// all calls with it that are on their way.
@@ -33,26 +45,46 @@ inline constexpr resilience::retry_budget::options call_retry_budget{
 
 /// Limits the number and the size of open calls. Background calls may use half of the limits and normal
 /// ones nine tenths, so that there is always room for urgent ones.
+///
+/// The holder of a slot may wait for nested calls. These have a pool of their own, which new requests cannot fill.
 class call_slots {
  public:
+  static constexpr std::uint64_t awaited_calls_per_slot = 4;
+
+  struct slot {
+    std::size_t bytes = 0;
+    bool is_awaited = false;  // by a request that a service has accepted
+  };
+
   explicit call_slots(const cluster_section& settings)
       : max_calls_(settings.max_calls), max_bytes_(16ULL * settings.message_limit_bytes) {}
 
+  [[nodiscard]] static slot slot_of(const wire::Call& call) {
+    return {call.payload().size(), !call.waiting_services().empty()};
+  }
+  [[nodiscard]] static error full_error();
+
   /// Returns `overloaded`, or takes a slot for the call and its payload.
   [[nodiscard]] error acquire(const wire::Call& call);
-  void release(std::size_t payload_bytes);
+  void release(slot taken);
   /// Whether a queue of this size leaves as much to normal calls as it has taken itself (Choudhury and Hahne,
   /// "Dynamic Queue Length Thresholds for Shared-Memory Packet Switches", 1998).
   [[nodiscard]] bool is_fair(std::uint64_t calls, std::uint64_t bytes) const noexcept {
-    return 10 * (calls + calls_) <= 9 * max_calls_ && 10 * (bytes + bytes_) <= 9 * max_bytes_;
+    return 10 * (calls + new_.calls) <= 9 * max_calls_ &&
+           10 * (bytes + new_.bytes) <= 9 * max_bytes_;
   }
-  [[nodiscard]] std::uint64_t size() const noexcept { return calls_; }
+  [[nodiscard]] std::uint64_t size() const noexcept { return new_.calls + awaited_.calls; }
 
  private:
+  struct pool {
+    std::uint64_t calls = 0;
+    std::uint64_t bytes = 0;
+  };
+
   std::uint64_t max_calls_;
   std::uint64_t max_bytes_;
-  std::uint64_t calls_ = 0;
-  std::uint64_t bytes_ = 0;
+  pool new_;
+  pool awaited_;
 };
 
 }  // namespace troupe::cluster

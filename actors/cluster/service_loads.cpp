@@ -8,6 +8,7 @@ namespace {
 
 void apply_report(const wire::ServiceLoad& report, service_loads::estimate& load) {
   load.workers = report.workers();
+  load.is_failing = report.failing();
   load.other_calls = report.calls() - std::min(report.calls(), load.own_calls);
 }
 

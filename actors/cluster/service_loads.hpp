@@ -15,6 +15,7 @@ class service_loads {
     std::uint32_t workers = 0;  // 0 if the member reports none, as older releases do
     std::uint32_t own_calls = 0;
     std::uint32_t other_calls = 0;
+    bool is_failing = false;  // by its own report
 
     /// Infinite without a report.
     [[nodiscard]] double calls_per_worker() const;

@@ -9,7 +9,7 @@
 namespace troupe::chaos {
 
 /// The calls, items, events, sends and due timers of all nodes that are up. No time passes. What cannot be inspected
-/// counts as pending.
+/// counts as pending. A dead letter in the store is listed once for each node.
 [[nodiscard]] detail::background_work find_pending_work(simulated_world& world);
 
 /// One line for each kind of pending work, with its number.

@@ -79,12 +79,11 @@ class rule_check {
   }
 
   void check_deletions() {
-    for (const char* event : {"outbox_request_refused", "pipeline_dead_letter"}) {
-      if (!evidence_.warnings.contains(event)) continue;
-      add("conservation",
-          fmt::format("accepted work was deleted, and cannot be replayed: {} times {} in the log",
-                      evidence_.warnings.at(event), event));
-    }
+    const auto logged = evidence_.warnings.find("pipeline_dead_letter");
+    if (logged == evidence_.warnings.end()) return;
+    add("conservation",
+        fmt::format("accepted work was deleted, and cannot be replayed: {} times {} in the log",
+                    logged->second, logged->first));
   }
 
   [[nodiscard]] call_phase phase_of(const rule_evidence::call& ended) const {

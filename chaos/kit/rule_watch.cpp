@@ -14,6 +14,7 @@ namespace {
 
 constexpr duration health_period = std::chrono::seconds(4);
 constexpr duration settle_period = std::chrono::seconds(2);
+constexpr duration retention_period = std::chrono::minutes(1);
 constexpr std::uint64_t max_series_of_actor = 10;  // in one metric
 
 std::string complaint_in(const result<http_response>& page) {
@@ -96,7 +97,9 @@ rule_watch::node_size rule_watch::measure_nodes() const {
   node_size size{world_.actors_running(), {}};
   for (std::uint32_t number = 1; number <= world_.nodes(); ++number) {
     if (!world_.node(number).is_up()) continue;
-    for (const auto& family : world_.node(number).core().node_metrics().collect()) {
+    detail::node_core& core = world_.node(number).core();
+    core.parts().series->sweep(core.tree().clock()->now());  // as a scrape does
+    for (const auto& family : core.node_metrics().collect()) {
       std::uint64_t& series = size.series[family.name];
       series = std::max<std::uint64_t>(series, family.metric.size());
     }
@@ -150,10 +153,10 @@ void rule_watch::settle() {
     }
     return most;
   };
-  if (options_.without.contains("bounded_cost") || measure_leftovers() <= tolerated_leftovers)
-    return;
-  pass(options_.retention);
-  measure_leftovers();
+  if (options_.without.contains("bounded_cost")) return;
+  for (duration left = options_.retention;
+       measure_leftovers() > tolerated_leftovers && left > duration{0}; left -= retention_period)
+    pass(std::min(left, retention_period));
 }
 
 // A fault that ends a node stays on, although its trouble is over when the node is back.

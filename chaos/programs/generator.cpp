@@ -37,6 +37,9 @@ class program_generator {
     for (int left = any_of({1, 1, 2}); left > 0; --left) add_load();
     set_rates();
     for (int left = any_of({1, 1, 1, 2}); left > 0; --left) add_trouble();
+    for (service_plan& plan : drawn_.services) {
+      if (random_.chance(0.15)) draw_later_options(plan, random_);
+    }
     return std::move(drawn_);
   }
 

@@ -81,16 +81,45 @@ const std::vector<option_group>& option_groups() {
   return groups;
 }
 
+// No trouble lasts as long as `give_up_after`.
+const std::vector<option_group>& later_groups() {
+  using enum service_kind;
+  static const std::vector<option_group> groups{
+      {{}, {DRAWN(service.stated.concurrent, 1)}},
+      {{stored}, {DRAWN(keys.max_backlog, 10'000), DRAWN(keys.max_sends_in_row, 8, 1000)}},
+      {{keyed, stored}, {DRAWN(keys.give_up_after, 300'000)}},
+      {{}, {DRAWN(topic.max_backlog, 20'000), DRAWN(topic.max_sends_in_row, 8, 1000),
+            DRAWN(topic.give_up_after, 300'000)}},
+      {{}, {DRAWN(stage.retries.give_up_after, 300'000)}}};
+  return groups;
+}
+
 #undef DRAWN
 // clang-format on
 
-}  // namespace
-
-void draw_options(service_plan& plan, rng& random) {
-  const option_group& group = option_groups().at(random.below(option_groups().size()));
-  if (!group.kinds.empty() && !group.kinds.contains(plan.kind)) return draw_options(plan, random);
+void draw_group(const std::vector<option_group>& groups, service_plan& plan, rng& random) {
+  const option_group& group = groups.at(random.below(groups.size()));
+  if (!group.kinds.empty() && !group.kinds.contains(plan.kind))
+    return draw_group(groups, plan, random);
   for (const drawn_option& option : group.options)
     plan.options[option.name] = option.values.at(random.below(option.values.size()));
+}
+
+void apply_groups(const std::vector<option_group>& groups, const service_plan& plan,
+                  all_options& all) {
+  for (const option_group& group : groups) {
+    for (const drawn_option& option : group.options) {
+      if (plan.options.contains(option.name)) option.set(all, plan.options.at(option.name));
+    }
+  }
+}
+
+}  // namespace
+
+void draw_options(service_plan& plan, rng& random) { draw_group(option_groups(), plan, random); }
+
+void draw_later_options(service_plan& plan, rng& random) {
+  draw_group(later_groups(), plan, random);
 }
 
 all_options options_of(const service_plan& plan) {
@@ -101,11 +130,8 @@ all_options options_of(const service_plan& plan) {
   all.keys.recovery = plan.kind == service_kind::stored ? key_recovery::store : key_recovery::empty;
   all.keys.max_outbox = 100;  // as in docs/guides/keys.md
   all.keys.max_timers = 100'000;
-  for (const option_group& group : option_groups()) {
-    for (const drawn_option& option : group.options) {
-      if (plan.options.contains(option.name)) option.set(all, plan.options.at(option.name));
-    }
-  }
+  apply_groups(option_groups(), plan, all);
+  apply_groups(later_groups(), plan, all);
   return all;
 }
 

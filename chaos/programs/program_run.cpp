@@ -4,6 +4,7 @@
 
 #include <list>
 
+#include "chaos/kit/pending_work.hpp"
 #include "chaos/kit/service_world.hpp"
 #include "chaos/programs/callers.hpp"
 #include "chaos/programs/installation.hpp"
@@ -37,6 +38,8 @@ class program_run {
           end, trouble.from + trouble.lasts + restarts + general_rule_options().recovery_time);
     }
     world_->require("each request has exactly one response", [this] {
+      for (const std::string& letter : find_pending_work(detail::world_of(*world_)).dead_letters)
+        run_.book.add_dead_letter(letter);
       run_.book.settle(std::bind_front(&program_run::read_state, this));
       return callers_.has_one_response_each();
     });

@@ -59,8 +59,15 @@ void work_book::park(const Work& work, const error& reason) {
   entries_.at(work.id()).parked = fmt::format("{}: {}", to_string(reason.code), reason.text);
 }
 
+void work_book::add_dead_letter(const std::string& request) {
+  Work work;
+  // Another message, such as one for a topic, shows as a request without an effect.
+  if (work.ParseFromString(request) && entries_.contains(work.id()))
+    entries_.at(work.id()).is_dead_letter = true;
+}
+
 void work_book::settle(const state_reader& read) {
-  for (const std::string& id : confirmed_) settle(entries_.at(id), read);
+  for (const std::string& id : confirmed_) settle(entries_.at(id), false, read);
 }
 
 // An event outside of the store comes at most once. Other work in memory lasts as long as its node.
@@ -70,6 +77,13 @@ bool work_book::is_promised(const operation& parent, const operation& child) con
   if (child.via == route::publish) return program_.troubles.empty();
   return program_.find(trouble_kind::fault) == nullptr &&
          program_.find(trouble_kind::deploy) == nullptr;
+}
+
+// The smaller release refuses the new kind of request.
+bool work_book::may_be_unknown(const entry& request) const {
+  const trouble_plan* deploy = program_.find(trouble_kind::deploy);
+  return deploy != nullptr && deploy->change == release_change::request_kind &&
+         std::ranges::count(program_.tree_of(request.work.operation()), deploy->target) > 0;
 }
 
 // A parent passes the error of its child on, so all above the target are bad as well.
@@ -102,20 +116,25 @@ std::uint32_t work_book::effects_of(const entry& request, const state_reader& re
   return applied > allowed ? 2 : std::min(static_cast<std::uint32_t>(applied), 1U);
 }
 
-void work_book::settle(const entry& request, const state_reader& read) {
+void work_book::settle(const entry& request, bool is_kept, const state_reader& read) {
   const std::string item = item_name(program_, request.work);
   workload_ledger& ledger = rules_.ledger();
   ledger.accept(item);
-  if (is_bad(request)) ledger.excuse(item);
+  if (request.is_dead_letter ? is_bad(request) || may_be_unknown(request)
+                             : is_bad(request) && !is_kept)
+    ledger.excuse(item);
+  if (request.is_dead_letter) ledger.dead_letter(item, "a key that has given them up");
   if (request.parked) ledger.dead_letter(item, *request.parked);
   const std::uint32_t effects = effects_of(request, read);
   for (std::uint32_t left = effects; left > 0; --left) ledger.effect(item);
   if (effects == 0) return;
   for (const std::string& id : request.children) {
     const entry& child = entries_.at(id);
-    if (is_promised(program_.operations[request.work.operation()],
-                    program_.operations[child.work.operation()]))
-      settle(child, read);
+    const operation& parent = program_.operations[request.work.operation()];
+    const operation& next = program_.operations[child.work.operation()];
+    const bool is_in_store = program_.kind_of(parent) == service_kind::stored &&
+                             next.via != route::await && next.via != route::feed;
+    if (is_promised(parent, next)) settle(child, is_in_store, read);
   }
 }
 

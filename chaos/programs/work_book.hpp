@@ -22,6 +22,8 @@ class work_book {
   void finish(const Work& work, const std::string& key, const std::vector<Work>& children);
   void confirm(const Work& work) { confirmed_.push_back(work.id()); }
   void park(const Work& work, const error& reason);
+  /// A key has given up this serialized send or timer.
+  void add_dead_letter(const std::string& request);
 
   using state_reader = std::function<result<Applied>(std::size_t service, const std::string& key)>;
   /// Gives the promises and their effects to the rules. Those of a stored key are what its state shows.
@@ -33,12 +35,15 @@ class work_book {
     std::uint32_t issues = 0;
     std::optional<std::string> key = {};  // once it has finished
     std::optional<std::string> parked = {};
+    bool is_dead_letter = false;  // of a key
     std::vector<std::string> children = {};
   };
 
-  void settle(const entry& request, const state_reader& read);
+  /// A request that `is_kept` must be a dead letter if it was refused.
+  void settle(const entry& request, bool is_kept, const state_reader& read);
   [[nodiscard]] std::uint32_t effects_of(const entry& request, const state_reader& read);
   [[nodiscard]] bool is_promised(const operation& parent, const operation& child) const;
+  [[nodiscard]] bool may_be_unknown(const entry& request) const;
   [[nodiscard]] bool is_bad(const entry& request) const;
 
   const program& program_;

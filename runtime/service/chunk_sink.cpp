@@ -19,6 +19,11 @@ error chunk_sink::stall_error() {
           "deadline"};
 }
 
+bool chunk_sink::may_run_ahead() const {
+  constexpr std::uint64_t max_chunks = 10'000;
+  return node_ == reader_node::other && sample().count <= max_chunks;
+}
+
 std::uint32_t chunk_sink::attempt() const {
   const std::lock_guard hold(lock_);
   return attempt_;
@@ -90,6 +95,15 @@ void chunk_sink::finish(any_result response) {
   hold.unlock();
   if (!response) failed_.request_stop();
   if (done) done(std::move(response));
+}
+
+void send_with_sink(service_client& client, outgoing_request request,
+                    const std::shared_ptr<chunk_sink>& sink) {
+  request.attributes = merged(std::make_shared<const call_attributes>(
+                                  call_attributes{.cancel = sink->failed(), .stream = sink}),
+                              request.attributes);
+  client.send(std::move(request),
+              [sink](any_result response) { sink->finish(std::move(response)); });
 }
 
 }  // namespace troupe::detail

@@ -14,8 +14,11 @@ namespace troupe::detail {
 /// Thread-safe: a first chunk and the decision to try again must exclude each other. No callback runs under its lock.
 class chunk_sink {
  public:
-  chunk_sink(const std::type_info& type, chunk_reader reader, std::function<void(any_result)> done)
-      : type_(type), reader_(std::move(reader)), done_(std::move(done)) {}
+  enum class reader_node : std::uint8_t { same, other };
+
+  chunk_sink(const std::type_info& type, chunk_reader reader, std::function<void(any_result)> done,
+             reader_node node = reader_node::same)
+      : type_(type), node_(node), reader_(std::move(reader)), done_(std::move(done)) {}
 
   /// When a writer that begins to wait `now` gives the reader up. If possible that is before the deadline, which
   /// would count against the service.
@@ -23,6 +26,8 @@ class chunk_sink {
   [[nodiscard]] static error stall_error();
 
   [[nodiscard]] const std::type_info& type() const noexcept { return type_; }
+  /// Whether a simulated writer, which cannot wait, may go on before its chunk is taken.
+  [[nodiscard]] bool may_run_ahead() const;
   /// Is signalled when the call has failed.
   [[nodiscard]] std::stop_token failed() const noexcept { return failed_.get_token(); }
 
@@ -47,6 +52,7 @@ class chunk_sink {
 
  private:
   const std::type_info& type_;
+  const reader_node node_;
   std::stop_source failed_;
   mutable std::mutex lock_;
   chunk_reader reader_;  // empty once the call has ended
@@ -59,6 +65,10 @@ class chunk_sink {
   bool has_begun_ = false;
   bool is_reading_ = false;
 };
+
+/// The sink gets the chunks and the response.
+void send_with_sink(service_client& client, outgoing_request request,
+                    const std::shared_ptr<chunk_sink>& sink);
 
 /// To be asked before a call goes to another worker, version or service. See `chunk_sink::restart`.
 [[nodiscard]] inline bool claim_further_attempt(const shared_attributes& attributes) {

@@ -10,12 +10,8 @@ namespace troupe::detail {
 
 void send_streamed(service_client& client, outgoing_request request, const std::type_info& type,
                    chunk_reader reader, std::function<void(any_result)> done) {
-  const auto sink = std::make_shared<chunk_sink>(type, std::move(reader), std::move(done));
-  request.attributes = merged(std::make_shared<const call_attributes>(
-                                  call_attributes{.cancel = sink->failed(), .stream = sink}),
-                              request.attributes);
-  client.send(std::move(request),
-              [sink](any_result response) { sink->finish(std::move(response)); });
+  send_with_sink(client, std::move(request),
+                 std::make_shared<chunk_sink>(type, std::move(reader), std::move(done)));
 }
 
 std::shared_ptr<chunk_sink> discarding_sink(const std::shared_ptr<chunk_sink>& original) {
@@ -80,19 +76,24 @@ error chunk_writer::write(const any_value& chunk) const {
   time_point end = chunk_sink::end_of_wait(context_.now(), context_.deadline());
   const auto* const in_node = dynamic_cast<const task_scope*>(context_.scope().get());
   if (in_node != nullptr && !is_taken->ready()) {
-    if (error problem = in_node->host().check_blocking()) return problem;
+    if (error problem = in_node->host().check_blocking())
+      return attributes.stream->may_run_ahead() ? error{} : problem;
     end = in_node->host().prepare_wait([&] { return is_taken->ready(); }, end);
   }
   return is_taken->wait_until(end).value_or(false) ? error{} : give_up();
 }
 
-task<success> chunk_writer::hand_over(any_value chunk) const {
+task<success> chunk_writer::hand_over(any_value chunk,
+                                      std::shared_ptr<std::atomic<bool>> is_taken) const {
   error problem;
   awaited_reply awaited(
       [&, content = std::move(chunk)](const std::shared_ptr<late_response>& target) {
-        const chunk_taken taken = [target] { target->deliver(any_value()); };
+        const chunk_taken taken = [target, is_taken] {
+          *is_taken = true;
+          target->deliver(any_value());
+        };
         problem = context_.attributes().stream->write(attempt_, content, taken, context_.log());
-        if (problem) taken();
+        if (problem) target->deliver(any_value());
       });
   const any_result response = co_await std::move(awaited);
   if (!problem && !response) problem = give_up();  // The reader has dropped `taken`.
@@ -104,10 +105,13 @@ task<success> chunk_writer::send(any_value chunk) const {
   if (error problem = check()) co_return problem;
   const time_point now = context_.now();
   const time_point end = chunk_sink::end_of_wait(now, context_.deadline());
-  task<success> waiting = hand_over(std::move(chunk)).within(end - now);
+  const auto is_taken = std::make_shared<std::atomic<bool>>(false);
+  task<success> waiting = hand_over(std::move(chunk), is_taken).within(end - now);
   result<success> outcome = co_await std::move(waiting);
-  if (!outcome && context_.now() >= end) outcome = give_up();
-  co_return outcome;
+  if (outcome || context_.now() < end) co_return outcome;
+  // If the reader has taken the chunk, it is the worker that was late.
+  if (error problem = *is_taken ? check() : give_up()) co_return problem;
+  co_return success{};
 }
 
 }  // namespace troupe::detail

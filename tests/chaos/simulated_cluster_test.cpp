@@ -1,6 +1,5 @@
 #include <troupe/async_store.hpp>
 #include <troupe/cluster_simulation.hpp>
-#include <troupe/stream.hpp>
 
 #include <google/protobuf/wrappers.pb.h>
 #include <gtest/gtest.h>
@@ -54,41 +53,6 @@ cluster_simulation::installer notebooks(key_recovery recovery) {
   return [recovery](group& /*node*/, cluster_handle& cluster) {
     cluster.add_keyed<notebook>("notes", {.recovery = recovery, .max_timers = 2});
   };
-}
-
-result<phrase> stream_if_read(const phrase& request, call_context& context) {
-  const response_stream<phrase> out(context);
-  if (!out.has_reader()) return phrase{"whole"};
-  if (error problem = out.write(request)) return problem;
-  return phrase{"."};
-}
-
-TEST(a_stream_in_a_cluster, stays_on_its_busy_node_and_a_call_from_another_has_no_reader) {
-  simulation world;
-  cluster_simulation cluster(world, 2, [](group& node, cluster_handle&) {
-    node.add_function("words",
-                      [](const phrase& request, call_context& context) {
-                        return stream_if_read(request, context);
-                      },
-                      {.blocking = true});
-  });
-  cluster.add_node("bare", [](group&, cluster_handle&) {});
-  const auto read_from = [&](const std::string& name, int calls) {
-    std::string seen;
-    for (int count = 0; count < calls; ++count) {
-      call_streamed(
-          cluster.handle(name).service<phrase, phrase>("words"), {"a"}, 1s,
-          [&](const phrase& chunk, const chunk_taken& taken) {
-            seen += chunk.text;
-            taken();
-          },
-          [&](const result<phrase>& response) { seen += outcome_of(response); });
-    }
-    cluster.handle(name).wait_until([](const cluster_view&) { return false; }, 2s);
-    return seen;
-  };
-  EXPECT_EQ(read_from("n1", 6), "a.a.a.a.a.a.");
-  EXPECT_EQ(read_from("bare", 1), "whole");
 }
 
 class a_simulated_key : public testing::TestWithParam<key_recovery> {

@@ -1,4 +1,8 @@
-// The rules about what is public.
+// The rules about what is public, and what the parts of the runtime may rely on.
+
+#include <algorithm>
+#include <array>
+#include <regex>
 
 #include "tests/structure/includes.hpp"
 #include "tests/structure/structure_rules.hpp"
@@ -19,6 +23,18 @@ bool may_show_caf(std::string_view path) {
 bool belongs_to_discovery(std::string_view path) {
   return path.starts_with("messages/discovery") || path.starts_with("actors/apps/discovery/") ||
          path.starts_with("runtime/apps/discovery/");
+}
+
+// The exceptions translate the errors of older releases, and define the equality of errors.
+bool is_on_call_path(std::string_view path) {
+  constexpr std::array folders{
+      "actors/breaker/",        "actors/cluster/",          "actors/pipelines/",
+      "messages/failure_rules", "runtime/drivers/cluster/", "runtime/grpc/",
+      "runtime/include/",       "runtime/interceptors/",    "runtime/isolation/",
+      "runtime/pipeline/",      "runtime/routing/",         "runtime/service/"};
+  return is_cpp(path) && path != "actors/cluster/replies.cpp" &&
+         path != "runtime/include/troupe/error.hpp" &&
+         std::ranges::any_of(folders, [&](const char* folder) { return path.starts_with(folder); });
 }
 
 }  // namespace
@@ -45,6 +61,25 @@ violations public_headers(const source_tree& tree) {
   return found;
 }
 
+violations decisions_by_text(const source_tree& tree) {
+  const std::string text = R"((\.|->)(text\b|error_text\(\)))";
+  const std::regex decision(
+      text + R"((\.(starts_with|ends_with|r?find|compare)\(| [!=]=)|[!=]= [\w.>()-]+)" + text +
+      R"((?![.(]))");
+  violations found;
+  for (const auto& [path, lines] : tree) {
+    if (!is_on_call_path(path)) continue;
+    for (std::size_t index = 0; index < lines.size(); ++index) {
+      const std::string& code = lines[index].code;
+      if (code.find("text") != std::string::npos && std::regex_search(code, decision))
+        found.push_back(
+            {location_of(path, index + 1),
+             "a text is for people: give the error a cause (messages/failure_rules.hpp)"});
+    }
+  }
+  return found;
+}
+
 violations discovery_is_a_module(const source_tree& tree) {
   violations found;
   for_each_include(tree, [&](const std::string& path, const include_line& include) {
@@ -54,7 +89,8 @@ violations discovery_is_a_module(const source_tree& tree) {
       return;
     if (builds_on_discovery(path)) return;
     if (belongs_to_discovery(path)) {
-      if (path.starts_with("runtime/") && include.target.starts_with("actors/apps/explanation/")) return;
+      if (path.starts_with("runtime/") && include.target.starts_with("actors/apps/explanation/"))
+        return;
       if (include.target.starts_with("actors/apps/packets/")) return;
       if (include.target.starts_with("runtime/shared/")) return;
       if (include.target.starts_with("messages/codecs/")) return;

@@ -61,6 +61,9 @@ struct exemption {
 /// discovery, nor the cluster, nor the store.
 [[nodiscard]] violations chaos_engine_knows_no_module(const source_tree& tree);
 
+/// On the path of a call, nothing compares or searches the text of an error.
+[[nodiscard]] violations decisions_by_text(const source_tree& tree);
+
 /// Headers begin with #pragma once.
 [[nodiscard]] violations header_guards(const source_tree& tree);
 

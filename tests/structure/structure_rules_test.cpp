@@ -225,6 +225,20 @@ TEST(structure_rules, an_include_across_the_border_of_discovery_is_found) {
   EXPECT_EQ(location("runtime/apps/discovery/cli/x.cpp", "runtime/cli/y.hpp"), "");
 }
 
+TEST(structure_rules, nothing_on_the_call_path_decides_by_the_text_of_an_error) {
+  EXPECT_TRUE(clean(decisions_by_text(this_tree())));
+}
+
+TEST(structure_rules, a_decision_by_a_text_is_found) {
+  const auto count = [](const char* line) {
+    return decisions_by_text(tree_of({{"runtime/service/x.cpp", line}})).size();
+  };
+  for (const char* line : {"problem.text == known", "known != response.error().text;",
+                           "reply.error_text().ends_with(known)", "reason->text.find(known)"})
+    EXPECT_EQ(count(line), 1U) << line;
+  EXPECT_EQ(count("log(problem.text);  // not problem.text == known"), 0U);
+}
+
 TEST(structure_rules, headers_begin_with_pragma_once) {
   EXPECT_TRUE(clean(header_guards(this_tree())));
 }

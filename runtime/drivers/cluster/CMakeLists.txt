@@ -1,5 +1,6 @@
 # The decisions of a node about its cluster, which the simulator drives as well.
-troupe_library(troupe_cluster_state SOURCES cluster_state.cpp store_requests.cpp group_commit.cpp member_outliers.cpp
+troupe_library(troupe_cluster_state SOURCES cluster_state.cpp store_requests.cpp pending_queries.cpp vacant_keys.cpp group_commit.cpp member_outliers.cpp
+          served_calls.cpp chunk_window.cpp failure_streak.cpp
   LIBRARIES troupe_core_cluster troupe_store_core)
 target_link_libraries(troupe_cluster_state PRIVATE troupe_routing_core)
 troupe_library(troupe_cluster_tls SOURCES tls.cpp certificates.cpp LIBRARIES troupe_core_cluster troupe_net)
@@ -11,6 +12,8 @@ troupe_actor_library(troupe_cluster
           cluster_driver.cpp simulated_actor.cpp key_runner.cpp hop_spans.cpp direct_keys.cpp listing_route.cpp
           quarantine_table.cpp node_quarantine.cpp quarantine_routes.cpp key_inspection.cpp
           topic_api.cpp topic_parts.cpp topic_publisher.cpp topic_subscription.cpp stored_topic.cpp
+          saved_state.cpp store_witness.cpp
+          store_monitor.cpp pending_orders.cpp pending_routes.cpp pending_privacy.cpp
   LIBRARIES troupe_store troupe_cluster_state troupe_cluster_tls CAF::io)
 target_compile_definitions(troupe_cluster PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
 add_subdirectory(cli)

@@ -7,14 +7,19 @@
 #include "runtime/drivers/cluster/key_runner.hpp"
 #include "runtime/service/chunk_sink.hpp"
 #include "runtime/service/dispatcher.hpp"
-#include "runtime/service/service_metrics.hpp"
 
 namespace troupe::cluster {
 namespace {
 
 using response_callback = std::function<void(detail::any_result)>;
 
-enum class destination : std::uint8_t { this_node, member_with_room, any_member };
+enum class destination : std::uint8_t {
+  this_node,
+  member_with_room,
+  member_that_works,   // The calls fail on this node.
+  any_member,          // This node is full, or drains.
+  decided_by_cluster,  // This node lacks the service, or the call has a key or a member.
+};
 
 // The workers are only looked at, under their lock, if the call has company and could leave.
 destination destination_for(const local_service& local, const desired_state& desired,
@@ -26,6 +31,7 @@ destination destination_for(const local_service& local, const desired_state& des
     return destination::any_member;
   }
   if (!attributes.version.empty()) return destination::this_node;  // Others may lack it.
+  if (local.is_resting() && local.standing->has_relief) return destination::member_that_works;
   const double threshold =
       local.spill_threshold ? local.spill_threshold->load() : local_service::never_spills;
   if (static_cast<double>(open) <= threshold) return destination::this_node;
@@ -46,6 +52,7 @@ wire::Call make_call(const std::string& service, const detail::service_codecs& c
   call.set_request_id(request.id.value);
   call.set_trace_high(request.trace.high);
   call.set_trace_low(request.trace.low);
+  set_origin(call, request.origin);
   if (!request.attributes) return call;  // Protobuf allocates for an empty text, too.
   call.set_caller(attributes.caller);
   call.set_routing_key(attributes.routing_key);
@@ -65,21 +72,43 @@ wire::Call make_call(const std::string& service, const detail::service_codecs& c
 struct spilled_call {
   std::shared_ptr<detail::routed_service_client> local;
   detail::outgoing_request request;
+  bool is_repeatable = false;
+
+  /// It comes back if the way to another node is to blame, and not the service there.
+  [[nodiscard]] bool claim_local_attempt(const error& problem) const {
+    using enum failure_cause;
+    const bool is_of_way = problem.code == errc::stopping || problem.cause == route ||
+                           problem.cause == link || problem.cause == conversion;
+    return is_of_way && !problem.is_passed_on && (is_repeatable || !problem.may_have_run) &&
+           detail::claim_further_attempt(request.attributes);
+  }
 };
 
-// Whether the way to another node is to blame, and not the service there. Only its replies have a load.
-bool has_failed_on_the_way(const wire::Reply& reply, const error& problem) {
-  if (problem.code == errc::stopping || is_conversion_error(problem)) return true;
-  return !reply.has_load() &&
-         (problem.code == errc::too_large || problem.code == errc::overloaded ||
-          problem.code == errc::unavailable);
+bool is_streamed(const detail::outgoing_request& request) {
+  return request.attributes && request.attributes->stream;
+}
+
+/// Is empty unless the call has a reader for the chunks of this service.
+chunk_callback decoding_writer(const std::shared_ptr<const cluster_client::target>& target,
+                               const detail::outgoing_request& request) {
+  if (!is_streamed(request)) return {};
+  const std::shared_ptr<detail::chunk_sink>& sink = request.attributes->stream;
+  const std::type_info* const type = target->codecs.response.type;
+  const std::uint32_t attempt = sink->attempt();
+  if (attempt == 0 || type == nullptr || *type != sink->type()) return {};
+  return [target, sink, attempt](const std::string& payload, const chunk_taken& taken) {
+    const detail::any_result chunk = decode(target->codecs.response, payload);
+    if (!chunk) return sink->abort(chunk.error());
+    // After an error the call is cancelled, or belongs to another attempt.
+    static_cast<void>(sink->write(attempt, *chunk, taken, target->hub->log));
+  };
 }
 
 void deliver_reply(const cluster_client::target& target, const wire::Reply& reply, error problem,
                    const spilled_call* spilled, response_callback done) {
   detail::any_result response =
       problem ? std::move(problem) : decode(target.codecs.response, reply.payload());
-  if (done && spilled != nullptr && !response && has_failed_on_the_way(reply, response.error())) {
+  if (done && spilled != nullptr && !response && spilled->claim_local_attempt(response.error())) {
     return spilled->local->send(spilled->request,
                                 [may_have_run = response.error().may_have_run,
                                  done = std::move(done)](detail::any_result second) {
@@ -105,14 +134,16 @@ void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target
   call_request sent{.call = make_call(target->service, target->codecs, request),
                     .deadline = request.deadline,
                     .done = {},
-                    .hedge_after = target->calls.hedge_after,
+                    .hedge_after = is_streamed(request) ? duration{0} : target->calls.hedge_after,
                     .hedge_budget = target->calls.hedges_as_retries ? extra::retry : extra::hedge,
                     .cancels_if_local = target->calls.cancels_if_local,
+                    .runs_locally = chosen != destination::decided_by_cluster,
                     .prefers_local = chosen == destination::this_node,
                     .spills = chosen == destination::member_with_room,
                     .uses_routing_key = target->uses_routing_key,
                     .local_rejection = std::move(local_rejection),
-                    .cancel = detail::or_defaults(request.attributes).cancel};
+                    .cancel = detail::or_defaults(request.attributes).cancel,
+                    .on_chunk = decoding_writer(target, request)};
   wire::Call& call = sent.call;
   if (!key.empty()) call.set_key(key);
   const auto awaiting = link_to_awaiting_key(call);
@@ -126,7 +157,7 @@ void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target
                                             std::move(done))](const wire::Reply& reply) mutable {
     auto problem = error_in(reply);
     if (const auto job = awaiting.lock())
-      job->depends_on_key = detail::outcome_of(problem.code) == call_outcome::failed;
+      job->depends_on_key = evidence_in(problem) == call_outcome::failed;
     if (spans) spans->finish(problem.code);
     auto callback = caller.take();
     // Without a callback, the caller has had its response, and may use the receipt again.
@@ -154,29 +185,36 @@ bool has_stateless_workers(const local_service* local, const detail::service_cod
          have_same_types(local->codecs, codecs);
 }
 
-// Chunks do not cross to other nodes. A key may move at any time, so it streams on none.
-bool stays_for_its_stream(const detail::outgoing_request& request, const local_service* local,
-                          const cluster_client::target& target, const std::string& key) {
-  if (!request.attributes || !request.attributes->stream) return false;
-  const bool stays = has_stateless_workers(local, target.codecs) && key.empty() &&
-                     target.calls.member.empty() && !target.calls.cancels_if_local;
-  if (!stays) request.attributes->stream->decline();
-  return stays;
-}
-
 /// A call that the open breaker of this node rejects goes on to another.
 void send_to_this_node(const std::shared_ptr<const cluster_client::target>& target,
-                       const local_service& local, const detail::outgoing_request& request,
+                       const local_service& local, detail::outgoing_request& request,
                        response_callback&& caller) {
-  local.client->send(request, [target, request, repeats = local.offer.repeatable(),
+  response_callback respond = [target, request, outcome = watched_outcome(local, request),
+                               repeats = local.offer.repeatable(),
                                done = std::move(caller)](detail::any_result response) mutable {
-    // An open breaker says when to come back.
-    const bool is_rejected = !response && response.error().code == errc::unavailable &&
-                             response.error().retry_after > duration{0};
-    if (!is_rejected || !repeats) return done(std::move(response));
+    outcome.record(response);
+    if (response || !repeats || !is_caused_by(failure_cause::breaker, response.error()) ||
+        !detail::claim_further_attempt(request.attributes))
+      return done(std::move(response));
     send_to_cluster(target, {}, request, std::move(done), destination::any_member, nullptr,
                     response.error());
-  });
+  };
+  local.client->send(std::move(request), std::move(respond));
+}
+
+/// For a call that this node or any other could serve.
+void send_balanced(const std::shared_ptr<const cluster_client::target>& target,
+                   const local_service& local, destination chosen,
+                   detail::outgoing_request& request, response_callback&& done) {
+  if (chosen == destination::this_node &&
+      (target->calls.hedge_after <= duration{0} || is_streamed(request)))
+    return send_to_this_node(target, local, request, std::move(done));
+  std::shared_ptr<const spilled_call> spilled;
+  if (chosen == destination::member_with_room || chosen == destination::member_that_works ||
+      is_streamed(request))
+    spilled = std::make_shared<const spilled_call>(
+        spilled_call{local.client, request, local.offer.repeatable()});
+  send_to_cluster(target, {}, request, std::move(done), chosen, spilled);
 }
 
 }  // namespace
@@ -184,7 +222,7 @@ void send_to_this_node(const std::shared_ptr<const cluster_client::target>& targ
 void send_to_owner(const std::shared_ptr<const cluster_client::target>& target,
                    const std::string& key, const detail::outgoing_request& request,
                    response_callback done) {
-  send_to_cluster(target, key, request, std::move(done), destination::any_member, nullptr);
+  send_to_cluster(target, key, request, std::move(done), destination::decided_by_cluster, nullptr);
 }
 
 bool have_same_types(const detail::service_codecs& a, const detail::service_codecs& b) {
@@ -204,12 +242,10 @@ error cluster_client::try_send(detail::outgoing_request& request, response_callb
   }
   const auto desired = target_->hub->desired.get();
   const auto* local = desired->find(target_->service);
-  if (stays_for_its_stream(request, local, *target_, key_)) {
-    local->client->send(std::move(request), std::move(done));
-    return {};
-  }
   if (const std::string* key =
           key_for_shards(local, *target_, key_, detail::or_defaults(request.attributes))) {
+    // A key may move at any time, so it streams on no node.
+    if (is_streamed(request)) request.attributes->stream->decline();
     local->direct->send(target_, *key, std::move(request), std::move(done));
     return {};
   }
@@ -222,18 +258,13 @@ error cluster_client::try_send(detail::outgoing_request& request, response_callb
   }
   const bool is_directed =
       !key_.empty() || !target_->calls.member.empty() || target_->calls.cancels_if_local;
-  const destination chosen =
-      runs_locally && !is_directed
-          ? destination_for(*local, *desired, detail::or_defaults(request.attributes))
-          : destination::any_member;
-  std::shared_ptr<const spilled_call> spilled;
-  if (chosen == destination::member_with_room)
-    spilled = std::make_shared<const spilled_call>(spilled_call{local->client, request});
-  if (chosen != destination::this_node || target_->calls.hedge_after > duration{0}) {
-    send_to_cluster(target_, key_, request, std::move(done), chosen, spilled);
+  if (!runs_locally || is_directed) {
+    send_to_owner(target_, key_, request, std::move(done));
     return {};
   }
-  send_to_this_node(target_, *local, request, std::move(done));
+  const destination chosen =
+      destination_for(*local, *desired, detail::or_defaults(request.attributes));
+  send_balanced(target_, *local, chosen, request, std::move(done));
   return {};
 }
 

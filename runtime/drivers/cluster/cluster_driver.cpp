@@ -35,7 +35,7 @@ cluster_driver::cluster_driver(dependencies deps)
 cluster_driver::~cluster_driver() {
   for (const auto& [name, service] : desired_->services) {
     service->set_lease(0, {});
-    if (service->spill_threshold) *service->spill_threshold = local_service::never_spills;
+    service->set_spill_threshold(local_service::never_spills);
   }
   hub_->view->update(
       [](cluster_view& view) { view.problem = "the links of this node do not run"; });
@@ -75,8 +75,19 @@ void cluster_driver::publish(time_point time) {
   auto view = state_.view();
   metrics_.update(view, state_.context().counters);
   hub_->ability = state_.readiness().evaluate(hub_->ability);
-  hub_->ejections.set(state_.ejections());
+  hub_->ejections.set(ejections(time));
   hub_->view->set(std::move(view));
+}
+
+std::vector<std::string> cluster_driver::ejections(time_point time) const {
+  std::vector<std::string> texts = state_.ejections();
+  for (const auto& [name, service] : desired_->services) {
+    if (!service->standing->has_relief || !service->standing->failures.has_lately_rested(time))
+      continue;
+    std::string text = ejection_text(hub_->identity.name, name);
+    if (std::ranges::count(texts, text) == 0) texts.push_back(std::move(text));
+  }
+  return texts;
 }
 
 // Returns a function for any thread, which calls `done` on this actor.
@@ -94,6 +105,14 @@ auto cluster_driver::on_actor(Callback done) {
 void cluster_driver::execute(wire::Call&& call, time_point deadline, key_state state,
                              call_control control, local_services::callback done) {
   if (control.release_key) control.release_key = on_actor(std::move(control.release_key));
+  if (control.on_chunk) {
+    // What `on_actor` returns is for one call, so each chunk gets a copy.
+    control.on_chunk = [post = on_actor(std::move(control.on_chunk))](std::string payload,
+                                                                      std::function<void()> taken) {
+      auto once = post;
+      once(std::move(payload), std::move(taken));
+    };
+  }
   auto service = desired_->services.at(call.service());
   // To decode the request is code of the program.
   detail::run_off_links([service = std::move(service), deadline, done = on_actor(std::move(done)),
@@ -125,16 +144,18 @@ wire::ServiceLoad cluster_driver::load_of(const std::string& name) const {
   const local_service* service = desired_->find(name);
   if (service == nullptr || !service->client) return report;
   report.set_workers(desired_->workers_of(name).count);
+  report.set_failing(service->is_resting());
   report.set_calls(static_cast<std::uint32_t>(service->client->open_requests()));
   return report;
 }
 
 void cluster_driver::set_spill_threshold(const std::string& name, double calls_per_worker) {
-  const local_service* service = desired_->find(name);
-  if (service != nullptr && service->spill_threshold) *service->spill_threshold = calls_per_worker;
+  if (const local_service* service = desired_->find(name))
+    service->set_spill_threshold(calls_per_worker);
 }
 
 void cluster_driver::commit_group(std::vector<store_request> writes, lease_store::callback done) {
+  hub_->has_used_keys = true;
   const auto shared = hub_->store.implementation();
   hub_->store_threads.run<store_response>(
       2 * shared->settings.timeout,
@@ -153,6 +174,11 @@ void cluster_driver::execute(store_request request, lease_store::callback done) 
     return key_writes_.submit(std::move(request), 2 * shared->settings.timeout, std::move(done));
   if (request.kind == action::claim_key)
     return key_claims_.submit(std::move(request), 2 * shared->settings.timeout, std::move(done));
+  if (request.kind == action::build_indexes) {
+    return hub_->store_threads.run<store_response>(
+        index_build_time, [shared] { return build_indexes_in(shared->pool, shared->settings); },
+        on_actor(std::move(done)));
+  }
   const auto lease_time = hub_->settings.lease_time;
   const auto* service = desired_->find(request.lease);
   const auto slot = service == nullptr ? nullptr : service->lease;

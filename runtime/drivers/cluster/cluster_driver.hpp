@@ -46,6 +46,7 @@ class cluster_driver final : private local_services, private lease_store {
  private:
   void apply_desired_state();
   void publish(time_point time);
+  [[nodiscard]] std::vector<std::string> ejections(time_point time) const;
   void commit_group(std::vector<store_request> writes, lease_store::callback done);
   template <class Callback>
   auto on_actor(Callback done);

@@ -1,11 +1,39 @@
 #include "runtime/drivers/cluster/cluster_hub.hpp"
 
+#include <deque>
+#include <mutex>
+
 #include "runtime/drivers/store/shared_state.hpp"
 #include "runtime/node/scheduler.hpp"
 #include "runtime/service/dispatcher.hpp"
 
 namespace troupe::cluster {
 namespace {
+
+/// Like `run_off_links`, but one function at a time and in their order.
+class ordered_jobs : public std::enable_shared_from_this<ordered_jobs> {
+ public:
+  void run(std::function<void()> job) {
+    std::unique_lock hold(lock_);
+    jobs_.push_back(std::move(job));
+    if (jobs_.size() > 1) return;
+    hold.unlock();
+    detail::run_off_links(std::bind_front(&ordered_jobs::run_all, shared_from_this()));
+  }
+
+ private:
+  void run_all() {
+    for (std::unique_lock hold(lock_); !jobs_.empty(); jobs_.pop_front()) {
+      std::function<void()> job = std::exchange(jobs_.front(), {});
+      hold.unlock();
+      std::exchange(job, {})();
+      hold.lock();
+    }
+  }
+
+  std::mutex lock_;  // The thread of the links adds, and one of the pool removes.
+  std::deque<std::function<void()>> jobs_;  // The first one runs.
+};
 
 /// Gives a call its reply even if the actor ends with it, or with the message that brings it.
 class pending_reply {
@@ -18,16 +46,29 @@ class pending_reply {
   pending_reply& operator=(const pending_reply&) = delete;
   ~pending_reply() {
     if (done_)
-      deliver(failure({errc::unavailable, "the links of this node were stopped or restarted"}));
+      deliver(failure(
+          on_the_way({errc::unavailable, "the links of this node were stopped or restarted"})));
   }
 
   void deliver(wire::Reply&& reply) {
-    detail::run_off_links([done = std::exchange(done_, {}),
-                           reply = std::make_shared<wire::Reply>(std::move(reply)),
-                           open = open_]() mutable {
+    auto job = [done = std::exchange(done_, {}),
+                reply = std::make_shared<wire::Reply>(std::move(reply)), open = open_]() mutable {
       std::exchange(done, {})(std::move(*reply));
       open->remove();
-    });
+    };
+    chunks_ ? chunks_->run(std::move(job)) : detail::run_off_links(std::move(job));
+  }
+
+  /// Takes the chunks off the actor, before the reply, and brings each `taken` back to it.
+  void forward_chunks(const caf::actor_addr& actor) {
+    chunks_ = std::make_shared<ordered_jobs>();
+    request.on_chunk = [actor, jobs = chunks_, read = std::move(request.on_chunk)](
+                           std::string payload, std::function<void()> taken) {
+      const cluster_task confirm{[taken = std::move(taken)](cluster_state&) { taken(); }};
+      jobs->run([actor, read, confirm, payload = std::move(payload)]() mutable {
+        read(std::move(payload), [actor, confirm] { post_to(actor, confirm); });
+      });
+    };
   }
 
   /// Returns a token that is stopped on the actor after `cancel` was stopped on any thread.
@@ -43,6 +84,7 @@ class pending_reply {
 
  private:
   reply_callback done_;
+  std::shared_ptr<ordered_jobs> chunks_;  // null without a reader
   std::shared_ptr<detail::open_request_count> open_;
   std::optional<std::stop_callback<std::function<void()>>> on_cancel_;
 };
@@ -104,22 +146,25 @@ void cluster_hub::change_desired(const std::function<void(desired_state&)>& chan
 }
 
 void cluster_hub::offer(local_service service) {
+  service.offer.set_streams(service.offer.kind() == wire::Offer::STATELESS);
   const auto added = std::make_shared<const local_service>(std::move(service));
   change_desired([&](desired_state& next) { next.services[added->offer.service()] = added; });
 }
 
 void cluster_hub::call(call_request&& request) const {
   // This bounds the actor's mailbox.
-  if (open_calls->value() >= settings.max_calls) {
-    return request.done(rejected(
-        {errc::overloaded, "as many calls between nodes are open as may (cluster.max_calls)"}));
-  }
+  const bool has_reserve =
+      call_slots::slot_of(request.call).is_awaited || request.call.priority() == wire::Call::URGENT;
+  const std::uint64_t factor = has_reserve ? 1 + call_slots::awaited_calls_per_slot : 1;
+  if (open_calls->value() >= factor * settings.max_calls)
+    return request.done(rejected(call_slots::full_error()));
   auto pending = std::make_shared<pending_reply>(std::move(request), open_calls);
   const auto permit = host->enter_nested();
   const auto receiver = permit ? actor.get() : nullptr;
   if (!receiver) return;
   std::stop_token& cancel = pending->request.cancel;
   if (cancel.stop_possible()) cancel = pending->forward(cancel, receiver.address());
+  if (pending->request.on_chunk) pending->forward_chunks(receiver.address());
   caf::anon_send(receiver, cluster_task{[pending](cluster_state& state) {
                    pending->request.done = std::bind_front(&pending_reply::deliver, pending);
                    state.outgoing().start(std::move(pending->request));

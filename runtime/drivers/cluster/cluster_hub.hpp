@@ -58,7 +58,7 @@ struct cluster_hub {
   /// Adds a service to the desired state, or replaces the one with its name.
   void offer(local_service service);
   /// Calls `request.done` exactly once, and never on the thread of the links. Any thread may stop
-  /// `request.cancel`.
+  /// `request.cancel`, and take a chunk.
   void call(call_request&& request) const;
   /// Blocks until the view meets the condition. Returns false if it has not by `until`.
   bool wait_for_view(time_point until,
@@ -82,6 +82,7 @@ struct cluster_hub {
   detail::actor_slot actor;
   published<desired_state> desired;
   std::atomic<serving_ability> ability = serving_ability::full;
+  std::atomic<bool> has_used_keys = false;  // in the store, since `store_monitor` has last looked
   published<std::vector<std::string>> ejections;  // see `member_outliers::ejections`
   const std::shared_ptr<published<cluster_view>> view = std::make_shared<published<cluster_view>>();
   // Modules save their state after the node has left, so it may then still write.

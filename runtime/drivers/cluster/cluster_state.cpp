@@ -94,6 +94,7 @@ void cluster_state::announce(const wire::Quarantine::Entry& entry) {
 void cluster_state::link_down(const std::string& name) {
   members_.link_down(name);
   outgoing_.link_down(name);
+  served_.link_down(name);
 }
 
 error cluster_state::send(const std::string& name, const wire::Frame& frame) {
@@ -108,13 +109,11 @@ void cluster_state::receive(const std::string& name, wire::Frame&& frame) {
     case wire::Frame::kHeartbeat:
       outgoing_.receive_loads(name, frame.heartbeat());
       return members_.receive(name, std::move(*frame.mutable_heartbeat()));
-    case wire::Frame::kCall: return serve(name, std::move(*frame.mutable_call()));
+    case wire::Frame::kCall: return served_.serve(name, std::move(*frame.mutable_call()));
     case wire::Frame::kReply: return outgoing_.receive(name, std::move(*frame.mutable_reply()));
-    case wire::Frame::kCancel:
-      if (const auto found = cancellable_.find({name, frame.cancel().id()});
-          found != cancellable_.end())
-        std::stop_source(found->second).request_stop();  // The copy outlives the end of the call.
-      return;
+    case wire::Frame::kCancel: return served_.cancel(name, frame.cancel().id());
+    case wire::Frame::kChunk: return outgoing_.receive(name, std::move(*frame.mutable_chunk()));
+    case wire::Frame::kChunkTaken: return served_.confirm_chunk(name, frame.chunk_taken().id());
     case wire::Frame::kView:
       members_.receive(frame.view());
       for (const auto& record : frame.view().members()) {
@@ -129,31 +128,6 @@ void cluster_state::receive(const std::string& name, wire::Frame&& frame) {
       return;
     default: return context_.count(event::unknown_frame);
   }
-}
-
-void cluster_state::serve(const std::string& caller, wire::Call&& call) {
-  const auto source = call.cancellable()
-                          ? cancellable_.emplace(std::pair(caller, call.id()), std::stop_source())
-                          : cancellable_.end();
-  const auto cancel = call.cancellable() ? source->second.get_token() : std::stop_token();
-  auto respond = [this, caller, id = call.id(), source](wire::Reply&& reply) {
-    if (source != cancellable_.end()) cancellable_.erase(source);
-    wire::Frame frame;
-    (*frame.mutable_reply() = std::move(reply)).set_id(id);
-    auto problem = send(caller, frame);
-    if (!problem) return;
-    // The former means that nothing was done.
-    if (problem.code == errc::overloaded) problem.code = errc::unavailable;
-    problem.text.insert(0, "the request was executed, but ");
-    // If this fails as well, there is no link, and the caller knows that.
-    (*frame.mutable_reply() = failure(problem)).set_id(id);
-    send(caller, frame);
-  };
-  if (call.remaining_ns() <= 0) {  // The link has subtracted the time for which it has waited.
-    return respond(failure(detail::not_run(
-        {errc::deadline_exceeded, "the deadline passed while the call was on its way"})));
-  }
-  incoming_.serve(std::move(call), cancel, std::move(respond));
 }
 
 void cluster_state::apply_records() {
@@ -191,6 +165,7 @@ void cluster_state::tick() {
   members_.tick(stall);
   store_.tick(stall);
   incoming_.tick();
+  served_.tick();
   links_.tick(stall);
   links_.connect();
   outgoing_.avoid_suspects();
@@ -225,7 +200,7 @@ bool cluster_state::is_drained() const {
   const bool others_know =
       links_.connections() == 0 || context_.now - last_drain_notice_ >= context_.interval / 2;
   return members_.self().record.draining() && others_know && links_.is_quiet() &&
-         incoming_.size() == 0 && incoming_.has_handed_over();
+         incoming_.size() == 0 && !served_.has_streams() && incoming_.has_handed_over();
 }
 
 cluster_view cluster_state::view() {

@@ -3,13 +3,13 @@
 #include <troupe/cluster_view.hpp>
 
 #include <deque>
-#include <map>
 #include <string>
 
 #include "actors/cluster/cluster_readiness.hpp"
 #include "actors/cluster/incoming_calls.hpp"
 #include "actors/cluster/link_table.hpp"
 #include "runtime/drivers/cluster/member_outliers.hpp"
+#include "runtime/drivers/cluster/served_calls.hpp"
 
 namespace troupe::cluster {
 
@@ -65,7 +65,6 @@ class cluster_state final : private link_listener {
   void link_down(const std::string& name) override;
   void receive(const std::string& name, wire::Frame&& frame) override;
 
-  void serve(const std::string& caller, wire::Call&& call);
   error send(const std::string& name, const wire::Frame& frame);
   void apply_records();
   void announce_drain(bool is_draining, bool is_leaving);
@@ -81,9 +80,8 @@ class cluster_state final : private link_listener {
   cluster_readiness readiness_{members_, directory_, store_};
   outgoing_calls outgoing_;
   incoming_calls incoming_;
+  served_calls served_{context_, incoming_, std::bind_front(&cluster_state::send, this)};
   std::deque<wire::Frame> own_frames_;  // calls of this node to itself, and their replies
-  // The calls under way here that may be cancelled, by their caller and their id.
-  std::multimap<std::pair<std::string, std::uint64_t>, std::stop_source> cancellable_;
   std::uint64_t applied_version_ = 0;
   time_point next_tick_;
   time_point last_drain_notice_;  // when a member has last learned of the drain, also by a new link

@@ -3,9 +3,9 @@
 #include <troupe/module/actor_base.hpp>
 #include <troupe/support/text.hpp>
 
-#include "runtime/drivers/cluster/dropped_timer.hpp"
 #include "runtime/drivers/cluster/hop_spans.hpp"
 #include "runtime/drivers/cluster/key_runner.hpp"
+#include "runtime/service/chunk_sink.hpp"
 
 namespace troupe::cluster {
 namespace {
@@ -13,9 +13,9 @@ namespace {
 using detail::any_result;
 using detail::any_value;
 
-constexpr std::string_view encoding_threw = "to_proto threw: ";
-constexpr std::string_view decoding_threw = "from_proto threw: ";
-constexpr std::string_view invalid_message = "the message is no valid ";
+error conversion_error(std::string_view problem, std::string_view subject) {
+  return caused_by(failure_cause::conversion, {errc::bad_input, concat({problem, subject})});
+}
 
 detail::shared_attributes attributes_of(const wire::Call& call, const std::stop_token& cancel) {
   call_attributes out{.caller = call.caller(),
@@ -40,6 +40,36 @@ wire::Reply invalidate(const local_service& service, const wire::Call& call) {
       is_single ? decode(service.codecs.request, call.payload()) : any_value();
   const error problem = service.client->invalidate_locally(request ? *request : nullptr);
   return problem && problem.code != errc::bad_input ? failure(problem) : wire::Reply();
+}
+
+detail::chunk_reader encoding_reader(const detail::codec& type, chunk_callback on_chunk) {
+  return [type, on_chunk = std::move(on_chunk)](const any_value& chunk,
+                                                const chunk_taken& taken) -> error {
+    result<std::string> payload = encode(type, chunk);
+    if (!payload) return payload.error();
+    on_chunk(*std::move(payload), taken);
+    return {};
+  };
+}
+
+/// `to_key` is the request if the service is keyed, and else null.
+void reply_with(const any_result& response, const detail::codec& type, const void* to_key,
+                const local_services::callback& done) {
+  if (!response) return done(failure(response.error()), {});
+  if (!*response) {
+    wire::Reply moved = misrouted("the singleton is moving to another node");
+    moved.set_not_run(false);  // An earlier attempt may have crashed its worker.
+    return done(std::move(moved), {});
+  }
+  const auto* keyed = detail::envelope_of<keyed_response>(*response);
+  if (const error problem = to_key != nullptr ? check_keyed_response(keyed, to_key) : error{})
+    return done(failure(problem), {});
+  auto outcome = to_key != nullptr ? *keyed : keyed_response{*response, {}};
+  auto payload = encode(type, outcome.response);
+  if (!payload) return done(failure(payload.error()), {});
+  wire::Reply reply;
+  reply.set_payload(*std::move(payload));
+  done(std::move(reply), std::move(outcome.state));
 }
 
 /// A null request only makes it look at the lease. Without the lease, its response is null.
@@ -84,20 +114,37 @@ class singleton_runner final : public detail::any_worker {
 result<std::string> encode(const detail::codec& type, const any_value& value) try {
   return type.encode(value);
 } catch (...) {
-  return error{errc::bad_input, concat({encoding_threw, text_of(std::current_exception())})};
+  return conversion_error("to_proto threw: ", text_of(std::current_exception()));
 }
 
 any_result decode(const detail::codec& type, const std::string& bytes) try {
   if (auto value = type.decode(bytes)) return value;
-  return error{errc::bad_input, concat({invalid_message, type.message_name})};
+  return conversion_error("the message is no valid ", type.message_name);
 } catch (...) {
-  return error{errc::bad_input, concat({decoding_threw, text_of(std::current_exception())})};
+  return conversion_error("from_proto threw: ", text_of(std::current_exception()));
 }
 
-bool is_conversion_error(const error& problem) {
-  return problem.code == errc::bad_input &&
-         (problem.text.starts_with(encoding_threw) || problem.text.starts_with(decoding_threw) ||
-          problem.text.starts_with(invalid_message));
+watched_outcome::watched_outcome(const local_service& service,
+                                 const detail::outgoing_request& request)
+    : is_repeated_(request.origin.is_repeated) {
+  if (service.offer.kind() != wire::Offer::STATELESS ||
+      (request.attributes && !request.attributes->version.empty()))
+    return;
+  standing_ = service.standing;
+  clock_ = service.client;
+  if (standing_->failures.is_failing()) standing_->failures.record_start(clock_->now());
+}
+
+void watched_outcome::record(const any_result& response) const {
+  if (!standing_) return;
+  if (response) return standing_->failures.record_success();
+  if (!is_repeated_ && evidence_in(response.error()) == call_outcome::failed)
+    standing_->failures.record_failure(clock_->now());
+}
+
+void local_service::set_spill_threshold(double calls_per_worker) const {
+  standing->has_relief = calls_per_worker < never_spills;
+  if (spill_threshold) *spill_threshold = calls_per_worker;
 }
 
 error check_keyed_response(const keyed_response* response, const void* request) {
@@ -111,12 +158,12 @@ void local_service::execute(wire::Call&& call, time_point deadline, key_state st
   if (call.has_order()) return done(invalidate(*this, call), {});
   auto content = decode(codecs.request, call.payload());
   if (!content) return done(rejected(content.error()), {});
+  const detail::call_origin origin = origin_in(call);
   if (is_keyed(offer)) {
     auto job = std::make_shared<keyed_request>();
     job->key = std::move(*call.mutable_key());
     job->service = std::move(*call.mutable_service());
-    job->is_timer = call.request_id() == 0;  // Each caller gives its request an id.
-    if (job->is_timer) done = ending_if_dropped(job, std::move(done));
+    job->is_timer = origin.source == detail::call_origin::kind::timer && !origin.is_nested;
     job->hold = control.hold;
     job->request = *content;
     job->state = std::move(state);
@@ -131,30 +178,24 @@ void local_service::execute(wire::Call&& call, time_point deadline, key_state st
       inner(std::move(reply), std::move(next));
     };
   }
-  auto respond = [has_keys = is_keyed(offer), type = codecs.response, request = content->get(),
+  detail::outgoing_request request{.content = *std::move(content),
+                                   .deadline = deadline,
+                                   .id = {call.request_id()},
+                                   .trace = trace_in(call),
+                                   .attributes = std::move(attributes),
+                                   .origin = origin};
+  auto respond = [outcome = watched_outcome(*this, request), type = codecs.response,
+                  to_key = is_keyed(offer) ? request.content.get() : nullptr,
                   done = std::move(done)](const any_result& response) {
-    if (!response) return done(failure(response.error()), {});
-    if (!*response) {
-      wire::Reply moved = misrouted("the singleton is moving to another node");
-      moved.set_not_run(false);  // An earlier attempt may have crashed its worker.
-      return done(std::move(moved), {});
-    }
-    const auto* keyed = detail::envelope_of<keyed_response>(*response);
-    if (const error problem = has_keys ? check_keyed_response(keyed, request) : error{})
-      return done(failure(problem), {});
-    auto outcome = has_keys ? *keyed : keyed_response{*response, {}};
-    auto payload = encode(type, outcome.response);
-    if (!payload) return done(failure(payload.error()), {});
-    wire::Reply reply;
-    reply.set_payload(*std::move(payload));
-    done(std::move(reply), std::move(outcome.state));
+    outcome.record(response);
+    reply_with(response, type, to_key, done);
   };
-  client->send({.content = *std::move(content),
-                .deadline = deadline,
-                .id = {call.request_id()},
-                .trace = trace_in(call),
-                .attributes = std::move(attributes)},
-               std::move(respond));
+  if (!control.on_chunk || !offer.streams() || codecs.response.type == nullptr)
+    return client->send(std::move(request), std::move(respond));
+  const auto sink = std::make_shared<detail::chunk_sink>(
+      *codecs.response.type, encoding_reader(codecs.response, std::move(control.on_chunk)),
+      std::move(respond), detail::chunk_sink::reader_node::other);
+  detail::send_with_sink(*client, std::move(request), sink);
 }
 
 void local_service::set_lease(std::uint64_t fencing, time_point valid_until) const {

@@ -6,6 +6,7 @@
 #include <limits>
 
 #include "actors/cluster/key_table.hpp"
+#include "runtime/drivers/cluster/failure_streak.hpp"
 #include "runtime/drivers/cluster/lease_slot.hpp"
 #include "runtime/service/service_client.hpp"
 
@@ -13,6 +14,26 @@ namespace troupe::cluster {
 
 class direct_keys;
 struct keyed_response;
+struct local_service;
+
+/// How a stateless service of this node fares beside those of the other members.
+struct service_standing {
+  failure_streak failures;
+  std::atomic<bool> has_relief = false;  // Another member takes calls, and does not fail.
+};
+
+/// Adds the outcome of one call on this node to the standing of its service.
+class watched_outcome {
+ public:
+  watched_outcome(const local_service& service, const detail::outgoing_request& request);
+
+  void record(const detail::any_result& response) const;
+
+ private:
+  std::shared_ptr<service_standing> standing_;  // null if the call says nothing about the node
+  std::shared_ptr<const detail::service_client> clock_;
+  bool is_repeated_ = false;
+};
 
 /// A service of this node, as the cluster knows it.
 struct local_service {
@@ -29,7 +50,14 @@ struct local_service {
   std::shared_ptr<std::atomic<double>> spill_threshold = {};
   key_limits limits = {};
   std::shared_ptr<direct_keys> direct = {};  // of keys in memory
-  std::shared_ptr<lease_slot> lease = {};  // of a singleton
+  std::shared_ptr<lease_slot> lease = {};    // of a singleton
+  std::shared_ptr<service_standing> standing = std::make_shared<service_standing>();
+
+  /// See `failure_streak`.
+  [[nodiscard]] bool is_resting() const {
+    return standing->failures.is_failing() && standing->failures.is_resting(client->now());
+  }
+  void set_spill_threshold(double calls_per_worker) const;
 
   /// Decodes the request, sends it to a worker, and encodes the response. `done` is called on any thread.
   void execute(wire::Call&& call, time_point deadline, key_state state, call_control control,
@@ -41,8 +69,6 @@ struct local_service {
 /// Return the error of a conversion that the program has written, instead of its exception.
 [[nodiscard]] result<std::string> encode(const detail::codec& type, const detail::any_value& value);
 [[nodiscard]] detail::any_result decode(const detail::codec& type, const std::string& bytes);
-/// Whether one of these two has given the error, on any node.
-[[nodiscard]] bool is_conversion_error(const error& problem);
 
 /// Returns an error unless a worker of a key has given this response, which may be null, to this request.
 [[nodiscard]] error check_keyed_response(const keyed_response* response, const void* request);

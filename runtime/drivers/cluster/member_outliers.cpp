@@ -14,20 +14,17 @@ using rank = outlier_detector::rank;
 // A slow call takes five times the usual time. So distance alone, below 100 ms, ejects nobody.
 constexpr duration min_counted_time = std::chrono::milliseconds(20);
 
-outlier_detector::outcome classify(errc code) {
-  switch (code) {
-    case errc::none: return outlier_detector::outcome::success;
-    case errc::bad_input:
-    case errc::too_large:
-    case errc::cancelled:
-    case errc::rate_limited:
-    case errc::overloaded:
-    case errc::stopping: return outlier_detector::outcome::neutral;
-    default: return outlier_detector::outcome::failure;
-  }
+outlier_detector::outcome for_detector(call_outcome evidence) {
+  using enum outlier_detector::outcome;
+  if (evidence == call_outcome::ignored) return neutral;
+  return evidence == call_outcome::failed ? failure : success;
 }
 
 }  // namespace
+
+std::string ejection_text(const std::string& name, const std::string& service) {
+  return concat({name, " is ejected from '", service, "'"});
+}
 
 std::optional<routing::worker_index> member_outliers::siblings::index_of(
     const std::string& name) const {
@@ -64,14 +61,14 @@ void member_outliers::record_start(const wire::Call& call) {
     found->second.detector.record_start({.worker = *index, .sequence = call.id()}, context_.now);
 }
 
-void member_outliers::record_end(const wire::Call& call, const std::string& target, errc code,
-                                 duration elapsed) {
+void member_outliers::record_end(const wire::Call& call, const std::string& target,
+                                 call_outcome evidence, duration elapsed) {
   const auto found = services_.find(call.service());
   if (found == services_.end()) return;
   const auto index = found->second.index_of(target);
   if (!index) return;
   outlier_detector& detector = found->second.detector;
-  if (!detector.record_end({.worker = *index, .sequence = call.id()}, classify(code),
+  if (!detector.record_end({.worker = *index, .sequence = call.id()}, for_detector(evidence),
                            std::max(elapsed, min_counted_time), context_.now))
     return;
   if (detector.is_ejected(*index)) {
@@ -117,8 +114,7 @@ std::vector<std::string> member_outliers::ejections() const {
     const service_placement* placement = directory_.find(service);
     if (placement == nullptr || compared.detector.are_all_healthy()) continue;
     for (const provider& candidate : placement->providers) {
-      if (is_ejected(candidate))
-        texts.push_back(concat({candidate.node->name(), " is ejected from '", service, "'"}));
+      if (is_ejected(candidate)) texts.push_back(ejection_text(candidate.node->name(), service));
     }
   }
   return texts;

@@ -10,6 +10,9 @@
 
 namespace troupe::cluster {
 
+/// For `/health`.
+[[nodiscard]] std::string ejection_text(const std::string& name, const std::string& service);
+
 /// Treats the reachable members that run a service as a router treats its workers
 /// (docs/decisions/0054-calls-spill-and-callers-eject.md). It starts afresh when these members change: the calls that a
 /// lost member has cost say nothing about it after its return.
@@ -19,7 +22,7 @@ class member_outliers final : public member_ranking {
       : context_(context), directory_(directory) {}
 
   void record_start(const wire::Call& call) override;
-  void record_end(const wire::Call& call, const std::string& target, errc code,
+  void record_end(const wire::Call& call, const std::string& target, call_outcome evidence,
                   duration elapsed) override;
   void narrow(std::vector<provider>& candidates, const service_loads& loads) const override;
   [[nodiscard]] bool is_ejected(const provider& candidate) const override;

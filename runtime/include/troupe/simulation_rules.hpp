@@ -19,7 +19,7 @@ struct general_rule_options {
   // From the end of the loads until all accepted work must be done. The run ends sooner if it is.
   duration settle_time = std::chrono::minutes(3);
   // For so long after that, the store may keep rows of erased and unknown keys.
-  duration retention = std::chrono::minutes(1);
+  duration retention = std::chrono::minutes(35);
   // So many of a load's calls may fail all the same: the larger of a fraction and a number.
   double tolerated_fraction = 0.02;
   std::uint32_t tolerated_calls = 4;

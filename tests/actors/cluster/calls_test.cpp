@@ -61,6 +61,50 @@ TEST(call_slots, background_calls_get_half_and_only_urgent_ones_the_last_tenth) 
   }
 }
 
+TEST(call_slots, new_requests_and_the_calls_that_they_wait_for_leave_each_other_room) {
+  call_slots slots({.max_calls = 100});
+  wire::Call nested;
+  set_origin(nested, {.waiting = {7}});
+  while (!slots.acquire(nested)) {
+  }
+  EXPECT_EQ(slots.size(), 360U);
+  while (!slots.acquire({})) {
+  }
+  EXPECT_EQ(slots.size(), 450U);
+  slots.release(call_slots::slot_of(nested));
+  EXPECT_TRUE(slots.acquire({}));
+  EXPECT_FALSE(slots.acquire(nested));
+}
+
+TEST(replies, a_text_gives_a_cause_only_if_it_comes_from_an_older_release) {
+  wire::Reply reply = failure({errc::unavailable, lost_link("n2").text});
+  EXPECT_EQ(error_in(reply).cause, failure_cause::unknown);
+  reply.clear_cause();
+  EXPECT_EQ(error_in(reply).cause, failure_cause::link);
+}
+
+TEST(origins, cross_a_link_with_at_most_seven_waiting_services) {
+  const detail::call_origin sent{.waiting = {1, 2, 3, 4, 5, 6, 7},
+                                 .source = detail::call_origin::kind::timer,
+                                 .is_repeated = true,
+                                 .is_nested = true};
+  wire::Call call;
+  set_origin(call, sent);
+  call.add_waiting_services(8);
+  const detail::call_origin received = origin_in(call);
+  EXPECT_EQ(received.waiting, sent.waiting);
+  EXPECT_EQ(received.source, sent.source);
+  EXPECT_TRUE(received.is_repeated && received.is_nested);
+}
+
+TEST(origins, follow_from_the_identity_only_for_an_older_release) {
+  wire::Call call;
+  call.mutable_identity()->set_accepts_changed_request(true);
+  EXPECT_EQ(origin_in(call).source, detail::call_origin::kind::item);
+  set_origin(call, {});
+  EXPECT_EQ(origin_in(call).source, detail::call_origin::kind::caller);
+}
+
 class calls : public cluster_fixture {
  protected:
   void SetUp() override {
@@ -182,14 +226,14 @@ TEST_F(a_fatal_call, ends_two_members_of_a_release_that_announces_no_attempts) {
 }
 
 TEST_F(calls,
-       a_loss_that_a_relay_or_a_handler_passes_on_uses_an_attempt_and_another_error_does_not) {
+       a_loss_that_a_relay_or_a_handler_passes_on_poisons_a_call_and_its_text_alone_does_not) {
   begin_call(0, request_for("once", key));
   nodes.kill(1);
   wait(10s);
   error passed_on = last_error;
   world.on_execution = [&](auto&&...) { return passed_on; };
   EXPECT_EQ(call(0, "echo"), "poisoned");
-  passed_on.text = "the store is down";
+  passed_on.cause = failure_cause::handler;
   EXPECT_EQ(call(0, "echo"), "unavailable");
 }
 
@@ -229,12 +273,48 @@ TEST_F(calls, with_the_budget_for_retries_even_the_first_call_gets_a_hedge) {
 
 TEST_F(calls, an_overloaded_service_is_tried_once_on_each_member_until_the_budget_is_spent) {
   int executions = 0;
-  world.on_execution = [&](auto&&...) { return ++executions, error{errc::overloaded, "full"}; };
+  world.on_execution = [&](auto&&...) {
+    return ++executions, detail::not_run({errc::overloaded, "full"});
+  };
   EXPECT_EQ(call(0, "once"), "overloaded");
   EXPECT_EQ(call(0, "echo"), "overloaded");
   EXPECT_EQ(executions, 1 + 3);
   EXPECT_EQ(spread(300)["overloaded"], 300);
   EXPECT_EQ(executions, 302 + 200);
+}
+
+TEST_F(calls, a_handler_that_returns_overloaded_runs_as_often_as_its_service_has_attempts) {
+  int executions = 0;
+  world.on_execution = [&](auto&&...) { return ++executions, error{errc::overloaded, "full"}; };
+  EXPECT_EQ(call(0, "echo"), "overloaded");
+  EXPECT_EQ(executions, 2);
+}
+
+TEST_F(calls, a_stream_avoids_members_that_cannot_send_chunks) {
+  on(2, [](cluster_state& state) {
+    service_directory(state.members()).update_own_offer("echo", [](wire::Offer& offer) {
+      offer.set_streams(true);
+    });
+  });
+  wait(1s);
+  auto request = request_for("echo", key);
+  request.on_chunk = [](auto&&...) {};
+  EXPECT_EQ(call(0, request), "node-2");
+}
+
+TEST_F(calls, a_member_that_sends_too_many_chunks_fails_the_call) {
+  world.on_execution = [&](std::size_t host, const wire::Call& executed) {
+    wire::Frame frame;
+    frame.mutable_chunk()->set_id(executed.id());
+    for (int count = 0; count < 20; ++count)
+      EXPECT_FALSE(nodes[host].state().links().send("node-0", frame));
+    return error{};
+  };
+  int chunks = 0;
+  auto request = request_for("echo", key);
+  request.on_chunk = [&](auto&&...) { ++chunks; };
+  EXPECT_EQ(call(0, request), "internal");
+  EXPECT_EQ(chunks, 16);
 }
 
 TEST_F(calls, a_receiver_limits_the_retries_of_all_its_callers_together) {

@@ -199,6 +199,32 @@ TEST_F(several_nodes, stop_spilling_to_one_that_fails) {
   EXPECT_LE(failures_, successes_ / 100);
 }
 
+TEST_F(several_nodes, take_the_calls_of_one_whose_own_workers_fail_until_its_probe_succeeds) {
+  cost_ = 1ms;
+  start({1, 1}, {.breaker = {.enabled = false}, .retries = {.attempts = 1}});
+  broken_ = {"n1"};
+  EXPECT_EQ(failures_of(10), 5);
+  for (const duration rest : {100ms, 200ms, 400ms}) {
+    wait(rest);
+    EXPECT_EQ(failures_of(5), 1);
+  }
+  EXPECT_EQ(ejected(), "n1");
+  broken_.clear();
+  EXPECT_EQ(burst(1), (counts{{"n2", 1}}));
+  wait(800ms);
+  EXPECT_EQ(burst(1), (counts{{"n1", 1}}));
+  EXPECT_EQ(ejected(), "");
+}
+
+TEST_F(several_nodes, run_no_call_twice_and_recover_at_once_if_all_their_workers_fail) {
+  start({1, 1}, {.breaker = {.enabled = false}});
+  broken_ = {"n1", "n2"};
+  EXPECT_EQ(failures_of(40), 40);
+  EXPECT_EQ(runs_, 40);
+  broken_.clear();
+  EXPECT_EQ(failures_of(10), 0);
+}
+
 TEST_F(several_nodes, probe_an_ejected_one_with_backoff_until_it_has_recovered) {
   cost_ = 1ms;
   start({0, 1, 1});

@@ -127,5 +127,38 @@ TEST(drawn_programs, still_show_each_known_failure_at_its_seed) {
   }
 }
 
+struct past_failure {
+  const char* name;
+  std::uint64_t seed;
+
+  friend std::ostream& operator<<(std::ostream& out, const past_failure& shown) {
+    return out << shown.name << '_' << shown.seed;
+  }
+};
+
+class a_program_that_once_failed : public testing::TestWithParam<past_failure> {};
+
+TEST_P(a_program_that_once_failed, keeps_all_rules) {
+  const program played = draw_program(GetParam().seed);
+  EXPECT_EQ(play_program(played).violations, std::vector<std::string>()) << describe(played);
+}
+
+constexpr auto past_failures = std::to_array<past_failure>({
+    {"slots_deadlock", 1413},          {"probes_deadlock", 465},
+    {"validator_blocks_outbox", 10},   {"validator_blocks_outbox", 1793},
+    {"refused_timer_stays", 732},      {"rollback_strands_work", 161},
+    {"topic_deadlock", 959},           {"outboxes_deadlock", 783},
+    {"deploy_loses_sends", 646},       {"passing_fault_parks_items", 2239},
+    {"error_runs_on_every_node", 134}, {"exceptions_multiply_runs", 180},
+    {"store_only_grows", 837},         {"series_only_grow", 212},
+    {"exception_stops_service", 665},  {"items_open_breaker", 834},
+    {"sends_open_breaker", 1190},      {"bad_node_keeps_calls", 11},
+    {"sick_worker_keeps_calls", 512},  {"overload_is_unfair", 185},
+    {"overload_is_not_shed", 1143},    {"health_hides_stuck_work", 1678},
+    {"health_hides_failures", 610},
+});
+INSTANTIATE_TEST_SUITE_P(seeds, a_program_that_once_failed, testing::ValuesIn(past_failures),
+                         testing::PrintToStringParamName());
+
 }  // namespace
 }  // namespace troupe::chaos::programs
