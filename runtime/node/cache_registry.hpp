@@ -4,6 +4,8 @@
 #include <mutex>
 #include <vector>
 
+#include "runtime/shared/lazy_pruner.hpp"
+
 namespace troupe::interceptors {
 class response_cache;
 }  // namespace troupe::interceptors
@@ -17,7 +19,7 @@ class cache_registry {
 
   void add(const cache_ptr& cache) {
     const std::lock_guard hold(lock_);
-    std::erase_if(caches_, [](const auto& each) { return each.expired(); });
+    pruner_.prune(caches_, [](const auto& each) { return each.expired(); });
     caches_.emplace_back(cache);
   }
 
@@ -33,6 +35,7 @@ class cache_registry {
  private:
   mutable std::mutex lock_;
   std::vector<cache_ptr::weak_type> caches_;
+  lazy_pruner pruner_;
 };
 
 }  // namespace troupe::detail

@@ -87,6 +87,11 @@ std::optional<component_health> evaluate_breaker(const breaker_report& breaker) 
   return out;
 }
 
+component_health evaluate_hung_threads(std::uint32_t count, bool is_live) {
+  return {"threads", is_live ? health::degraded : health::unhealthy,
+          std::to_string(count) + " threads of workers hang; see worker_hangs in the log"};
+}
+
 std::vector<component_health> evaluate_node(const node_condition& condition) {
   auto report = evaluate_health(condition.tree, condition.ready);
   if (!condition.live) report = {{"node", health::unhealthy, "its tree of actors has given up"}};

@@ -22,6 +22,8 @@ namespace troupe::detail {
 /// for all others.
 [[nodiscard]] std::optional<component_health> evaluate_breaker(const breaker_report& breaker);
 
+[[nodiscard]] component_health evaluate_hung_threads(std::uint32_t count, bool is_live);
+
 /// Everything on which the health of a node depends, except for what its modules report.
 struct node_condition {
   tree_snapshot tree;

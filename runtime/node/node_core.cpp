@@ -258,6 +258,7 @@ error node_core::check_readiness() const {
 // The tree is asked first, so that no lock of the metrics is held while it takes its time.
 std::string node_core::metrics_text(bool with_exemplars) const {
   static_cast<void>(supervision_.read());
+  parts_.series->sweep(tree_.clock()->now());
   return with_exemplars ? telemetry_.metrics->text_with_exemplars() : telemetry_.metrics->text();
 }
 
@@ -337,11 +338,10 @@ std::vector<component_health> node_core::health_report() const {
                                .live = tree_.lifecycle().live(),
                                .objectives = objectives(),
                                .breakers = breakers()});
-  if (const auto hung = parts_.watch ? parts_.watch->hung_threads() : 0; hung > 0) {
-    report.push_back(
-        {"threads", live() ? health::degraded : health::unhealthy,
-         concat({std::to_string(hung), " threads of workers hang; see worker_hangs in the log"})});
-  }
+  if (const auto hung = parts_.watch ? parts_.watch->hung_threads() : 0; hung > 0)
+    report.push_back(evaluate_hung_threads(hung, live()));
+  for (const auto& [name, reason] : parts_.complaints->all())
+    report.push_back({name, health::degraded, reason});
   for (const auto& module : modules_)
     std::ranges::move(module->health_report(), std::back_inserter(report));
   return report;

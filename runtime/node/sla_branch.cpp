@@ -56,6 +56,7 @@ supervised_child objective_child(const tree_parts& parts, const std::string& id,
                                  const objective& watched) {
   auto metrics =
       std::make_shared<sla::objective_metrics>(parts.node_metrics->registry(), watched.name);
+  parts.series->add_user(watched.name, metrics);
   auto child = leaf_child(parts, id, [parts, metrics, watched](spawn_context& context) {
     const auto on_change = [log = parts.log](const objective_status& status) {
       log_change(log, status);

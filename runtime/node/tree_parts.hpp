@@ -12,7 +12,9 @@
 #include "runtime/node/cache_registry.hpp"
 #include "runtime/node/change_journal.hpp"
 #include "runtime/node/fatal_signal.hpp"
+#include "runtime/node/health_complaints.hpp"
 #include "runtime/node/objective_registry.hpp"
+#include "runtime/telemetry/member_series.hpp"
 #include "runtime/telemetry/metrics.hpp"
 
 namespace troupe::detail {
@@ -28,9 +30,12 @@ struct tree_parts : module_parts {
         readable_metrics(metrics) {}
 
   std::shared_ptr<telemetry::metrics> readable_metrics;  // the same object as `node_metrics`
+  std::shared_ptr<telemetry::member_series> series =
+      std::make_shared<telemetry::member_series>(readable_metrics);
   std::shared_ptr<objective_registry> objectives = std::make_shared<objective_registry>();
   std::shared_ptr<change_journal> changes = std::make_shared<change_journal>();
   std::shared_ptr<cache_registry> caches = std::make_shared<cache_registry>();
+  std::shared_ptr<health_complaints> complaints = std::make_shared<health_complaints>();
   std::shared_ptr<watchdog> watch = {};  // null in a simulation
   simulated_server outside = {};         // of a simulation; the path of its requests is a whole URL
   // The constructors of the cluster and of the store set these.

@@ -63,17 +63,21 @@ std::uint32_t watchdog::add_call(time_point deadline, callback&& done) {
     next_check_ = std::min(next_check_.load(), deadline + held_grace);
     changed_.notify_one();
   }
-  calls_[index].deadline = deadline;
-  calls_[index].done.swap(done);
+  deadline_list::entry& call = calls_[index];
+  call.deadline = deadline;
+  call.done.swap(done);
+  call.next = nullptr;
+  deadlines_.add(call);
   return index;
 }
 
 watchdog::callback watchdog::take(std::uint32_t index) {
   const std::lock_guard hold(lock_);
   free_.push_back(index);
-  calls_[index].deadline = time_point::max();
+  deadline_list::entry& call = calls_[index];
+  deadlines_.remove(call);
   callback out;
-  out.swap(calls_[index].done);
+  out.swap(call.done);
   return out;
 }
 
@@ -106,26 +110,19 @@ time_point watchdog::check(time_point now) {
 
 // Returns the earliest deadline of the calls that stay open.
 time_point watchdog::end_calls(time_point latest_deadline, const error& reason) {
-  std::vector<callback> ended;
-  time_point next_deadline = time_point::max();
   std::unique_lock hold(lock_);
-  for (open_call& call : calls_) {
-    if (call.done && call.deadline <= latest_deadline) {
-      ended.push_back(std::move(call.done));
-      call = {};
-    }
-    next_deadline = std::min(next_deadline, call.deadline);
-  }
+  const std::size_t count = calls_.size() - free_.size();
   std::erase_if(services_, [](const auto& service) { return service.expired(); });
   const std::vector<std::weak_ptr<watched_calls>> services = services_;
   hold.unlock();
-  for (const callback& done : ended) {
+  const auto respond = [&](const callback& done) {
     try {
       done(reason);
     } catch (...) {
       log_.error("callback_threw", {{"reason", text_of(std::current_exception())}});
     }
-  }
+  };
+  time_point next_deadline = deadlines_.end_calls(lock_, count, latest_deadline, respond);
   for (const auto& service : services) {
     if (const auto alive = service.lock())
       next_deadline = std::min(next_deadline, alive->end_calls(latest_deadline, reason));

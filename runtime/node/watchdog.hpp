@@ -6,12 +6,15 @@
 #include <atomic>
 #include <condition_variable>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <mutex>
 #include <string>
 #include <thread>
 #include <vector>
+
+#include "runtime/node/deadline_list.hpp"
 
 namespace troupe::detail {
 
@@ -42,7 +45,7 @@ class watched_calls : public interface {
 /// Thread-safe.
 class watchdog {
  public:
-  using callback = std::function<void(any_result)>;
+  using callback = deadline_list::callback;
 
   /// Beyond this many, no further worker is replaced and the node is not live.
   static constexpr std::uint32_t max_hung_threads = 32;
@@ -92,10 +95,6 @@ class watchdog {
   [[nodiscard]] std::uint64_t workers_given_up() const noexcept { return workers_given_up_; }
 
  private:
-  struct open_call {
-    time_point deadline = time_point::max();
-    callback done = {};
-  };
   struct watched_worker {
     enum class phase : std::uint8_t { running, told_to_stop, given_up };
 
@@ -119,7 +118,8 @@ class watchdog {
   const executor pool_;
   std::mutex lock_;
   std::condition_variable changed_;
-  std::vector<open_call> calls_;
+  std::deque<deadline_list::entry> calls_;
+  deadline_list deadlines_;          // of those that are not free
   std::vector<std::uint32_t> free_;  // indexes of `calls_`
   std::vector<watched_worker> new_workers_;
   std::vector<std::weak_ptr<watched_calls>> services_;

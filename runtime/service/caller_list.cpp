@@ -16,29 +16,18 @@ void invoke_callback(const watchdog::callback& done, any_result&& response, cons
 
 std::uint64_t caller_list::awaited() {
   const std::lock_guard hold(lock_);
-  return size() - ended_;
+  return size() - deadlines_.ended();
 }
 
 time_point caller_list::end_calls(time_point latest_deadline, const error& reason) {
-  std::vector<watchdog::callback> ended;
-  time_point next_deadline = time_point::max();
+  // The lock orders this with an `add` whose `expect` has relied on the present check.
   std::unique_lock hold(lock_);
-  for (entry* call = first_; call != nullptr; call = call->next) {
-    if (call->has_ended) continue;
-    if (call->deadline <= latest_deadline) {
-      ended.emplace_back().swap(call->done);
-      call->has_ended = true;
-      ++ended_;
-    } else {
-      next_deadline = std::min(next_deadline, call->deadline);
-    }
-  }
+  const std::uint64_t count = size();
   hold.unlock();
-  for (const watchdog::callback& done : ended) {
+  return deadlines_.end_calls(lock_, count, latest_deadline, [&](const watchdog::callback& done) {
     const auto respond = [&] { invoke_callback(done, reason, log_); };
     calls_ ? calls_->run_alone(respond) : respond();
-  }
-  return next_deadline;
+  });
 }
 
 }  // namespace troupe::detail

@@ -18,13 +18,7 @@ void invoke_callback(const watchdog::callback& done, any_result&& response, cons
 class caller_list final : public watched_calls {
  public:
   /// A part of the record of a call. Between `add` and `remove`, the watchdog may take its callback.
-  struct entry {
-    watchdog::callback done;
-    time_point deadline;
-    entry* next = nullptr;
-    entry** link = nullptr;  // the pointer to it
-    bool has_ended = false;
-  };
+  using entry = deadline_list::entry;
 
   /// `watch` and `calls` may be null.
   caller_list(std::shared_ptr<open_request_count> in_node, std::shared_ptr<watchdog> watch,
@@ -38,17 +32,16 @@ class caller_list final : public watched_calls {
     in_node_->add();
     {
       const std::lock_guard hold(lock_);
-      call.link = std::exchange(end_, &call.next);
-      *call.link = &call;
+      deadlines_.add(call);
+      if (call.is_admitted) admitted_.store(admitted() + 1, std::memory_order_relaxed);
       size_.store(size() + 1, std::memory_order_relaxed);
     }
     if (watch_) watch_->expect(call.deadline);
   }
   void remove(entry& call) {
     const std::lock_guard hold(lock_);
-    if (call.has_ended) --ended_;
-    *call.link = call.next;
-    (call.next == nullptr ? end_ : call.next->link) = call.link;
+    deadlines_.remove(call);
+    if (call.is_admitted) admitted_.store(admitted() - 1, std::memory_order_relaxed);
     size_.store(size() - 1, std::memory_order_relaxed);
   }
   /// Follows `remove`, because the caller may send its next request at once. A stop of the node waits for it.
@@ -60,6 +53,10 @@ class caller_list final : public watched_calls {
   [[nodiscard]] std::uint64_t size() const noexcept {
     return size_.load(std::memory_order_relaxed);
   }
+  /// The entries with `is_admitted`.
+  [[nodiscard]] std::uint64_t admitted() const noexcept {
+    return admitted_.load(std::memory_order_relaxed);
+  }
   /// Those whose callers still wait, since the watchdog has not ended them.
   [[nodiscard]] std::uint64_t awaited();
   time_point end_calls(time_point latest_deadline, const error& reason) override;
@@ -70,10 +67,9 @@ class caller_list final : public watched_calls {
   const std::shared_ptr<dispatcher> calls_;
   const logger log_;
   spin_lock lock_;
-  std::uint64_t ended_ = 0;
-  entry* first_ = nullptr;
-  entry** end_ = &first_;
+  deadline_list deadlines_;
   std::atomic<std::uint64_t> size_ = 0;
+  std::atomic<std::uint64_t> admitted_ = 0;
 };
 
 }  // namespace troupe::detail

@@ -58,6 +58,24 @@ bool is_keeper(const service_definition& definition) {
   return request != nullptr && *request == typeid(keeper_request);
 }
 
+void claim_series(const service_host& host, const std::string& service,
+                  const service_options& options, const std::shared_ptr<worker_starts>& user) {
+  telemetry::member_series& series = *host.parts().series;
+  series.claim(service, user, host.now());
+  if (options.objective.latency > duration{0})
+    series.claim(objective_name(service), user, host.now());
+}
+
+// Handles, open calls and actors that have not ended yet may keep each of these beyond the removal of the service.
+void add_series_users(telemetry::member_series& series, const std::string& service,
+                      const service_policies& policies) {
+  const std::initializer_list<std::shared_ptr<const void>> users{
+      policies.chain,        policies.metrics,
+      policies.cache,        policies.fallback,
+      policies.batch_counts, policies.breaker ? policies.breaker->metrics() : nullptr};
+  for (const std::shared_ptr<const void>& user : users) series.add_user(service, user);
+}
+
 // Lists the branch for reloads. Returns null if its number of workers cannot change.
 std::shared_ptr<worker_pool> register_pool(const service_definition& definition,
                                            const service_connections& connections,
@@ -145,8 +163,11 @@ supervised_group::prepared_service supervised_group::prepare(const service_defin
   const auto& parts = environment_.host->parts();
   if (const error problem = check_isolation(definition, parts.is_simulated))
     throw bad_option(definition, problem.text);
+  const auto starts = std::make_shared<worker_starts>();
+  claim_series(*environment_.host, place.service, options, starts);
   const auto policies = make_policies(place.service, place.branch, definition, environment_.host,
                                       fallback_service_of(definition));
+  add_series_users(*parts.series, place.service, policies);
   const std::string named = options.version.value_or("");
   const std::string version = named.empty() ? std::string(default_version) : named;
   // Spans call "services/shop/pricing" what a cluster calls it: "shop/pricing".
@@ -167,7 +188,6 @@ supervised_group::prepared_service supervised_group::prepare(const service_defin
       .node = environment_};
   service_definition in_tree = definition;
   if (is_isolated(definition)) isolate(in_tree, parts.is_simulated);
-  const auto starts = std::make_shared<worker_starts>();
   report_starts(in_tree, starts);
   in_tree.name = place.name;
   if (place.name != definition.name) in_tree.options.objective = {};  // The service watches it.
@@ -202,7 +222,8 @@ supervised_group::prepared_service supervised_group::prepare(const service_defin
               .starts = starts,
               .calls = connections.calls,
               .client = client,
-              .serves_program = !is_shadow && !roster.is_built_in(own_path)});
+              .serves_program = !is_shadow && !roster.is_built_in(own_path),
+              .metrics = is_shadow || is_keeper(definition) ? nullptr : policies.metrics});
   auto child = service_child(parts, in_tree, connections);
   if (!options.direct) child.spec.restart_backoff = member_backoff();
   const bool has_objective = in_tree.options.objective.latency > duration{0};

@@ -11,6 +11,8 @@
 namespace troupe::detail {
 namespace {
 
+bool has_pool_ended(const pool_registry::entry& listed) { return listed.lifetime.expired(); }
+
 std::string with_remark(const std::string& line, std::string_view remark) {
   return remark.empty() ? line : concat({line, " (", remark, ")"});
 }
@@ -41,7 +43,7 @@ void pool_registry::add(entry added, const module_parts& node) {
   const result<worker_counts> at_start = worker_counts_of(node.settings.services, added.service);
   if (!at_start) throw std::invalid_argument(at_start.error().text);
   const std::lock_guard hold(lock_);
-  forget_ended();
+  pruner_.prune(entries_, has_pool_ended);
   const auto reloaded = reloaded_.find(added.service);
   const worker_counts counts = reloaded == reloaded_.end() ? *at_start : reloaded->second;
   const auto pool = added.pool.lock();
@@ -64,7 +66,7 @@ void pool_registry::add(entry added, const module_parts& node) {
 void pool_registry::resize(const std::vector<service_setting>& at_start,
                            const std::vector<service_setting>& wanted, reload_report& report) {
   const std::lock_guard hold(lock_);
-  forget_ended();
+  std::erase_if(entries_, has_pool_ended);
   std::set<std::string> services;
   for (const service_setting& setting : at_start) services.insert(setting.service);
   for (const service_setting& setting : wanted) services.insert(setting.service);
@@ -98,10 +100,6 @@ void pool_registry::resize_service(const std::string& service, const worker_coun
   if (!obstacle.empty()) return;
   current = wanted;
   for (const auto& [pool, counts] : pools) pool->configure(counts);
-}
-
-void pool_registry::forget_ended() {
-  std::erase_if(entries_, [](const entry& listed) { return listed.lifetime.expired(); });
 }
 
 }  // namespace troupe::detail

@@ -7,6 +7,7 @@
 #include <mutex>
 
 #include "runtime/config/worker_counts.hpp"
+#include "runtime/shared/lazy_pruner.hpp"
 
 namespace troupe::detail {
 
@@ -33,10 +34,10 @@ class pool_registry {
  private:
   void resize_service(const std::string& service, const worker_counts& at_start,
                       const worker_counts& wanted, reload_report& report);
-  void forget_ended();
 
   std::mutex lock_;
   std::vector<entry> entries_;
+  lazy_pruner pruner_;
   std::map<std::string, worker_counts> reloaded_;
 };
 

@@ -2,6 +2,7 @@
 
 #include <chrono>
 
+#include "messages/failure_rules.hpp"
 #include "runtime/service/short_deadline.hpp"
 
 namespace troupe::detail {
@@ -15,28 +16,14 @@ prometheus::Counter& requests_of(telemetry::metrics& metrics, const std::string&
                          {{"service", service}, {"outcome", outcome}});
 }
 
-// Overload is no reason to open the breaker, but it is not the caller's fault either.
-bool counts_as_failed(errc code) {
-  return code == errc::overloaded || outcome_of(code) == call_outcome::failed;
+bool counts_as_failed(const error& failure) {
+  return verdict_on(failure).counts_against != blame::nobody;
 }
 
 }  // namespace
 
-call_outcome outcome_of(errc code) {
-  switch (code) {
-    case errc::none: return call_outcome::succeeded;
-    case errc::bad_input:
-    case errc::too_large:
-    case errc::cancelled:
-    case errc::rate_limited:
-    case errc::overloaded:
-    case errc::stopping: return call_outcome::ignored;
-    default: return call_outcome::failed;
-  }
-}
-
 service_metrics::service_metrics(const std::string& service, duration promised_latency,
-                                 telemetry::metrics& metrics)
+                                 telemetry::metrics& metrics, std::function<time_point()> now)
     : registry_(metrics),
       promised_latency_(promised_latency),
       seconds_(metrics.latency("troupe_service_seconds",
@@ -44,15 +31,17 @@ service_metrics::service_metrics(const std::string& service, duration promised_l
                                {{"service", service}})),
       good_(requests_of(metrics, service, "good")),
       late_(requests_of(metrics, service, "late")),
-      failed_(requests_of(metrics, service, "failed")) {}
+      failed_(requests_of(metrics, service, "failed")),
+      now_(std::move(now)) {}
 
 interception service_metrics::after(const intercepted_call& call, const call_response& response) {
   if (has_missed_short_deadline(call, response, promised_latency_)) return interception::pass();
   const errc code = response.failure().code;
+  if (code != errc::none && !counts_as_failed(response.failure())) return interception::pass();
   if (code == errc::none || response.was_accepted()) {
     count(code, call.now() - call.arrival());
-  } else if (counts_as_failed(code)) {
-    count_failure();
+  } else {
+    count_failure(code);
   }
   return interception::pass();
 }
@@ -65,9 +54,29 @@ void service_metrics::count(errc code, duration elapsed) {
     hold.unlock();
     return hand_over_later();
   }
-  if (code != errc::none && !counts_as_failed(code)) return;
+  count_late_or_failed(code, elapsed);
+}
+
+[[gnu::noinline]] void service_metrics::count_late_or_failed(errc code, duration elapsed) {
+  if (code != errc::none && !counts_as_failed({code, {}})) return;
   seconds_.Observe(std::chrono::duration<double>(elapsed).count());
-  (code == errc::none ? late_ : failed_).Increment();
+  if (code != errc::none) return count_failure(code);
+  late_.Increment();
+  const std::lock_guard hold(backlog_->lock);
+  ++backlog_->other_successes;
+}
+
+[[gnu::noinline]] void service_metrics::count_failure(errc code) {
+  failed_.Increment();
+  const time_point now = now_();
+  const std::lock_guard hold(backlog_->lock);
+  recent_.add(code, successes(), now);
+}
+
+std::optional<recent_failures::summary> service_metrics::failing_majority() const {
+  const time_point now = now_();
+  const std::lock_guard hold(backlog_->lock);
+  return recent_.majority(successes(), now);
 }
 
 [[gnu::noinline]] void service_metrics::hand_over_later() {
@@ -75,6 +84,7 @@ void service_metrics::count(errc code, duration elapsed) {
     std::unique_lock hold(counted->lock);
     latency_histogram times = std::exchange(counted->times, {});
     const std::uint64_t calls = std::exchange(counted->calls, 0);
+    counted->other_successes += calls;
     hold.unlock();
     telemetry::flush(times, seconds);
     good.Increment(static_cast<double>(calls));

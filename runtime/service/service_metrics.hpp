@@ -1,30 +1,31 @@
 #pragma once
 
-#include <troupe/breaker_state.hpp>
 #include <troupe/interceptor.hpp>
 
 #include <string>
 
+#include "runtime/service/recent_failures.hpp"
 #include "runtime/shared/spin_lock.hpp"
 #include "runtime/telemetry/metrics.hpp"
 
 namespace troupe::detail {
 
-/// What a response says about the health of a service. Errors that the caller caused say nothing.
-[[nodiscard]] call_outcome outcome_of(errc code);
-
 /// Counts the calls of a service, and measures their response times. Thread-safe.
 class service_metrics final : public interceptor {
  public:
-  /// `promised_latency` is 0 if the service has no objective.
+  /// `promised_latency` is 0 if the service has no objective. Only failures read the clock.
   service_metrics(const std::string& service, duration promised_latency,
-                  telemetry::metrics& metrics);
+                  telemetry::metrics& metrics,
+                  std::function<time_point()> now = std::chrono::steady_clock::now);
 
   interception after(const intercepted_call& call, const call_response& response) override;
 
   void count(errc code, duration elapsed);
   /// Counts a request that was rejected before any work, so that its time says nothing.
-  void count_failure() { failed_.Increment(); }
+  void count_failure(errc code = errc::none);
+
+  /// See `recent_failures`. A late response is a success here.
+  [[nodiscard]] std::optional<recent_failures::summary> failing_majority() const;
 
  private:
   /// The times of the good calls that the registry does not have yet.
@@ -32,9 +33,15 @@ class service_metrics final : public interceptor {
     spin_lock lock;
     latency_histogram times;
     std::uint64_t calls = 0;
+    std::uint64_t other_successes = 0;  // late, or handed over
   };
 
+  void count_late_or_failed(errc code, duration elapsed);
   void hand_over_later();
+  /// Needs the lock of the backlog.
+  [[nodiscard]] std::uint64_t successes() const {
+    return backlog_->calls + backlog_->other_successes;
+  }
 
   telemetry::metrics& registry_;
   const std::shared_ptr<backlog> backlog_ = std::make_shared<backlog>();
@@ -43,6 +50,8 @@ class service_metrics final : public interceptor {
   prometheus::Counter& good_;
   prometheus::Counter& late_;
   prometheus::Counter& failed_;
+  const std::function<time_point()> now_;
+  recent_failures recent_;  // under the lock of the backlog
 };
 
 }  // namespace troupe::detail

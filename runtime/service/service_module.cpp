@@ -83,6 +83,11 @@ class threaded_host final : public service_host {
   const std::uint64_t entropy_;
 };
 
+std::string name_of_node(const tree_parts& parts) {
+  const std::string member = *parts.cluster ? (*parts.cluster)().self : "";
+  return member.empty() ? parts.settings.node.name : member;
+}
+
 }  // namespace
 
 std::shared_ptr<service_host> make_threaded_host(const node_context& node) {
@@ -135,7 +140,9 @@ std::vector<component_health> service_module::health_report() const {
   std::unique_lock hold(checks_lock_);
   const auto checks = health_checks_;
   hold.unlock();
-  std::vector<component_health> out = root_->environment().processes->roster.health_report();
+  const service_environment& services = root_->environment();
+  std::vector<component_health> out =
+      services.processes->roster.health_report(name_of_node(services.host->parts()));
   for (const auto& [name, check] : checks) {
     try {
       const auto problem = check();

@@ -176,8 +176,8 @@ service_policies make_policies(const std::string& path, const std::string& branc
   if (options.breaker.enabled) {
     out.breaker = std::make_shared<breaker_gate>(branch, options, *parts.node_metrics);
   }
-  out.metrics =
-      std::make_shared<service_metrics>(path, options.objective.latency, *parts.readable_metrics);
+  out.metrics = std::make_shared<service_metrics>(
+      path, options.objective.latency, *parts.readable_metrics, [host] { return host->now(); });
   std::vector<interceptor_definition> own = interceptors::limits_of(options);
   own.push_back(definition_of("metrics", position::metrics, out.metrics));
   own.push_back(definition_of("cache", position::cache, out.cache));

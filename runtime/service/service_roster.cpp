@@ -17,6 +17,15 @@ std::string start_problem(const std::string& branch, const worker_starts::failur
   return failure.is_total ? concat({branch, " is down: ", failure.reason}) : failure.reason;
 }
 
+// The text of an error may quote a request, so only its code is shown.
+std::string call_problem(const std::string& node, const recent_failures::summary& recent) {
+  const std::string counts =
+      concat({std::to_string(recent.failures), " of the last ", std::to_string(recent.calls),
+              " calls have failed or were shed on ", node});
+  return concat({counts, "; last error: ",
+                 recent.last_code == errc::none ? "rejected" : to_string(recent.last_code)});
+}
+
 }  // namespace
 
 void worker_starts::note_success(const std::string& worker, std::stop_token stop) {
@@ -72,7 +81,7 @@ void report_starts(service_definition& definition, std::shared_ptr<worker_starts
 
 void service_roster::add(branch added) {
   const std::lock_guard hold(lock_);
-  std::erase_if(branches_, [](const branch& listed) { return listed.starts.expired(); });
+  pruner_.prune(branches_, [](const branch& listed) { return listed.starts.expired(); });
   branches_.push_back(std::move(added));
 }
 
@@ -82,8 +91,11 @@ std::vector<service_roster::branch> service_roster::branches() const {
 }
 
 std::shared_ptr<worker_starts> service_roster::starts_of(const dispatcher& calls) const {
-  for (const branch& listed : branches()) {
-    if (listed.calls.lock().get() == &calls) return listed.starts.lock();
+  const std::lock_guard hold(lock_);
+  const std::weak_ptr<const dispatcher> wanted = calls.weak_from_this();
+  for (auto listed = branches_.crbegin(); listed != branches_.crend(); ++listed) {
+    if (!listed->calls.owner_before(wanted) && !wanted.owner_before(listed->calls))
+      return listed->starts.lock();
   }
   throw std::logic_error("a branch has workers before it is listed");
 }
@@ -111,7 +123,7 @@ bool service_roster::is_built_in(std::string path) const {
   return true;
 }
 
-std::vector<component_health> service_roster::health_report() const {
+std::vector<component_health> service_roster::health_report(const std::string& node) const {
   std::vector<component_health> out;
   for (const branch& listed : branches()) {
     const std::shared_ptr<worker_starts> starts = listed.starts.lock();
@@ -124,6 +136,10 @@ std::vector<component_health> service_roster::health_report() const {
       problems.push_back(concat({worker, " is ejected"}));
     if (!problems.empty())
       out.push_back({concat({listed.path, "/workers"}), health::degraded, join(problems, "; ")});
+    const std::shared_ptr<const service_metrics> metrics = listed.metrics.lock();
+    if (const auto failing = metrics ? metrics->failing_majority() : std::nullopt)
+      out.push_back(
+          {concat({listed.path, "/calls"}), health::degraded, call_problem(node, *failing)});
   }
   return out;
 }

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "runtime/service/service_client.hpp"
+#include "runtime/shared/lazy_pruner.hpp"
 
 namespace troupe::detail {
 
@@ -51,6 +52,8 @@ class service_roster {
     std::weak_ptr<dispatcher> calls;
     std::weak_ptr<routed_service_client> client;
     bool serves_program = true;  // It is no shadow, and belongs to no built-in module.
+    std::weak_ptr<const service_metrics> metrics =
+        {};  // null if its calls say nothing about health
   };
 
   void add(branch added);
@@ -62,8 +65,9 @@ class service_roster {
   void release_name(const std::string& path, const service_client* yielding);
   [[nodiscard]] bool is_built_in(std::string path) const;
 
-  /// One degraded component for each branch with a worker that cannot start or is ejected.
-  [[nodiscard]] std::vector<component_health> health_report() const;
+  /// One degraded component for each branch with a worker that cannot start or is ejected, and one for each
+  /// that fails most of its calls. The latter names the node.
+  [[nodiscard]] std::vector<component_health> health_report(const std::string& node) const;
   /// Returns an error if the program has services, and none has a worker that can start.
   [[nodiscard]] error check_readiness() const;
   /// Whether a service of the program has a call without a response.
@@ -73,6 +77,7 @@ class service_roster {
  private:
   mutable std::mutex lock_;
   std::vector<branch> branches_;
+  lazy_pruner pruner_;
   std::set<std::string> built_in_;
 };
 

@@ -16,6 +16,7 @@
 #include "runtime/service/process/process_service.hpp"
 #include "runtime/service/routed_versions.hpp"
 #include "runtime/shared/reserved_names.hpp"
+#include "runtime/supervision/managed_supervisor.hpp"
 
 namespace troupe::detail {
 
@@ -77,7 +78,12 @@ supervised_child supervised_group::supervisor() const {
       if (each.group) plan.children.back().spec.id = name;  // It may have yielded its first name.
     }
   }
-  auto child = supervisor_child(path_.substr(path_.rfind('/') + 1), std::move(plan));
+  auto child =
+      supervision::group_supervisor_child(path_.substr(path_.rfind('/') + 1), std::move(plan),
+                                          [self = weak_from_this()](const std::string& name) {
+                                            const auto alive = self.lock();
+                                            return alive && alive->has_failed_to_start(name);
+                                          });
   child.spec.restart_backoff = member_backoff();
   child.publish = [slot = supervisor_, started = started_](const caf::actor& handle) {
     slot->set(handle);
@@ -150,10 +156,19 @@ void supervised_group::vacate(const std::string& name) {
   reserve(moved.child.spec.id);
   environment_.host->parts().log.info("member_renamed",
                                       {{"from", name}, {"to", moved.child.spec.id}});
-  start(std::move(moved), *started);
+  start(std::move(moved), started);
 }
 
-void supervised_group::start(member added, const start_outcome& outcome, duration start_time) {
+bool supervised_group::has_failed_to_start(const std::string& name) const {
+  const std::lock_guard hold(lock_);
+  const auto found = members_.find(name);
+  return found != members_.end() && found->second.started &&
+         found->second.started->wait_until({}).value_or(error{});
+}
+
+void supervised_group::start(member added, const std::shared_ptr<start_outcome>& outcome,
+                             duration start_time) {
+  added.started = outcome;
   const auto child = added.group && !added.yields ? added.group->supervisor() : added.child;
   const auto name = child.spec.id;
   {
@@ -165,7 +180,7 @@ void supervised_group::start(member added, const start_outcome& outcome, duratio
   if (is_slow) ++*environment_.slow_starts;
   auto problem = send_order(host, supervisor_->get(), supervision::start_child{child});
   if (!problem) {
-    auto started = wait_for(host, outcome, host.now() + (is_slow ? start_time : start_timeout));
+    auto started = wait_for(host, *outcome, host.now() + (is_slow ? start_time : start_timeout));
     problem = started ? *std::move(started) : error{errc::deadline_exceeded, "it takes too long"};
   }
   if (is_slow) --*environment_.slow_starts;
@@ -187,7 +202,7 @@ std::shared_ptr<service_client> supervised_group::add_service(service_definition
   vacate(definition.name);
   reserve(definition.name);
   environment_.processes->list(name_below_root(path), {branch.client, definition.codecs});
-  start(std::move(added), *branch.started, definition.options.start_time);
+  start(std::move(added), branch.started, definition.options.start_time);
   if (const auto versions = environment_.versions->keeper.lock()) {
     versions->service_added(make_hosted_service(name_below_root(path),
                                                 environment_.versions->root.lock(),
@@ -226,9 +241,12 @@ void supervised_group::every(duration period, const std::string& name, std::func
   reserve(name);
   const auto started = std::make_shared<start_outcome>();
   const auto first_after = options.first_after > duration{0} ? options.first_after : period;
+  // Through this, each incarnation keeps `started`, and so the series of its failures.
+  auto run = [task = std::move(task), started] { task(); };
+  parts.series->claim(path_ + "/" + name, started, environment_.host->now());
   auto child = leaf_child(
       parts, name,
-      [period, first_after, task = std::move(task), started, log = parts.log,
+      [period, first_after, task = std::move(run), started, log = parts.log,
        thread = options.thread,
        failures =
            &task_failures(*parts.readable_metrics, path_ + "/" + name)](spawn_context& context) {
@@ -245,7 +263,7 @@ void supervised_group::every(duration period, const std::string& name, std::func
         return actor;
       },
       placement::none);
-  start({.child = std::move(child)}, *started);
+  start({.child = std::move(child)}, started);
 }
 
 std::shared_ptr<supervised_group> supervised_group::add_group(const std::string& name,
@@ -261,7 +279,7 @@ std::shared_ptr<supervised_group> supervised_group::add_group(const std::string&
                               .period = options.period,
                               .shutdown_on = {}};
   auto added = std::make_shared<supervised_group>(path_ + "/" + name, rules, environment_);
-  start({.group = added}, *added->started_);
+  start({.group = added}, added->started_);
   return added;
 }
 
@@ -283,7 +301,7 @@ void supervised_group::add_actor(supervised_child child, const std::shared_ptr<a
       throw;
     }
   };
-  start({.child = std::move(child), .actor = slot}, *started);
+  start({.child = std::move(child), .actor = slot}, started);
 }
 
 // Returns an error if the supervisor did not execute the order. The member then stays as it is.
@@ -293,6 +311,7 @@ error supervised_group::stop_member(const std::string& name) {
   // The supervisor does not know actors that have ended for good.
   if (problem && problem.code != errc::bad_input) return problem;
   forget(name);
+  host.parts().series->sweep(host.now());
   return {};
 }
 

@@ -129,6 +129,8 @@ class supervised_group : public interface, public std::enable_shared_from_this<s
     service_codecs codecs = {};
     std::weak_ptr<void> stop_order = {};  // lives while that of `end_branch` has no response
     bool yields = false;                  // see `add_yielding`
+    std::shared_ptr<const start_outcome> started =
+        {};  // null unless an `add` waits, or has waited, for it
 
     void release(objective_registry* objectives) const;  // as that of the group
   };
@@ -155,7 +157,9 @@ class supervised_group : public interface, public std::enable_shared_from_this<s
   /// If the member of this name yields, restarts it under another name. Only then does it block.
   void vacate(const std::string& name);
   void reserve(const std::string& name);
-  void start(member added, const start_outcome& outcome, duration start_time = {});
+  void start(member added, const std::shared_ptr<start_outcome>& outcome, duration start_time = {});
+  /// Whether the `add` of this member is about to remove it and throw.
+  [[nodiscard]] bool has_failed_to_start(const std::string& name) const;
   [[nodiscard]] error stop_member(const std::string& name);
 
   const std::string path_;

@@ -61,12 +61,15 @@ child_actors::~child_actors() {
 child_record& child_actors::add(child_key key, supervised_child child) {
   auto path = context_.path.empty() ? child.spec.id : context_.path + "/" + child.spec.id;
   auto& history = context_.heir->children[child.spec.id];
+  keys_.emplace(child.spec.id, key);
   return children_.try_emplace(key, key, std::move(child), std::move(path), history).first->second;
 }
 
 void child_actors::remove(child_key key) {
   auto removed = children_.extract(key);
   context_.heir->children.erase(removed.mapped().plan.spec.id);
+  keys_.erase(removed.mapped().plan.spec.id);
+  if (context_.is_group()) context_.environment->incarnations->retire(removed.mapped().path);
   removed.mapped().removal_callers.answer();
 }
 
@@ -144,10 +147,8 @@ child_record* child_actors::record_end(const caf::down_msg& message) {
 }
 
 child_record* child_actors::find(const std::string& id) {
-  const auto found = std::find_if(children_.begin(), children_.end(), [&](const auto& entry) {
-    return entry.second.plan.spec.id == id;
-  });
-  return found == children_.end() ? nullptr : &found->second;
+  const auto found = keys_.find(id);
+  return found == keys_.end() ? nullptr : &children_.at(found->second);
 }
 
 void child_actors::log(lifecycle_event::kind kind, const child_record& child, error reason,

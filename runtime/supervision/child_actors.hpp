@@ -76,6 +76,7 @@ class child_actors {
   supervisor_context context_;
   std::map<child_key, child_record> children_;
   std::unordered_map<caf::actor_id, child_key> running_;
+  std::unordered_map<std::string, child_key> keys_;  // by id
 };
 
 }  // namespace troupe::supervision

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 
 #include "runtime/supervision/child_lifecycle.hpp"
 #include "runtime/supervision/commands.hpp"
@@ -15,9 +16,13 @@ class child_sequence {
 
   /// Adds a child after all others. The keys are 1, 2, ...
   child_key add(child_spec spec);
-  void remove(child_key key) { children_.erase(key); }
+  void remove(child_key key) {
+    children_.erase(key);
+    unsettled_.erase(key);
+  }
 
-  /// Returns null if there is no child with this key.
+  /// Returns null if there is no child with this key. A child may be changed only until the next call of another
+  /// function.
   [[nodiscard]] child_lifecycle* find(child_key key);
   [[nodiscard]] const child_lifecycle* find(child_key key) const;
   [[nodiscard]] child_key first_key() const { return children_.begin()->first; }
@@ -46,8 +51,12 @@ class child_sequence {
   [[nodiscard]] time_point next_due(time_point now) const;
 
  private:
+  [[nodiscard]] bool is_settled(child_key key) const;
+
   strategy strategy_;
   std::map<child_key, child_lifecycle> children_;
+  // All that neither run nor have ended, and those that were handed out for a change. An event visits only these.
+  std::set<child_key> unsettled_;
   child_key last_key_;
 };
 

@@ -11,4 +11,10 @@ namespace troupe::supervision {
     supervisor_plan plan, spawn_context& context,
     std::function<bool(const std::string& id)> is_optional);
 
+/// A `supervisor_child` whose children come and go. One that ends while it `is_withdrawn` stays ended, which neither
+/// counts as a restart nor affects its siblings. The tree forgets the incarnations of removed children, so the
+/// supervisor must have no listeners.
+[[nodiscard]] supervised_child group_supervisor_child(
+    std::string id, supervisor_plan plan, std::function<bool(const std::string& id)> is_withdrawn);
+
 }  // namespace troupe::supervision

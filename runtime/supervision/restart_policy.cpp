@@ -53,7 +53,8 @@ commands restart_policy::ended(child_key key, incarnation_id incarnation, exit_k
   // decided, even if it ended before it was asked to.
   if (expected || giving_up() || (group_ && group_->contains(key))) {
     record_expected_end(key, *child, out);
-  } else if (is_restarted(child->spec().restart, kind)) {
+  } else if (is_restarted(child->spec().restart, kind) &&
+             !(is_withdrawn_ && is_withdrawn_(child->spec().id))) {
     restart(key, *child, now, jitter, out);
   } else {
     retire(key, *child, out);

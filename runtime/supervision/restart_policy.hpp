@@ -39,6 +39,11 @@ class restart_policy {
     is_excused_ = std::move(is_excused);
   }
 
+  /// A child that ends while this is true of its id is not restarted.
+  void withdraw_if(std::function<bool(const std::string&)> is_withdrawn) {
+    is_withdrawn_ = std::move(is_withdrawn);
+  }
+
   /// Starts all children in order. Before that, no other event starts a child.
   [[nodiscard]] commands begin(time_point now);
 
@@ -91,6 +96,7 @@ class restart_policy {
   child_sequence children_;
   restart_intensity intensity_;
   std::function<bool(const std::string&)> is_excused_;
+  std::function<bool(const std::string&)> is_withdrawn_;
   std::optional<group_restart> group_;  // while a group is stopped and during its pause
   time_point ordered_wake_ = time_point::max();
   std::optional<give_up::reason_code> give_up_reason_;

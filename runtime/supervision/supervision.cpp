@@ -28,7 +28,8 @@ std::vector<child_listener> listeners_of(const supervisor_plan& plan,
   return listeners;
 }
 
-caf::actor spawn_below(const supervisor_plan& plan, spawn_context& context) {
+caf::actor spawn_below(const supervisor_plan& plan, spawn_context& context,
+                       const std::function<bool(const std::string& id)>& is_withdrawn) {
   std::vector<child_listener> listeners = listeners_of(plan, context);
   auto heir = context.heir.get<supervisor_heir>();
   auto whole_plan = plan;
@@ -37,11 +38,13 @@ caf::actor spawn_below(const supervisor_plan& plan, spawn_context& context) {
   });
   const auto& added = heir->added_children;
   whole_plan.children.insert(whole_plan.children.end(), added.begin(), added.end());
-  return caf::actor_cast<caf::actor>(context.system.spawn<supervisor_actor>(
-      std::move(whole_plan),
-      supervisor_context{
-          .path = context.path, .environment = context.environment, .heir = std::move(heir)},
-      std::move(listeners)));
+  return caf::actor_cast<caf::actor>(
+      context.system.spawn<supervisor_actor>(std::move(whole_plan),
+                                             supervisor_context{.path = context.path,
+                                                                .environment = context.environment,
+                                                                .heir = std::move(heir),
+                                                                .is_withdrawn = is_withdrawn},
+                                             std::move(listeners)));
 }
 
 }  // namespace
@@ -55,6 +58,19 @@ std::string_view to_string(lifecycle_event::kind kind) noexcept {
     case lifecycle_event::kind::stopped: return "supervisor_stopped";
   }
   return "unknown";
+}
+
+void incarnation_counter::retire(const std::string& path) {
+  constexpr std::size_t max_retired = 64;
+  const std::lock_guard hold(lock_);
+  retired_.push_back(path);
+  if (retired_.size() <= max_retired) return;
+  const std::string& oldest = retired_.front();
+  constexpr char after_slash = '/' + 1;
+  incarnations_.erase(oldest);
+  incarnations_.erase(incarnations_.lower_bound(oldest + '/'),
+                      incarnations_.lower_bound(oldest + after_slash));
+  retired_.erase(retired_.begin());
 }
 
 std::vector<child_spec> supervisor_plan::child_specs() const {
@@ -73,14 +89,18 @@ supervised_child actor_child(std::string id, spawn_function spawn, placement run
 }
 
 supervised_child supervisor_child(std::string id, supervisor_plan plan) {
+  return group_supervisor_child(std::move(id), std::move(plan), nullptr);
+}
+
+supervised_child group_supervisor_child(std::string id, supervisor_plan plan,
+                                        std::function<bool(const std::string& id)> is_withdrawn) {
   check_or_throw(plan);
   supervised_child child;
   child.spec.id = std::move(id);
   child.spec.is_supervisor = true;
   child.spec.shutdown_time.reset();
-  child.spawn = [plan = std::move(plan)](spawn_context& context) {
-    return spawn_below(plan, context);
-  };
+  child.spawn = [plan = std::move(plan), is_withdrawn = std::move(is_withdrawn)](
+                    spawn_context& context) { return spawn_below(plan, context, is_withdrawn); };
   return child;
 }
 

@@ -35,6 +35,9 @@ struct supervisor_context {
   std::shared_ptr<const tree_environment> environment;
   std::shared_ptr<supervisor_heir> heir;  // never null
   std::function<bool(const std::string& id)> is_optional = [](const std::string&) { return false; };
+  std::function<bool(const std::string& id)> is_withdrawn = {};  // see `group_supervisor_child`
+
+  [[nodiscard]] bool is_group() const noexcept { return is_withdrawn != nullptr; }
 };
 
 }  // namespace troupe::supervision

@@ -38,6 +38,7 @@ supervisor_state::supervisor_state(handle::pointer self, supervisor_plan plan,
       snapshots_(self),
       reports_(self) {
   policy_.excuse(context_.is_optional);
+  policy_.withdraw_if(context_.is_withdrawn);
   child_key key;  // the policy numbers the children in the same way
   for (auto& child : plan.children) {
     ++key.value;

@@ -12,15 +12,16 @@ namespace {
 
 double seconds(duration d) { return std::chrono::duration<double>(d).count(); }
 
-prometheus::Labels labels_of(const prometheus::ClientMetric& series) {
+prometheus::Labels labels_of(const metrics::label_list& listed) {
   prometheus::Labels labels;
-  for (const auto& label : series.label) labels.emplace(label.name, label.value);
+  for (const auto& label : listed) labels.emplace(label.name, label.value);
   return labels;
 }
 
-bool fits(const prometheus::MetricFamily& family, const prometheus::ClientMetric& series,
-          std::string_view prefix, const prometheus::Labels& labels) {
-  return family.name.starts_with(prefix) && std::ranges::includes(labels_of(series), labels);
+metrics::series_filter series_with(std::string_view prefix, const prometheus::Labels& wanted) {
+  return [prefix, &wanted](const std::string& family, const metrics::label_list& labels) {
+    return family.starts_with(prefix) && std::ranges::includes(labels_of(labels), wanted);
+  };
 }
 
 // Registering a family and adding a series return the existing ones.
@@ -34,6 +35,16 @@ void remove_registered(prometheus::Registry& registry, const prometheus::MetricF
   if (found.type == prometheus::MetricType::Gauge) remove(prometheus::BuildGauge());
   if (found.type == prometheus::MetricType::Histogram)
     remove(prometheus::BuildHistogram(), std::vector<double>());
+}
+
+void remove_registered_if(prometheus::Registry& registry,
+                          const metrics::series_filter& is_removed) {
+  for (const prometheus::MetricFamily& family : registry.Collect()) {
+    for (const prometheus::ClientMetric& series : family.metric) {
+      if (is_removed(family.name, series.label))
+        remove_registered(registry, family, labels_of(series.label));
+    }
+  }
 }
 
 }  // namespace
@@ -62,8 +73,8 @@ void metrics::observable_gauge(const std::string& name, const std::string& help,
 
 void metrics::add_callback(prometheus::MetricFamily family, value_callback callback,
                            const prometheus::Labels& labels) {
-  prometheus::ClientMetric sample;
-  for (const auto& [name, value] : labels) sample.label.push_back({name, value});
+  label_list listed;
+  for (const auto& [name, value] : labels) listed.push_back({name, value});
   const std::lock_guard lock(mutex_);
   auto found =
       std::find_if(callback_families_.begin(), callback_families_.end(),
@@ -71,26 +82,22 @@ void metrics::add_callback(prometheus::MetricFamily family, value_callback callb
   if (found == callback_families_.end())
     found =
         callback_families_.insert(callback_families_.end(), callback_family{std::move(family), {}});
-  auto& samples = found->family.metric;
-  const auto known = std::ranges::find(samples, sample.label, &prometheus::ClientMetric::label);
-  if (known != samples.end()) {
-    found->callbacks[static_cast<std::size_t>(known - samples.begin())] = std::move(callback);
-    return;
-  }
-  samples.push_back(std::move(sample));
-  found->callbacks.push_back(std::move(callback));
+  found->callbacks[std::move(listed)] = std::move(callback);
 }
 
 void metrics::remove_series(std::string_view prefix, const label_values& labels) {
-  metric_registry::remove_series(prefix, labels);
+  remove_series_if(series_with(prefix, labels));
   const std::lock_guard lock(mutex_);
   if (replacements_) replacements_->remove_series(prefix, labels);
-  for (auto& [family, callbacks] : callback_families_) {
-    for (std::ptrdiff_t index = std::ssize(callbacks); index-- > 0;) {
-      if (!fits(family, family.metric.begin()[index], prefix, labels)) continue;
-      family.metric.erase(family.metric.begin() + index);
-      callbacks.erase(callbacks.begin() + index);
-    }
+}
+
+void metrics::remove_series_if(const series_filter& is_removed) {
+  prometheus::Registry& registered = registry();
+  const std::lock_guard lock(mutex_);
+  remove_registered_if(registered, is_removed);
+  for (callback_family& each : callback_families_) {
+    std::erase_if(each.callbacks,
+                  [&](const auto& series) { return is_removed(each.family.name, series.first); });
   }
 }
 
@@ -133,8 +140,7 @@ void metrics::visit_samples(std::string_view name, const sample_visitor& visit) 
   const std::lock_guard lock(mutex_);
   for (const auto& [family, callbacks] : callback_families_) {
     if (family.name != name) continue;
-    for (std::size_t i = 0; i < callbacks.size(); ++i)
-      visit(family.metric[i].label, callbacks[i]());
+    for (const auto& [labels, read] : callbacks) visit(labels, read());
   }
 }
 
@@ -146,10 +152,13 @@ std::vector<prometheus::MetricFamily> metrics::collect(const name_filter& wanted
   for (const auto& [family, callbacks] : callback_families_) {
     if (wanted && !wanted(family.name)) continue;
     auto sampled = family;
-    for (std::size_t i = 0; i < callbacks.size(); ++i) {
+    sampled.metric.reserve(callbacks.size());
+    for (const auto& [labels, read] : callbacks) {
+      prometheus::ClientMetric& sample = sampled.metric.emplace_back();
+      sample.label = labels;
       // A sample has one member for each type of metric; the serialiser reads the one for the
       // family's type.
-      sampled.metric[i].counter.value = sampled.metric[i].gauge.value = callbacks[i]();
+      sample.counter.value = sample.gauge.value = read();
     }
     families.push_back(std::move(sampled));
   }
@@ -190,17 +199,15 @@ namespace troupe {
 
 prometheus::Histogram& metric_registry::latency(const std::string& name, const std::string& help,
                                                 const label_values& labels) {
-  return prometheus::BuildHistogram().Name(name).Help(help).Register(registry()).Add(
-      labels, telemetry::latency_bounds());
+  return prometheus::BuildHistogram()
+      .Name(name)
+      .Help(help)
+      .Register(registry())
+      .Add(labels, telemetry::latency_bounds());
 }
 
 void metric_registry::remove_series(std::string_view prefix, const label_values& labels) {
-  for (const prometheus::MetricFamily& family : registry().Collect()) {
-    for (const prometheus::ClientMetric& series : family.metric) {
-      if (telemetry::fits(family, series, prefix, labels))
-        telemetry::remove_registered(registry(), family, telemetry::labels_of(series));
-    }
-  }
+  telemetry::remove_registered_if(registry(), telemetry::series_with(prefix, labels));
 }
 
 std::vector<prometheus::MetricFamily> metric_registry::collect(const name_filter&) const {

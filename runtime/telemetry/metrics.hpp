@@ -10,6 +10,7 @@
 #include <prometheus/registry.h>
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <set>
@@ -34,6 +35,9 @@ class exemplar_table;
 /// caller.
 class metrics final : public metric_registry {
  public:
+  using label_list = std::vector<prometheus::ClientMetric::Label>;
+  using series_filter = std::function<bool(const std::string& family, const label_list&)>;
+
   metrics();
 
   prometheus::Counter& counter(const std::string& name, const std::string& help,
@@ -47,6 +51,8 @@ class metrics final : public metric_registry {
                         const label_values& labels = {}) override;
 
   void remove_series(std::string_view prefix, const label_values& labels) override;
+  /// The same for any choice of series. It leaves the replacements alone.
+  void remove_series_if(const series_filter& is_removed);
   /// Removes all metrics that have a callback, before the objects that the callbacks read are
   /// destroyed. Waits for callbacks that are running.
   void remove_callbacks();
@@ -82,8 +88,8 @@ class metrics final : public metric_registry {
 
  private:
   struct callback_family {
-    prometheus::MetricFamily family;        // its samples have labels only
-    std::vector<value_callback> callbacks;  // one for each sample
+    prometheus::MetricFamily family;                 // without samples
+    std::map<label_list, value_callback> callbacks;  // one for each sample
   };
 
   void add_callback(prometheus::MetricFamily family, value_callback callback,

@@ -70,6 +70,12 @@ void exemplar_table::add(const tracing::span& kept) {
   series->second[std::ilogb(seconds * seconds)] = {kept.trace, seconds, kept.end};
 }
 
+void exemplar_table::remove(const std::set<std::string>& label_values) {
+  const std::lock_guard hold(lock_);
+  std::erase_if(series_,
+                [&](const auto& entry) { return label_values.contains(std::get<2>(entry.first)); });
+}
+
 std::string exemplar_table::text_for(const std::string& histogram,
                                      const prometheus::ClientMetric& series, double above,
                                      double up_to) const {

@@ -4,6 +4,7 @@
 
 #include <map>
 #include <mutex>
+#include <set>
 #include <string>
 #include <tuple>
 #include <vector>
@@ -17,6 +18,8 @@ class exemplar_table {
  public:
   /// Has no effect if no histogram measures the span's operation.
   void add(const tracing::span& kept);
+  /// Forgets the series whose label has one of these values.
+  void remove(const std::set<std::string>& label_values);
   /// What follows the sample of a bucket in OpenMetrics; empty if it has no exemplar.
   [[nodiscard]] std::string text_for(const std::string& histogram,
                                      const prometheus::ClientMetric& series, double above,

@@ -17,6 +17,16 @@ rule_sources sources_of(const module_context& node) {
           .anomalies = node.find_if_present<anomalies_handle>()};
 }
 
+// No erasure reaches the log, and nobody has chosen it as a channel. So it gets nothing that may name a person.
+std::string detail_for_log(const alert& shown, const std::vector<rule>& rules) {
+  const auto source = std::ranges::find(rules, shown.rule, &rule::name);
+  const bool is_measured =
+      source != rules.end() && source->source != rule_source::event && source->explained_by.empty();
+  const std::string text =
+      concat({labels_text(shown.labels), shown.labels.empty() ? "" : ": ", shown.detail});
+  return is_measured && privacy::find_addresses(text).empty() ? text : "see `alerts history`";
+}
+
 }  // namespace
 
 ledger_keeper::ledger_keeper(alerts_parts& parts, worker_context& context)
@@ -118,9 +128,28 @@ void ledger_keeper::evaluate(time_point now, bool has_store, rule_scope scope) {
     if (has_store && current.is_firing && view_.unreported.size() < ledger::max_alerts)
       view_.unreported[current.key()] = current;
   }
+  if (parts_.channels.empty()) {
+    log_difference("alert_firing", view_.latest.alerts, earlier.alerts);
+    log_difference("alert_resolved", earlier.alerts, view_.latest.alerts);
+  }
   if (!has_store) keep_in_memory();
   parts_.view.set(view_);
   memory_->is_whole = true;
+}
+
+void ledger_keeper::log_difference(const char* event, const std::vector<alert>& alerts,
+                                   const std::vector<alert>& others) const {
+  std::set<std::string> unchanged;
+  for (const alert& other : others) {
+    if (other.is_firing) unchanged.insert(other.key());
+  }
+  for (const alert& changed : alerts) {
+    if (!changed.is_firing || unchanged.contains(changed.key())) continue;
+    parts_.node.parts.log.warn(event, {{"rule", changed.rule},
+                                       {"severity", std::string(to_string(changed.severity))},
+                                       {"summary", changed.summary},
+                                       {"detail", detail_for_log(changed, *memory_->definitions)}});
+  }
 }
 
 void ledger_keeper::log_rule_problems() {

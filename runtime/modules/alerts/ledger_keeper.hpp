@@ -34,6 +34,9 @@ class ledger_keeper {
   [[nodiscard]] result<success> store_last_alerts();
   [[nodiscard]] result<success> store_events();
   void evaluate(time_point now, bool has_store, rule_scope scope);
+  /// Logs each alert that fires in `alerts` and not in `others`.
+  void log_difference(const char* event, const std::vector<alert>& alerts,
+                      const std::vector<alert>& others) const;
   void log_rule_problems();
   void keep_in_memory();
   [[nodiscard]] result<channel_states> exchange(time_point now);

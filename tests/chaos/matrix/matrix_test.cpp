@@ -46,6 +46,24 @@ std::string markdown_table() {
   return table;
 }
 
+// A node that passes its calls on to others may be healthy. After a single hang, health takes a moment to recover.
+void expect_honest_health(const cell& played, const cell_outcome& outcome) {
+  using names = std::set<std::string>;
+  const std::string& trouble = played.column.name;
+  if (trouble == "drain") return;
+  EXPECT_EQ(outcome.unready, names{});
+  for (const auto& [time, degraded] : outcome.degraded) {
+    SCOPED_TRACE(concat({"health after ", std::to_string(time / 1s), " s"}));
+    if (trouble == "overload" || trouble == "noisy") {
+      EXPECT_NE(degraded, names{});
+    } else if (names{"quiet", "poison", "cancel"}.contains(trouble)) {
+      EXPECT_EQ(degraded, names{});
+    } else if (trouble != "hang" && (!degraded.empty() || played.is_known_failure())) {
+      EXPECT_EQ(degraded, names{"n2"});
+    }
+  }
+}
+
 class a_cell : public testing::TestWithParam<cell> {};
 
 TEST_P(a_cell, holds_unless_it_is_a_known_failure) {
@@ -61,6 +79,7 @@ TEST_P(a_cell, holds_unless_it_is_a_known_failure) {
 
   EXPECT_TRUE(outcome.report.passed()) << outcome.report;
   EXPECT_EQ(outcome.was_troubled, column.add_trouble != nullptr);
+  expect_honest_health(GetParam(), outcome);
   if (GetParam().is_known_failure()) {
     EXPECT_LT(outcome.goodput(), column.min_goodput)
         << "It holds now: delete its line in chaos/known_failures.txt.";

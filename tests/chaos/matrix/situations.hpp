@@ -5,6 +5,8 @@
 #include <troupe/cluster_simulation.hpp>
 #include <troupe/support/text.hpp>
 
+#include <set>
+
 #include "tests/chaos/matrix/services.hpp"
 
 namespace troupe::matrix {
@@ -23,6 +25,9 @@ struct cell_outcome {
   double possible = 0;  // by the capacity
   std::map<errc, std::size_t> errors;
   bool was_troubled = false;  // Otherwise the situation has missed the service.
+  // For each look at the nodes, those whose health says that they fail most calls of the service.
+  std::map<duration, std::set<std::string>> degraded;
+  std::set<std::string> unready;  // at any look
   simulation_report report;
 
   [[nodiscard]] double goodput() const { return successes / std::min(calls, possible); }
@@ -68,6 +73,11 @@ class cell_run {
   [[nodiscard]] cell_outcome play(duration grace) {
     counted_from_ = trouble_begin + grace;
     outcome_.possible = kind_.capacity() * ((load_end - counted_from_) / one_second);
+    for (duration time = trouble_begin + 10s; time < load_end; time += 4s) {
+      for (const char* node : {"n1", "n2", "n3"})
+        world_.at(time,
+                  [this, node, &degraded = outcome_.degraded[time]] { inspect(node, degraded); });
+    }
     outcome_.report = world_.run(load_end + 2s);
     outcome_.was_troubled = outcome_.calls > outcome_.possible;
     for (const auto& [name, host] : machines_) outcome_.was_troubled |= host.troubled_calls > 0;
@@ -76,6 +86,19 @@ class cell_run {
   }
 
  private:
+  void inspect(const std::string& node, std::set<std::string>& degraded) {
+    world_.request(node, {.path = "/health"}, [node, &degraded](const result<http_response>& page) {
+      const auto has = [&](const std::string& text) {
+        return page && page->body.find(text) != std::string::npos;
+      };
+      if (has("services/echo/calls") && has(concat({"shed on ", node}))) degraded.insert(node);
+    });
+    world_.request(node, {.path = "/health/ready"},
+                   [this, node](const result<http_response>& page) {
+                     if (!page || page->status != 200) outcome_.unready.insert(node);
+                   });
+  }
+
   // Each role has an identity and keys of its own.
   [[nodiscard]] service<message, message> target_for(caller_role role) {
     constexpr std::size_t keys = 300;

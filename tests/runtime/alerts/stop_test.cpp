@@ -183,6 +183,23 @@ TEST_F(alerts_of_a_short_run, are_stored_by_the_first_flush_that_succeeds) {
   EXPECT_EQ(history_of(module.store(), "fraud"), "firing");
 }
 
+TEST_F(alerts_of_a_short_run, are_logged_once_without_a_channel_and_name_no_person) {
+  settings_.store.file = folder_ / "store.sqlite";
+  settings_.of<alerts_settings>() = {
+      .rules = {{"fraud.event", "fraud"}, {"fraud.keep_firing", "0s"}}};
+  {
+    node running = start();
+    auto& module = running.find_module<alerts_module>();
+    ASSERT_FALSE(module.raise({.name = "fraud", .labels = {{"user", "mallory"}}, .lasts = 0s}));
+    for (int evaluation = 0; evaluation < 4; ++evaluation) ASSERT_FALSE(module.flush());
+  }
+  for (const char* line : {"alert_firing rule=fraud", "alert_resolved rule=fraud"}) {
+    EXPECT_PRED2(contains, log(), line);
+    EXPECT_EQ(log().find(line), log().rfind(line));
+  }
+  EXPECT_FALSE(contains(log(), "mallory"));
+}
+
 TEST_F(alerts_of_a_short_run, are_named_in_the_log_if_postgresql_is_down) {
   store::real_postgresql server;
   use(server);

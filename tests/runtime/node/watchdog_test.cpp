@@ -46,6 +46,27 @@ TEST_F(the_watchdog, ends_a_call_10_ms_after_its_deadline_if_a_handler_holds_a_s
   EXPECT_EQ(stopped_, 0);
 }
 
+TEST_F(the_watchdog, ends_exactly_the_overdue_ones_of_many_calls_that_come_and_go) {
+  constexpr std::size_t calls = 1000;
+  const auto offset_of = [](std::size_t call) { return std::chrono::seconds(call * 7 % calls); };
+  for (int round = 0; round < 2; ++round) {
+    std::vector<int> ends(calls);
+    std::vector<std::uint32_t> indexes(calls);
+    for (std::size_t call = 0; call < calls; ++call) {
+      indexes[call] = watch_.add_call(deadline_ + offset_of(call),
+                                      [&ends, call](const any_result&) { ++ends[call]; });
+      if (call == calls / 2) watch_.check(deadline_);
+    }
+    for (std::size_t call = 0; call < calls; call += 2) EXPECT_TRUE(watch_.take(indexes[call]));
+    watch_.check(deadline_ + 601s + watchdog::period);
+    for (std::size_t call = 1; call < calls; call += 2) {
+      EXPECT_EQ(ends[call - 1], 0);
+      EXPECT_EQ(ends[call], offset_of(call) <= 601s ? 1 : 0);
+      EXPECT_EQ(watch_.take(indexes[call]) == nullptr, ends[call] == 1);
+    }
+  }
+}
+
 TEST_F(the_watchdog, reports_a_stall_while_a_job_has_waited_20_s_for_the_pool) {
   std::vector<std::function<void()>> jobs;
   watchdog watch(logger(), [&](std::function<void()> job) { jobs.push_back(std::move(job)); });

@@ -218,6 +218,29 @@ TEST_F(group_members, the_observer_learns_of_added_services_and_removed_members)
   EXPECT_EQ(events, (texts{"services/shop/a has 2", "services/shop/a is gone"}));
 }
 
+TEST_F(group_members, a_failed_add_restarts_neither_its_siblings_nor_its_group) {
+  const auto make_worker = [](worker_context&) -> std::remove_const_t<decltype(identity)> {
+    throw std::runtime_error("no connection");
+  };
+  const auto spawn = [](actor_context&) -> caf::actor {
+    throw std::runtime_error("no connection");
+  };
+  auto shop =
+      services_.add_group("shop", {.strategy = group_strategy::one_for_all, .max_restarts = 1});
+  const auto open = send(add_holding(shop, "sibling"), 1);
+  EXPECT_THROW(shop.add_workers("a", make_worker), std::runtime_error);
+  EXPECT_THROW(shop.add_workers("a", make_worker, {.direct = true}), std::runtime_error);
+  EXPECT_THROW(add_actor(shop, "a", spawn), std::runtime_error);
+  advance(1s);
+  EXPECT_EQ(*open, "open");
+  add_actor(shop, "a", spawn_echo);
+  EXPECT_EQ(starts_of("shop/sibling"), 1U);
+  kill("shop/a");
+  advance(20s);
+  EXPECT_EQ(starts_of("shop/sibling"), 2U);
+  EXPECT_EQ(starts_of("shop"), 1U);
+}
+
 class member_restarts : public virtual_node {};
 
 TEST_F(member_restarts, the_strategy_of_a_group_says_who_is_restarted_with_a_member) {

@@ -186,11 +186,11 @@ TEST_F(a_worker_pool, is_not_harmed_by_a_new_worker_that_cannot_start) {
   is_broken_ = true;
   resize(2);
   EXPECT_EQ(*send(target, 1), "1");
-  EXPECT_EQ(roster.health_report().at(0).reason,
+  EXPECT_EQ(roster.health_report("n1").at(0).reason,
             "services/a/workers/worker-2 cannot start: no memory");
   EXPECT_FALSE(roster.check_readiness());
   resize(1);
-  EXPECT_TRUE(roster.health_report().empty());
+  EXPECT_TRUE(roster.health_report("n1").empty());
   resize(2);
   is_broken_ = false;
   pass(1s);

@@ -59,12 +59,16 @@ class incarnation_counter {
  public:
   [[nodiscard]] incarnation_id next(const std::string& path) {
     const std::lock_guard hold(lock_);
+    std::erase(retired_, path);
     return {++incarnations_[path]};
   }
+  /// The child at `path` was removed. Unless it returns before 64 others are, it is forgotten with all below it.
+  void retire(const std::string& path);
 
  private:
   std::mutex lock_;
   std::map<std::string, std::uint64_t> incarnations_;
+  std::vector<std::string> retired_;  // the oldest first
 };
 
 /// Settings and services that all supervisors of one tree share.
