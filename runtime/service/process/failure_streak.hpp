@@ -15,6 +15,7 @@ class failure_streak {
   static constexpr std::uint64_t min_failures = 10;
   static constexpr duration first_min_time = std::chrono::seconds(5);
   static constexpr duration max_min_time = std::chrono::minutes(10);
+  static constexpr duration hold_time = std::chrono::seconds(1);
 
   void record_success(time_point now) noexcept {
     clear();
@@ -36,6 +37,9 @@ class failure_streak {
   [[nodiscard]] bool is_too_long() const noexcept {
     return failures_ >= min_failures && last_ - first_ >= min_time_;
   }
+  /// Until then, a process whose streak is too long gets no request, so that it becomes idle. One long request, such as
+  /// a stream, must not keep all callers out.
+  [[nodiscard]] time_point end_of_hold() const noexcept { return last_ + hold_time; }
 
  private:
   std::uint64_t failures_ = 0;

@@ -259,7 +259,8 @@ void process_requests::observe(const isolation::child_status& status, time_point
 
 // A worker that replaces its process, or is about to, counts as busy.
 std::uint64_t process_requests::through(bool serves) const {
-  if (failures_.is_too_long()) return taken_ - std::max<std::size_t>(size(), 1);
+  if (failures_.is_too_long() && std::chrono::steady_clock::now() < failures_.end_of_hold())
+    return taken_ - std::max<std::size_t>(size(), 1);
   if (!serves && size() == 0 && taken_ > 0) return taken_ - 1;
   return taken_ - (suspends_ ? waiting_.size() : size());
 }

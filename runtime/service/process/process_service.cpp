@@ -91,6 +91,9 @@ std::size_t process_hub::inject(const std::function<bool(std::string_view)>& mat
 std::shared_ptr<exported_worker_metrics> process_hub::metrics_of(const std::string& service,
                                                                  const tree_parts& node) {
   const std::lock_guard hold(lock_);
+  metrics_pruner_.prune(metrics_, [](const auto& entry) {
+    return entry.second.use_count() == 1 && !entry.second->is_used();
+  });
   std::shared_ptr<exported_worker_metrics>& known = metrics_[service];
   if (!known)
     known = std::make_shared<exported_worker_metrics>(concat({"services/", service}),

@@ -64,6 +64,7 @@ class process_hub {
   std::map<std::string, std::weak_ptr<fault_slot>> faults_;
   lazy_pruner service_pruner_;
   lazy_pruner fault_pruner_;
+  lazy_pruner metrics_pruner_;
   std::map<std::string, std::shared_ptr<exported_worker_metrics>> metrics_;
 };
 
@@ -128,6 +129,7 @@ class process_service {
 void name_own_command(service_definition& definition, const std::string& service,
                       const std::string& version);
 /// Counts the calls of `add` with these names in this process, and returns what `worker_order::count` is for this one.
+/// The count outlasts the service, since a process that runs `main` again meets all earlier calls.
 [[nodiscard]] std::string count_addition(const std::string& service, const std::string& version);
 
 /// The module that has last added a service of this name in this process, or an empty text. Another build of the

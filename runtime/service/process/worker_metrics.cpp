@@ -31,6 +31,7 @@ void exported_worker_metrics::record(const isolation::metric_message& sample, st
   // It is written as it is, and these would break the whole page for a scraper.
   std::ranges::replace_if(
       help, [](char letter) { return letter == '\\' || letter == '\n'; }, ' ');
+  is_used_ = true;
   switch (sample.type) {
     case form::counter: return series_.counter(name, help, labels)(sample.value);
     case form::histogram: return series_.histogram(name, help, sample.bounds, labels)(sample.value);

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <atomic>
+
 #include "runtime/isolation/frames.hpp"
 #include "runtime/telemetry/custom_metrics.hpp"
 #include "runtime/telemetry/metrics.hpp"
@@ -14,11 +16,14 @@ class exported_worker_metrics {
 
   /// Throws std::invalid_argument if the metric is invalid, or beyond a limit.
   void record(const isolation::metric_message& sample, std::size_t worker);
+  /// Its series outlast the service, as those of the program do, and so must their limit.
+  [[nodiscard]] bool is_used() const noexcept { return is_used_; }
 
  private:
   const std::string service_;
   const std::shared_ptr<telemetry::metrics> node_;
   telemetry::custom_metrics series_;
+  std::atomic<bool> is_used_ = false;
 };
 
 }  // namespace troupe::detail

@@ -13,7 +13,7 @@ import urllib.error
 import urllib.request
 
 MODEL = """
-import os, pathlib, time, troupe
+import asyncio, os, pathlib, time, troupe
 
 assert not os.path.exists("broken")
 while os.path.exists("slow"):
@@ -36,16 +36,19 @@ def handle(request):
             time.sleep(0.02)
     time.sleep(request if isinstance(request, float) else 0)
     return os.getpid()
+
+async def in_thread(request):
+    return await asyncio.to_thread(handle, request)
 """
 PROBES = "/health/ready", "/v2/health/ready", "/v2/models/model/ready"
 
 
 class Workers(unittest.TestCase):
-    def serve(self, *arguments, launcher=()):
+    def serve(self, *arguments, launcher=(), handler="handle"):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (self.folder / "model.py").write_text(MODEL)
         self.pool = self.enterContext(concurrent.futures.ThreadPoolExecutor(4))
-        command = [*launcher, os.environ["TROUPE"], "serve", "model.py:handle", "--port", "0", "--python", sys.executable,
+        command = [*launcher, os.environ["TROUPE"], "serve", f"model.py:{handler}", "--port", "0", "--python", sys.executable,
                    "--deadline", "2m", "--set", "log.level=off", *arguments]
         self.node = self.enterContext(subprocess.Popen(command, stdout=subprocess.PIPE, text=True, cwd=self.folder,
                                                        env={"HOME": self.folder, "TMPDIR": self.folder}))
@@ -126,6 +129,17 @@ class Workers(unittest.TestCase):
         (self.folder / f"sick-{sick}").touch()
         self.wait_until(lambda: self.call()[0] == 200)
         self.assertEqual({status for status, _ in self.pool.map(self.call, [0.01] * 8)}, {200})
+
+    def test_a_long_request_of_a_process_that_seems_sick_keeps_no_caller_out(self):
+        self.serve("--concurrency", "4", handler="in_thread")
+        before = self.call()
+        held = self.hold()
+        for _ in range(12):
+            self.assertEqual(self.call({})[0], 500)
+            time.sleep(0.5)
+        self.assertEqual(self.call(), before)
+        (self.folder / "released").touch()
+        self.assertEqual(held.result(), before)
 
     def test_refusals_and_errors_of_other_services_replace_no_process(self):
         self.serve()
