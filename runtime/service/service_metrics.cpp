@@ -20,6 +20,11 @@ bool counts_as_failed(const error& failure) {
   return verdict_on(failure).counts_against != blame::nobody;
 }
 
+// Callers with a timeout of their own leave a stuck service before its deadline. Readers leave a stream at any time.
+bool has_caller_given_up(const intercepted_call& call) {
+  return call.now() - call.arrival() >= std::chrono::seconds(1) && !call.attributes().stream;
+}
+
 }  // namespace
 
 service_metrics::service_metrics(const std::string& service, duration promised_latency,
@@ -37,6 +42,7 @@ service_metrics::service_metrics(const std::string& service, duration promised_l
 interception service_metrics::after(const intercepted_call& call, const call_response& response) {
   if (has_missed_short_deadline(call, response, promised_latency_)) return interception::pass();
   const errc code = response.failure().code;
+  if (code == errc::cancelled && has_caller_given_up(call)) count_for_health(code);
   if (code != errc::none && !counts_as_failed(response.failure())) return interception::pass();
   if (code == errc::none || response.was_accepted()) {
     count(code, call.now() - call.arrival());
@@ -68,6 +74,10 @@ void service_metrics::count(errc code, duration elapsed) {
 
 [[gnu::noinline]] void service_metrics::count_failure(errc code) {
   failed_.Increment();
+  count_for_health(code);
+}
+
+void service_metrics::count_for_health(errc code) {
   const time_point now = now_();
   const std::lock_guard hold(backlog_->lock);
   recent_.add(code, successes(), now);

@@ -37,6 +37,7 @@ class service_metrics final : public interceptor {
   };
 
   void count_late_or_failed(errc code, duration elapsed);
+  void count_for_health(errc code);
   void hand_over_later();
   /// Needs the lock of the backlog.
   [[nodiscard]] std::uint64_t successes() const {

@@ -105,6 +105,19 @@ TEST_F(member_health, is_degraded_for_ten_seconds_by_five_failures_and_the_node_
   EXPECT_EQ(complaints(), texts{});
 }
 
+TEST_F(member_health, is_degraded_by_callers_that_leave_after_a_second) {
+  for (const duration patience : {999ms, 1000ms}) {
+    std::stop_source leaving;
+    for (int count = 0; count < 5; ++count)
+      send(target_.with_attributes({.cancel = leaving.get_token()}), count);
+    advance(patience);
+    leaving.request_stop();
+    settle();
+    EXPECT_EQ(complaints().empty(), patience < 1s);
+  }
+  EXPECT_EQ(requests_total("a", "failed"), 0);
+}
+
 TEST_F(member_health, recovers_once_half_of_the_calls_succeed_whenever_the_metrics_are_read) {
   end_calls(20, errc::none);
   for (int count = 0; count < 6; ++count) target_.client()->count_rejection();
