@@ -24,6 +24,7 @@ void job_table::remove(job_key key) {
   auto* job = find(key);
   if (job == nullptr) throw std::logic_error("a job ended twice");
   if (job->is_waiting()) --waiting_;
+  if (job->start_time > recent_since_ && !job->is_waiting()) --recent_;
   job->key = {};
   free_.push_back(key.index);
 }
@@ -32,6 +33,7 @@ void job_table::start(job_record& job, const attempt& primary, time_point now) {
   if (!job.is_waiting()) throw std::logic_error("a job was started that already runs");
   job.primary = primary;
   job.start_time = now;
+  if (now > recent_since_) ++recent_;
   ++job.attempts;
   --waiting_;
 }
@@ -43,6 +45,7 @@ void job_table::drop_attempt(job_record& job, const attempt& ended) {
   job.hedge = {};
   job.has_ended_attempt = true;
   if (job.is_waiting()) ++waiting_;
+  if (job.is_waiting() && job.start_time > recent_since_) --recent_;
 }
 
 std::vector<job_key> job_table::expired(time_point now) {

@@ -4,6 +4,7 @@
 #include <troupe/module/dispatch.hpp>
 #include <troupe/module/placement.hpp>
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <vector>
@@ -80,12 +81,22 @@ class job_table {
   [[nodiscard]] std::vector<job_key> waiting_jobs() const;
   [[nodiscard]] std::size_t open() const noexcept { return jobs_.size() - free_.size(); }
   [[nodiscard]] std::size_t waiting() const noexcept { return waiting_; }
+  /// From now on, `recent` is the number of running jobs that have started later.
+  void count_starts_after(time_point now) noexcept {
+    recent_since_ = now;
+    recent_ = static_cast<std::size_t>(std::ranges::count_if(jobs_, [now](const job_record& job) {
+      return job.key != job_key{} && !job.is_waiting() && job.start_time > now;
+    }));
+  }
+  [[nodiscard]] std::size_t recent() const noexcept { return recent_; }
 
  private:
   std::vector<job_record> jobs_;     // by `job_key::index`; free records have no key
   std::vector<std::uint32_t> free_;  // indexes
   std::uint64_t last_admission_ = 0;
   std::size_t waiting_ = 0;
+  time_point recent_since_ = time_point::max();
+  std::size_t recent_ = 0;
   time_point next_deadline_ = time_point::max();
 };
 

@@ -70,22 +70,32 @@ bool load_shedder::have_runs_grown_to(duration run_time, time_point now) const {
   return true;
 }
 
-void load_shedder::record_late_run(const job_record& job, std::size_t workers, bool were_computing,
+double load_shedder::successes_in(duration period, time_point now) const {
+  const std::uint64_t count = std::min<std::uint64_t>(
+      successes_, (successes_ - 1) % run_times_.size() + 1 + run_times_.size());
+  const std::chrono::duration<double> elapsed =
+      std::max(now - laps_[0], period / 100 + duration{1});
+  return static_cast<double>(count) * (period / elapsed);
+}
+
+bool load_shedder::record_late_run(const job_record& job, std::size_t workers, bool were_computing,
                                    time_point now) {
   if (limit_.is_on(now)) {
     if (limit_.covers(job.start_time)) limit_.record_miss();
-    return;
+    return false;
   }
   const duration run_time = now - job.start_time;
   const duration budget = now - job.arrival;
-  if (run_time < budget / 4 || ++late_runs_ < min_late_runs) return;
-  if (!(were_computing || have_runs_grown_to(run_time, now)) || !limit_.begin(workers, budget, now))
-    return;
+  if (run_time < budget / 4 || ++late_runs_ < min_late_runs) return false;
+  if (!(were_computing || have_runs_grown_to(run_time, now)) ||
+      !limit_.begin(workers, budget, successes_in(budget, now), now))
+    return false;
   run_times_ = {};  // They include the wait behind other jobs.
   successes_ = 0;
   reserve_ = budget / 2;
   is_shedding_ = true;
   last_shed_ = now;
+  return true;
 }
 
 bool load_shedder::record_miss(const job_record& job, time_point now) {

@@ -21,6 +21,7 @@ class load_shedder {
 
   /// For a job that was answered in time.
   void record_success(duration run_time, time_point now) noexcept {
+    if (successes_ % run_times_.size() == 0) laps_ = {successes_ == 0 ? now : laps_[1], now};
     run_times_[successes_++ % run_times_.size()] = run_time;
     last_success_ = now;
     fastest_ = std::min(fastest_, run_time);
@@ -33,7 +34,8 @@ class load_shedder {
   /// A caller that leaves counts like a missed deadline, and shows how long such callers wait.
   void record_cancellation(job_record job, time_point now);
   /// Precedes `record_miss` and `record_cancellation` for a job that has shared its worker with others.
-  void record_late_run(const job_record& job, std::size_t workers, bool were_computing,
+  /// Returns true if the `running_limit` begins.
+  bool record_late_run(const job_record& job, std::size_t workers, bool were_computing,
                        time_point now);
   /// For a job whose deadline has passed. Returns true if its caller or the queue has left it too little time, so
   /// that it says nothing about the workers.
@@ -48,8 +50,9 @@ class load_shedder {
 
   /// The part of its budget for which a caller that may cancel is expected to wait.
   [[nodiscard]] duration patience(duration budget) const;
-  [[nodiscard]] bool may_start(std::size_t running, time_point now) const noexcept {
-    return limit_.allows(running, now);
+  [[nodiscard]] bool may_start(std::size_t running, std::size_t covered,
+                               time_point now) const noexcept {
+    return limit_.allows(running, covered, now);
   }
   [[nodiscard]] bool is_shedding() const noexcept { return is_shedding_; }
   [[nodiscard]] bool has_standing_queue(time_point now) const noexcept {
@@ -66,6 +69,7 @@ class load_shedder {
 
   [[nodiscard]] usual_times usual() const;
   [[nodiscard]] duration shortest() const;
+  [[nodiscard]] double successes_in(duration period, time_point now) const;
   void record_loaded_success(const job_record& job, bool others_wait, time_point now);
   void record_patience(duration time) noexcept { waits_ = {waits_[1], waits_[2], time}; }
   [[nodiscard]] bool have_runs_grown_to(duration run_time, time_point now) const;
@@ -73,6 +77,7 @@ class load_shedder {
 
   std::array<duration, 32> run_times_{};
   std::uint64_t successes_ = 0;
+  std::array<time_point, 2> laps_{};  // the last two times at which `run_times_` began anew
   time_point last_success_;
   time_point standing_since_;
   std::uint32_t misses_ = 0;  // since then

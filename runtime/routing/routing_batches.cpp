@@ -22,7 +22,7 @@ placement routing_table::lane_of_batches() const {
 
 std::optional<worker_index> routing_table::worker_for_batch(time_point now) {
   end_pauses(now);
-  if (jobs_.waiting() == 0 || awaits_retry()) return std::nullopt;
+  if (jobs_.waiting() == 0 || now < held_until_) return std::nullopt;
   if (settings_.reclaims_slots) workers_.reclaim_overdue(now);
   const job_record* const first = front_of(lane_of_batches());
   return first == nullptr ? std::nullopt : worker_for(*first, now);

@@ -40,7 +40,7 @@ routing_table::admission_result routing_table::admit(const job_spec& spec, time_
 [[gnu::flatten]] dispatch routing_table::start(const job_spec& spec, time_point now,
                                                bool is_admitted) {
   if (waiting() > 0 || stopping_ || spec.hedge || spec.deadline <= now ||
-      quarantine_.holds(spec.content, now) || !shedder_.may_start(open(), now)) {
+      quarantine_.holds(spec.content, now) || !shedder_.may_start(open(), jobs_.recent(), now)) {
     return {};
   }
   const placement lane = lane_of(spec);
@@ -111,7 +111,7 @@ void routing_table::plan_turns(duration budget, time_point now) {
 
 std::optional<dispatch> routing_table::next(time_point now) {
   end_pauses(now);
-  if (jobs_.waiting() == 0 || awaits_retry()) return std::nullopt;
+  if (jobs_.waiting() == 0 || now < held_until_) return std::nullopt;
   if (settings_.reclaims_slots) workers_.reclaim_overdue(now);
   auto sent = next_of(placement::pool, now);
   if (!sent) sent = next_of(placement::detached, now);
@@ -130,7 +130,7 @@ std::optional<worker_index> routing_table::worker_for(const job_record& job, tim
   constexpr duration max_stall = std::chrono::milliseconds(50);
   const bool is_urgent = now - job.arrival > job.spec.deadline - now;
   if (job.is_admitted) return workers_.least_loaded(job.lane, now, is_urgent, slot_claim::admitted);
-  if (!shedder_.may_start(running(), now)) return std::nullopt;
+  if (!shedder_.may_start(running(), jobs_.recent(), now)) return std::nullopt;
   const bool is_stalled =
       is_urgent || now - std::max(job.arrival, shedder_.last_success()) > max_stall;
   return workers_.least_loaded(job.lane, now, is_urgent,
@@ -275,7 +275,8 @@ void routing_table::record_answer(job_record& job, const attempt& ended, answer 
 void routing_table::record_late_run(const job_record& job, time_point now) {
   if (job.is_waiting() || job.is_admitted || workers_.slots_in_use() <= workers_.running()) return;
   const time_point halfway = job.start_time + (now - job.start_time) / 2;
-  shedder_.record_late_run(job, workers_.running(), monitor_->were_computing_at(halfway), now);
+  if (shedder_.record_late_run(job, workers_.running(), monitor_->were_computing_at(halfway), now))
+    jobs_.count_starts_after(now);
 }
 
 void routing_table::record_miss(job_record& job, time_point now) {
@@ -333,6 +334,8 @@ routing_table::fate routing_table::send_again(const job_record& job, loss cause,
       return fate::not_retried;
     }
     pauses_.add(now + *pause, job.key);
+    if (monitor_ != nullptr && workers_.has_only_one())
+      held_until_ = std::max(held_until_, now + *pause);
     ++counters_.retried;
   }
   ++counters_.reissued;

@@ -168,7 +168,10 @@ class routing_table {
 
   // See `worker_set`.
   void prefer(worker_index worker) noexcept { workers_.prefer(worker); }
-  void end_pause(const attempt& lost) { workers_.end_pause(lost); }
+  void end_pause(const attempt& lost) {
+    workers_.end_pause(lost);
+    held_until_ = {};  // It has keys, which keep their own order.
+  }
   /// For whoever changes the number of workers. Lost jobs have given back the slots that are due.
   [[nodiscard]] worker_set& workers_at(time_point now) {
     if (settings_.reclaims_slots) workers_.reclaim_overdue(now);
@@ -213,10 +216,6 @@ class routing_table {
   [[nodiscard]] std::size_t crowded_size() const noexcept {
     return settings_.waiting_limit - settings_.waiting_limit / 8;
   }
-  [[nodiscard]] bool awaits_retry() const {
-    return monitor_ != nullptr && pauses_.next_due() != time_point::max() &&
-           workers_.running() == 1;
-  }
   [[nodiscard]] job_record* front_of(placement lane);
   [[nodiscard]] std::optional<worker_index> worker_for(const job_record& job, time_point now) const;
   [[nodiscard]] bool sheds_front(job_record& job, time_point now);
@@ -239,6 +238,7 @@ class routing_table {
   hedge_schedule hedges_;
   load_shedder shedder_;
   worker_monitor* monitor_ = nullptr;  // null unless it is protected
+  time_point held_until_;              // No job leaves before the retry of an earlier one.
   time_point next_turns_;              // see `job_queue::take_turns`
   resilience::retry_budget retry_budget_;
   quarantine quarantine_;

@@ -44,6 +44,7 @@ worker_index worker_set::up(const std::string& path, incarnation_id incarnation,
   if (found == workers_.end()) {
     workers_.push_back(std::move(worker));
   } else {
+    if (monitor_ != nullptr && depth > 1) worker.slots.inherit(found->slots);
     *found = std::move(worker);
   }
   if (cordoned_.contains(path)) cordon(path);
@@ -124,6 +125,12 @@ std::size_t worker_set::running() const {
                     [](const worker_record& worker) { return worker.serves(); }));
 }
 
+bool worker_set::has_only_one() const {
+  return std::ranges::count_if(workers_, [](const worker_record& worker) {
+           return worker.state != worker_state::gone && !worker.is_cordoned;
+         }) == 1;
+}
+
 bool worker_set::all_gone() const {
   return !workers_.empty() &&
          std::all_of(workers_.begin(), workers_.end(), [](const worker_record& worker) {
@@ -190,12 +197,18 @@ attempt worker_set::assign(worker_index worker) {
 }
 
 void worker_set::release(const attempt& ended) {
-  if (auto* worker = find(ended)) worker->slots.release();
+  if (auto* worker = find(ended)) return worker->slots.release();
+  release_inherited(ended);
+}
+
+void worker_set::release_inherited(const attempt& ended) {
+  workers_[ended.worker].slots.release_inherited();
 }
 
 void worker_set::mark_overdue(const attempt& unanswered, time_point now) {
   may_have_overdue_ = true;
-  if (auto* worker = find(unanswered)) worker->slots.mark_overdue(unanswered.sequence, now);
+  if (auto* worker = find(unanswered)) return worker->slots.mark_overdue(unanswered.sequence, now);
+  release_inherited(unanswered);
 }
 
 void worker_set::release_overdue(const attempt& ended) {

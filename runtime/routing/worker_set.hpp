@@ -86,6 +86,8 @@ class worker_set {
   [[nodiscard]] double occupied(time_point now) const;
 
   [[nodiscard]] std::size_t running() const;
+  /// One that restarts counts too.
+  [[nodiscard]] bool has_only_one() const;
   /// The slots of open jobs, over all running workers.
   [[nodiscard]] std::uint32_t slots_in_use() const;
   [[nodiscard]] std::size_t free_slots() const;
@@ -148,6 +150,7 @@ class worker_set {
   /// Returns `no_worker` if none was announced at this path.
   [[nodiscard]] worker_index index_of(const std::string& path) const;
   [[nodiscard]] bool awaits_healthy_worker(time_point now) const;
+  void release_inherited(const attempt& ended);
   [[nodiscard]] bool has_workers(placement lane) const;
   [[nodiscard]] bool takes_job(worker_index worker, placement lane, time_point now,
                                slot_claim claim = slot_claim::none) const;

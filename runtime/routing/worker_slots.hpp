@@ -27,8 +27,16 @@ class worker_slots {
   [[nodiscard]] std::uint32_t in_use() const noexcept {
     return taken_ - static_cast<std::uint32_t>(overdue_.size());
   }
-  [[nodiscard]] std::uint32_t free() const noexcept { return full() ? 0 : depth_ - taken_; }
-  [[nodiscard]] bool full() const noexcept { return taken_ >= depth_; }
+  [[nodiscard]] std::uint32_t free() const noexcept {
+    return full() ? 0 : depth_ - taken_ - inherited_;
+  }
+  [[nodiscard]] bool full() const noexcept { return taken_ + inherited_ >= depth_; }
+
+  /// The open jobs of the previous incarnation, which may still finish them, keep their slots.
+  void inherit(const worker_slots& previous) noexcept {
+    inherited_ = previous.inherited_ + previous.in_use();
+  }
+  void release_inherited() noexcept { inherited_ -= inherited_ > 0 ? 1U : 0U; }
 
   void take();
   /// Like `take`, also beyond `depth`.
@@ -50,6 +58,7 @@ class worker_slots {
 
  private:
   std::uint32_t depth_;
+  std::uint32_t inherited_ = 0;
   std::uint32_t taken_ = 0;  // also by overdue attempts
   // Overdue attempts that still have a slot, in the order in which they became overdue.
   struct overdue_attempt {

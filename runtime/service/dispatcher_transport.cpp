@@ -185,7 +185,7 @@ bool dispatcher::transport::exceeds_slots(routing::worker_index index, routing::
   if (claim == routing::slot_claim::none && queue->awaited_calls >= max_awaited_calls) return false;
   // A handler that blocks may be the one that waits for the job.
   if (!queue->can_skip) return queue->pace.has_backlog_below(1) && queue->is_free;
-  return queue->suspended > 0 && queue->pace.has_backlog_below(max_backlog);
+  return queue->pace.has_backlog_below(max_backlog);
 }
 
 void dispatcher::transport::set_ejected(routing::worker_index index, bool is_ejected) {

@@ -236,12 +236,16 @@ service_worker_state::~service_worker_state() {
           : make_error(errc::unavailable, "the worker ended before it responded");
   open_.answer_due(time_point::max(), reason);
   std::ranges::move(batch_, std::back_inserter(queue_->taken));
+  const auto end_worker = [this] {
+    const auto alone = exclude_others();
+    worker_.reset();
+    posts_.close();
+  };
+  if (queue_->is_replaced)
+    end_worker();  // A stop of the service waits only while the dispatcher lists it.
   if (calls_) calls_->remove(*queue_);
   queue_->taken.clear();
-  const auto alone = exclude_others();
-  worker_.reset();
-  posts_.close();
-  if (queue_->is_replaced) overlap_->leave();
+  queue_->is_replaced ? overlap_->leave() : end_worker();
 }
 
 // Handles the current exception. The request with this key gets the error by which the router knows the culprit.
@@ -333,6 +337,8 @@ std::optional<any_result> service_worker_state::handle_request(const service_job
       return handle_screened(job, context, now, std::cref(later));
     return worker_->handle(job.request, context, std::cref(later));
   } catch (...) {
+    // If the request that waits for this one ran again, it would cause the exception again.
+    scope_->has_failed_task |= job.origin.is_admitted && !is_in_seam_;
     fail(key != 0 ? key : open_.add(target_of(job, ticket), job.deadline), job.id,
          !std::exchange(is_in_seam_, false));
     return std::nullopt;
@@ -366,7 +372,9 @@ void service_worker_state::run_timers() {
     // Its response leaves before the next timer runs.
     const bool was_long =
         measure_later_work(start) > max_short_run || (seam_ && seam_->owes_time());
-    if (was_long && timers_.next_due() <= now) return self_->send(self_, timers_atom::value);
+    if (!was_long || timers_.next_due() > now) continue;
+    if (!std::exchange(has_due_timers_, true)) self_->send(self_, timers_atom::value);
+    return;
   }
 }
 
@@ -383,6 +391,7 @@ service_worker_state::handle::behavior_type service_worker_state::make_behavior(
         hand_in();
       },
       [this](timers_atom) {
+        has_due_timers_ = false;
         run_timers();
         set_timer();
         hand_in();

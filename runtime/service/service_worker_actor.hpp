@@ -174,6 +174,7 @@ class service_worker_state {
   std::shared_ptr<worker_activity> activity_;  // null without a watchdog
   const duration timer_time_;
   timer_table timers_;
+  bool has_due_timers_ = false;  // `timers_atom` is on its way.
   bool has_started_ = false;
   std::unique_ptr<any_worker> worker_;
   std::function<void()> create_;  // until the thread of the worker runs

@@ -104,10 +104,10 @@ TEST_F(a_load_shedder, limits_running_jobs_when_they_have_grown_slow_but_not_in_
   job_record late = job_with(1s, 0s);
   late.start_time = late.arrival;
   for (int count = 0; count < 10; ++count) shedder_.record_late_run(late, 1, false, now_);
-  EXPECT_TRUE(shedder_.may_start(1, now_));
+  EXPECT_TRUE(shedder_.may_start(1000, 0, now_));
   for (const duration time : {700ms, 800ms, 900ms}) shedder_.record_success(time, now_);
   shedder_.record_late_run(late, 1, false, now_);
-  EXPECT_FALSE(shedder_.may_start(1, now_));
+  EXPECT_FALSE(shedder_.may_start(1000, 0, now_));
 }
 
 TEST_F(a_load_shedder, ends_when_the_workers_have_been_idle) {

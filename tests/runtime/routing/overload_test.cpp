@@ -27,24 +27,25 @@ TEST(callers_that_take_turns, keep_their_own_order_behind_awaited_and_lost_jobs)
 TEST(a_running_limit, grows_with_quick_jobs_and_ends_two_deadlines_after_the_last_wait) {
   const time_point start{1h};
   running_limit limit;
-  ASSERT_TRUE(limit.begin(2, 1s, start));
-  EXPECT_FALSE(limit.allows(2, start));
+  ASSERT_TRUE(limit.begin(2, 1s, 1, start));
+  EXPECT_FALSE(limit.allows(2, 2, start));
   limit.record_success(100ms, true, start + 1s);
   limit.record_success(100ms, false, start + 2s);
-  EXPECT_TRUE(limit.allows(2, start + 2s));
-  EXPECT_FALSE(limit.allows(3, start + 3s - 1ns));
-  EXPECT_TRUE(limit.allows(1000, start + 3s));
-  EXPECT_TRUE(limit.begin(2, 1s, start + 3s));
+  EXPECT_TRUE(limit.allows(2, 2, start + 2s));
+  EXPECT_FALSE(limit.allows(3, 3, start + 3s - 1ns));
+  EXPECT_TRUE(limit.allows(1000, 1000, start + 3s));
+  EXPECT_TRUE(limit.allows(1000, 2, start + 2s));  // The others are long polls.
 }
 
-TEST(a_running_limit, that_makes_no_job_quick_ends_and_pauses) {
+TEST(a_running_limit, that_costs_goodput_ends_and_pauses) {
   const time_point start{1h};
   running_limit limit;
-  ASSERT_TRUE(limit.begin(1, 1s, start));
+  ASSERT_TRUE(limit.begin(1, 1s, 100, start));
+  for (int count = 0; count < 49; ++count) limit.record_success(100ms, true, start + 1s);
   limit.record_success(900ms, true, start + 1s);
   EXPECT_FALSE(limit.is_on(start + 2s));
-  EXPECT_FALSE(limit.begin(1, 1s, start + 10s - 1ns));
-  EXPECT_TRUE(limit.begin(1, 1s, start + 10s));
+  EXPECT_FALSE(limit.begin(1, 1s, 1, start + 10s - 1ns));
+  EXPECT_TRUE(limit.begin(1, 1s, 1, start + 10s));
 }
 
 }  // namespace

@@ -24,15 +24,17 @@ class a_limited_service : public virtual_node {
     settle();
   }
   /// Sleeps for so many milliseconds, and throws at a negative number.
-  int_service add_sleeper() {
+  int_service add_sleeper(const service_options& options = {}) {
     return services_.add_function(
-        "sleeper", [this, life = life_](const int& value, call_context& context) -> task<int> {
+        "sleeper",
+        [this, life = life_](const int& value, call_context& context) -> task<int> {
           const std::shared_ptr<int> running = life.lock();
           if (value < 0) throw std::runtime_error("negative");
           handled_.push_back(value);
           co_await context.sleep(value * 1ms);
           co_return value;
-        });
+        },
+        options);
   }
   void pass(duration time) {
     const time_point end = now() + time;
@@ -129,6 +131,16 @@ TEST_F(a_limited_service, goes_on_while_a_worker_that_has_thrown_finishes_its_re
   pass(9s);
   EXPECT_EQ(*report, "9000");
   EXPECT_EQ(handled_, (std::vector{9000, 5}));
+}
+
+TEST_F(a_limited_service, counts_the_requests_of_a_replaced_worker_against_concurrent) {
+  const int_service sleeper = add_sleeper({.concurrent = 2});
+  send(sleeper, 500);
+  send(sleeper, -1);
+  burst(sleeper, 3, 9000, 100ms);
+  EXPECT_EQ(handled_.size(), 2U);
+  pass(500ms);
+  EXPECT_EQ(handled_.size(), 3U);
 }
 
 TEST_F(a_limited_service, ends_its_replaced_workers_when_it_is_removed) {
