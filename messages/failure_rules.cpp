@@ -16,25 +16,33 @@ failure_verdict verdict_on_code(errc code) {
     case errc::unavailable:
       return {.goes_elsewhere = true, .has_fallback = true, .counts_against = blame::service};
     case errc::crashed:
-    case errc::poisoned:
     case errc::deadline_exceeded:
-    case errc::internal:
       return {.uses_attempt = true, .has_fallback = true, .counts_against = blame::service};
+    case errc::poisoned:
+      return {.uses_attempt = true,
+              .has_fallback = true,
+              .counts_against = blame::service,
+              .is_poison = true};
+    case errc::internal:
+      return {.uses_attempt = true,
+              .has_fallback = true,
+              .counts_against = blame::service,
+              .has_grace = true};
     case errc::bad_config:
-    case errc::fenced:
+    case errc::fenced: return {.uses_attempt = true, .counts_against = blame::service};
     case errc::statistics_failed:
     case errc::grammar_failed:
     case errc::parser_failed:
     case errc::classifier_failed:
     case errc::validator_failed: break;
   }
-  return {.uses_attempt = true, .counts_against = blame::service};
+  return {.uses_attempt = true, .counts_against = blame::service, .is_poison = true};
 }
 
 }  // namespace
 
 failure_cause cause_of_number(std::uint32_t number) noexcept {
-  const bool is_known = number <= static_cast<std::uint32_t>(failure_cause::server_state);
+  const bool is_known = number <= static_cast<std::uint32_t>(failure_cause::route);
   return is_known ? static_cast<failure_cause>(number) : failure_cause::unknown;
 }
 
@@ -46,6 +54,7 @@ failure_verdict verdict_on(const error& failure) noexcept {
       verdict.is_final = verdict.is_kept = verdict.uses_attempt = false;
       break;
     case failure_cause::quarantine: verdict.is_kept = false; break;
+    case failure_cause::limit:
     case failure_cause::too_little_time:
       if (failure.code == errc::deadline_exceeded) verdict.counts_against = blame::load;
       break;

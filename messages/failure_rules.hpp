@@ -24,6 +24,7 @@ enum class detail::failure_cause : std::uint8_t {
   kept_response = 10,    // The request has succeeded before, and its response is gone.
   too_little_time = 11,  // Its caller or a queue has left the handler too little of the deadline.
   server_state = 12,  // Another server refuses it for now, for a conflict or for its credentials.
+  route = 13,         // The way to another node: its limits, or no member that takes the call.
 };
 using detail::failure_cause;
 
@@ -62,6 +63,8 @@ struct failure_verdict {
   bool goes_elsewhere = false;  // Another node may get the call.
   bool has_fallback = false;
   blame counts_against = blame::nobody;
+  bool is_poison = false;  // Only other code could handle it, so a pipeline does not repeat it.
+  bool has_grace = false;  // It may be the item or an outage, and only time can tell a pipeline.
 };
 
 /// All members are empty for a success.

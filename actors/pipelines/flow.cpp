@@ -53,7 +53,7 @@ void flow::advance(time_point now) {
   const double seconds = std::chrono::duration<double>(elapsed).count();
   for (std::size_t stage = 0; stage < stages_.size(); ++stage) {
     std::size_t culprit = stage;
-    while (const auto blocker = blocker_of(culprit)) culprit = *blocker;
+    while (const auto blocker = blocker_of(culprit, 0)) culprit = *blocker;
     stage_counts& counts = stages_[stage].counts;
     counts.held_seconds += seconds * static_cast<double>(counts.open);
     stages_[culprit].counts.held_seconds += seconds * static_cast<double>(counts.waiting);
@@ -82,6 +82,7 @@ time_point flow::next_due() const {
       continue;
     }
     const std::uint32_t index = pop(*queue);
+    if (failing_keys_ > 0 && yield_reserve(index)) continue;
     stage_counts& counts = stages_[pieces_[index].stage].counts;
     --counts.waiting;
     ++counts.open;
@@ -98,12 +99,13 @@ flow::piece_queue* flow::next_queue(std::size_t index) {
   const std::uint32_t limit = has_suspect || stage.has_called_suspect ? 1 : stage.limit.value();
   if (queue.first == none || stage.counts.open >= limit) return nullptr;
   // With fewer pieces, of which one waits here, no other stage is full.
-  return pieces_.size() > max_items_ && blocker_of(index) ? nullptr : &queue;
+  return pieces_.size() > max_items_ && blocker_of(index, open_reserve()) ? nullptr : &queue;
 }
 
 flow_call flow::open(std::uint32_t index) {
   piece& next = pieces_[index];
   stage_state& stage = stages_[next.stage];
+  const bool is_repeated = next.past.has_run && counts_as_repeated(next);
   next.call = stage.last_call = ++calls_;
   next.ticket = open_bit | next.call << 32U | index;
   next.start = now_;
@@ -116,7 +118,8 @@ flow_call flow::open(std::uint32_t index) {
           .item = next.item,
           .value = next.value,
           .failure = next.failure.get(),
-          .goes_alone = next.past.goes_alone};
+          .goes_alone = next.past.goes_alone,
+          .is_repeated = is_repeated};
 }
 
 std::string flow::name_of(std::uint64_t ticket) const {
@@ -137,12 +140,15 @@ std::string flow::name_of(std::uint64_t ticket) const {
   free_lane(ended);
   ended.value = std::move(outputs.front());
   ended.ticket = 0;
-  ended.past = {};
+  if (ended.past.failing_since) forget_failures(ended);
   line_up(index, ended.stage + 1);
   if (outputs.size() > 1) add_siblings(index, outputs);
 }
 
 [[gnu::noinline]] void flow::add_siblings(std::uint32_t index, std::span<flow_value> outputs) {
+  const std::uint64_t calls =
+      std::min(stages_[pieces_[index].stage - 1].rules.concurrent, max_items_);
+  max_burst_ = std::max(max_burst_, calls * outputs.size());
   for (std::size_t output = 1; output < outputs.size(); ++output) {
     const piece& first = pieces_[index];
     enter(first.stage, first.item, mix(mix(first.path, first.stage), output)).value =
@@ -195,7 +201,10 @@ flow_report flow::take_report() {
   flow_report report;
   for (stage_state& stage : stages_) {
     report.stages.push_back(stage.counts);
-    stage.counts = {.waiting = stage.counts.waiting, .open = stage.counts.open};
+    stage.counts = {.waiting = stage.counts.waiting,
+                    .open = stage.counts.open,
+                    .stuck = stage.counts.stuck,
+                    .stuck_on = stage.counts.stuck_on};
   }
   if (std::exchange(stall_balance_, {}) > duration{0} && under_way_ > 0) {
     const auto slowest = std::ranges::max_element(report.stages, {}, &stage_counts::held_seconds);
@@ -248,7 +257,7 @@ void flow::release(std::uint32_t index) {
   member.value.reset();
   member.failure.reset();
   member.ticket = 0;
-  member.past = {};
+  if (member.past.failing_since) forget_failures(member);
   calling_stages_ = stages_.size();
   push(free_pieces_, index);
 }
@@ -271,14 +280,25 @@ flow::lane* flow::lane_of(const piece& member) {
   return &key->second.lanes[stage];
 }
 
-[[gnu::noinline]] std::optional<std::size_t> flow::blocker_of(std::size_t stage) const {
-  const auto is_full = [this](const stage_state& later) {
-    return later.counts.waiting + later.counts.open >= room();
+[[gnu::noinline]] std::optional<std::size_t> flow::blocker_of(std::size_t stage,
+                                                              std::uint64_t reserve) const {
+  const auto is_full = [&](const stage_state& later) {
+    return later.counts.waiting + later.counts.open >= room() + reserve;
   };
   if (&stages_[stage] == &stages_.back()) return std::nullopt;
   if (is_full(stages_[stage + 1])) return stage + 1;
   if (is_full(stages_.back())) return stages_.size() - 1;
   return std::nullopt;
+}
+
+[[gnu::noinline]] bool flow::yield_reserve(std::uint32_t index) {
+  const piece& next = pieces_[index];
+  const item_state& item = items_[next.item];
+  const bool is_parked =
+      item.key != nullptr && item.key->second.failing_pieces > 0 && !next.past.failing_since;
+  if (!is_parked || is_too_late(next) || !blocker_of(next.stage, 0)) return false;
+  pauses_.push({std::min(now_ + std::chrono::seconds(1), item.deadline), ++pause_count_, index});
+  return true;
 }
 
 }  // namespace troupe::pipelines

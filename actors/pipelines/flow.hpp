@@ -32,6 +32,8 @@ struct stage_rules {
   duration deadline{0};       // of a call, for the next two
   bool adapts = false;        // `concurrent` is only the maximum of a `stage_limit`.
   bool traces_hangs = false;
+  std::optional<duration> give_up_after = {};  // from the first error of a piece
+  duration grace{0};  // for which an error that `has_grace` is repeated beyond `attempts`
 };
 
 /// Why a piece is a dead letter.
@@ -49,11 +51,14 @@ struct flow_call {
   flow_value value = {};
   const piece_failure* failure = nullptr;  // for the dead letters; valid while the call is open
   bool goes_alone = false;                 // It has been in a group that failed.
+  bool is_repeated = false;                // see `call_origin`
 };
 
 struct stage_counts {
   std::uint64_t waiting = 0;
   std::uint64_t open = 0;
+  std::uint64_t stuck = 0;     // pieces that have kept failing for `flow::stuck_time`
+  errc stuck_on = errc::none;  // the latest error of such a piece
   // The rest counts from the last report.
   std::uint64_t completed = 0;
   std::uint64_t retries = 0;
@@ -88,9 +93,12 @@ struct flow_report {
 /// if later ones were answered. Otherwise, and for its last attempt, the piece is a *suspect*, which gets the stage to itself.
 ///
 /// A key is *blocked* from the first pause of one of its pieces until it has no item left. All but one of its items are
-/// then *parked*: up to `max_parked` of those use no credit.
+/// then *parked*: up to `max_parked` of those use no credit. While such a piece keeps failing, a full stage has a reserve,
+/// which only other keys may enter. So no piece waits for room that a failing key holds.
 class flow {
  public:
+  static constexpr std::chrono::seconds stuck_time{10};
+
   /// `stages` ends with the sink.
   flow(std::uint32_t max_items, const std::vector<stage_rules>& stages,
        duration max_dead_letter_time = {}, std::uint32_t max_parked = 0);
@@ -131,6 +139,8 @@ class flow {
   void fail(std::uint64_t ticket, const error& reason);
   /// A call for several pieces has failed. That says nothing about this one, so it gets a call of its own.
   void fail_in_group(std::uint64_t ticket, const error& reason);
+  /// Makes a dead letter, whatever the error is.
+  void reject(std::uint64_t ticket, const error& reason);
   /// Nobody waits for the piece.
   void discard(std::uint64_t ticket);
   /// The same for all pieces that are not open, of the items for which the function returns true.
@@ -156,6 +166,7 @@ class flow {
   };
   struct key_state {
     std::uint32_t items = 0;
+    std::uint32_t failing_pieces = 0;
     bool is_blocked = false;
     std::vector<lane> lanes = {};
   };
@@ -167,10 +178,14 @@ class flow {
   /// What has happened to a piece in its stage.
   struct history {
     duration pause{0};
+    std::optional<time_point> failing_since = {};
+    time_point grace_start = {};  // when it has used its first attempt
     std::uint32_t failures = 0;
     std::uint32_t renewals = 0;
     bool goes_alone = false;
     bool is_suspect = false;
+    bool has_run = false;
+    bool is_stuck = false;
   };
   struct piece {
     flow_value value = {};
@@ -233,13 +248,23 @@ class flow {
   [[nodiscard]] std::uint32_t pop(piece_queue& queue);
   [[nodiscard]] lane* lane_of(const piece& member);
   /// The stage whose pieces keep this one from beginning calls.
-  [[nodiscard]] std::optional<std::size_t> blocker_of(std::size_t stage) const;
+  [[nodiscard]] std::optional<std::size_t> blocker_of(std::size_t stage,
+                                                      std::uint64_t reserve) const;
+  [[nodiscard]] std::uint64_t open_reserve() const noexcept {
+    return failing_keys_ > 0 && max_parked_ > 0 ? max_parked_ + max_burst_ : 0;
+  }
+  /// Returns whether the piece would take its failing key into the reserve. It then pauses.
+  [[nodiscard]] bool yield_reserve(std::uint32_t index);
 
   // In flow_failures.cpp.
   [[nodiscard]] bool has_timed_out(const piece& failed, const error& reason) const;
   void adapt_limit(const piece& failed, const error& reason);
   void trace_hang(piece& failed, const error& reason);
-  void count_failure(piece& failed, errc code);
+  void count_failure(piece& failed, const error& reason);
+  [[nodiscard]] bool is_hopeless(const piece& failed, const error& reason) const;
+  void note_failure(piece& failed, const error& reason);
+  void forget_failures(piece& member);
+  [[nodiscard]] bool counts_as_repeated(const piece& member) const;
   void expire(std::uint32_t index);
   void give_up(std::uint32_t index, const error& reason);
   void pause(std::uint32_t index, duration min_pause);
@@ -247,6 +272,8 @@ class flow {
   std::uint32_t max_items_;
   std::uint32_t max_parked_;
   std::uint32_t parked_ = 0;
+  std::uint32_t failing_keys_ = 0;
+  std::uint64_t max_burst_ = 0;  // the pieces that the open calls of a stage can add to a full one
   std::uint32_t under_way_ = 0;
   bool has_order_ = false;
   bool has_advanced_ = false;

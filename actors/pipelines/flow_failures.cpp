@@ -3,18 +3,16 @@
 #include <algorithm>
 
 #include "actors/pipelines/flow.hpp"
+#include "messages/failure_rules.hpp"
 
 namespace troupe::pipelines {
 namespace {
 
-bool counts_as_failure(errc code, const stage_rules& rules) {
-  if (code == errc::stopping) return false;
-  return rules.counts_rejections ||
-         (code != errc::overloaded && code != errc::rate_limited && code != errc::unavailable);
+// The stop of a node overrides the options, because the source gives the item to the next one.
+bool uses_attempt(const error& reason, const stage_rules& rules) {
+  return verdict_on(reason).uses_attempt ||
+         (rules.counts_rejections && reason.code != errc::stopping);
 }
-
-// After `fenced`, another owner of the lease can take the item.
-bool deserves_another_attempt(errc code) { return is_retryable(code) || code == errc::fenced; }
 
 }  // namespace
 
@@ -39,31 +37,40 @@ void flow::fail(std::uint64_t ticket, const error& reason) {
   const std::uint32_t index = piece_of(ticket);
   piece& failed = pieces_[index];
   adapt_limit(failed, reason);
+  note_failure(failed, reason);
   if (stage.rules.traces_hangs && has_timed_out(failed, reason)) {
     trace_hang(failed, reason);
   } else {
-    count_failure(failed, reason.code);
+    count_failure(failed, reason);
   }
-  const bool is_exhausted =
-      stage.rules.attempts > 0 && failed.past.failures >= stage.rules.attempts;
-  if (!failed.failure && (is_exhausted || !deserves_another_attempt(reason.code)))
-    return give_up(index, reason);
+  if (!failed.failure && is_hopeless(failed, reason)) return give_up(index, reason);
   if (is_too_late(failed)) return expire(index);
   pause(index, reason.retry_after);
 }
 
 void flow::fail_in_group(std::uint64_t ticket, const error& reason) {
-  if (!counts_as_failure(reason.code, stages_[stage_of(ticket).value()].rules))
-    return fail(ticket, reason);
+  const stage_rules& rules = stages_[stage_of(ticket).value()].rules;
+  const bool may_end_piece = uses_attempt(reason, rules) || !is_retryable(reason.code) ||
+                             (rules.give_up_after && reason.may_have_run);
+  if (!may_end_piece) return fail(ticket, reason);
   piece& failed = pieces_[piece_of(ticket)];
   adapt_limit(failed, reason);
+  note_failure(failed, reason);
   failed.past.goes_alone = true;
   pause(piece_of(ticket), reason.retry_after);
+}
+
+void flow::reject(std::uint64_t ticket, const error& reason) {
+  piece& failed = pieces_[piece_of(ticket)];
+  note_failure(failed, reason);
+  ++failed.past.failures;
+  give_up(piece_of(ticket), reason);
 }
 
 bool flow::renew(std::uint64_t ticket, std::uint32_t max_renewals) {
   history& past = pieces_[piece_of(ticket)].past;
   if (past.renewals >= max_renewals) return false;
+  note_failure(pieces_[piece_of(ticket)], {errc::bad_input, {}});
   ++past.renewals;
   past.pause = {};
   pause(piece_of(ticket), {});
@@ -98,17 +105,58 @@ void flow::trace_hang(piece& failed, const error& reason) {
   if (!counts || past.failures + 1 == stage.rules.attempts) past.is_suspect = true;
 }
 
-void flow::count_failure(piece& failed, errc code) {
+void flow::count_failure(piece& failed, const error& reason) {
   const stage_rules& rules = stages_[failed.stage].rules;
   history& past = failed.past;
-  if (counts_as_failure(code, rules)) {
+  if (uses_attempt(reason, rules)) {
     ++past.failures;
     // A crash takes the other calls of its worker with it.
-    if (rules.traces_hangs && code == errc::crashed && past.failures + 1 == rules.attempts)
+    if (rules.traces_hangs && reason.code == errc::crashed && past.failures + 1 == rules.attempts)
       past.is_suspect = true;
-  } else if (code == errc::rate_limited || now_ - failed.start >= rules.deadline / 2) {
+  } else if (reason.code == errc::rate_limited || now_ - failed.start >= rules.deadline / 2) {
     past.is_suspect = false;  // It may wait for long, and must not hold the stage meanwhile.
   }
+}
+
+bool flow::is_hopeless(const piece& failed, const error& reason) const {
+  const stage_rules& rules = stages_[failed.stage].rules;
+  const history& past = failed.past;
+  const failure_verdict verdict = verdict_on(reason);
+  if (verdict.is_final || verdict.is_poison) return true;
+  if (rules.give_up_after && now_ - past.failing_since.value_or(now_) >= *rules.give_up_after)
+    return reason.code != errc::stopping;
+  if (verdict.has_grace && now_ - past.grace_start < rules.grace) return false;
+  return uses_attempt(reason, rules) && rules.attempts > 0 && past.failures >= rules.attempts;
+}
+
+void flow::note_failure(piece& failed, const error& reason) {
+  history& past = failed.past;
+  auto* const key = items_[failed.item].key;
+  if (!past.failing_since && key != nullptr && key->second.failing_pieces++ == 0) ++failing_keys_;
+  const time_point since = past.failing_since.value_or(now_);
+  past.failing_since = since;
+  if (past.failures == 0) past.grace_start = now_;
+  past.has_run = past.has_run || reason.may_have_run;
+  if (now_ - since >= stuck_time) {
+    stage_counts& counts = stages_[failed.stage].counts;
+    counts.stuck += std::exchange(past.is_stuck, true) ? 0U : 1U;
+    counts.stuck_on = reason.code;
+  }
+}
+
+[[gnu::noinline]] void flow::forget_failures(piece& member) {
+  auto* const key = items_[member.item].key;
+  if (key != nullptr && --key->second.failing_pieces == 0) --failing_keys_;
+  if (member.past.is_stuck) --stages_[member.stage].counts.stuck;
+  member.past = {};
+}
+
+// While a stage answers nothing, the few attempts of a piece count as new work. Otherwise its breaker would not open,
+// and an outage would use up the attempts of all pieces.
+[[gnu::noinline]] bool flow::counts_as_repeated(const piece& member) const {
+  const stage_state& stage = stages_[member.stage];
+  return member.past.failures == 0 || member.past.failures >= stage.rules.attempts ||
+         stage.has_overtaken(member);
 }
 
 [[gnu::noinline]] void flow::expire(std::uint32_t index) {

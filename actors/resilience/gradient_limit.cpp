@@ -18,25 +18,40 @@ gradient_limit::gradient_limit(options settings) : settings_(settings) {
 }
 
 void gradient_limit::record(duration elapsed, std::uint32_t in_flight, time_point now) {
+  if (halved_since_ && now - elapsed < *halved_since_) return;
   if (calls_ == 0) window_began_ = now;
   ++calls_;
   sum_ += static_cast<double>(std::max<duration::rep>(elapsed.count(), 1));
   peak_ = std::max(peak_, in_flight);
-  if (calls_ >= settings_.window_calls && now - window_began_ >= settings_.window) close_window();
+  if (halved_since_ && calls_ < limit_) return;  // The first calls to end are the fast ones.
+  if (calls_ >= settings_.window_calls && now - window_began_ >= settings_.window)
+    close_window(now);
 }
 
-std::uint32_t gradient_limit::limit() const noexcept { return static_cast<std::uint32_t>(limit_); }
+std::uint32_t gradient_limit::limit() const noexcept {
+  return static_cast<std::uint32_t>(halved_since_ ? std::max(limit_ / 2, settings_.min) : limit_);
+}
 
 duration gradient_limit::typical_duration() const noexcept {
   return duration{static_cast<duration::rep>(short_)};
 }
 
-void gradient_limit::close_window() {
+void gradient_limit::close_window(time_point now) {
   short_ = sum_ / calls_;
   const bool in_use = peak_ >= limit_ / 2;
+  const bool is_full = peak_ >= limit() && windows_ == warm_up;
+  if (halved_since_) {
+    long_ = short_;
+    full_rounds_ = 0;
+    halved_since_.reset();
+  } else if (settings_.remeasure_rounds && is_full) {
+    full_rounds_ += std::min(calls_ / limit_, 1.0);
+    if (full_rounds_ >= *settings_.remeasure_rounds) halved_since_ = now;
+  } else {
+    learn(short_);
+  }
   sum_ = 0;
   calls_ = peak_ = 0;
-  learn(short_);
   if (!in_use) return;
   const auto gradient = std::clamp(settings_.tolerance * long_ / short_, 0.5, 1.0);
   const auto wanted = gradient * limit_ + settings_.headroom;

@@ -10,6 +10,8 @@
 #include <algorithm>
 #include <unordered_map>
 
+#include "messages/failure_rules.hpp"
+
 namespace troupe::interceptors {
 
 namespace {
@@ -22,6 +24,10 @@ resilience::token_rate rate_of(std::uint32_t per_second, std::uint32_t burst) {
   constexpr std::uint32_t unlimited = 1'000'000'000;
   if (per_second == 0) return {unlimited, std::chrono::seconds(1), unlimited};
   return {per_second, std::chrono::seconds(1), burst == 0 ? per_second : burst};
+}
+
+interception reject_at_limit(error reason) {
+  return interception::reject(caused_by(failure_cause::limit, std::move(reason)));
 }
 
 class rate_limit_interceptor final : public interceptor {
@@ -38,8 +44,9 @@ class rate_limit_interceptor final : public interceptor {
     const char* reason = verdict == rate_limiter::verdict::total_limit
                              ? "than it may (rate_limit.total)"
                              : "from this caller than it may (rate_limit.per_caller)";
-    return interception::reject(
-        {errc::rate_limited, concat({call.target().name, rate_limit_words, reason}), retry_after});
+    return reject_at_limit({errc::rate_limited,
+                            concat({call.target().name, " gets more calls ", reason}),
+                            retry_after});
   }
 
  private:
@@ -62,12 +69,14 @@ class waiting_calls {
   std::unordered_map<std::uint64_t, held_call> calls_;
 };
 
+/// The holder of a slot may wait for any call. One that comes back to this service takes no slot, and its note stays empty.
 class admission_interceptor final : public interceptor {
  public:
   admission_interceptor(const interceptor_context& context, const service_admission& rules)
       : admission_({.limit = {.initial = static_cast<double>(rules.min_running),
                               .min = static_cast<double>(rules.min_running),
-                              .max = static_cast<double>(rules.max_running)},
+                              .max = static_cast<double>(rules.max_running),
+                              .remeasure_rounds = 50},
                     .waiting = rules.waiting,
                     .target = rules.target,
                     .interval = rules.interval}),
@@ -79,6 +88,7 @@ class admission_interceptor final : public interceptor {
   }
 
   interception before(intercepted_call& call) override {
+    if (call.is_admitted()) return interception::pass();
     static_assert(static_cast<int>(call_priority::urgent) ==
                   static_cast<int>(admission::priority::urgent));
     const auto [ticket, orders] =
@@ -113,8 +123,7 @@ class admission_interceptor final : public interceptor {
     const char* reason = rejection.reason == errc::overloaded
                              ? " has more calls than it can serve in time (admission)"
                              : " cannot serve the call before its deadline (admission)";
-    return interception::reject(
-        {rejection.reason, concat({service_, reason}), rejection.retry_after});
+    return reject_at_limit({rejection.reason, concat({service_, reason}), rejection.retry_after});
   }
 
   void execute(const admission::orders& orders) {
@@ -128,18 +137,20 @@ class admission_interceptor final : public interceptor {
   prometheus::Gauge& limit_;
 };
 
+/// Nested calls pass as they do in `admission_interceptor`.
 class bulkhead_interceptor final : public interceptor {
  public:
   explicit bulkhead_interceptor(const service_bulkhead& rules)
       : bulkhead_({.concurrent = rules.concurrent, .waiting = rules.waiting}) {}
 
   interception before(intercepted_call& call) override {
+    if (call.is_admitted()) return interception::pass();
     const auto [verdict, permit] = bulkhead_.enter(call.deadline(), call.now());
     call.set_note(permit);
     if (verdict == bulkhead::verdict::waiting) return waiting_.hold(permit.value, call);
     // The router rejects a call that has expired.
     if (verdict != bulkhead::verdict::full) return interception::pass();
-    return interception::reject(
+    return reject_at_limit(
         {errc::overloaded,
          concat({call.target().name, " has as many open calls as it may (bulkhead)"}),
          std::chrono::milliseconds(100)});

@@ -10,7 +10,8 @@ namespace {
 
 bool are_valid(const pipeline_retries& retries) {
   return retries.pause > duration{0} && retries.pause <= retries.max_pause &&
-         retries.max_pause <= std::chrono::hours(1);
+         retries.max_pause <= std::chrono::hours(1) &&
+         retries.give_up_after.value_or(duration{0}) >= duration{0};
 }
 
 bool is_valid(const detail::sink_definition& sink) {
@@ -24,7 +25,8 @@ std::string problem_of(const detail::stage_definition& step) {
   if (step.options.concurrent == 0) return "concurrent: at least 1";
   if (step.max_group == 0) return "max_group: at least 1";
   if (step.options.deadline <= duration{0}) return "deadline: above 0";
-  if (!are_valid(step.options.retries)) return "retries: 0 < pause <= max_pause <= 1h";
+  if (!are_valid(step.options.retries))
+    return "retries: 0 < pause <= max_pause <= 1h, and 0 <= give_up_after";
   return {};
 }
 
@@ -36,7 +38,8 @@ std::string problem_of(const detail::pipeline_definition& definition) {
     return "max_items: from 1 to 1,000,000";
   if (definition.max_parked > max_pipeline_items) return "max_parked: at most 1,000,000";
   if (options.max_outputs == 0) return "max_outputs: at least 1";
-  if (!are_valid(options.sink_retries)) return "sink_retries: 0 < pause <= max_pause <= 1h";
+  if (!are_valid(options.sink_retries))
+    return "sink_retries: 0 < pause <= max_pause <= 1h, and 0 <= give_up_after";
   if (!is_valid(definition.sink) || !is_valid(definition.dead_letters))
     return "flush_period and write_deadline of a sink: from 0 (none) to 24h";
   std::set<std::string> names{"", "sink", "dead_letters"};

@@ -12,13 +12,18 @@ namespace {
 constexpr duration report_period = std::chrono::milliseconds(100);
 constexpr duration max_read_wait =
     std::chrono::milliseconds(50);  // A stop waits this long for a source.
+constexpr duration default_grace = std::chrono::seconds(30);
 
 stage_rules rules_from(const pipeline_retries& retries, bool is_ordered) {
+  const bool has_attempts =
+      retries.stated.attempts || retries.attempts != pipeline_retries().attempts;
   return {.is_ordered = is_ordered,
           .attempts = retries.attempts,
           .counts_rejections = retries.counts_rejections,
           .pause = retries.pause,
-          .max_pause = retries.max_pause};
+          .max_pause = retries.max_pause,
+          .give_up_after = retries.give_up_after,
+          .grace = has_attempts ? duration{0} : retries.give_up_after.value_or(default_grace)};
 }
 
 std::vector<stage_rules> rules_of(const detail::pipeline_definition& definition) {
@@ -28,15 +33,28 @@ std::vector<stage_rules> rules_of(const detail::pipeline_definition& definition)
     stage_rules& rules = out.emplace_back(rules_from(step.options.retries, options.ordered));
     rules.concurrent = step.options.concurrent;
     rules.deadline = step.options.deadline;
-    rules.adapts =
-        step.options.adapts.value_or(step.options.concurrent == stage_options().concurrent);
-    rules.traces_hangs = step.options.adapts.value_or(true) &&
-                         step.options.deadline == stage_options().deadline &&
-                         !rules.counts_rejections;
+    const stated_stage_options& stated = step.options.stated;
+    const bool has_concurrent = stated.concurrent || rules.concurrent != stage_options().concurrent;
+    const bool has_deadline = stated.deadline || rules.deadline != stage_options().deadline;
+    rules.adapts = step.options.adapts.value_or(!has_concurrent);
+    rules.traces_hangs =
+        step.options.adapts.value_or(true) && !has_deadline && !rules.counts_rejections;
   }
   out.push_back(rules_from(options.sink_retries, options.ordered && !definition.sink.keeps_order));
   out.back().max_open_time = definition.sink.write_deadline;
   return out;
+}
+
+// It has no text of an error, which may quote an item.
+std::string complaint_in(const flow_report& report, const pipeline_status& status) {
+  for (std::size_t index = 0; index < report.stages.size(); ++index) {
+    const stage_counts& counts = report.stages[index];
+    if (counts.stuck == 0) continue;
+    return concat({"items keep failing in '", status.stages[index].name, "' with ",
+                   to_string(counts.stuck_on), ": ", std::to_string(counts.stuck), " for ",
+                   std::to_string(flow::stuck_time.count()), " s or more"});
+  }
+  return {};
 }
 
 bool is_stopping(const detail::service_host& host) {
@@ -74,6 +92,7 @@ pipeline_worker::pipeline_worker(dependencies deps, worker_context& context)
       incarnation_(deps_.state->take_over()),
       definition_(deps_.state->definition()),
       metrics_(deps_.host->parts().node_metrics),
+      complaints_(deps_.host->parts().complaints),
       traces_(deps_.host->parts().traces),
       log_(context.log),
       timers_(context.timers),
@@ -235,6 +254,7 @@ void pipeline_worker::publish(time_point now) {
     total.failed += counts.failed;
     total.held_seconds += counts.held_seconds;
   }
+  complaints_->set("pipeline/" + status_.name, is_open ? complaint_in(report, status_) : "");
   record_metrics(*metrics_, deps_.state->status(), status_);
   deps_.state->publish(status_);
   next_report_ = now + report_period;

@@ -37,6 +37,7 @@ class pipeline_worker {
     std::size_t stage = 0;
     std::vector<std::uint64_t> tickets = {};
     std::vector<detail::any_value> values = {};
+    bool is_repeated = false;  // One of them is.
   };
 
   struct open_item {
@@ -78,6 +79,7 @@ class pipeline_worker {
   void apply_outcomes();
   void apply(pipeline_inbox::outcome& outcome);
   void apply_failure(std::size_t stage, const pipeline_inbox::outcome& outcome);
+  [[nodiscard]] bool is_for_client(const error& reason) const;
   void apply_to_group(const detail::stage_definition& step, pipeline_inbox::outcome& outcome);
   void pass_on(const detail::stage_definition& step, std::uint64_t ticket,
                detail::any_value& response);
@@ -92,6 +94,7 @@ class pipeline_worker {
   const std::uint64_t incarnation_;
   const detail::pipeline_definition& definition_;
   const std::shared_ptr<metric_registry> metrics_;
+  const std::shared_ptr<detail::health_complaints> complaints_;
   const std::shared_ptr<detail::tracer> traces_;
   const logger log_;
   const worker_timers timers_;

@@ -3,6 +3,7 @@
 #include <troupe/module/actor_base.hpp>
 #include <troupe/support/text.hpp>
 
+#include "messages/failure_rules.hpp"
 #include "runtime/pipeline/pipeline_worker.hpp"
 
 namespace troupe::pipelines {
@@ -80,6 +81,7 @@ void pipeline_worker::execute(flow_call& call, time_point now) {
   if (!step.client) return inbox_->add(call.ticket, std::move(call.value));
   if (!step.join || call.goes_alone) return call_stage(call, now);
   next_group_.stage = call.stage;
+  next_group_.is_repeated = next_group_.is_repeated || call.is_repeated;
   next_group_.tickets.push_back(call.ticket);
   next_group_.values.push_back(std::move(call.value));
   if (next_group_.tickets.size() == step.max_group) call_with_group(now);
@@ -97,7 +99,7 @@ void pipeline_worker::call_stage(flow_call& call, time_point now) {
         .trace = item.read.info.trace,
         .attributes = item.attributes,
         .sent = now,
-        .origin = {.source = detail::call_origin::kind::item}};
+        .origin = {.source = detail::call_origin::kind::item, .is_repeated = call.is_repeated}};
   };
   detail::service_client* const client = plain_clients_[call.stage];
   if (client == nullptr) return adjust_and_send(call, make_request());
@@ -137,12 +139,14 @@ void pipeline_worker::call_stage(flow_call& call, time_point now) {
   const std::uint64_t first = next_group_.tickets.front();
   open_groups_.emplace(first, next_group_.tickets);
   next_group_.tickets.clear();
-  detail::outgoing_request request{.content = nullptr,
-                                   .deadline = detail::deadline_after(now, step.options.deadline),
-                                   .id = {},
-                                   .trace = {},
-                                   .attributes = step.attributes,
-                                   .origin = {.source = detail::call_origin::kind::item}};
+  detail::outgoing_request request{
+      .content = nullptr,
+      .deadline = detail::deadline_after(now, step.options.deadline),
+      .id = {},
+      .trace = {},
+      .attributes = step.attributes,
+      .origin = {.source = detail::call_origin::kind::item,
+                 .is_repeated = std::exchange(next_group_.is_repeated, false)}};
   try {
     request.content = step.join(next_group_.values);
   } catch (...) {
@@ -217,12 +221,19 @@ void pipeline_worker::apply(pipeline_inbox::outcome& outcome) {
                                                       const pipeline_inbox::outcome& outcome) {
   if (discard_if_cancelled(outcome.ticket)) return;
   const error& reason = outcome.response.error();
-  const bool may_be_kept =
-      reason.code == errc::bad_input && stage <= definition_.stages.size() &&
-      identities_.has_keys(stage) &&
-      reason.text.find("the request has succeeded before") == std::string::npos;
+  if (stage > definition_.stages.size()) return flow_.fail(outcome.ticket, reason);
+  const bool may_be_kept = verdict_on(reason).is_kept && identities_.has_keys(stage) &&
+                           reason.cause != failure_cause::kept_response;
   const std::uint32_t replays = items_[flow_.item_of(outcome.ticket)]->read.info.replays;
-  if (!may_be_kept || !flow_.renew(outcome.ticket, replays)) flow_.fail(outcome.ticket, reason);
+  if (may_be_kept && flow_.renew(outcome.ticket, replays)) return;
+  if (is_for_client(reason)) return flow_.reject(outcome.ticket, reason);
+  flow_.fail(outcome.ticket, reason);
+}
+
+// After `fenced`, another owner of the lease can take the item.
+bool pipeline_worker::is_for_client(const error& reason) const {
+  return source_->has_waiting_clients() && !is_retryable(reason.code) &&
+         reason.code != errc::fenced;
 }
 
 [[gnu::noinline]] void pipeline_worker::apply_to_group(const detail::stage_definition& step,
@@ -245,6 +256,7 @@ void pipeline_worker::apply(pipeline_inbox::outcome& outcome) {
           : outcome.response.error();
   for (const std::uint64_t ticket : tickets) {
     if (discard_if_cancelled(ticket)) continue;
+    if (tickets.size() == 1 && is_for_client(reason)) return flow_.reject(ticket, reason);
     if (tickets.size() == 1) return flow_.fail(ticket, reason);
     flow_.fail_in_group(ticket, reason);
   }

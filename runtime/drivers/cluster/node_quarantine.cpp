@@ -8,6 +8,7 @@
 #include <sstream>
 
 #include "actors/cluster/service_directory.hpp"
+#include "messages/failure_rules.hpp"
 #include "runtime/drivers/store/audit_log.hpp"
 #include "runtime/drivers/store/catalog.hpp"
 #include "runtime/drivers/store/migrations.hpp"
@@ -37,14 +38,14 @@ void log_quarantine(const logger& log, const quarantine_entry& entry) {
             {{entry.request()}, {}});
 }
 
-error reject_quarantined(const detail::service_job& job, const quarantine_entry& held) {
+error reject_quarantined(const quarantine_entry& held) {
   const bool is_dropped = held.state() == wire::Quarantine::DROPPED;
-  if (const auto* keyed = detail::envelope_of<detail::key_envelope>(job.request))
-    keyed->is_dropped = is_dropped;
-  return {is_dropped ? errc::bad_input : errc::poisoned,
-          concat({"this request to '", held.service(), "' has ended a process, and ",
-                  is_dropped ? "an operator has dropped it" : "is quarantined", "; see ",
-                  hex_number(held.fingerprint(), 16), " in `troupe cluster quarantine`"})};
+  return caused_by(
+      is_dropped ? failure_cause::quarantine : failure_cause::unknown,
+      {is_dropped ? errc::bad_input : errc::poisoned,
+       concat({"this request to '", held.service(), "' has ended a process, and ",
+               is_dropped ? "an operator has dropped it" : "is quarantined", "; see ",
+               hex_number(held.fingerprint(), 16), " in `troupe cluster quarantine`"})});
 }
 
 }  // namespace
@@ -66,8 +67,7 @@ class node_quarantine::screen final : public detail::request_screen {
     detail::fatal_mark mark = mark_of(job, has_injected_poison);
     const auto table = owner_->table();
     const quarantine_entry* const known = table->find(mark.fingerprint, mark.identity);
-    if (known != nullptr && quarantine_table::is_held(*known))
-      return reject_quarantined(job, *known);
+    if (known != nullptr && quarantine_table::is_held(*known)) return reject_quarantined(*known);
     mark.changed_ms = owner_->now_ms();
     if (known == nullptr && !table->suspects(site_.service, mark.changed_ms))
       return detail::fatal_mark();

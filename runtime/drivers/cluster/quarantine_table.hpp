@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -19,7 +20,8 @@ using quarantine_entry = wire::Quarantine::Entry;
 class quarantine_table {
  public:
   static constexpr std::size_t max_entries = 256;  // Beyond it, the oldest is forgotten.
-  static constexpr std::int64_t suspicion_ms = 3'600'000;
+  // It outlasts the pause of a monthly job.
+  static constexpr std::int64_t suspicion_ms = std::chrono::days(35) / std::chrono::milliseconds(1);
 
   /// Returns whether the entry is valid and was news.
   bool merge(const quarantine_entry& entry);

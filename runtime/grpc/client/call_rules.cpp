@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "messages/failure_rules.hpp"
 #include "runtime/grpc/grpc_wire.hpp"
 
 namespace troupe::grpc_client {
@@ -239,9 +240,12 @@ error error_of(std::string_view client, const grpc_outcome& outcome) {
   const duration retry_after = std::max(outcome.retry_after, duration{0});
   if (outcome.failure != errc::none)
     return {outcome.failure, concat({client, ": ", message}), retry_after};
-  return {errc_of(code),
-          concat({client, ": ", to_string(code), message.empty() ? "" : ": ", message}),
-          retry_after};
+  // These two are `bad_input`, but are about a conflict or the credentials, and not about the request.
+  const bool may_pass = code == grpc_code::aborted || code == grpc_code::unauthenticated;
+  return caused_by(
+      may_pass ? failure_cause::server_state : failure_cause::unknown,
+      {errc_of(code), concat({client, ": ", to_string(code), message.empty() ? "" : ": ", message}),
+       retry_after});
 }
 
 bool may_repeat(const grpc_outcome& outcome, bool is_idempotent) {

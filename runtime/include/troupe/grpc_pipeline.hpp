@@ -97,6 +97,7 @@ class grpc_source final : public pipeline_source<Request> {
     done();
     return true;
   }
+  [[nodiscard]] bool has_waiting_clients() const override { return true; }
   void close() override { streams_->close(incarnation_, {errc::stopping, "the node is stopping"}); }
 
  private:

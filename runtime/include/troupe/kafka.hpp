@@ -62,7 +62,7 @@ struct kafka_feed_options {
   // whenever the node gets partitions, and publishes none of them again.
   std::uint32_t recall = 0;
   // A record that has made its partition wait for so many failed calls is a dead letter, whatever the error.
-  // With 0 the partition waits without an end.
+  // With 0 the partition waits without an end, but only 30 s for `internal`.
   std::uint32_t attempts = 0;
 };
 

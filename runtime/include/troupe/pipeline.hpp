@@ -10,6 +10,7 @@
 #include <troupe/group.hpp>
 #include <troupe/module_definition.hpp>
 #include <troupe/pipeline_ends.hpp>
+#include <troupe/support/bindings.hpp>
 
 #include <chrono>
 #include <optional>
@@ -17,26 +18,46 @@
 
 namespace troupe {
 
-/// When a stage or a sink gets an item again. An error that is neither `is_retryable` nor `fenced` makes a dead letter
-/// at once.
+/// The members of `pipeline_retries` that count as set although they have their defaults.
+struct stated_pipeline_retries {
+  bool attempts = false;
+};
+
+/// When a stage or a sink gets an item again. docs/reference/failures.md says which errors make a dead letter at once.
 struct pipeline_retries {
-  std::uint32_t attempts = 5;  // After so many failures the item is a dead letter; 0 means never.
+  // After so many failures the item is a dead letter; 0 means never. Unless it is set, an item that gets `internal` is
+  // also tried until `give_up_after`, or else for 30 s.
+  std::uint32_t attempts = 5;
   // Whether `overloaded`, `rate_limited` and `unavailable` count as failures. They say nothing about the item, so
   // by default it waits until the stage is back.
   bool counts_rejections = false;
   duration pause = std::chrono::milliseconds(10);  // It doubles, and is at least `retry_after`.
   duration max_pause = std::chrono::seconds(2);
+  // An item that still fails this long after its first error in the stage is a dead letter, also in an outage.
+  std::optional<duration> give_up_after = {};
+  stated_pipeline_retries stated = {};
+
+  TROUPE_BINDS(pipeline_retries, attempts, counts_rejections, pause, max_pause)
+};
+
+/// The members of `stage_options` that count as set although they have their defaults.
+struct stated_stage_options {
+  bool concurrent = false;
+  bool deadline = false;
 };
 
 struct stage_options {
   // Open calls. A service takes its short path for calls only while no more than this default wait for it.
   std::uint32_t concurrent = 64;
-  // Of one call. With the default, a miss counts as a failure only once it is traced to the item.
+  // Of one call. Unless it is set, a miss counts as a failure only once it is traced to the item.
   duration deadline = std::chrono::seconds(10);
   pipeline_retries retries = {};
-  // Whether open calls fall from `concurrent` to what the service answers in time. If it is not set, they do while
-  // that has its default. With false, each miss of the default deadline counts, too.
+  // Whether open calls fall from `concurrent` to what the service answers in time. If it is not set, they do unless
+  // `concurrent` is. With false, each miss of the default deadline counts, too.
   std::optional<bool> adapts = {};
+  stated_stage_options stated = {};
+
+  TROUPE_BINDS(stage_options, concurrent, deadline, retries, adapts)
 };
 
 struct pipeline_options {

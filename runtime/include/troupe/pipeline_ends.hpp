@@ -162,6 +162,8 @@ class any_source : public interface {
                       const write_receipt& /*done*/) {
     return false;
   }
+  /// Whether clients wait for the items. An error that a client would not retry then makes a dead letter at once.
+  [[nodiscard]] virtual bool has_waiting_clients() const { return false; }
   /// A drain begins. A source that holds items which it must not lose returns true, and is read until its `end`.
   virtual bool begin_drain() { return false; }
   /// The pipeline has drained, or its time for that is over. No call follows. A crash skips it.

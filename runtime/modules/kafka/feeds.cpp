@@ -5,15 +5,16 @@
 #include <troupe/support/sha256.hpp>
 #include <troupe/trace_span.hpp>
 
+#include "messages/failure_rules.hpp"
 #include "runtime/modules/kafka/publisher.hpp"
 #include "runtime/modules/kafka/topic_reader.hpp"
 
 namespace troupe::kafka {
 namespace {
 
-// The feeds count attempts by themselves.
-constexpr pipeline_retries endless_retries{
-    .attempts = 0, .pause = std::chrono::milliseconds(20), .max_pause = std::chrono::seconds(2)};
+// The feeds count attempts by themselves, and report `unavailable` meanwhile, which uses none of the pipeline's.
+constexpr pipeline_retries call_retries{.pause = std::chrono::milliseconds(20)};
+constexpr pipeline_retries endless_retries{.attempts = 0, .pause = call_retries.pause};
 // Each partition bounds its own items, so that one that waits takes no credit from the others.
 constexpr std::uint32_t max_feed_items = 1'000'000;
 
@@ -56,15 +57,15 @@ detail::source_item call_for(topic_run run, const detail::kafka_target& target,
   return {call, std::move(info)};
 }
 
-/// Returns the error for the pipeline, which repeats the call only after `unavailable`. A failure counts only while
-/// the partition waits for this very record.
+/// Returns the error for the pipeline. A failure counts only while the partition waits for this very record.
 error classify_failure(const record_call& call, const error& failure, std::uint32_t attempts) {
   const errc code = failure.code;
-  if (!is_retryable(code) && code != errc::cancelled && code != errc::fenced &&
-      code != errc::bad_config) {
+  const failure_verdict verdict = verdict_on(failure);
+  if (verdict.is_final || verdict.is_poison) {
     call.span.fail(code);
     return failure;
   }
+  if (verdict.has_grace && attempts == 0) return failure;
   error again = failure;
   again.code = errc::unavailable;
   assigned_partition& partition = *call.run.partition;
@@ -318,7 +319,7 @@ feed_start service_feed(const link_ptr& link, detail::kafka_target target, durat
       .client = std::make_shared<record_caller>(of_cluster ? of_cluster : shared->client, options),
       .attributes = detail::merged(shared->attributes, std::make_shared<call_attributes>(
                                                            call_attributes{.caller = "kafka"})),
-      .options = {options.concurrent, options.deadline, endless_retries, false},
+      .options = {options.concurrent, options.deadline, call_retries, false},
       .routing_key =
           [is_name = of_cluster != nullptr](const detail::any_value& call) {
             const std::string& key = static_cast<const record_call*>(call.get())->record().key;

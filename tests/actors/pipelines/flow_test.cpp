@@ -179,6 +179,65 @@ TEST(flow, gives_the_credit_of_a_blocked_key_back_up_to_max_parked) {
   EXPECT_EQ(fill(), 2U);
 }
 
+TEST(flow, gives_up_exactly_at_the_end_of_the_grace_or_of_the_stated_time) {
+  for (const auto& [code, limit] : {std::pair{errc::internal, 30s}, {errc::unavailable, 60s}}) {
+    for (const duration early : {0ns, 1ns}) {
+      flow items(1, {{.attempts = 1, .give_up_after = 60s, .grace = 30s}});
+      static_cast<void>(items.admit(nullptr, ""));
+      items.fail(items.next_call().value().ticket, {code, ""});
+      items.advance(time_point(limit - early));
+      items.fail(items.next_call().value().ticket, {code, ""});
+      const stage_counts counts = items.take_report().stages[0];
+      EXPECT_EQ(counts.failed, early == 0ns ? 1U : 0U);
+      EXPECT_EQ(counts.stuck, 1 - counts.failed);
+    }
+  }
+}
+
+TEST(flow, spends_no_grace_while_a_piece_waits_for_its_stage) {
+  flow items(1, {{.attempts = 1, .grace = 30s}});
+  static_cast<void>(items.admit(nullptr, ""));
+  items.fail(items.next_call().value().ticket, {errc::unavailable, ""});
+  items.advance(time_point(1min));
+  items.fail(items.next_call().value().ticket, {errc::internal, ""});
+  EXPECT_EQ(items.take_report().stages[0].failed, 0U);
+}
+
+TEST(flow, lets_the_breaker_see_a_retry_only_if_it_has_not_run_or_an_outage_uses_its_attempts) {
+  const auto is_repeated_after = [](const error& reason, bool answers_others) {
+    flow items(2, {{.attempts = 5}});
+    for (const char* key : {"a", "b"}) static_cast<void>(items.admit(nullptr, key));
+    items.fail(items.next_call().value().ticket, reason);
+    const flow_call other = items.next_call().value();
+    if (answers_others) pass(items, other, 0);
+    items.advance(time_point(1s));
+    return items.next_call().value().is_repeated;
+  };
+  EXPECT_TRUE(is_repeated_after({errc::unavailable, ""}, false));
+  EXPECT_TRUE(is_repeated_after({errc::crashed, ""}, true));
+  EXPECT_FALSE(is_repeated_after({errc::crashed, ""}, false));
+  EXPECT_FALSE(is_repeated_after(detail::not_run({errc::unavailable, ""}), true));
+}
+
+TEST(flow, lets_other_keys_pass_a_stage_that_a_failing_key_fills_and_multiplies_that_no_further) {
+  flow items(4, {{.concurrent = 1, .is_ordered = true}, {.is_ordered = true}}, {}, 9);
+  const auto play = [&](bool is_mended) {
+    while (const auto call = items.next_call()) {
+      if (call->stage == 1 && call->item == 0 && !is_mended) {
+        items.fail(call->ticket, {errc::rate_limited, ""});
+      } else {
+        pass(items, *call, call->stage == 0 ? 100 : 0);
+      }
+    }
+    return items.take_finished();
+  };
+  for (const char* key : {"a", "a", "b", "b"}) static_cast<void>(items.admit(nullptr, key));
+  EXPECT_EQ(play(false), (item_numbers{2, 3}));
+  EXPECT_EQ(items.take_report().stages[1].waiting, 100U);
+  items.advance(time_point(1s));
+  EXPECT_EQ(play(true), (item_numbers{0, 1}));
+}
+
 TEST(stage_limit, stays_low_for_a_service_that_queues_and_recovers_for_one_that_works_in_parallel) {
   for (const bool queues : {false, true}) {
     stage_limit limit(64, 10s);

@@ -155,5 +155,27 @@ TEST(gradient_limit, each_window_has_its_own_mean_duration_and_peak_of_calls_in_
   EXPECT_EQ(limit.limit(), 108U) << "the last window has left it alone";
 }
 
+/// Keeps the limit full, and returns its maximum in the second half. Calls beyond the workers queue.
+std::uint32_t peak_under_overload(gradient_limit& limit, std::uint32_t workers, duration cost,
+                                  time_point& now) {
+  std::uint32_t peak = 0;
+  for (int round = 0; round < 6000; ++round) {
+    const std::uint32_t running = limit.limit();
+    const duration elapsed = cost * std::max(running, workers) / workers;
+    now += elapsed;
+    for (std::uint32_t call = 0; call < running; ++call) limit.record(elapsed, running, now);
+    if (round >= 3000) peak = std::max(peak, running);
+  }
+  return peak;
+}
+
+TEST(gradient_limit, that_remeasures_converges_under_overload_and_follows_its_service) {
+  auto now = start;
+  gradient_limit limit({.initial = 4, .min = 4, .remeasure_rounds = 50});
+  EXPECT_NEAR(peak_under_overload(limit, 4, 10ms, now), 16, 4) << "1.5 * limit / 2 + 4";
+  EXPECT_NEAR(peak_under_overload(limit, 60, 500ms, now), 94, 4) << "1.5 * workers + 4";
+  EXPECT_NEAR(peak_under_overload(limit, 4, 10ms, now), 16, 4);
+}
+
 }  // namespace
 }  // namespace troupe::resilience

@@ -31,11 +31,11 @@ quarantine_entry entry_of(std::uint64_t fingerprint, std::int64_t time_ms,
   return entry;
 }
 
-TEST(a_quarantine_table, suspects_a_service_for_an_hour) {
+TEST(a_quarantine_table, suspects_a_service_until_a_monthly_request_has_come_again) {
   quarantine_table table;
   EXPECT_TRUE(table.merge(entry_of(0, 0, state::SUSPECTED)));
-  EXPECT_TRUE(table.suspects("carts", 3'599'999));
-  EXPECT_FALSE(table.suspects("carts", 3'600'000));
+  EXPECT_TRUE(table.suspects("carts", 35 * 24h / 1ms - 1));
+  EXPECT_FALSE(table.suspects("carts", 35 * 24h / 1ms));
   EXPECT_FALSE(table.suspects("prices", 0));
   EXPECT_EQ(table.find(0), nullptr);
 }

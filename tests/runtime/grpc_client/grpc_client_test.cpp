@@ -6,6 +6,7 @@
 #include <netinet/in.h>
 #include <unistd.h>
 
+#include "messages/failure_rules.hpp"
 #include "runtime/grpc/client/call_rules.hpp"
 #include "runtime/grpc/grpc_wire.hpp"
 #include "tests/runtime/grpc_client/http2_frame.hpp"
@@ -230,6 +231,15 @@ TEST_F(a_simulated_grpc_client, rejects_wrong_options_when_it_is_added) {
     grpc_target server{.url = "http://a.invalid"};
     server.*option = option == &grpc_target::ping_after ? -1ns : 1ms - 1ns;
     EXPECT_THROW(add(node_, "x", "a.B/C", {.server = server}), std::invalid_argument);
+  }
+}
+
+TEST(a_grpc_status, about_a_conflict_or_credentials_is_bad_input_but_not_final) {
+  for (const grpc_code code :
+       {grpc_code::aborted, grpc_code::unauthenticated, grpc_code::not_found}) {
+    const error failure = from_handler(error_of("ledger", {.status = {code}}));
+    EXPECT_EQ(failure.code, errc::bad_input);
+    EXPECT_EQ(verdict_on(failure).is_final, code == grpc_code::not_found);
   }
 }
 

@@ -1,5 +1,6 @@
 // The rate limit, the admission and the bulkhead of a service, in virtual time.
 
+#include "messages/failure_rules.hpp"
 #include "tests/runtime/service/virtual_node.hpp"
 #include "tests/support/contains.hpp"
 
@@ -16,6 +17,7 @@ TEST_F(limited_service, each_caller_has_its_own_rate_and_learns_when_to_come_bac
   send(greedy, 2);
   const error rejection = greedy.call(3, 1s).error();
   EXPECT_EQ(rejection.code, errc::rate_limited);
+  EXPECT_EQ(rejection.cause, failure_cause::limit);
   EXPECT_EQ(rejection.retry_after, 500ms);
   send(target.with_attributes({.caller = "modest"}), 4);
   advance(500ms - 1ns);
@@ -127,6 +129,25 @@ TEST_F(limited_service, options_that_cannot_hold_are_named) {
     EXPECT_TRUE(contains(thrown_by<std::invalid_argument>([&] { add_holding("a", each.second); }),
                          each.first));
   }
+}
+
+struct limited_countdown {
+  void operator()(const int& depth, call_context& context,
+                  const troupe::reply<int>& respond) const {
+    if (depth == 0) return respond(7);
+    self->call(depth - 1, context,
+               [respond](result<int> response) { respond(std::move(response)); });
+  }
+  const service<int, int>* self;
+};
+
+TEST_F(limited_service, nested_calls_need_no_second_slot_of_the_admission_or_the_bulkhead) {
+  int_service target;
+  target =
+      services_.add_workers("a", [&](worker_context&) { return limited_countdown{&target}; },
+                            {.admission = {.enabled = true, .min_running = 1, .max_running = 1},
+                             .bulkhead = {.concurrent = 1}});
+  for (int count = 0; count < 2; ++count) EXPECT_EQ(*send(target, 3), "7");
 }
 
 }  // namespace

@@ -50,6 +50,7 @@ class a_replaced_feed : public testing::Test {
       calls.push_back(order);
       call.simulated_cost(std::chrono::milliseconds(call.random().between(1, 30)));
       if (order == "stuck") return error{errc::bad_config, "no rate"};
+      if (order == "defect") return error{errc::internal, "a defect"};
       if (order.starts_with("bad")) return error{errc::bad_input, "no such item"};
       return order;
     };
@@ -210,6 +211,15 @@ TEST_F(a_replaced_feed, of_a_program_waits_for_its_sink_and_counts_what_that_wri
   });
   EXPECT_TRUE(world.run(4s).passed());
   EXPECT_EQ(written["prices"], (texts{"a", "b"}));
+}
+
+TEST_F(a_replaced_feed, waits_half_a_minute_for_a_defect_to_pass) {
+  feed({.topic = "orders"});
+  produce(0, {"defect", "behind"});
+  world.at(29s, [&] { EXPECT_TRUE(written.empty()); });
+  EXPECT_TRUE(world.run(34s).passed());
+  EXPECT_EQ(written["troupe-dead-letters"], texts{"defect"});
+  EXPECT_EQ(written["prices"], texts{"behind"});
 }
 
 }  // namespace

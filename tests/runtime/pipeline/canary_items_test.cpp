@@ -84,7 +84,8 @@ TEST_F(a_canary_of_a_stage, with_stored_keys_loses_no_item) {
 }
 
 TEST_F(a_canary_of_a_stage, with_one_attempt_repeats_nothing_and_counts_the_keys_of_all_nodes) {
-  const int failed_keys = 18 - play(stage("once", local_["once"]), "fails", 18);
+  const int failed_keys =
+      18 - play(stage("once", local_["once"], {.retries = {.attempts = 1}}), "fails", 18);
   EXPECT_GT(failed_keys, 1);
   EXPECT_PRED2(contains, rollouts().status("once")->reason,
                std::to_string(failed_keys) + " calls or keys");

@@ -166,5 +166,80 @@ TEST_F(an_item, of_a_blocked_key_is_parked_within_the_capacity_of_its_inlet) {
   EXPECT_EQ(arrived.size(), 23U);
 }
 
+TEST_F(an_item, outlasts_a_passing_defect_and_degrades_health_meanwhile) {
+  bool is_mended = false;
+  group& host = world.node("shop");
+  const auto faulty = host.add_function("faulty", [&](const cents& value) -> result<cents> {
+    if (!is_mended) return error{errc::internal, "a defect"};
+    return value;
+  });
+  start(host, stage("book", faulty));
+  offer(1);
+  const auto complains = [&] {
+    return world.request("shop", {.path = "/health"})
+               ->body.find("items keep failing in 'book' with internal") != std::string::npos;
+  };
+  world.at(9s, [&] { EXPECT_FALSE(complains()); });
+  world.at(13s, [&] { EXPECT_TRUE(complains()); });
+  world.at(25s, [&] { is_mended = true; });
+  world.at(28s, [&] { EXPECT_FALSE(complains()); });
+  run(29s);
+  EXPECT_EQ(arrived, values{1});
+}
+
+TEST_F(an_item, is_given_up_without_the_others_of_its_group) {
+  using group_of_cents = std::vector<cents>;
+  group& host = world.node("shop");
+  const auto picky =
+      host.add_function("picky", [](const group_of_cents& all) -> result<group_of_cents> {
+        if (all.front().value() == 1) return error{errc::unavailable, "the server answered 500"};
+        return all;
+      });
+  offer(1);
+  offer(2);
+  start(host, pipeline_stages<cents>().then_grouped("book", picky, 2,
+                                                    {.retries = {.give_up_after = 1s}}));
+  run(3s);
+  EXPECT_EQ(arrived, values{2});
+  EXPECT_EQ(letters.size(), 1U);
+}
+
+TEST_F(an_item, is_judged_by_default_values_that_its_stage_states) {
+  group& host = world.node("shop");
+  const auto slow = host.add_function("slow",
+                                      [](const cents& value, call_context& context) {
+                                        context.simulated_cost(3s);
+                                        return value;
+                                      },
+                                      {.blocking = true});
+  const auto faulty = host.add_function("faulty", [](const cents&) -> result<cents> {
+    return error{errc::internal, "a defect"};
+  });
+  start(host, stage("slow", slow, {.retries = {.attempts = 1}, .stated = {.deadline = true}})
+                  .then("faulty", faulty, {.retries = {.stated = {.attempts = true}}}));
+  for (int count = 0; count < 4; ++count) offer(count);
+  world.at(11s, [&] { EXPECT_EQ(letters.size(), 4U); });
+  run(13s);
+}
+
+TEST_F(an_item, waits_behind_the_breaker_while_its_stage_fails_all_items_and_callers) {
+  bool is_mended = false;
+  group& host = world.node("shop");
+  const auto broken = host.add_function("broken", [&](const cents& value) -> result<cents> {
+    if (!is_mended) return error{errc::poisoned, "a defect"};
+    return value;
+  });
+  inlet = pipeline_inlet<cents>(1000);
+  start(host, stage("book", broken));
+  for (int count = 0; count < 500; ++count) world.at(count * 10ms, [&] { offer(1, {}); });
+  for (int count = 0; count < 40; ++count)
+    world.at(count * 1s, [&] {
+      broken.call({}, 1s, [](const result<cents>& response) { EXPECT_FALSE(response); });
+    });
+  world.at(40s, [&] { is_mended = true; });
+  run(45s);
+  EXPECT_GE(arrived.size(), 500U - 20 - 40 * 5) << "20 calls open it, and it has 5 probes a second";
+}
+
 }  // namespace
 }  // namespace troupe::pipeline_effects_tests

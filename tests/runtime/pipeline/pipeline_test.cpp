@@ -213,6 +213,7 @@ TEST(pipeline, is_rejected_with_options_that_cannot_work) {
   const service<int, int> any;
   EXPECT_THROW(add({}, {.max_items = 0}), std::invalid_argument);
   EXPECT_THROW(add({}, {.sink_retries = {.pause = 0s}}), std::invalid_argument);
+  EXPECT_THROW(add({}, {.sink_retries = {.give_up_after = -1ns}}), std::invalid_argument);
   EXPECT_THROW(add(stage("a", any).then("a", any), {}), std::invalid_argument);
   EXPECT_THROW(add(stage("a", any, {.concurrent = 0}), {}), std::invalid_argument);
   EXPECT_THROW(add(pipeline_stages<int>().then_grouped("a", service<numbers, numbers>(), 0), {}),
@@ -235,6 +236,31 @@ TEST(pipeline, is_drained_by_the_stop_of_a_real_node_through_a_keyed_stage) {
     host.stop();
     EXPECT_EQ(received, 2000U);
   }
+}
+
+struct waiting_client final : pipeline_source<int> {
+  void read(source_output<int>& output) override {
+    output.push(1);
+    output.end();
+  }
+  [[nodiscard]] bool has_waiting_clients() const override { return true; }
+};
+
+TEST(pipeline, does_not_keep_a_client_waiting_for_a_defect_to_pass) {
+  std::uint32_t attempts = 0;
+  simulation world;
+  const source_of<int> source{
+      .make = [](pipeline_context&) { return std::make_unique<waiting_client>(); },
+      .poll_period = 1ms};
+  add_pipeline(world.node("shop"), "stream", source, pipeline_stages<int>(),
+               sink_function<int>([](int) {
+                 return error{errc::internal, "a defect"};
+               }),
+               {}, sink_function<failed_item<int>>([&](const failed_item<int>& item) {
+                 attempts = item.attempts;
+               }));
+  EXPECT_TRUE(world.run(1s).passed());
+  EXPECT_EQ(attempts, 1U);
 }
 
 }  // namespace

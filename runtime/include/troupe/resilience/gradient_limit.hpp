@@ -1,9 +1,11 @@
 #pragma once
 
 #include <troupe/ids.hpp>
+#include <troupe/support/bindings.hpp>
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 
 namespace troupe::resilience {
 
@@ -18,6 +20,10 @@ namespace troupe::resilience {
 /// average over many windows (Gradient2Limit with WindowedLimit in Netflix concurrency-limits). As
 /// there, the limit does not change while less than half of it is used, and `long` decreases faster
 /// after a period of slow calls.
+///
+/// Under lasting overload `long` learns the queue that the limit itself allows, so both keep rising. With
+/// `remeasure_rounds` it learns nothing while the whole limit is in use. Instead, after that many rounds, the limit is
+/// halved for one window, whose mean becomes `long`. A round takes a window and `limit` calls at least.
 class gradient_limit {
  public:
   struct options {
@@ -30,6 +36,10 @@ class gradient_limit {
     duration window = std::chrono::milliseconds(100);
     std::uint32_t window_calls = 10;  // minimum number of calls in a window
     std::uint32_t long_windows = 600;
+    std::optional<std::uint32_t> remeasure_rounds = {};
+
+    TROUPE_BINDS(options, initial, min, max, tolerance, smoothing, headroom, window, window_calls,
+                 long_windows)
   };
 
   explicit gradient_limit(options settings);
@@ -43,7 +53,7 @@ class gradient_limit {
   [[nodiscard]] duration typical_duration() const noexcept;
 
  private:
-  void close_window();
+  void close_window(time_point now);
   void learn(double short_term);
 
   options settings_;
@@ -55,6 +65,8 @@ class gradient_limit {
   double sum_ = 0;
   std::uint32_t calls_ = 0;
   std::uint32_t peak_ = 0;
+  double full_rounds_ = 0;
+  std::optional<time_point> halved_since_;
 };
 
 }  // namespace troupe::resilience
