@@ -1,5 +1,7 @@
 // The part of `outgoing_calls` that chooses among the members that could take a call.
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <limits>
 #include <utility>
@@ -17,6 +19,89 @@ constexpr double no_room = std::numeric_limits<double>::infinity();
 bool is_remote(const provider& candidate) { return !candidate.node->is_self; }
 
 }  // namespace
+
+error outgoing_calls::no_route(const open_call& open, errc code, std::string_view reason) const {
+  return on_the_way(
+      {code, concat({"the service '", open.frame.call().service(), "' ", reason,
+                     members_.is_partitioned() ? "; this node is partitioned" : ""})});
+}
+
+result<std::vector<provider>> outgoing_calls::candidates_for(const open_call& open) {
+  const auto& call = open.frame.call();
+  const auto* placement = directory_.find(call.service());
+  if (placement == nullptr)
+    return no_route(open, errc::unavailable, "runs on no member that this node knows");
+  auto candidates = placement->providers;
+  if (!open.fixed_target.empty()) {
+    std::erase_if(candidates, [&](const provider& candidate) {
+      return candidate.node->name() != open.fixed_target;
+    });
+  } else if (is_keyed(*candidates.front().offer)) {
+    if (call.key().empty())
+      return no_route(open, errc::bad_input, "needs a key: call it through for_key");
+    if (members_.self().record.state() == wire::Member::JOINING)
+      return no_route(open, errc::unavailable, "has no known owners before this node has joined");
+    const auto* owner = owner_of(call.key(), placement->owners);
+    if (owner == nullptr)
+      return no_route(open, errc::unavailable,
+                      "has no member that is up and has reached the store that it needs");
+    if (open.is_bound_to_sequence() && !recognizes_retries(*owner->offer))
+      return no_route(open, errc::unavailable,
+                      "has moved the key to a member that cannot recognize a retry");
+    candidates = {*owner};
+  }
+  return candidates;
+}
+
+result<outgoing_calls::route> outgoing_calls::choose(const open_call& open) {
+  const auto& call = open.frame.call();
+  auto found = candidates_for(open);
+  if (!found) return found.error();
+  auto& candidates = *found;
+  // While the types of a service change in an upgrade, each caller stays with its own.
+  prefer(candidates, [&](const provider& candidate) {
+    return candidate.offer->signature() == call.signature();
+  });
+  if (open.request.on_chunk) {
+    prefer(candidates, [](const provider& candidate) {
+      return candidate.offer->streams() && candidate.node->is_reachable();
+    });
+  }
+  const auto is_in_use = [&](const member& node) {
+    return std::ranges::any_of(open.attempts, [&](const attempt& sent) {
+      return sent.hop == node.name() || sent.target == node.name();
+    });
+  };
+  std::erase_if(candidates, [&](const provider& candidate) {
+    return candidate.offer->standby() || is_in_use(*candidate.node) ||
+           std::ranges::count(open.rejected_by, candidate.node->name()) > 0;
+  });
+  if (candidates.empty()) return no_route(open, errc::unavailable, "runs nowhere at the moment");
+  prefer(candidates, [](const provider& candidate) { return candidate.node->is_reachable(); });
+  prefer(candidates, [](const provider& candidate) { return !candidate.node->record.draining(); });
+  prefer(candidates, [](const provider& candidate) { return !candidate.node->record.leaving(); });
+  if (open.request.prefers_local)
+    prefer(candidates, [](const provider& candidate) { return candidate.node->is_self; });
+  const auto target = balance(open, std::move(candidates));
+  const auto* hop = hop_to(*target.node);
+  if (hop == nullptr || is_in_use(*hop) || (!open.request.may_be_relayed && hop != target.node)) {
+    return no_route(open, errc::unavailable,
+                    concat({"runs on ", target.node->name(), ", which does not respond"}));
+  }
+  return route{hop, target};
+}
+
+// Returns null if no member can relay.
+const member* outgoing_calls::hop_to(const member& target) {
+  if (target.is_reachable()) return &target;
+  std::vector<const member*> relays;
+  for (const auto& [name, peer] : members_.table().all()) {
+    if (!peer.is_self && peer.is_up() && !peer.record.draining() && peer.is_reachable() &&
+        !peer.suspects(target))
+      relays.push_back(&peer);
+  }
+  return relays.empty() ? nullptr : relays[context_.random.below(relays.size())];
+}
 
 // The load in a heartbeat is old. The open calls of this node show at once that a member is stuck.
 double outgoing_calls::load_of(const member& node) const {

@@ -52,8 +52,9 @@ void outgoing_calls::start(call_request&& request) {
   budget_.first_attempt(context_.now);
   if (open.request.local_rejection) {
     open.may_have_run = open.request.local_rejection.may_have_run;
-    open.rejected_by.push_back(members_.self().name());
-    if (!choose(open)) return finish(open, failure(open.request.local_rejection));
+    open.record_failure(members_.self().name(), open.request.local_rejection);
+    if (!choose(open) || (open.may_have_run && !budget_.try_take(extra::retry, context_.now)))
+      return finish(open, failure(open.request.local_rejection));
   }
   dispatch(open);
 }
@@ -151,89 +152,6 @@ error outgoing_calls::send(open_call& open, const route& chosen) {
   return {};
 }
 
-error outgoing_calls::no_route(const open_call& open, errc code, std::string_view reason) const {
-  return on_the_way(
-      {code, concat({"the service '", open.frame.call().service(), "' ", reason,
-                     members_.is_partitioned() ? "; this node is partitioned" : ""})});
-}
-
-result<std::vector<provider>> outgoing_calls::candidates_for(const open_call& open) {
-  const auto& call = open.frame.call();
-  const auto* placement = directory_.find(call.service());
-  if (placement == nullptr)
-    return no_route(open, errc::unavailable, "runs on no member that this node knows");
-  auto candidates = placement->providers;
-  if (!open.fixed_target.empty()) {
-    std::erase_if(candidates, [&](const provider& candidate) {
-      return candidate.node->name() != open.fixed_target;
-    });
-  } else if (is_keyed(*candidates.front().offer)) {
-    if (call.key().empty())
-      return no_route(open, errc::bad_input, "needs a key: call it through for_key");
-    if (members_.self().record.state() == wire::Member::JOINING)
-      return no_route(open, errc::unavailable, "has no known owners before this node has joined");
-    const auto* owner = owner_of(call.key(), placement->owners);
-    if (owner == nullptr)
-      return no_route(open, errc::unavailable,
-                      "has no member that is up and has reached the store that it needs");
-    if (open.is_bound_to_sequence() && !recognizes_retries(*owner->offer))
-      return no_route(open, errc::unavailable,
-                      "has moved the key to a member that cannot recognize a retry");
-    candidates = {*owner};
-  }
-  return candidates;
-}
-
-result<outgoing_calls::route> outgoing_calls::choose(const open_call& open) {
-  const auto& call = open.frame.call();
-  auto found = candidates_for(open);
-  if (!found) return found.error();
-  auto& candidates = *found;
-  // While the types of a service change in an upgrade, each caller stays with its own.
-  prefer(candidates, [&](const provider& candidate) {
-    return candidate.offer->signature() == call.signature();
-  });
-  if (open.request.on_chunk) {
-    prefer(candidates, [](const provider& candidate) {
-      return candidate.offer->streams() && candidate.node->is_reachable();
-    });
-  }
-  const auto is_in_use = [&](const member& node) {
-    return std::ranges::any_of(open.attempts, [&](const attempt& sent) {
-      return sent.hop == node.name() || sent.target == node.name();
-    });
-  };
-  std::erase_if(candidates, [&](const provider& candidate) {
-    return candidate.offer->standby() || is_in_use(*candidate.node) ||
-           std::ranges::count(open.rejected_by, candidate.node->name()) > 0;
-  });
-  if (candidates.empty()) return no_route(open, errc::unavailable, "runs nowhere at the moment");
-  prefer(candidates, [](const provider& candidate) { return candidate.node->is_reachable(); });
-  prefer(candidates, [](const provider& candidate) { return !candidate.node->record.draining(); });
-  prefer(candidates, [](const provider& candidate) { return !candidate.node->record.leaving(); });
-  if (open.request.prefers_local)
-    prefer(candidates, [](const provider& candidate) { return candidate.node->is_self; });
-  const auto target = balance(open, std::move(candidates));
-  const auto* hop = hop_to(*target.node);
-  if (hop == nullptr || is_in_use(*hop) || (!open.request.may_be_relayed && hop != target.node)) {
-    return no_route(open, errc::unavailable,
-                    concat({"runs on ", target.node->name(), ", which does not respond"}));
-  }
-  return route{hop, target};
-}
-
-// Returns null if no member can relay.
-const member* outgoing_calls::hop_to(const member& target) {
-  if (target.is_reachable()) return &target;
-  std::vector<const member*> relays;
-  for (const auto& [name, peer] : members_.table().all()) {
-    if (!peer.is_self && peer.is_up() && !peer.record.draining() && peer.is_reachable() &&
-        !peer.suspects(target))
-      relays.push_back(&peer);
-  }
-  return relays.empty() ? nullptr : relays[context_.random.below(relays.size())];
-}
-
 std::optional<outgoing_calls::attempt> outgoing_calls::end_attempt(open_call& open,
                                                                    const std::string& hop,
                                                                    call_outcome evidence) {
@@ -249,6 +167,16 @@ std::optional<outgoing_calls::attempt> outgoing_calls::end_attempt(open_call& op
     ranking_.record_end(open.frame.call(), ended.target, evidence, context_.now - ended.start);
   }
   return ended;
+}
+
+bool outgoing_calls::goes_elsewhere(const open_call& open, const wire::Reply& reply,
+                                    const error& problem) {
+  if (verdict_on(problem).goes_elsewhere) return true;
+  if (!reply.load().failing() || !leaves_failing_node(problem)) return false;
+  const auto candidates = candidates_for(open);
+  return candidates && std::ranges::any_of(*candidates, [this](const provider& candidate) {
+           return !loads_.of(candidate).is_failing;
+         });
 }
 
 void outgoing_calls::receive(const std::string& name, wire::Reply&& reply) {
@@ -270,7 +198,7 @@ void outgoing_calls::receive(const std::string& name, wire::Reply&& reply) {
     const bool is_lost = ended->hop != ended->target && is_caused_by(failure_cause::link, problem);
     return receive_from_stored_key(open, std::move(reply), is_lost);
   }
-  if (open.request.has_one_attempt || !problem || !verdict_on(problem).goes_elsewhere)
+  if (open.request.has_one_attempt || !problem || !goes_elsewhere(open, reply, problem))
     return finish(open, std::move(reply));
   if (!reply.misrouted()) open.record_failure(ended->target, problem);
   if (!open.attempts.empty()) return;

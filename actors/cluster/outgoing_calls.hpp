@@ -36,7 +36,7 @@ struct call_request {
   bool prefers_local = false;  // This node has a free worker for it.
   bool spills = false;  // It would wait on this node, and leaves only for a member with room.
   bool uses_routing_key = false;  // as its key, if it has none and the service is keyed
-  // The service on this node has rejected it. That is the reply if no other member can take it.
+  // The service on this node has rejected or failed it. That is the reply if no other member can take it.
   error local_rejection = {};
   std::stop_token cancel = {};  // It may be stopped only within `cluster_state::run`.
   std::shared_ptr<attempt_observer> observer = {};
@@ -146,15 +146,16 @@ class outgoing_calls {
   void dispatch(open_call& open);
   bool try_extra_attempt(open_call& open, resilience::retry_budget::extra kind);
   [[nodiscard]] error send(open_call& open, const route& chosen);
-  [[nodiscard]] error no_route(const open_call& open, errc code, std::string_view reason) const;
-  [[nodiscard]] result<std::vector<provider>> candidates_for(const open_call& open);
-  [[nodiscard]] result<route> choose(const open_call& open);
   // These are in call_identities.cpp.
   [[nodiscard]] static bool recognizes_retries(const wire::Offer& offer);
   void assign_sequence(open_call& open, const wire::Offer& offer);
   void release_sequence(open_call& open);
   void receive_from_stored_key(open_call& open, wire::Reply&& reply, bool is_lost);
   // These are in member_choice.cpp.
+  [[nodiscard]] error no_route(const open_call& open, errc code, std::string_view reason) const;
+  [[nodiscard]] result<std::vector<provider>> candidates_for(const open_call& open);
+  [[nodiscard]] result<route> choose(const open_call& open);
+  [[nodiscard]] const member* hop_to(const member& target);
   [[nodiscard]] provider balance(const open_call& open, std::vector<provider> candidates);
   [[nodiscard]] provider less_loaded_of_two(std::vector<provider> candidates, bool by_service);
   [[nodiscard]] double load_of(const member& node) const;
@@ -162,9 +163,10 @@ class outgoing_calls {
   void prefer_room(std::vector<provider>& candidates) const;
   void publish_room(const std::string& service);
 
-  [[nodiscard]] const member* hop_to(const member& target);
   std::optional<attempt> end_attempt(open_call& open, const std::string& hop,
                                      call_outcome evidence = call_outcome::ignored);
+  [[nodiscard]] bool goes_elsewhere(const open_call& open, const wire::Reply& reply,
+                                    const error& problem);
   void repeat_after_loss(open_call& open, wire::Reply&& reply);
   void give_up(open_call& open, wire::Reply&& reply);
   void pause(open_call& open, error reason);

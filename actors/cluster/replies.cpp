@@ -17,6 +17,7 @@ constexpr auto causes_by_text = std::to_array<std::pair<std::string_view, failur
     {"to_proto threw: ", failure_cause::conversion},
     {"from_proto threw: ", failure_cause::conversion},
     {"the message is no valid ", failure_cause::conversion},
+    {" gets more calls ", failure_cause::limit},
     {"these keys wait for each other", failure_cause::circle},
     {"an operator has dropped it", failure_cause::quarantine},
     {"the request has succeeded before", failure_cause::kept_response},

@@ -27,6 +27,11 @@ using reply_callback = std::function<void(wire::Reply&&)>;
 [[nodiscard]] inline error on_the_way(error reason) noexcept {
   return caused_by(failure_cause::route, std::move(reason));
 }
+/// Whether a call goes on to another node if all calls fail on its own. The router has already repeated a crash.
+[[nodiscard]] inline bool leaves_failing_node(const error& problem) noexcept {
+  return is_caused_by(failure_cause::handler, problem) &&
+         evidence_in(problem) == call_outcome::failed;
+}
 [[nodiscard]] error lost_link(const std::string& name);
 
 void set_origin(wire::Call& call, const detail::call_origin& origin);

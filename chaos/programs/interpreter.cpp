@@ -39,8 +39,10 @@ error interpreter::begin(const Work& work) const {
   if (const trouble_plan* flaw = run_.flaw_of(work);
       flaw != nullptr && flaw->kind == trouble_kind::refused)
     return {errc::bad_input, "the handler refuses the request"};
-  if (active(trouble_kind::throws, work) != nullptr)
+  if (active(trouble_kind::throws, work) != nullptr) {
+    run_.book.record_exception(work);
     throw std::runtime_error("the request is fatal");
+  }
   if (const trouble_plan* trouble = active(trouble_kind::fails, work))
     return {trouble->code, "the request cannot be done now"};
   if (const trouble_plan* trouble = active(trouble_kind::outage, work))

@@ -4,6 +4,8 @@
 
 #include <fmt/format.h>
 
+#include <span>
+
 #include "chaos/programs/option_table.hpp"
 
 namespace troupe::chaos::programs {
@@ -43,8 +45,23 @@ void work_book::issue(const Work& work) {
 void work_book::begin(const Work& work) {
   const operation& handled = program_.operations.at(work.operation());
   if (handled.via > route::await || program_.kind_of(handled) == service_kind::batched) return;
+  entry& request = entries_.at(work.id());
   rules_.count_run(item_name(program_, work),
-                   entries_.at(work.id()).issues * attempts_.at(handled.service));
+                   request.issues * attempts_.at(handled.service) + free_runs_of(request));
+}
+
+// An exception outside of a coroutine ends its worker, whose kept replies run again without using an attempt.
+std::uint32_t work_book::free_runs_of(entry& request) const {
+  const operation& handled = program_.operations.at(request.work.operation());
+  const service_kind kind = program_.kind_of(handled);
+  if (kind != service_kind::plain && kind != service_kind::remote) return 0;
+  if (!request.earlier_exceptions) request.earlier_exceptions = exceptions_.size();
+  const auto is_of_neighbour = [&](const Work& thrown) {
+    return program_.operations.at(thrown.operation()).service == handled.service &&
+           !(thrown.id() + '.').starts_with(request.work.id() + '.');
+  };
+  return static_cast<std::uint32_t>(std::ranges::count_if(
+      std::span(exceptions_).subspan(*request.earlier_exceptions), is_of_neighbour));
 }
 
 void work_book::finish(const Work& work, const std::string& key,

@@ -18,6 +18,7 @@ class work_book {
   /// A caller or a handler starts the request, perhaps not for the first time.
   void issue(const Work& work);
   void begin(const Work& work);
+  void record_exception(const Work& work) { exceptions_.push_back(work); }
   /// The handler has succeeded, which for a key does not mean that it is committed.
   void finish(const Work& work, const std::string& key, const std::vector<Work>& children);
   void confirm(const Work& work) { confirmed_.push_back(work.id()); }
@@ -35,7 +36,8 @@ class work_book {
     std::uint32_t issues = 0;
     std::optional<std::string> key = {};  // once it has finished
     std::optional<std::string> parked = {};
-    bool is_dead_letter = false;  // of a key
+    std::optional<std::size_t> earlier_exceptions = {};  // before its first run
+    bool is_dead_letter = false;                         // of a key
     std::vector<std::string> children = {};
   };
 
@@ -43,6 +45,7 @@ class work_book {
   void settle(const entry& request, bool is_kept, const state_reader& read);
   [[nodiscard]] std::uint32_t effects_of(const entry& request, const state_reader& read);
   [[nodiscard]] bool is_promised(const operation& parent, const operation& child) const;
+  [[nodiscard]] std::uint32_t free_runs_of(entry& request) const;
   [[nodiscard]] bool may_be_unknown(const entry& request) const;
   [[nodiscard]] bool is_bad(const entry& request) const;
 
@@ -51,6 +54,7 @@ class work_book {
   std::vector<std::uint32_t> attempts_;  // by service
   std::map<std::string, entry> entries_;
   std::vector<std::string> confirmed_;
+  std::vector<Work> exceptions_;
   std::map<std::pair<std::size_t, std::string>, result<Applied>> states_;
 };
 

@@ -44,7 +44,8 @@ void chunk_window::send_waiting() {
     }
     next.taken();
   }
-  if (reply_ && waiting_.empty()) send_reply(*std::move(reply_));
+  if (!waiting_.empty()) return;
+  if (auto last = std::exchange(reply_, std::nullopt)) send_reply(*std::move(last));
 }
 
 void chunk_window::send_reply(wire::Reply&& reply) {

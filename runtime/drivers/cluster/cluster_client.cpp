@@ -68,18 +68,32 @@ wire::Call make_call(const std::string& service, const detail::service_codecs& c
   return call;
 }
 
+/// Whether the way to another node is to blame, and not the service there.
+bool has_failed_on_the_way(const error& problem) {
+  using enum failure_cause;
+  return !problem.is_passed_on && (problem.code == errc::stopping || problem.cause == route ||
+                                   problem.cause == link || problem.cause == conversion);
+}
+
+/// A request that is too large for a link, for example, must not make a passing fault final.
+response_callback or_first_error(error first, response_callback done) {
+  return [first = std::move(first), done = std::move(done)](detail::any_result second) mutable {
+    if (second || !has_failed_on_the_way(second.error()) ||
+        second.error().cause == failure_cause::link)
+      return done(std::move(second));
+    first.may_have_run |= second.error().may_have_run;
+    done(std::move(first));
+  };
+}
+
 /// A call that has left although this node would have served it.
 struct spilled_call {
   std::shared_ptr<detail::routed_service_client> local;
   detail::outgoing_request request;
   bool is_repeatable = false;
 
-  /// It comes back if the way to another node is to blame, and not the service there.
   [[nodiscard]] bool claim_local_attempt(const error& problem) const {
-    using enum failure_cause;
-    const bool is_of_way = problem.code == errc::stopping || problem.cause == route ||
-                           problem.cause == link || problem.cause == conversion;
-    return is_of_way && !problem.is_passed_on && (is_repeatable || !problem.may_have_run) &&
+    return has_failed_on_the_way(problem) && (is_repeatable || !problem.may_have_run) &&
            detail::claim_further_attempt(request.attributes);
   }
 };
@@ -185,7 +199,6 @@ bool has_stateless_workers(const local_service* local, const detail::service_cod
          have_same_types(local->codecs, codecs);
 }
 
-/// A call that the open breaker of this node rejects goes on to another.
 void send_to_this_node(const std::shared_ptr<const cluster_client::target>& target,
                        const local_service& local, detail::outgoing_request& request,
                        response_callback&& caller) {
@@ -193,11 +206,11 @@ void send_to_this_node(const std::shared_ptr<const cluster_client::target>& targ
                                repeats = local.offer.repeatable(),
                                done = std::move(caller)](detail::any_result response) mutable {
     outcome.record(response);
-    if (response || !repeats || !is_caused_by(failure_cause::breaker, response.error()) ||
+    if (response || !repeats || !outcome.goes_elsewhere(response.error()) ||
         !detail::claim_further_attempt(request.attributes))
       return done(std::move(response));
-    send_to_cluster(target, {}, request, std::move(done), destination::any_member, nullptr,
-                    response.error());
+    send_to_cluster(target, {}, request, or_first_error(response.error(), std::move(done)),
+                    destination::any_member, nullptr, response.error());
   };
   local.client->send(std::move(request), std::move(respond));
 }

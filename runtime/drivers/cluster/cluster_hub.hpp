@@ -72,6 +72,8 @@ struct cluster_hub {
   const std::shared_ptr<node_quarantine> quarantine =
       std::make_shared<node_quarantine>(host, store);
   std::shared_ptr<detail::simulated_links> simulated;  // null in a real node
+  // Runs a task at once, for workers of a simulation, which cannot wait for the actor. Otherwise it is empty.
+  std::function<void(const cluster_task&)> run_simulated;
   const std::shared_ptr<detail::watchdog> watch = host->watch();
   node_addresses addresses;
   node_identity identity;

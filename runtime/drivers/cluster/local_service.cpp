@@ -142,6 +142,17 @@ void watched_outcome::record(const any_result& response) const {
     standing_->failures.record_failure(clock_->now());
 }
 
+// A call that a limit has rejected stays: it would have spilled if another member had room.
+bool watched_outcome::goes_elsewhere(const error& problem) const {
+  // The breaker may be that of a dependency on this node, or an interceptor of the program.
+  if (problem.cause == failure_cause::breaker || is_caused_by(failure_cause::validator, problem))
+    return verdict_on(problem).goes_elsewhere && evidence_in(problem) == call_outcome::failed;
+  if (!standing_ || !standing_->has_relief || !is_caused_by(failure_cause::handler, problem))
+    return false;
+  return verdict_on(problem).goes_elsewhere ||
+         (standing_->failures.is_failing() && leaves_failing_node(problem));
+}
+
 void local_service::set_spill_threshold(double calls_per_worker) const {
   standing->has_relief = calls_per_worker < never_spills;
   if (spill_threshold) *spill_threshold = calls_per_worker;

@@ -28,6 +28,8 @@ class watched_outcome {
   watched_outcome(const local_service& service, const detail::outgoing_request& request);
 
   void record(const detail::any_result& response) const;
+  /// Whether another member should get the call after this error.
+  [[nodiscard]] bool goes_elsewhere(const error& problem) const;
 
  private:
   std::shared_ptr<service_standing> standing_;  // null if the call says nothing about the node

@@ -216,18 +216,24 @@ TEST_F(several_nodes, take_the_calls_of_one_whose_own_workers_fail_until_its_pro
   EXPECT_EQ(ejected(), "");
 }
 
-TEST_F(several_nodes, run_no_call_twice_and_recover_at_once_if_all_their_workers_fail) {
+TEST_F(several_nodes, lose_only_four_calls_to_a_failing_one_if_calls_may_be_repeated) {
+  start({1, 1});
+  broken_ = {"n1"};
+  EXPECT_EQ(failures_of(60), 4);
+}
+
+TEST_F(several_nodes, repeat_few_calls_and_recover_at_once_if_all_their_workers_fail) {
   start({1, 1}, {.breaker = {.enabled = false}});
   broken_ = {"n1", "n2"};
   EXPECT_EQ(failures_of(40), 40);
-  EXPECT_EQ(runs_, 40);
+  EXPECT_LE(runs_, 42);
   broken_.clear();
   EXPECT_EQ(failures_of(10), 0);
 }
 
 TEST_F(several_nodes, probe_an_ejected_one_with_backoff_until_it_has_recovered) {
   cost_ = 1ms;
-  start({0, 1, 1});
+  start({0, 1, 1}, {.retries = {.attempts = 1}});
   broken_ = {"n3"};
   failures_of(80);
   EXPECT_EQ(ejected(), "n3");

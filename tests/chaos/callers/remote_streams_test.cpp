@@ -6,6 +6,8 @@
 #include <troupe/stream.hpp>
 #include <troupe/support/text.hpp>
 
+#include <future>
+
 namespace troupe {
 namespace {
 
@@ -159,6 +161,46 @@ TEST_F(a_remote_stream, relieves_a_busy_node) {
   wait(1s);
   EXPECT_EQ(runs_, (std::vector<std::string>{"n1", "n2"}));
   EXPECT_EQ(read_.size(), 80U);
+}
+
+TEST(a_stream_between_real_nodes, reaches_its_reader_in_order_and_before_its_response) {
+  const auto settings_of = [](const std::string& name, const std::string& seeds) {
+    options settings;
+    settings.node.name = name;
+    settings.log.level = "error";
+    settings.cluster = {.listen = "127.0.0.1:0", .join = seeds};
+    return settings;
+  };
+  const auto spell = [](const stream_piece& text, call_context& context) -> result<stream_piece> {
+    const response_stream<stream_piece> out(context);
+    for (const char letter : text.value()) {
+      stream_piece piece;
+      piece.mutable_value()->push_back(letter);
+      if (error problem = out.write(piece)) return problem;
+    }
+    return stream_piece();
+  };
+  stream_piece text;
+  for (int number = 0; number < 500; ++number) text.mutable_value()->append(std::to_string(number));
+  std::string read;
+  std::promise<std::string> whole;
+  cluster_node writer(settings_of("a", ""));
+  writer.add_function("spell", spell, {.blocking = true});
+  const cluster_node reader(settings_of("b", writer.view().address));
+  ASSERT_TRUE(reader.wait_until(
+      [](const cluster_view& view) {
+        return view.members.size() == 2 &&
+               std::ranges::count(view.members.front().services, "spell") > 0;
+      },
+      1min));
+  call_streamed(
+      reader.service<stream_piece, stream_piece>("spell"), text, 1min,
+      [&](const stream_piece& piece, const chunk_taken& taken) {
+        read += piece.value();
+        taken();
+      },
+      [&](const result<stream_piece>& end) { whole.set_value(end ? read : end.error().text); });
+  EXPECT_EQ(whole.get_future().get(), text.value());
 }
 
 }  // namespace
