@@ -47,13 +47,18 @@ struct key_state {
   detail::key_timers timers = {};
   bool is_erased = false;  // in a response: the key shall have nothing from now on
   std::vector<detail::key_send> sends = {};  // in a response
+  bool is_unchanged = false;  // in a response: the worker saves what it did before the request
 };
+
+/// Gets the chunks of a streamed response in their order, and calls `taken` once for each.
+using chunk_callback = std::function<void(std::string payload, std::function<void()> taken)>;
 
 struct call_control {
   std::stop_token cancel = {};
   // Lets the next requests of the key run. This one then changes nothing. It may be empty.
   std::function<void()> release_key = {};
-  std::uint64_t hold = 0;  // see `KeyHold.serial`
+  std::uint64_t hold = 0;        // see `KeyHold.serial`
+  chunk_callback on_chunk = {};  // empty without a reader
 };
 
 class local_services : public interface {
@@ -93,25 +98,41 @@ struct store_request {
     release,
     claim_key,  // takes the lease from any owner, and returns the state of the key as the value
     write_key,
-    erase_key,   // deletes state and timers, and writes the rest like `write_key`
-    read_row,    // returns the row of a key that has the name `value`
-    find_timers  // of the next keys whose leases begin with `lease`, after the lease `value`
+    erase_key,  // deletes state and timers, and writes the rest like `write_key`
+    read_rows,  // returns those rows of a key that have the `names`
+    // These two begin at the cursor `value`, and return the next one.
+    find_due_keys,  // with the prefix `lease` and work until `time_ms`; no cursor at the end
+    sweep_keys,     // deletes what vacant keys have left; `names` are the services with stored keys
+    build_indexes   // that are missing, which may take long
   };
   action kind = action::identify;
   std::string lease = {};
   std::uint64_t fencing = 0;
   std::string value = {};
-  std::optional<std::string> timers = {};  // of a key; `nullopt` if its service has none
+  std::optional<std::string> timers = {};  // of a key; `nullopt` leaves them as they are
   key_rows rows = {};                      // are written with the state
   bool keeps_state = false;                // `write_key` leaves it as it is
+  std::vector<std::string> names = {};     // of rows; a write deletes them
+  bool erases_letters = false;             // with `erase_key`
+  std::int64_t time_ms = 0;
+};
+
+/// A stored key with pending work.
+struct due_key {
+  std::string lease;
+  std::uint64_t fencing = 0;                   // with which its work was written
+  std::optional<std::int64_t> timer_ms = {};   // of its first timer
+  std::map<std::string, bool> receivers = {};  // services, and whether sends to them keep failing
+  bool needs_upkeep = false;                   // also if nothing is due
 };
 
 struct store_response {
   std::uint64_t fencing = 0;
   std::optional<std::string> value = {};
-  std::vector<std::vector<std::string>> timers = {};  // pairs of a lease and the timers of its key
-  key_rows rows = {};  // of a claimed key: all but its state and those of other keys' outboxes
+  std::vector<due_key> due_keys = {};
+  key_rows rows = {};  // of a claimed key: its pending work and its kept requests
   std::vector<store_response> of_group = {};  // one for each request, if they differ
+  bool has_more = false;                      // `sweep_keys` or `build_indexes` has not finished
 };
 
 class lease_store : public interface {

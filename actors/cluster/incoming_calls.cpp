@@ -3,9 +3,16 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
+#include <utility>
 
 namespace troupe::cluster {
 namespace {
+
+bool may_be_id_of_work(const std::string& id) {
+  constexpr std::size_t max_bytes = 64;
+  return id.size() <= max_bytes &&
+         std::ranges::all_of(as_bytes(id), [](auto byte) { return is_printable(byte); });
+}
 
 bool can_execute(const wire::Order& order, const wire::Offer& offer) {
   switch (order.kind()) {
@@ -14,6 +21,10 @@ bool can_execute(const wire::Order& order, const wire::Offer& offer) {
     case wire::Order::LIST_KEYS:
     case wire::Order::RESET_KEY: return is_keyed(offer);
     case wire::Order::FIND_CIRCLE: return is_keyed(offer) && order.path_size() > 1;
+    case wire::Order::RETRY_WORK:
+    case wire::Order::DROP_WORK:
+      return is_keyed(offer) && order.ids_size() > 0 && order.ids_size() <= max_ordered_entries &&
+             std::ranges::all_of(order.ids(), may_be_id_of_work);
     default: return false;
   }
 }
@@ -26,8 +37,14 @@ void incoming_calls::offer(wire::Offer added, const key_limits& limits) {
   const bool is_singleton = added.kind() == wire::Offer::SINGLETON;
   added.set_standby(is_singleton);
   added.set_knows_identities(true);
-  if (is_keyed(added))
-    key_tables_.try_emplace(name, parts_, name, slots_).first->second.configure(added, limits);
+  added.set_knows_backlogs(is_keyed(added));
+  if (is_keyed(added)) {
+    keyed_service& keys = keyed_.try_emplace(name, parts_, name, slots_).first->second;
+    keys.in_memory.configure(limits);
+    key_limits unshared = limits;
+    unshared.shards.reset();
+    keys.stored.configure(std::move(unshared));
+  }
   if (is_singleton) singletons_.try_emplace(name, parts_, name);
   parts_.members.update_self([&](wire::Member& record) { *record.add_offers() = added; });
   if (is_singleton || added.kind() == wire::Offer::KEYED_IN_STORE) announce_store();
@@ -84,13 +101,14 @@ std::optional<wire::Reply> incoming_calls::check(const wire::Call& call) {
   if (!call.extra_attempt()) {
     budget_.first_attempt(parts_.context.now);
   } else if (!budget_.try_take(resilience::retry_budget::extra::retry, parts_.context.now)) {
-    return rejected(
-        {errc::overloaded, concat({self.name(), " gets more retries than its budget allows"})});
+    return rejected(on_the_way(
+        {errc::overloaded, concat({self.name(), " gets more retries than its budget allows"})}));
   }
   return std::nullopt;
 }
 
-void incoming_calls::serve(wire::Call&& call, const std::stop_token& cancel, reply_callback done) {
+void incoming_calls::serve(wire::Call&& call, const std::stop_token& cancel, reply_callback done,
+                           chunk_callback on_chunk) {
   auto& context = parts_.context;
   const auto deadline =
       context.now + std::clamp<duration>(duration(call.remaining_ns()), {}, std::chrono::years(1));
@@ -108,53 +126,95 @@ void incoming_calls::serve(wire::Call&& call, const std::stop_token& cancel, rep
   context.count(event::call_served);
   const wire::Offer& offer = *parts_.directory.own_offer(call.service());
   const bool reports_load = offer.kind() == wire::Offer::STATELESS && call.key().empty();
-  auto respond = [this, reports_load, service = call.service(), bytes = call.payload().size(),
+  auto respond = [this, reports_load, service = call.service(), slot = call_slots::slot_of(call),
+                  is_send = !call.identity().outbox().empty(),
                   done = std::move(done)](wire::Reply&& reply, const key_state& = {}) {
-    slots_.release(bytes);
+    slots_.release(slot);
+    if (is_send) adapt_to_outbox(reply);
     if (reports_load) *reply.mutable_load() = parts_.context.services.load_of(service);
     done(std::move(reply));
   };
   if (!is_keyed(offer)) {
-    return context.services.execute(std::move(call), deadline, {}, {.cancel = cancel},
+    return context.services.execute(std::move(call), deadline, {},
+                                    {.cancel = cancel, .on_chunk = std::move(on_chunk)},
                                     std::move(respond));
   }
-  auto& table = key_tables_.at(call.service());
+  key_table& table = keys_of(call.service());
   table.submit(std::move(call), deadline, cancel, std::move(respond));
 }
 
+bool incoming_calls::is_stored(const std::string& service) const {
+  const auto* offer = parts_.directory.own_offer(service);
+  return offer != nullptr && offer->kind() == wire::Offer::KEYED_IN_STORE;
+}
+
+key_table& incoming_calls::keys_of(const std::string& service) {
+  keyed_service& keys = keyed_.at(service);
+  if (is_stored(service)) return keys.stored;
+  return keys.in_memory;
+}
+
 void incoming_calls::attend(const std::string& service, const std::shared_ptr<key_entry>& key) {
-  if (const auto table = key_tables_.find(service); table != key_tables_.end())
-    table->second.attend(key);
+  if (const auto found = keyed_.find(service); found != keyed_.end())
+    found->second.in_memory.attend(key);
+}
+
+void incoming_calls::forget_work(const std::function<bool(const pending_entry&, bool)>& is_chosen) {
+  for (const auto& named : keyed_) keys_of(named.first).forget_work(is_chosen);
 }
 
 void incoming_calls::apply_placement() {
-  for (auto& [name, table] : key_tables_) {
-    table.apply_placement();
-    if (table.is_stored()) announce_store();
+  // The others have gone on without this node, so its states are stale.
+  const bool was_evicted =
+      std::exchange(evictions_, parts_.members.evictions()) != parts_.members.evictions() ||
+      parts_.members.self().is_gone();
+  for (auto& [name, keys] : keyed_) {
+    if (was_evicted || parts_.directory.own_offer(name) == nullptr) {
+      keys.in_memory.abandon();
+      keys.stored.drop_all();
+    }
+    keys.in_memory.apply_placement();
+    keys.stored.apply_placement(is_stored(name) && janitor_.has_older_member());
+    if (is_stored(name)) announce_store();
   }
 }
 
 void incoming_calls::tick() {
   if (next_identification_ && parts_.context.now >= *next_identification_) identify_store();
-  for (auto& [name, table] : key_tables_) table.tick();
+  apply_placement();
+  for (auto& [name, keys] : keyed_) {
+    keys.in_memory.tick();
+    if (!is_stored(name)) continue;
+    janitor_.tick();
+    keys.stored.tick();
+  }
   for (auto& [name, lease] : singletons_) lease.tick();
 }
 
 std::size_t incoming_calls::keys() const {
   std::size_t total = 0;
-  for (const auto& [name, table] : key_tables_) total += table.size();
+  for (const auto& [name, tables] : keyed_) total += tables.in_memory.size() + tables.stored.size();
   return total;
 }
 
-std::map<std::string, std::vector<key_report>> incoming_calls::worst_keys(std::size_t count) const {
+std::map<std::string, std::vector<key_report>> incoming_calls::worst_keys(std::size_t count) {
   std::map<std::string, std::vector<key_report>> out;
-  for (const auto& [name, table] : key_tables_) out[name] = table.worst(count);
+  for (const auto& named : keyed_) {
+    key_table& table = keys_of(named.first);
+    out[named.first] = table.troubles().worst(table.shards(), count);
+  }
   return out;
 }
 
+std::vector<pending_entry> incoming_calls::troubled_timers(std::size_t limit) const {
+  std::vector<pending_entry> entries;
+  for (const auto& named : keyed_) named.second.in_memory.list_troubled_timers(entries, limit);
+  return entries;
+}
+
 bool incoming_calls::has_handed_over() const {
-  return std::ranges::all_of(key_tables_,
-                             [](const auto& named) { return named.second.has_settled(); }) &&
+  return std::ranges::all_of(
+             keyed_, [](const auto& named) { return named.second.in_memory.has_settled(); }) &&
          std::ranges::all_of(singletons_,
                              [](const auto& named) { return named.second.has_handed_over(); });
 }

@@ -3,8 +3,10 @@
 #include <map>
 #include <string>
 
-#include "actors/cluster/key_table.hpp"
+#include "actors/cluster/key_janitor.hpp"
+#include "actors/cluster/memory_keys.hpp"
 #include "actors/cluster/singleton.hpp"
+#include "actors/cluster/stored_keys.hpp"
 
 namespace troupe::cluster {
 
@@ -21,9 +23,12 @@ class incoming_calls {
   void announce_store();
 
   /// May call `done` before it returns.
-  void serve(wire::Call&& call, const std::stop_token& cancel, reply_callback done);
-  /// See `key_table::attend`.
+  void serve(wire::Call&& call, const std::stop_token& cancel, reply_callback done,
+             chunk_callback on_chunk = {});
+  /// See `memory_keys::attend`.
   void attend(const std::string& service, const std::shared_ptr<key_entry>& key);
+  /// See `key_table::forget_work`.
+  void forget_work(const std::function<bool(const pending_entry&, bool is_stored)>& is_chosen);
   /// To be called after records have changed.
   void apply_placement();
   void tick();
@@ -31,11 +36,24 @@ class incoming_calls {
   [[nodiscard]] std::size_t size() const noexcept { return slots_.size(); }
   [[nodiscard]] std::size_t keys() const;
   /// By service.
-  [[nodiscard]] std::map<std::string, std::vector<key_report>> worst_keys(std::size_t count) const;
+  [[nodiscard]] std::map<std::string, std::vector<key_report>> worst_keys(std::size_t count);
+  /// Those of keys in memory that have failed, or are dead letters.
+  [[nodiscard]] std::vector<pending_entry> troubled_timers(std::size_t limit) const;
   /// Whether the node has no lease and no key that another node can take.
   [[nodiscard]] bool has_handed_over() const;
 
  private:
+  /// The offer says which of the two gets the calls.
+  struct keyed_service {
+    keyed_service(cluster_parts parts, const std::string& name, const call_slots& slots)
+        : in_memory(parts, name, slots), stored(parts, name, slots) {}
+
+    memory_keys in_memory;
+    stored_keys stored;
+  };
+
+  [[nodiscard]] bool is_stored(const std::string& service) const;
+  [[nodiscard]] key_table& keys_of(const std::string& service);
   [[nodiscard]] std::optional<wire::Reply> check(const wire::Call& call);
   void identify_store();
 
@@ -43,8 +61,10 @@ class incoming_calls {
   call_slots slots_;
   resilience::retry_budget budget_{call_retry_budget};
   // These stay when their service is withdrawn, because callbacks may still refer to them.
-  std::map<std::string, key_table> key_tables_;
+  std::map<std::string, keyed_service> keyed_;
   std::map<std::string, singleton> singletons_;
+  key_janitor janitor_{parts_};
+  std::uint64_t evictions_ = 0;
   std::optional<time_point> next_identification_;  // `nullopt` until the store is needed
 };
 

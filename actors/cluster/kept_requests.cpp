@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <cctype>
 
+#include "actors/cluster/key_rows.hpp"
 #include "actors/cluster/service_directory.hpp"
 
 namespace troupe::cluster {
@@ -21,6 +22,7 @@ using kept_sender = wire::KeptRequests::Sender;
 constexpr std::uint32_t kept_requests_version = 1;
 constexpr const char* senders_row = "requests";
 constexpr std::string_view page_row_prefix = "requests/";
+constexpr std::string_view large_row_prefix = "responses/";
 // Sequence numbers follow the microseconds of their sender's wall clock. A wrong clock only costs refusals.
 constexpr std::uint64_t sender_retention_us = 15ULL * 60 * 1'000'000;
 
@@ -88,14 +90,18 @@ kept_request outcome_to_keep(const wire::Reply& reply) {
 wire::Reply first_reply_to(const kept_request& kept) {
   if (kept.outcome() == kept_request::REFUSAL) return failure({errc::bad_input, kept.response()});
   if (kept.outcome() == kept_request::TOO_LARGE) {
-    return failure({errc::too_large,
-                    "the request has succeeded before, but a response above 16 KiB is not kept; do "
-                    "not repeat it"});
+    return failure(
+        caused_by(failure_cause::kept_response,
+                  {errc::too_large,
+                   "the request has succeeded before, but a response above 16 KiB is not kept; do "
+                   "not repeat it"}));
   }
   if (kept.outcome() != kept_request::RESPONSE) {
-    return failure({errc::bad_input,
-                    "the request has succeeded before, but its response was erased with the key; "
-                    "do not repeat it"});
+    return failure(
+        caused_by(failure_cause::kept_response,
+                  {errc::bad_input,
+                   "the request has succeeded before, but its response was erased with the key; "
+                   "do not repeat it"}));
   }
   wire::Reply reply;
   reply.set_payload(kept.response());
@@ -121,7 +127,8 @@ void forget_responses_of(kept_sender& sender) {
 
 }  // namespace
 
-request_identity::request_identity(const wire::Call& call) : sent(call.identity()) {
+request_identity::request_identity(const wire::Call& call)
+    : sent(call.identity()), has_dead_letters(call.has_source()) {
   if (sent.idempotency_key().empty()) return;
   const std::string scoped =
       concat({std::to_string(call.caller().size()), ":", call.caller(), sent.idempotency_key()});
@@ -133,7 +140,8 @@ request_identity::request_identity(const wire::Call& call) : sent(call.identity(
 }
 
 std::string kept_requests::page::row_name() const {
-  return concat({page_row_prefix, std::to_string(number % (full_pages + 1))});
+  return concat(
+      {is_large ? large_row_prefix : page_row_prefix, std::to_string(number % (full_pages + 1))});
 }
 
 std::string kept_requests::page::row() const {
@@ -147,37 +155,76 @@ std::string kept_requests::page::row() const {
 result<kept_requests> kept_requests::read(const key_rows& rows) {
   kept_requests kept;
   for (const auto& [name, row] : rows) {
-    if (row.empty() || (name != senders_row && !name.starts_with(page_row_prefix))) continue;
+    const bool is_large = name.starts_with(large_row_prefix);
+    if (row.empty() || (name != senders_row && !is_large && !name.starts_with(page_row_prefix)))
+      continue;
     auto parsed = parse_kept_requests(row);
     if (!parsed) return parsed.error();
     if (name == senders_row) {
       kept.senders_ = *std::move(parsed);
+      kept.senders_.clear_index_tag();
       continue;
     }
     wire::KeptRequests body;
     body.mutable_requests()->Swap(parsed->mutable_requests());
-    kept.pages_.push_back(
-        {parsed->page(), parsed->written_ms(), body.requests_size(), body.SerializeAsString()});
+    (is_large ? kept.large_pages_ : kept.pages_)
+        .push_back({parsed->page(), parsed->written_ms(), body.requests_size(),
+                    body.SerializeAsString(), is_large});
   }
   std::ranges::sort(kept.pages_, {}, &page::number);
+  std::ranges::sort(kept.large_pages_, {}, &page::number);
   return kept;
 }
 
-result<std::uint64_t> kept_requests::outbox_position_in(const std::string& row) {
-  const auto parsed = parse_kept_requests(row);
-  if (!parsed) return parsed.error();
-  return parsed->watermark();
+bool request_identity::is_refused_send(const error& problem) const {
+  return !sent.outbox().empty() && verdict_on(problem).is_final &&
+         (has_dead_letters || (problem.code == errc::bad_input && problem.may_have_run));
+}
+
+// Older releases pass on and store no epoch, so a missing one equals any.
+std::optional<wire::Reply> kept_requests::find_send(const wire::Identity& identity,
+                                                    const std::string& row) {
+  const auto last = parse_kept_requests(row);
+  if (!last) return rejected(last.error());
+  const bool has_epochs = last->epoch() != 0 && identity.outbox_epoch() != 0;
+  const std::pair arrived(has_epochs ? identity.outbox_epoch() : last->epoch(),
+                          identity.outbox_position());
+  const std::pair known(last->epoch(), last->watermark());
+  if (arrived > known) return std::nullopt;
+  return arrived == known && last->refused() ? failure({errc::bad_input, "the request was refused"})
+                                             : wire::Reply();
+}
+
+void kept_requests::mark_as_vacant(key_rows& rows, std::int64_t now_ms) const {
+  std::int64_t expiry_ms = now_ms + vacant_key_retention.count();
+  for (const page& kept : pages_)
+    expiry_ms = std::max(expiry_ms, kept.written_ms + retention.count());
+  rows.at(senders_row).insert(0, index_tag(tag_kind::vacancy, {}, expiry_ms));
+}
+
+void kept_requests::allow_for_expiry(std::int64_t now_ms) {
+  const auto now_us = static_cast<std::uint64_t>(std::max<std::int64_t>(now_ms, 0)) * 1000;
+  if (senders_.version() == 0)
+    senders_.set_watermark(now_us - std::min(now_us, sender_retention_us));
+}
+
+std::uint64_t kept_requests::own_epoch(std::int64_t now_ms) {
+  if (senders_.epoch() == 0)
+    senders_.set_epoch(static_cast<std::uint64_t>(std::max<std::int64_t>(now_ms, 1)));
+  return senders_.epoch();
 }
 
 std::string kept_requests::outbox_row(const wire::Identity& identity) {
   return concat({outbox_prefix, identity.outbox()});
 }
 
-std::optional<wire::Reply> kept_requests::find_in_pages(const request_identity& identity) const {
+std::optional<wire::Reply> kept_requests::find_in_pages(const std::vector<page>& pages,
+                                                        const request_identity& identity) {
+  if (identity.key_low == 0 || pages.empty()) return std::nullopt;
   kept_request wanted;
   wanted.set_id(identity.key_low);
   const std::string bytes = wanted.SerializeAsString().substr(1);
-  for (const page& searched : pages_) {
+  for (const page& searched : pages) {
     if (searched.requests.find(bytes) == std::string::npos) continue;
     const wire::KeptRequests parsed = *parse_kept_requests(searched.requests);
     for (const kept_request& kept : parsed.requests()) {
@@ -191,8 +238,40 @@ std::optional<wire::Reply> kept_requests::find_in_pages(const request_identity& 
   return std::nullopt;
 }
 
+void kept_requests::add_large(const request_identity& identity, const wire::Reply& reply,
+                              std::int64_t now_ms, key_rows& rows) {
+  if (!identity.sent.accepts_changed_request() || reply.payload().size() <= max_response_bytes)
+    return;
+  wire::KeptRequests body;
+  kept_request& kept = *body.add_requests();
+  kept.set_id(identity.key_low);
+  kept.set_id_high(identity.key_high);
+  kept.set_request_hash(identity.request_hash);
+  kept.set_response(reply.payload());
+  large_pages_.push_back({.number = large_pages_.empty() ? 0 : large_pages_.back().number + 1,
+                          .written_ms = now_ms,
+                          .count = 1,
+                          .requests = body.SerializeAsString(),
+                          .is_large = true});
+  rows[large_pages_.back().row_name()] = large_pages_.back().row();
+}
+
+void kept_requests::trim_large(std::int64_t min_written_ms, key_rows& rows) {
+  std::size_t total = 0;
+  for (const page& counted : large_pages_) total += counted.requests.size();
+  while (!large_pages_.empty()) {
+    const page& oldest = large_pages_.front();
+    const std::size_t max_pages = total > max_large_bytes ? 1 : full_pages;
+    if (large_pages_.size() <= max_pages && oldest.written_ms >= min_written_ms) return;
+    total -= oldest.requests.size();
+    rows[oldest.row_name()] = "";
+    large_pages_.erase(large_pages_.begin());
+  }
+}
+
 std::optional<wire::Reply> kept_requests::find(const request_identity& identity) const {
-  if (auto reply = identity.key_low == 0 ? std::nullopt : find_in_pages(identity)) return reply;
+  if (auto reply = find_in_pages(large_pages_, identity)) return reply;
+  if (auto reply = find_in_pages(pages_, identity)) return reply;
   const std::uint64_t sequence = identity.sent.sequence();
   if (sequence == 0) return std::nullopt;
   std::uint64_t watermark = senders_.watermark();
@@ -278,7 +357,8 @@ key_rows kept_requests::record(const request_identity& identity, const wire::Rep
     rows[pages_.front().row_name()] = "";
     pages_.erase(pages_.begin());
   }
-  const bool is_final = reply.error_code().empty() || error_in(reply).code == errc::bad_input;
+  const error problem = error_in(reply);
+  const bool is_final = !problem || verdict_on(problem).is_kept;
   if (is_final && identity.sent.sequence() != 0) {
     add_to_sender(identity.sent, outcome_to_keep(reply));
     trim_senders(identity.sent.sequence());
@@ -286,11 +366,15 @@ key_rows kept_requests::record(const request_identity& identity, const wire::Rep
   if (is_final && identity.key_low != 0) {
     add_to_page(identity, outcome_to_keep(reply), now_ms);
     rows[pages_.back().row_name()] = pages_.back().row();
+    add_large(identity, reply, now_ms, rows);
   }
-  if (is_final && !identity.sent.outbox().empty()) {
+  trim_large(erases ? INT64_MAX : now_ms - retention.count(), rows);
+  if (problem ? identity.is_refused_send(problem) : !identity.sent.outbox().empty()) {
     wire::KeptRequests position;
     position.set_version(kept_requests_version);
     position.set_watermark(identity.sent.outbox_position());
+    position.set_epoch(identity.sent.outbox_epoch());
+    position.set_refused(static_cast<bool>(problem));
     rows[outbox_row(identity.sent)] = position.SerializeAsString();
   }
   if (erases) {
@@ -307,6 +391,7 @@ std::size_t kept_requests::bytes() const {
   for (const kept_sender& sender : senders_.senders())
     total += sizeof(kept_request) * (1 + static_cast<std::size_t>(sender.requests_size()));
   for (const page& counted : pages_) total += sizeof(page) + counted.requests.capacity();
+  for (const page& counted : large_pages_) total += sizeof(page) + counted.requests.capacity();
   return total;
 }
 

@@ -13,7 +13,11 @@ struct request_identity {
   request_identity() = default;
   explicit request_identity(const wire::Call& call);
 
+  /// Whether the request is a send that this error ends for good.
+  [[nodiscard]] bool is_refused_send(const error& problem) const;
+
   wire::Identity sent;
+  bool has_dead_letters = false;  // Its sender keeps what is refused, which older releases do not.
   // The hashes are 0 without an idempotency key.
   std::uint64_t key_low = 0;
   std::uint64_t key_high = 0;
@@ -25,10 +29,13 @@ struct request_identity {
 /// - The runtime's own retries have a sender and a sequence number. Whatever is forgotten raises a watermark, and
 ///   numbers up to that are refused. So none runs twice, whatever the limits are.
 /// - Idempotency keys fill a ring of pages, of which a commit writes only the last.
+/// - An item of a pipeline cannot go on without its response, so large ones fill a second ring, one in each page.
 /// - Each outbox that sends to the key has a row with its last position, which is not kept in memory.
 class kept_requests {
  public:
   static constexpr std::size_t max_response_bytes = 16U << 10U;
+  static constexpr std::size_t max_large_bytes =
+      4U << 20U;  // of the second ring, unless it has one page
   static constexpr int max_senders = 128;
   static constexpr std::size_t max_senders_bytes = 32U << 10U;
   static constexpr std::size_t full_pages = 128;
@@ -37,16 +44,24 @@ class kept_requests {
   static constexpr std::chrono::milliseconds retention = std::chrono::hours(24);
   static constexpr std::string_view outbox_prefix = "requests-from/";
 
-  /// Both return `bad_config` for rows that this release cannot read.
+  /// Returns `bad_config` for rows that this release cannot read.
   [[nodiscard]] static result<kept_requests> read(const key_rows& rows);
-  [[nodiscard]] static result<std::uint64_t> outbox_position_in(const std::string& row);
   [[nodiscard]] static std::string outbox_row(const wire::Identity& identity);
+  /// Takes the content of that row, and returns the reply if the send must not run.
+  [[nodiscard]] static std::optional<wire::Reply> find_send(const wire::Identity& identity,
+                                                            const std::string& row);
 
   /// Returns the reply if the request must not run.
   [[nodiscard]] std::optional<wire::Reply> find(const request_identity& identity) const;
-  /// Keeps a response or `bad_input`. Returns the rows to write, at least one. With `erases`, no response stays.
+  /// Keeps a response or a refusal. Returns the rows to write, at least one. With `erases`, no response stays.
   [[nodiscard]] key_rows record(const request_identity& identity, const wire::Reply& reply,
                                 std::int64_t now_ms, bool erases);
+  /// Tags the result of `record` with the time at which all rows of the key may be deleted.
+  void mark_as_vacant(key_rows& rows, std::int64_t now_ms) const;
+  /// If the key has no rows, they may have expired. It then refuses retries that could be from before that.
+  void allow_for_expiry(std::int64_t now_ms);
+  /// The time of the key's first send. It is a later one only after its rows were deleted.
+  [[nodiscard]] std::uint64_t own_epoch(std::int64_t now_ms);
   /// An estimate of its memory.
   [[nodiscard]] std::size_t bytes() const;
 
@@ -56,12 +71,18 @@ class kept_requests {
     std::int64_t written_ms = 0;
     int count = 0;
     std::string requests = {};  // a KeptRequests with nothing else
+    bool is_large = false;
 
     [[nodiscard]] std::string row_name() const;
     [[nodiscard]] std::string row() const;
   };
 
-  [[nodiscard]] std::optional<wire::Reply> find_in_pages(const request_identity& identity) const;
+  [[nodiscard]] static std::optional<wire::Reply> find_in_pages(const std::vector<page>& pages,
+                                                                const request_identity& identity);
+  void add_large(const request_identity& identity, const wire::Reply& reply, std::int64_t now_ms,
+                 key_rows& rows);
+  /// Forgets those that were written earlier, or are beyond the limits.
+  void trim_large(std::int64_t min_written_ms, key_rows& rows);
   void add_to_sender(const wire::Identity& identity, wire::KeptRequests::Request kept);
   void add_to_page(const request_identity& identity, wire::KeptRequests::Request kept,
                    std::int64_t now_ms);
@@ -70,6 +91,7 @@ class kept_requests {
 
   wire::KeptRequests senders_;
   std::vector<page> pages_;  // the oldest first
+  std::vector<page> large_pages_;
 };
 
 }  // namespace troupe::cluster

@@ -1,56 +1,121 @@
 #pragma once
 
+#include <list>
+#include <map>
 #include <string>
 #include <vector>
 
-#include "actors/cluster/cluster_context.hpp"
+#include "actors/cluster/key_rows.hpp"
 
 namespace troupe::cluster {
 
-/// The requests that one stored key has yet to deliver. They are stored with its timers.
+/// The requests that one stored key has yet to deliver, in one queue for each receiver.
+///
+///   add --> backlog of the service --> backlog of the receiver --> window --> delivered, or a dead letter
+///
+/// A send skips each backlog that is empty, if there is room after it. Only the window is in memory, and it has room for
+/// the first send of each receiver. The backlog of a service is for the receivers beyond the size of the window.
+///
+/// A send leaves only when the store has it in the window, and has the dead letters before it.
 class key_outbox {
  public:
-  static constexpr std::uint32_t max_depth = 64;
-  static constexpr duration send_time = std::chrono::seconds(10);
+  using send = wire::KeyTimers::Send;
+  using backlog = wire::KeyTimers::Backlog;
+  using address = std::pair<std::string, std::string>;  // a service and its key
 
-  struct pending {
-    wire::KeyTimers::Send send;
-    time_point due = {};
+  struct window_size {
+    std::size_t sends = 0;  // With SIZE_MAX, backlogs return into a quarter of the bytes.
+    std::size_t bytes = 0;
+  };
+  struct waiting_send {
+    send request;
+    std::uint64_t commit = 0;  // that it waits for
+  };
+  struct receiver {
+    std::list<waiting_send> window = {};
+    backlog rest = {};
+    // These are about the first send.
+    time_point retry = {};
     std::uint32_t failures = 0;
     bool is_open = false;
+    bool lacks_room = false;  // A limit of the receiver has rejected the last attempt.
+
+    [[nodiscard]] const send& first() const { return window.front().request; }
   };
 
-  /// `timers_row` is one that `decode_timers` accepts. Positions begin with the fencing number, so they grow over
-  /// all claims of the key, also after it was erased.
-  key_outbox(const std::string& timers_row, std::uint64_t fencing);
+  /// Positions begin with the fencing number, so they grow over all claims of the key.
+  key_outbox(const wire::KeyTimers& stored, std::uint64_t fencing, std::int64_t now_ms);
 
-  /// Returns why these cannot be added by a request to which `depth` sends have led.
-  [[nodiscard]] error check(const std::vector<detail::key_send>& sends, std::uint32_t depth,
-                            std::uint32_t max_size) const;
-  /// They leave only after `confirm`.
-  void add(std::vector<detail::key_send> sends, std::uint32_t depth);
-  void clear() noexcept { pending_.clear(); }
-  /// Returns what a commit appends to the encoded timers.
-  [[nodiscard]] std::string take_encoded();
-  void confirm() noexcept { confirmed_ = last_position_; }
+  /// Gives it the next position.
+  void add(send request, window_size room);
+  void cancel(const address& target);
+  void clear();
+  /// Removes the first send of the receiver.
+  void remove_first(const address& target);
+  /// Makes a dead letter of it.
+  void give_up_first(const address& target, const std::string& reason, std::int64_t now_ms);
+  void set_reason(receiver& failing, const std::string& reason);
+  void add_dead_letter(std::string parked, std::int64_t now_ms);
 
-  /// The first request for each receiver, unless it is open. They are valid until one is added or removed.
-  [[nodiscard]] std::vector<pending*> heads();
-  void remove(std::uint64_t position);
-  /// Returns how often it has failed.
-  std::uint32_t postpone(std::uint64_t position, time_point now);
+  /// For operators. They return false if there is no such send. `parked` is the row with the name `id`, or null.
+  bool retry(const std::string& id, const send* parked);
+  bool drop(const std::string& id, const send* parked);
+  void delete_row(const std::string& name);
 
-  /// When the key must be looked at, also if it has left the memory by then.
-  [[nodiscard]] time_point next_due(time_point now) const;
-  [[nodiscard]] bool has_unsaved_removals() const noexcept { return has_unsaved_removals_; }
-  [[nodiscard]] bool is_idle() const noexcept { return pending_.empty() && !has_unsaved_removals_; }
-  [[nodiscard]] std::size_t bytes() const;
+  /// The names of the next rows of those backlogs that can move on.
+  [[nodiscard]] std::vector<std::string> rows_to_read(window_size room) const;
+  /// Takes what the store has of these. After an error the outbox must be read anew.
+  [[nodiscard]] error refill(const std::vector<std::string>& names, const key_rows& rows,
+                             window_size room);
+
+  /// Puts all changes into a write. `confirm` follows its success, and after a failure the outbox must be read anew.
+  void save(wire::KeyTimers& work, store_request& write);
+  void confirm() noexcept { confirmed_commits_ = begun_commits_; }
+  void mark_as_changed() noexcept { has_changes_ = true; }
+
+  /// Those whose first send may leave at their time. They are valid until the next change.
+  [[nodiscard]] std::vector<receiver*> free_receivers();
+  /// Returns null unless the first send of that receiver has this position.
+  [[nodiscard]] receiver* find(const address& target, std::uint64_t position);
+
+  /// Whether something waits for a refill or a write.
+  [[nodiscard]] bool is_held_up(window_size room) const;
+  /// Whether a send would be repeated if the key left the memory now.
+  [[nodiscard]] bool is_delivering() const;
+  [[nodiscard]] const std::map<address, receiver>& receivers() const noexcept { return receivers_; }
+  [[nodiscard]] bool has_changes() const noexcept { return has_changes_; }
+  [[nodiscard]] bool is_idle() const noexcept {
+    return receivers_.empty() && services_.empty() && discarded_.empty() && !has_changes_;
+  }
+  /// With the backlogs, but without what the cancellations among `sends` remove.
+  [[nodiscard]] std::uint64_t size(const std::vector<detail::key_send>& sends = {}) const;
+  [[nodiscard]] std::size_t window_bytes() const noexcept { return used_.bytes; }
 
  private:
-  std::vector<pending> pending_;
+  [[nodiscard]] bool needs_refill(const receiver& target, window_size room) const;
+  [[nodiscard]] bool takes_receiver_of(const std::string& service, window_size room) const;
+  [[nodiscard]] bool takes_next_of(const backlog& queue, const send& request,
+                                   window_size room) const;
+  void add_to_receiver(send request, window_size room);
+  void add_to_window(receiver& target, send request);
+  void add_to_backlog(backlog& queue, backlog::Kind kind, send request);
+  void remove_from_window(receiver& target, std::list<waiting_send>::iterator position);
+  [[nodiscard]] error refill_from(backlog& queue, const std::vector<std::string>& names,
+                                  const key_rows& rows, window_size room);
+  [[nodiscard]] backlog* backlog_with(const std::string& row, const send& request);
+  void discard(backlog queue);
+  void remove_empty_queues();
+
+  std::map<address, receiver> receivers_;
+  std::map<std::string, backlog> services_;
+  std::vector<backlog> discarded_;
+  window_size used_;
   std::uint64_t last_position_;
-  std::uint64_t confirmed_;
-  bool has_unsaved_removals_ = false;
+  key_rows added_rows_;
+  std::vector<std::string> deleted_rows_;
+  std::uint64_t begun_commits_ = 0;
+  std::uint64_t confirmed_commits_ = 0;
+  bool has_changes_ = false;
 };
 
 /// The error of a handler that sends although its service has no outbox.

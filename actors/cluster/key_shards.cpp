@@ -1,6 +1,7 @@
 #include "actors/cluster/key_shards.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace troupe::cluster {
 
@@ -32,6 +33,23 @@ std::shared_ptr<key_entry> key_shard::add(const std::string& name) {
 void key_shard::mark_as_used(key_entry& key, time_point now) {
   by_use.splice(by_use.end(), by_use, key.position);
   key.used = now;
+}
+
+wire::Reply key_shards::list_keys(const std::string& after, std::size_t limit) {
+  limit = std::clamp<std::size_t>(limit, 1, 1000);
+  std::set<std::string> names;
+  for_each([&](const access& shard) {
+    for (const auto& key : shard->by_use) {
+      if (!key->state.bytes || key->name <= after ||
+          (names.size() == limit && key->name > *names.rbegin()))
+        continue;
+      names.insert(key->name);
+      if (names.size() > limit) names.erase(std::prev(names.end()));
+    }
+  });
+  wire::Reply reply;
+  for (const std::string& name : names) reply.add_keys(name);
+  return reply;
 }
 
 error check_state_size(const key_state& state, std::size_t other_bytes,

@@ -8,24 +8,20 @@
 
 #include "actors/cluster/kept_requests.hpp"
 #include "actors/cluster/key_outbox.hpp"
+#include "actors/cluster/key_queue.hpp"
 #include "actors/cluster/service_directory.hpp"
 
 namespace troupe::cluster {
-
-struct waiting_request {
-  wire::Call call;
-  time_point deadline;
-  reply_callback done;
-  std::stop_token cancel = {};
-  bool is_timer = false;  // It gets its payload when its turn has come.
-};
 
 /// What a key has while this node has claimed it in the store.
 struct key_claim {
   std::uint64_t fencing = 0;
   kept_requests requests;
   key_outbox outbox;
-  std::size_t counted_bytes = 0;  // of `requests`
+  time_point trusted_until;  // After that, no send leaves before the store has confirmed the claim.
+  bool has_work_row = false;             // The row `timers` is not empty.
+  std::uint64_t full_size = UINT64_MAX;  // of the outbox when its backlog last had no room
+  std::size_t counted_bytes = 0;         // of `requests` and `outbox`
 };
 
 struct direct_call;
@@ -35,7 +31,7 @@ struct direct_turns {
   std::list<std::shared_ptr<direct_call>> waiting = {};
   std::optional<time_point> last_deadline =
       {};  // of all their calls, while one of these has the key
-  // The rest is for `key_table::attend`.
+  // The rest is for `memory_keys::attend`.
   std::uint32_t failures = 0;
   errc last_error = errc::none;
   bool is_reported = false;
@@ -46,8 +42,7 @@ struct key_entry {
   key_state state = {};
   std::uint64_t version = 0;  // counts the changes of the state
   std::unique_ptr<key_claim> claim = {};
-  std::list<waiting_request> waiting = {};
-  std::size_t waiting_bytes = 0;
+  key_queue waiting = {};
   std::uint64_t hold = 0;                          // of the request that runs; 0 if none does
   std::unique_ptr<wire::KeyHold> awaited_by = {};  // who waits for that request
   duration busy_time{0};
@@ -55,9 +50,17 @@ struct key_entry {
   bool may_have_moved = false;  // A handover has begun, so another node may have a newer state.
   bool is_dropped = false;
   bool awaits_timer = false;  // The request of a timer waits or runs.
+  bool awaits_upkeep = false;
   time_point used = {};
   std::list<std::shared_ptr<key_entry>>::iterator position = {};  // in `key_shard::by_use`
   direct_turns direct = {};
+
+  [[nodiscard]] bool is_delivering() const { return claim && claim->outbox.is_delivering(); }
+  /// For a key in memory, after a success.
+  void change_state(key_state&& changed) {
+    state = changed.is_erased ? key_state{} : std::move(changed);
+    ++version;
+  }
 };
 
 /// Which keys belong to this node. Unlike a `service_placement`, it stays valid when records change.
@@ -86,6 +89,13 @@ struct key_shard {
   [[nodiscard]] std::shared_ptr<key_entry> find(std::string_view name) const;
   std::shared_ptr<key_entry> add(const std::string& name);
   void mark_as_used(key_entry& key, time_point now);
+  /// Gives the key to a request. The worker leaves with it, so one that fails or is late is never used again.
+  [[nodiscard]] key_state lend_state(key_entry& key) {
+    key.hold = ++last_hold;
+    key.is_busy = true;
+    key.may_have_moved = false;
+    return {key.state.bytes, std::move(key.state.worker), key.state.timers};
+  }
 };
 
 /// The keys of one service that are in the memory of this node. This class is for one thread, and `direct_keys` for many.
@@ -116,6 +126,8 @@ class key_shards : public interface {
     for (std::size_t index = 0; index < shards_.size(); ++index) visit(access(*this, index));
   }
 
+  /// Executes LIST_KEYS.
+  [[nodiscard]] wire::Reply list_keys(const std::string& after, std::size_t limit);
   /// Changes the number of keys, and returns it.
   virtual std::int64_t count_keys(std::int64_t added) { return keys_ += added; }
 
@@ -130,9 +142,8 @@ class key_shards : public interface {
 /// Returns `too_large` unless the state fits into half a message, together with `other_bytes`.
 [[nodiscard]] error check_state_size(const key_state& state, std::size_t other_bytes,
                                      const cluster_section& settings);
-/// Whether a request that ends with this code counts as a failure of its key.
-[[nodiscard]] inline bool is_failure_of_key(errc code) {
-  return code != errc::none && code != errc::bad_input && code != errc::cancelled;
+[[nodiscard]] inline bool is_failure_of_key(const error& problem) {
+  return problem && verdict_on(problem).counts_against != blame::nobody;
 }
 
 }  // namespace troupe::cluster

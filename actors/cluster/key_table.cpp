@@ -6,21 +6,62 @@
 #include <utility>
 
 namespace troupe::cluster {
+namespace {
+
+// Older releases send one key in a call.
+wire::KeyHandover from_single_handover(const wire::Call& call) {
+  wire::KeyHandover moved;
+  moved.set_key(call.key());
+  moved.set_state(call.payload());
+  moved.set_timers(call.handover_timers());
+  moved.set_version(call.handover_version());
+  moved.set_repeated(call.handover_repeated());
+  return moved;
+}
+
+error overloaded_key(const char* text = "the key has more requests than it can serve in time") {
+  return caused_by(failure_cause::limit, {errc::overloaded, text, std::chrono::milliseconds(100)});
+}
+
+std::vector<pending_entry> work_in_memory_of(const std::string& service, const key_entry& key,
+                                             const cluster_context& context) {
+  std::vector<pending_entry> entries;
+  for (const auto& [name, timer] : key.state.timers)
+    entries.push_back(entry_of(service, key.name, timer_to_wire(name, timer, context)));
+  if (!key.claim) return entries;
+  for (const auto& [address, target] : key.claim->outbox.receivers()) {
+    for (const auto& each : target.window)
+      entries.push_back(entry_of(service, key.name, each.request));
+  }
+  return entries;
+}
+
+}  // namespace
+
+key_table::key_table(cluster_parts parts, std::string service, const call_slots& slots)
+    : parts_(parts),
+      service_(std::move(service)),
+      slots_(slots),
+      troubles_(parts, service_),
+      deliveries_(parts, *this) {}
 
 // The shards may outlive the table, but the callbacks of its requests must not.
 key_table::~key_table() {
-  open_shards(nullptr);
   shards_->for_each([this](const key_shards::access& shard) {
-    for (const entry_ptr& key : shard->by_use) key->waiting.clear();
-    while (!shard->by_use.empty()) drop(shard->by_use.front());
+    shard->own.reset();
+    shard->entries.clear();
+    for (const entry_ptr& key : std::exchange(shard->by_use, {})) {
+      key->waiting = {};
+      key->is_dropped = true;
+      shards_->count_keys(-1);
+    }
   });
 }
 
-void key_table::configure(const wire::Offer& offer, key_limits limits) {
+void key_table::configure(key_limits limits) {
   drop_all();
-  is_stored_ = offer.kind() == wire::Offer::KEYED_IN_STORE;
   limits_ = std::move(limits);
-  shards_ = limits_.shards && !is_stored_ ? limits_.shards : std::make_shared<key_shards>(1);
+  shards_ = limits_.shards ? limits_.shards : std::make_shared<key_shards>(1);
 }
 
 const provider* key_table::owner(const std::string& key) {
@@ -30,29 +71,30 @@ const provider* key_table::owner(const std::string& key) {
 
 bool key_table::owns(const std::string& key) {
   const provider* found = owner(key);
-  return found != nullptr && found->node->is_self;
+  return found != nullptr && found->node->is_self && stores_keys(*found) == is_stored();
 }
 
-error key_table::check_serving(const entry& key) {
-  const auto moving = [] {
-    return error{errc::unavailable, "the key is on its way to another node"};
-  };
-  if (!owns(key.name)) return moving();
-  if (auto problem = is_stored_ ? parts_.members.check_writing() : error{}) return problem;
-  const bool gets_state =
-      is_stored_ &&
-      (!key.claim || (!key.waiting.empty() && key.waiting.front().call.handovers_size() > 0));
-  const bool has_only_copy = key.state.bytes && !key.may_have_moved;
-  return gets_state || has_only_copy || parts_.directory.find(service_)->others_have_settled
-             ? error{}
-             : moving();
+bool key_table::others_have_settled() {
+  const auto* placement = parts_.directory.find(service_);
+  return placement != nullptr && placement->others_have_settled;
+}
+
+error key_table::moving_key() {
+  return {errc::unavailable, "the key is on its way to another node"};
+}
+
+wire::Reply key_table::uncommitted(const std::string& reason) const {
+  const auto* offer = parts_.directory.own_offer(service_);
+  wire::Reply reply = failure(caused_by(failure_cause::store, {errc::unavailable, reason}));
+  reply.set_misrouted(offer != nullptr && offer->repeatable());
+  return reply;
 }
 
 key_table::entry_ptr key_table::use(const std::string& name, bool ignores_limit) {
   const auto shard = shards_->of(name);
   entry_ptr key = shard->find(name);
   if (!key) {
-    if (is_stored_ && size() >= limits_.max_keys && !shard->by_use.front()->is_busy) {
+    if (is_stored() && size() >= limits_.max_keys && !shard->by_use.front()->is_busy) {
       drop(shard->by_use.front());
     } else if (size() >= limits_.max_keys && !ignores_limit) {
       return nullptr;
@@ -67,197 +109,199 @@ key_table::entry_ptr key_table::use(const std::string& name, bool ignores_limit)
 void key_table::submit(wire::Call&& call, time_point deadline, std::stop_token cancel,
                        reply_callback done) {
   if (call.order().kind() == wire::Order::FIND_CIRCLE) {
-    find_circle(call.order());
+    troubles_.find_circle(*shards_, call.order());
     return done({});
   }
   if (call.order().kind() == wire::Order::LIST_KEYS)
-    return done(list_keys(call.key(), call.order().limit()));
+    return done(shards_->list_keys(call.key(), call.order().limit()));
   if (call.handover_version() != 0 || call.handovers_size() > 0)
     return adopt_all(std::move(call), deadline, std::move(done));
   const auto shard = shards_->of(call.key());
   const entry_ptr key = use(call.key());
   if (!key) {
-    return done(rejected({errc::overloaded, concat({"the service '", service_,
-                                                    "' has as many keys as max_keys allows"})}));
+    limits_.count_rejection();
+    return done(rejected(
+        caused_by(failure_cause::limit,
+                  {errc::overloaded,
+                   concat({"the service '", service_, "' has as many keys as max_keys allows"})})));
   }
-  enqueue(*key, {std::move(call), deadline, std::move(done), std::move(cancel)});
+  enqueue(*key, {.call = std::move(call),
+                 .deadline = deadline,
+                 .done = std::move(done),
+                 .cancel = std::move(cancel),
+                 .arrival = parts_.context.now});
   advance(key);
 }
 
-void key_table::attend(const entry_ptr& key) {
-  if (key->is_dropped) return;
-  const auto shard = shards_->of(key->name);
-  key->direct.is_reported = false;
-  schedule_timers(*key);
+void key_table::forget_work(const std::function<bool(const pending_entry&, bool)>& is_chosen) {
+  const auto forget_at = [&](const entry_ptr& key) {
+    wire::Call call = order_call(wire::Order::DROP_WORK, service_, key->name);
+    for (const pending_entry& entry : work_in_memory_of(service_, *key, parts_.context)) {
+      if (is_chosen(entry, is_stored())) call.mutable_order()->add_ids(entry.id);
+    }
+    if (call.order().ids().empty()) return;
+    if (!is_stored())
+      return submit(std::move(call), time_point::max(), {}, [](const wire::Reply&) {});
+    drop(key);
+    deliveries_.review_later(key->name);
+  };
+  shards_->for_each([&](const key_shards::access& shard) {
+    std::ranges::for_each(std::vector(shard->by_use.begin(), shard->by_use.end()), forget_at);
+  });
+}
+
+// An upkeep goes first, because sends wait for it.
+void key_table::submit_own(const entry_ptr& key, turn_kind kind, reply_callback done) {
+  waiting_request request{.call = {},
+                          .deadline = time_point::max(),
+                          .done = std::move(done),
+                          .kind = kind,
+                          .arrival = parts_.context.now};
+  if (kind == turn_kind::upkeep) {
+    key->waiting.push_front(std::move(request));
+  } else {
+    key->waiting.push_back(std::move(request));
+  }
   advance(key);
+}
+
+void key_table::adopt_all(wire::Call&& call, time_point deadline, reply_callback done) {
+  const auto adopt_one = [&](wire::KeyHandover moved, reply_callback adopted) {
+    const auto shard = shards_->of(moved.key());
+    // The limit does not hold for a handover, or its state would be lost. The cluster as a whole stays bounded.
+    const entry_ptr key = use(moved.key(), true);
+    adopt(key, std::move(moved), deadline, std::move(adopted));
+    advance(key);
+  };
+  if (call.handovers().empty()) return adopt_one(from_single_handover(call), std::move(done));
+  struct progress {
+    int open;
+    reply_callback done;
+    wire::Reply reply = {};
+  };
+  const auto batch = std::make_shared<progress>(progress{call.handovers_size(), std::move(done)});
+  for (wire::KeyHandover& moved : *call.mutable_handovers()) {
+    auto count = [batch, name = moved.key()](const wire::Reply& reply) {
+      if (error_in(reply)) batch->reply.add_keys(name);
+      if (--batch->open == 0) batch->done(std::move(batch->reply));
+    };
+    adopt_one(std::move(moved), std::move(count));
+  }
+}
+
+error key_table::check_room(const key_entry& key, const waiting_request& request) const {
+  if (key.waiting.empty() || !key_queue::may_shed(request)) return {};
+  if (!slots_.is_fair(key.waiting.size(), key.waiting.bytes()))
+    return overloaded_key("as many requests wait for this key as may (cluster.max_calls)");
+  return key.waiting.is_too_long_for(request, parts_.context.now) ? overloaded_key() : error{};
+}
+
+void key_table::enqueue(key_entry& key, waiting_request request) {
+  if (request.call.has_order()) return key.waiting.push_front(std::move(request));
+  while (const error problem = check_room(key, request)) {
+    key.waiting.record_shedding(parts_.context.now);
+    const auto excess = key.waiting.find_excess(request.call.caller());
+    if (excess == key.waiting.end()) return reject(key, request, problem);
+    reject(key, key.waiting.take(excess), problem);
+  }
+  if (key.hold != 0 && request.call.has_awaited_by())
+    troubles_.begin_search(key, request.call.awaited_by());
+  key.waiting.push_back(std::move(request));
+}
+
+void key_table::reject(const key_entry& key, const waiting_request& request, const error& reason) {
+  troubles_.count_failure(key.name, reason.code);
+  if (request.kind == turn_kind::call && request.call.identity().outbox().empty())
+    limits_.count_rejection();
+  request.done(rejected(reason));
 }
 
 void key_table::advance(const entry_ptr& key) {
   if (key->is_dropped) return;
   if (key->direct.failures > 0)
-    count_failure(key->name, key->direct.last_error, std::exchange(key->direct.failures, 0));
-  if (key->is_busy) return;
-  while (!key->waiting.empty()) {
-    const error problem = check_serving(*key);
-    if (!problem && key->waiting.front().deadline > parts_.context.now) {
+    troubles_.count_failure(key->name, key->direct.last_error,
+                            std::exchange(key->direct.failures, 0));
+  const time_point now = parts_.context.now;
+  key_queue& queue = key->waiting;
+  while (!key->is_busy && !key->is_dropped) {
+    if (queue.empty()) return drop_unless_needed(key);
+    if (const error problem = check_serving(*key)) {
+      queue.take(queue.begin()).done(misrouted(problem.text));
+    } else if (queue.front().cancel.stop_requested()) {
+      queue.take(queue.begin()).done(rejected({errc::cancelled, "the call was cancelled"}));
+    } else if (queue.front().deadline <= now) {
+      reject(*key, queue.take(queue.begin()),
+             caused_by(failure_cause::limit,
+                       {errc::deadline_exceeded, "earlier requests for the key took too long"}));
+    } else if (queue.is_first_too_late(now)) {
+      queue.record_shedding(now);
+      reject(*key, queue.take(queue.begin()), overloaded_key());
+    } else {
       begin_turn(key);
-      if (key->is_busy || key->is_dropped) return;
-      continue;
     }
-    if (!problem) count_failure(key->name, errc::deadline_exceeded);
-    dequeue(*key, key->waiting.begin())
-        .done(problem ? misrouted(problem.text)
-                      : rejected({errc::deadline_exceeded,
-                                  "earlier requests for the key took too long"}));
   }
-  drop_unless_needed(key);
 }
 
-void key_table::drop_unless_needed(const entry_ptr& key) {
-  const bool has_content = key->state.bytes || (key->claim && !key->claim->outbox.is_idle());
-  if (has_content && !(is_stored_ && check_serving(*key))) return;
-  // Until the others have settled, one of them may repeat a handover of the state that was erased.
-  const bool keeps_version = !is_stored_ && key->version > 0 && owns(key->name) &&
-                             !parts_.directory.find(service_)->others_have_settled;
-  if (!keeps_version) return drop(key);
-  erased_.insert(key->name);
-}
-
-void key_table::begin_turn(const entry_ptr& key) {
-  if (is_stored_ && !key->claim) return claim(key);
-  waiting_request request = dequeue(*key, key->waiting.begin());
-  turn current{is_stored_ ? request_identity(request.call) : request_identity(),
-               std::move(request.done)};
-  if (auto reply = is_stored_ ? key->claim->requests.find(current.identity) : std::nullopt)
-    return current.done(*std::move(reply));
-  key->is_busy = true;
-  key->may_have_moved = false;
-  if (request.call.handovers_size() > 0)
-    return adopt_in_store(key, request.call.handovers(0), current);
-  if (request.call.has_order()) {
-    failing_.erase(key->name);
-    if (is_stored_) key->claim->outbox.clear();
-    return commit(key, {}, {.bytes = std::string(), .is_erased = true}, current);
-  }
-  if (current.identity.sent.outbox().empty())
-    return execute(key, std::move(request), std::move(current));
-  execute_unless_delivered(key, std::move(request), std::move(current));
-}
-
-// The worker leaves with the request, so one that fails or is late is never used again.
 void key_table::execute(const entry_ptr& key, waiting_request request, turn current) {
-  key_state state{key->state.bytes, nullptr, key->state.timers};
   const auto is_free = std::make_shared<bool>(false);  // The request no longer holds the key.
   call_control control{.cancel = request.cancel};
-  current.is_awaited = !request.is_timer;
-  if (!request.is_timer) {
-    control.release_key = with_access(key, [this, key, is_free] {
+  if (request.kind == turn_kind::timer) {
+    current.timer = deliveries_.prepare_timer(*key, request);
+    if (!current.timer) return commit(key, {}, {}, current);
+  } else {
+    control.release_key = with_access(key, [this, key, is_free, start = parts_.context.now] {
       if (std::exchange(*is_free, true)) return;
+      key->waiting.record_turn(parts_.context.now - start);
       key->hold = 0;
       key->is_busy = false;
       advance(key);
     });
-  } else if (!take_due_timer(*key, state, request.call)) {
-    return commit(key, {}, {}, current);
   }
-  state.worker = std::move(key->state.worker);
-  control.hold = key->hold = ++shards_->of(key->name)->last_hold;
+  key_state state = shards_->of(key->name)->lend_state(*key);
+  if (current.timer) state.timers.erase(*current.timer);
+  control.hold = key->hold;
   key->awaited_by.reset(request.call.release_awaited_by());
+  current.start = parts_.context.now;
   auto finish = [this, key, is_free, start = parts_.context.now, deadline = request.deadline,
                  cancel = request.cancel,
                  current = std::move(current)](wire::Reply&& reply, key_state changed) mutable {
-    const errc code = error_in(reply).code;
-    count_failure(key->name, code);
+    const error problem = error_in(reply);
+    if (is_failure_of_key(problem)) troubles_.count_failure(key->name, problem.code);
     if (std::exchange(*is_free, true)) return current.done(std::move(reply));
     key->hold = 0;
     key->busy_time += parts_.context.now - start;
     if (cancel.stop_requested() ||
-        (code == errc::deadline_exceeded && parts_.context.now >= deadline))
+        (problem.code == errc::deadline_exceeded && parts_.context.now >= deadline))
       current.is_awaited = false;
-    commit(key, std::move(reply), std::move(changed), current);
+    conclude(key, std::move(reply), std::move(changed), current);
   };
   parts_.context.services.execute(std::move(request.call), request.deadline, std::move(state),
                                   std::move(control), with_access(key, std::move(finish)));
 }
 
-void key_table::end_turn(const entry_ptr& key, const reply_callback& done, wire::Reply&& reply) {
-  done(std::move(reply));
+void key_table::conclude(const entry_ptr& key, wire::Reply&& reply, key_state changed,
+                         const turn& current) {
+  if (auto refusal =
+          changed.bytes && !key->is_dropped ? check_change(*key, changed, current) : std::nullopt) {
+    reply = *std::move(refusal);
+    changed = {};
+  }
+  if (current.timer && !reply.error_code().empty() && !key->is_dropped)
+    deliveries_.fail_timer(*key, *current.timer, error_in(reply));
+  commit(key, std::move(reply), std::move(changed), current);
+}
+
+void key_table::end_turn(const entry_ptr& key, const turn& current, wire::Reply&& reply) {
+  if (current.start && !reply.not_run())
+    key->waiting.record_turn(parts_.context.now - *current.start);
+  current.done(std::move(reply));
   key->is_busy = false;
   advance(key);
 }
 
-// Null closes them.
-void key_table::open_shards(const service_placement* placement) {
-  const bool is_open = placement != nullptr && placement->others_have_settled && !is_stored_;
-  if (!is_open && !are_shards_open_) return;
-  are_shards_open_ = is_open;
-  shards_->for_each([&](const key_shards::access& shard) {
-    shard->own = is_open ? std::optional(key_ownership(placement->owners)) : std::nullopt;
-  });
-}
-
-void key_table::apply_placement() {
-  const bool was_evicted =
-      std::exchange(evictions_, parts_.members.evictions()) != parts_.members.evictions();
-  // The others have gone on without this node, so its states are stale.
-  if (was_evicted || parts_.members.self().is_gone() ||
-      parts_.directory.own_offer(service_) == nullptr)
-    drop_all();
-  const auto* placement = parts_.directory.find(service_);
-  if (placement == nullptr) return;
-  const bool has_changed = std::exchange(placement_hash_, placement->hash) != placement->hash;
-  if (has_changed || are_shards_open_ != placement->others_have_settled) open_shards(placement);
-  if (has_changed) find_leaving_keys();
-  continue_handovers();
-}
-
-void key_table::find_leaving_keys() {
-  leaving_.clear();
-  if (next_search_ != time_point::max()) next_search_ = {};
-  shards_->for_each([this](const key_shards::access& shard) {
-    for (const entry_ptr& key : std::vector(shard->by_use.begin(), shard->by_use.end())) {
-      if (owns(key->name)) continue;
-      if (!is_stored_) leaving_.insert(key->name);
-      advance(key);
-    }
-  });
-}
-
-void key_table::drop_idle_keys() {
-  constexpr std::size_t max_kept_bytes = 256U << 20U;
-  const bool expires = limits_.idle_time > duration{0};
-  if (!expires && kept_bytes_ <= max_kept_bytes) return;
-  shards_->for_each([&](const key_shards::access& shard) {
-    while (!shard->by_use.empty() && !shard->by_use.front()->is_busy) {
-      const entry_ptr key = shard->by_use.front();
-      if (kept_bytes_ <= max_kept_bytes &&
-          (!expires || parts_.context.now - key->used < limits_.idle_time))
-        return;
-      shard->mark_as_used(*key, parts_.context.now);
-      if (is_stored_ || key->state.timers.empty()) drop(key);
-    }
-  });
-}
-
-void key_table::tick() {
-  forget_old_failures();
-  drop_idle_keys();
-  apply_placement();
-  for (const auto& name : std::exchange(erased_, {})) {
-    const auto shard = shards_->of(name);
-    if (const entry_ptr key = shard->find(name)) advance(key);
-  }
-  for (auto& [name, receiver] : receivers_) resume_senders(receiver);
-  std::erase_if(receivers_, [](const auto& named) { return named.second.open_sends == 0; });
-  tick_timers();
-}
-
 void key_table::drop_all() {
-  open_shards(nullptr);
-  if (!is_stored_ && size() > 0)
-    parts_.context.log.warn("keys_dropped",
-                            {{"service", service_}, {"keys", std::to_string(size())}});
   shards_->for_each([this](const key_shards::access& shard) {
+    shard->own.reset();
     while (!shard->by_use.empty()) drop(shard->by_use.front());
   });
 }
@@ -269,9 +313,8 @@ void key_table::drop(entry_ptr key) {
   shard->by_use.erase(key->position);
   shard->entries.erase(key->name);
   shards_->count_keys(-1);
-  leaving_.erase(key->name);
-  end_claim(*key);
-  if (!is_stored_) timers_.set(key->name, time_point::max());
+  deliveries_.forget(key->name);
+  on_drop(*key);
   for (const auto& request : std::exchange(key->waiting, {}))
     request.done(misrouted("the key has moved"));
 }

@@ -1,11 +1,9 @@
-// The part of `key_table` that finds hot keys, failing keys, and circles of keys that wait for each other.
+#include "actors/cluster/key_troubles.hpp"
 
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
 #include <utility>
-
-#include "actors/cluster/key_table.hpp"
 
 namespace troupe::cluster {
 namespace {
@@ -30,36 +28,17 @@ error circle_error(const wire::Order& search) {
 
 }  // namespace
 
-void key_table::enqueue(entry& key, waiting_request request) {
-  const bool is_reset = request.call.has_order();
-  if (!is_reset && !key.waiting.empty() && request.call.priority() != wire::Call::URGENT &&
-      !slots_.is_fair(key.waiting.size(), key.waiting_bytes)) {
-    count_failure(key.name, errc::overloaded);
-    return request.done(
-        rejected({errc::overloaded, "as many requests wait for this key as may (cluster.max_calls)",
-                  std::chrono::milliseconds(100)}));
-  }
-  key.waiting_bytes += request.call.payload().size();
-  const auto added =
-      key.waiting.insert(is_reset ? key.waiting.begin() : key.waiting.end(), std::move(request));
-  if (key.hold == 0 || !added->call.has_awaited_by()) return;
+void key_troubles::begin_search(const key_entry& key, const wire::KeyHold& waiter) {
   wire::Order search;
   wire::KeyHold& own = *search.add_path();
   own.set_service(service_);
   own.set_key(key.name);
   own.set_serial(key.hold);
-  send_search(std::move(search), added->call.awaited_by());
-}
-
-waiting_request key_table::dequeue(entry& key, std::list<waiting_request>::iterator position) {
-  waiting_request out = std::move(*position);
-  key.waiting.erase(position);
-  key.waiting_bytes -= out.call.payload().size();
-  return out;
+  send_search(std::move(search), waiter);
 }
 
 // If a search is lost, the deadlines end the circle.
-void key_table::send_search(wire::Order search, const wire::KeyHold& next) {
+void key_troubles::send_search(wire::Order search, const wire::KeyHold& next) {
   wire::Call call = order_call(wire::Order::FIND_CIRCLE, next.service(), next.key());
   *search.add_path() = next;
   call.mutable_order()->MergeFrom(search);
@@ -70,12 +49,12 @@ void key_table::send_search(wire::Order search, const wire::KeyHold& next) {
 }
 
 // Edge chasing, from a key to those that wait for it (Chandy, Misra, Haas, "Distributed Deadlock Detection", 1983).
-void key_table::find_circle(const wire::Order& search) {
+void key_troubles::find_circle(key_shards& shards, const wire::Order& search) {
   const wire::KeyHold& last = *search.path().rbegin();
-  const auto shard = shards_->of(last.key());
-  const entry_ptr found = shard->find(last.key());
+  const auto shard = shards.of(last.key());
+  const auto found = shard->find(last.key());
   if (!found || found->hold != last.serial()) return;
-  entry& key = *found;
+  key_entry& key = *found;
   if (is_same_hold(last, search.path(0))) return break_circle(key, search);
   int branches = search.path_size() < max_circle_keys ? max_search_branches : 0;
   const auto follow = [&](const wire::KeyHold& waiter) {
@@ -92,17 +71,16 @@ void key_table::find_circle(const wire::Order& search) {
 }
 
 // Fails the call with which the search began.
-void key_table::break_circle(entry& key, const wire::Order& search) {
+void key_troubles::break_circle(key_entry& key, const wire::Order& search) {
   const auto found = std::ranges::find_if(key.waiting, [&](const waiting_request& each) {
     return is_same_hold(each.call.awaited_by(), search.path(1));
   });
   if (found == key.waiting.end()) return;
   parts_.context.log.warn("keys_wait_in_circle", {{"service", service_}});
-  dequeue(key, found).done(rejected(circle_error(search)));
+  key.waiting.take(found).done(rejected(caused_by(failure_cause::circle, circle_error(search))));
 }
 
-void key_table::count_failure(const std::string& key, errc code, std::uint32_t count) {
-  if (!is_failure_of_key(code)) return;
+void key_troubles::count_failure(const std::string& key, errc code, std::uint32_t count) {
   if (failing_.size() >= max_failing_keys && !failing_.contains(key)) {
     failing_.erase(std::ranges::min_element(failing_, {}, [](const auto& named) {
       return std::pair(named.second.failures, named.second.last_failure);
@@ -112,13 +90,13 @@ void key_table::count_failure(const std::string& key, errc code, std::uint32_t c
   report = {key, report.failures + count, code, parts_.context.now};
 }
 
-void key_table::forget_old_failures() {
+void key_troubles::forget_old_failures() {
   std::erase_if(failing_, [this](const auto& named) {
     return parts_.context.now - named.second.last_failure >= failure_memory;
   });
 }
 
-std::vector<key_report> key_table::worst(std::size_t count) const {
+std::vector<key_report> key_troubles::worst(key_shards& shards, std::size_t count) const {
   std::vector<key_report> out;
   const auto add = [&](key_report report) {
     const auto badness = [](const key_report& each) {
@@ -129,10 +107,10 @@ std::vector<key_report> key_table::worst(std::size_t count) const {
     if (out.size() > count) out.pop_back();
   };
   for (const auto& [name, report] : failing_) {
-    if (!shards_->of(name)->find(name)) add(report);
+    if (!shards.of(name)->find(name)) add(report);
   }
-  shards_->for_each([&](const key_shards::access& shard) {
-    for (const entry_ptr& key : shard->by_use) {
+  shards.for_each([&](const key_shards::access& shard) {
+    for (const auto& key : shard->by_use) {
       key_report report =
           failing_.contains(key->name) ? failing_.at(key->name) : key_report{key->name};
       report.waiting = key->waiting.size() + key->direct.waiting.size();
@@ -141,23 +119,6 @@ std::vector<key_report> key_table::worst(std::size_t count) const {
     }
   });
   return out;
-}
-
-wire::Reply key_table::list_keys(const std::string& after, std::size_t limit) const {
-  limit = std::clamp<std::size_t>(limit, 1, 1000);
-  std::set<std::string> names;
-  shards_->for_each([&](const key_shards::access& shard) {
-    for (const entry_ptr& key : shard->by_use) {
-      if (!key->state.bytes || key->name <= after ||
-          (names.size() == limit && key->name > *names.rbegin()))
-        continue;
-      names.insert(key->name);
-      if (names.size() > limit) names.erase(std::prev(names.end()));
-    }
-  });
-  wire::Reply reply;
-  for (const std::string& name : names) reply.add_keys(name);
-  return reply;
 }
 
 }  // namespace troupe::cluster

@@ -79,6 +79,8 @@ void service_directory::choose_owners(service_placement& placement) const {
     return candidate.node->is_self || stores_keys(candidate) ||
            candidate.offer->settled_placement() == placement.hash;
   });
+  placement.others_have_settled &=
+      std::ranges::none_of(placement.providers, &wire::Offer::empties_memory, &provider::offer);
   // While `recovery` changes, all keys move into the store.
   if (std::ranges::all_of(owners, &wire::Offer::knows_identities, &provider::offer))
     prefer(owners, stores_keys);

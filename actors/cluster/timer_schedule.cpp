@@ -5,11 +5,6 @@
 #include <algorithm>
 
 namespace troupe::cluster {
-namespace {
-
-constexpr std::uint32_t timers_version = 1;
-
-}  // namespace
 
 void timer_schedule::set(const std::string& key, time_point due) {
   if (const auto former = by_key_.extract(key)) by_time_.erase({former.mapped(), key});
@@ -27,36 +22,46 @@ std::optional<std::string> timer_schedule::next(time_point now) {
 
 time_point first_due(const detail::key_timers& timers) {
   time_point due = time_point::max();
-  for (const auto& [name, timer] : timers) due = std::min(due, timer.due);
+  for (const auto& [name, timer] : timers) due = std::min(due, next_run_of(timer));
   return due;
 }
 
-std::string encode_timers(const detail::key_timers& timers, const cluster_context& context) {
-  if (timers.empty()) return {};
-  wire::KeyTimers out;
-  out.set_version(timers_version);
-  for (const auto& [name, timer] : timers) {
-    wire::KeyTimers::Timer& added = *out.add_timers();
-    added.set_name(name);
-    added.set_due_ms(std::chrono::ceil<std::chrono::milliseconds>(timer.due.time_since_epoch() +
-                                                                  context.wall_clock_offset)
-                         .count());
-    added.set_request(timer.request);
-  }
-  return out.SerializeAsString();
+wire::KeyTimers::Timer timer_to_wire(const std::string& name, const detail::key_timer& timer,
+                                     const cluster_context& context) {
+  wire::KeyTimers::Timer out;
+  out.set_name(name);
+  out.set_due_ms(std::chrono::ceil<std::chrono::milliseconds>(timer.due.time_since_epoch() +
+                                                              context.wall_clock_offset)
+                     .count());
+  out.set_request(timer.request);
+  out.set_reason(timer.reason);
+  out.set_dead(timer.retry == time_point::max());
+  return out;
 }
 
-result<detail::key_timers> decode_timers(const std::string& bytes, const cluster_context& context) {
-  wire::KeyTimers stored;
-  if (!stored.ParseFromString(bytes) || stored.version() > timers_version_with_outbox)
-    return error{errc::bad_config, "the timers of the key are damaged, or of a newer release"};
+wire::KeyTimers timers_to_wire(const detail::key_timers& timers, const cluster_context& context) {
+  wire::KeyTimers out;
+  for (const auto& [name, timer] : timers) *out.add_timers() = timer_to_wire(name, timer, context);
+  return out;
+}
+
+detail::key_timers timers_from_wire(const wire::KeyTimers& stored, const cluster_context& context) {
   detail::key_timers out;
   for (const wire::KeyTimers::Timer& timer : stored.timers()) {
-    const time_limit left = std::chrono::duration<double, std::milli>(
-        static_cast<double>(timer.due_ms()) - static_cast<double>(context.wall_clock_ms()));
-    out[timer.name()] = {context.now + left.value, timer.request()};
+    out[timer.name()] = {.due = local_time_of(timer.due_ms(), context),
+                         .request = timer.request(),
+                         .retry = timer.dead() ? time_point::max() : time_point{},
+                         .reason = timer.reason()};
   }
   return out;
+}
+
+time_point local_time_of(std::int64_t wall_clock_ms, const cluster_context& context) {
+  constexpr std::int64_t century_ms = time_limit::century / std::chrono::milliseconds(1);
+  const std::int64_t now_ms = context.wall_clock_ms();
+  const std::chrono::milliseconds time(
+      std::clamp(wall_clock_ms, now_ms - century_ms, now_ms + century_ms));
+  return time_point(time - context.wall_clock_offset);
 }
 
 }  // namespace troupe::cluster

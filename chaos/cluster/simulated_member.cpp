@@ -196,23 +196,25 @@ void simulated_member::write_as_singleton(const std::string& service, std::uint6
 // The database executes a request even if its client has ended since. While it is down, half of the
 // requests take effect without a response.
 void simulated_member::execute(cluster::store_request request, lease_store::callback done) {
-  if (request.kind != cluster::store_request::action::identify) ++store_writes;
-  world_.events.after(world_.random.between(100us, world_.max_store_latency),
-                      [&world = world_, process = weak_from_this(), owner = owner_, host = host_,
-                       lease_time = state_.context().settings.lease_time,
-                       request = std::move(request), done = std::move(done)] {
-                        const error down{errc::unavailable, "the store is down"};
-                        const bool is_down =
-                            world.is_store_down || world.hosts_without_store.contains(host);
-                        const bool is_lost = is_down && world.random.chance(0.5);
-                        auto response =
-                            is_lost ? down
-                                    : cluster::execute_in(world.tables, request, owner, lease_time);
-                        if (is_down) response = down;
-                        if (const auto alive = process.lock())
-                          alive->run_after(world.random.between(100us, world.max_store_latency),
-                                           std::bind_front(done, response));
-                      });
+  using action = cluster::store_request::action;
+  if (request.kind != action::identify && request.kind != action::find_due_keys &&
+      request.kind != action::build_indexes)
+    ++store_writes;
+  world_.events.after(
+      world_.random.between(100us, world_.max_store_latency),
+      [&world = world_, process = weak_from_this(), owner = owner_, host = host_,
+       lease_time = state_.context().settings.lease_time, request = std::move(request),
+       done = std::move(done)] {
+        const error down{errc::unavailable, "the store is down"};
+        const bool is_down = world.is_store_down || world.hosts_without_store.contains(host);
+        const bool is_lost = is_down && world.random.chance(0.5);
+        auto response =
+            is_lost ? down : cluster::execute_in(world.tables, request, owner, lease_time);
+        if (is_down) response = down;
+        if (const auto alive = process.lock())
+          alive->run_after(world.random.between(100us, world.max_store_latency),
+                           std::bind_front(done, response));
+      });
 }
 
 }  // namespace troupe::chaos

@@ -6,14 +6,16 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <vector>
 
 namespace troupe::detail {
 
 struct background_work {
   // What each piece is, such as "sends from accounts to ledger", by an identity that lasts until it is done.
   std::map<std::string, std::string> pending = {};
-  std::uint64_t dead_rows = 0;                // of keys that have neither a state nor pending work
-  time_point next_timer = time_point::max();  // of those that are not due yet
+  std::uint64_t dead_rows = 0;                 // of keys that have neither a state nor pending work
+  time_point next_timer = time_point::max();   // of those that are not due yet
+  std::vector<std::string> dead_letters = {};  // their serialized requests
 };
 
 /// A module with accepted work for which no caller waits. Only simulations ask it, between two events.

@@ -16,12 +16,15 @@ class listed_keys : public testing::Test {
   using flag = google::protobuf::BoolValue;
 
   struct erasable_key {
-    flag operator()(const flag& erases, call_context& context) const {
+    flag is_used;
+
+    flag operator()(const flag& erases, call_context& context) {
+      is_used.set_value(true);
       if (erases.value()) this_key(context).erase();
       return erases;
     }
-    [[nodiscard]] flag save() const { return {}; }
-    void restore(const flag& /*saved*/) {}
+    [[nodiscard]] flag save() const { return is_used; }
+    void restore(const flag& saved) { is_used = saved; }
   };
 
   listed_keys() {

@@ -128,6 +128,9 @@ void cluster_handle::add_keyed_service(const std::string& name, const keyed_opti
                                        detail::keyed_factory make) {
   if (is_worker_process()) return;
   if (settings.max_keys == 0) throw std::invalid_argument("max_keys: at least 1");
+  if (settings.max_sends_in_row == 0U) throw std::invalid_argument("max_sends_in_row: at least 1");
+  if (settings.give_up_after && *settings.give_up_after <= duration{0})
+    throw std::invalid_argument("give_up_after: it must be above 0");
   if (settings.max_outbox > 0 && settings.recovery != key_recovery::store)
     throw std::invalid_argument("max_outbox: it needs recovery = store");
   auto& hub = *running_hub(module_);
@@ -137,8 +140,19 @@ void cluster_handle::add_keyed_service(const std::string& name, const keyed_opti
       settings.recovery == key_recovery::store ? Offer::KEYED_IN_STORE : Offer::KEYED_IN_MEMORY);
   if (settings.recovery == key_recovery::empty)
     added.direct = std::make_shared<cluster::direct_keys>(added.client, settings);
-  added.limits = {settings.max_keys, settings.idle_time, settings.max_timers, settings.max_outbox,
-                  added.direct};
+  const cluster::key_limits defaults;
+  added.limits = {.max_keys = settings.max_keys,
+                  .idle_time = settings.idle_time,
+                  .max_timers = settings.max_timers,
+                  .max_outbox = settings.max_outbox,
+                  .shards = added.direct,
+                  .max_backlog = settings.max_backlog.value_or(defaults.max_backlog),
+                  .max_sends_in_row = settings.max_sends_in_row.value_or(defaults.max_sends_in_row),
+                  .give_up_after = settings.give_up_after,
+                  .deadline = added.client->deadline(),
+                  .count_rejection = [weak = std::weak_ptr(added.client)] {
+                    if (const auto client = weak.lock()) client->count_rejection();
+                  }};
   hub.offer(std::move(added));
 }
 

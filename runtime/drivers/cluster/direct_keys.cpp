@@ -25,19 +25,20 @@ bool may_wait_in_shard(const direct_call& call) {
   const direct_turns& turns = call.entry->direct;
   // Real threads with equal time limits arrive a little out of order.
   const duration slack = hub.simulated ? duration{0} : std::chrono::milliseconds(1);
-  return turns.last_deadline && *turns.last_deadline <= call.sent.deadline + slack &&
+  // Only the queue of the cluster's actor sheds.
+  const duration wait = call.entry->waiting.turn_time() * std::ssize(turns.waiting);
+  return wait <= (call.sent.deadline - call.start) / 8 && turns.last_deadline &&
+         *turns.last_deadline <= call.sent.deadline + slack &&
          turns.waiting.size() < hub.settings.max_calls / 64 &&
          detail::awaiting_key::of_thread == nullptr &&
          !detail::or_defaults(call.sent.attributes).cancel.stop_possible();
 }
 
-// The worker leaves with the request, so one that fails or is late is never used again.
 void give_key_to(direct_call& call, const key_shards::access& shard) {
   key_entry& key = *call.entry;
-  call.state = {key.state.bytes, std::move(key.state.worker), key.state.timers};
-  call.hold = key.hold = ++shard->last_hold;
-  call.has_key = key.is_busy = true;
-  key.may_have_moved = false;
+  call.state = shard->lend_state(key);
+  call.hold = key.hold;
+  call.has_key = true;
   key.awaited_by.reset();
 }
 
@@ -64,8 +65,7 @@ bool apply_direct_change(key_entry& key, key_state& changed, error& problem) {
     return false;
   }
   const time_point due = first_due(key.state.timers);
-  key.state = changed.is_erased ? key_state{} : std::move(changed);
-  ++key.version;
+  key.change_state(std::move(changed));
   return due != first_due(key.state.timers);
 }
 
@@ -175,7 +175,7 @@ void direct_keys::finish(direct_call& call, detail::any_result response) {
   key_state state = keyed == nullptr || problem ? key_state{} : keyed->state;
   const succession steps = end_turn(call, state.bytes ? &state : nullptr, problem);
   if (const auto job = call.awaiting.lock())
-    job->depends_on_key = detail::outcome_of(problem.code) == call_outcome::failed;
+    job->depends_on_key = evidence_in(problem) == call_outcome::failed;
   const cluster_hub& hub = *call.target->hub;
   if (steps.needs_table) report_to_table(call);
   detail::invoke_callback(
@@ -192,13 +192,14 @@ direct_keys::succession direct_keys::end_turn(direct_call& call, key_state* chan
   const access shard = of(call.key_hash);
   key_entry& key = *call.entry;
   succession steps;
-  bool needs_table = is_failure_of_key(problem.code);
+  bool needs_table = is_failure_of_key(problem);
   if (needs_table) {
     ++key.direct.failures;
     key.direct.last_error = problem.code;
   }
   if (std::exchange(call.has_key, false)) {
     if (changed != nullptr) needs_table |= apply_direct_change(key, *changed, problem);
+    if (problem.may_have_run) key.waiting.record_turn(now - call.start);
     key.busy_time += now - call.start;
     if (!key.direct.waiting.empty() &&
         (key.is_dropped || !shard->own || !shard->own->includes(call.key_hash)))

@@ -16,7 +16,7 @@ std::size_t bytes_of_key_write(const store_request& request) {
 }  // namespace
 
 bool group_commit::accepts(const store_request& request) {
-  return request.kind == store_request::action::write_key &&
+  return request.kind == store_request::action::write_key && request.names.empty() &&
          bytes_of_key_write(request) <= max_write_bytes;
 }
 

@@ -27,7 +27,7 @@ class group_commit {
 
   explicit group_commit(dependencies deps) : deps_(std::move(deps)) {}
 
-  /// Whether the request is a write, and so small that it does not hold up the others.
+  /// Whether the request is a write that deletes nothing, and so small that it does not hold up the others.
   [[nodiscard]] static bool accepts(const store_request& request);
   /// Takes requests that it `accepts`, or else only claims, and calls `done` after its commit. If its turn does not come
   /// within `max_wait`, it fails without being written.

@@ -4,6 +4,7 @@
 
 #include "actors/cluster/key_lease.hpp"
 #include "actors/cluster/key_shards.hpp"
+#include "runtime/drivers/store/key_indexes.hpp"
 #include "runtime/node/simulated_process.hpp"
 
 namespace troupe::cluster {
@@ -16,6 +17,10 @@ void add_stored_work(const std::string& lease, const wire::KeyTimers& stored, ti
     found.pending[concat({lease, " ", std::to_string(send.position())})] =
         concat({"sends from ", owner, " to ", send.service()});
   }
+  for (const wire::KeyTimers::Backlog& backlog : stored.backlogs()) {
+    found.pending[concat({lease, " ", backlog_row(backlog.id(), backlog.first())})] =
+        concat({"backlogs of sends from ", owner, " to ", backlog.service()});
+  }
   for (const wire::KeyTimers::Timer& timer : stored.timers()) {
     const time_point due(std::chrono::milliseconds(timer.due_ms()) -
                          detail::simulated_store::epoch);
@@ -26,17 +31,32 @@ void add_stored_work(const std::string& lease, const wire::KeyTimers& stored, ti
   }
 }
 
-// A timer that has failed is due again later, so its attempts tell that it is pending.
 void add_timers_in_memory(const std::string& owner, const key_entry& key, time_point now,
                           detail::background_work& found) {
   for (const auto& [name, timer] : key.state.timers) {
-    if (timer.due > now) found.next_timer = std::min(found.next_timer, timer.due);
-    if (timer.attempts == 0 && timer.due > now) continue;
-    const duration due = timer.attempts > 1 ? duration{0} : timer.due.time_since_epoch();
-    found
-        .pending[concat({lease_of(owner, key.name), " ", name, " ", std::to_string(due.count())})] =
-        concat({"due timers of ", owner});
+    if (timer.retry == time_point::max()) {
+      found.dead_letters.push_back(timer.request);
+    } else if (timer.due > now) {
+      found.next_timer = std::min(found.next_timer, timer.due);
+    } else {
+      const std::string due = std::to_string(timer.due.time_since_epoch().count());
+      found.pending[concat({lease_of(owner, key.name), " ", name, " ", due})] =
+          concat({"due timers of ", owner});
+    }
   }
+}
+
+error add_dead_letters(const durable_store& shared, detail::background_work& found) {
+  const auto rows =
+      shared.query(concat({"SELECT value FROM troupe_values WHERE ", store::is_letter_row}), {});
+  if (!rows) return rows.error();
+  for (const std::vector<std::string>& row : *rows) {
+    const auto parked = decode_parked(row.at(0));
+    if (!parked) return parked.error();
+    found.dead_letters.push_back(parked->has_send() ? parked->send().request()
+                                                    : parked->timer().request());
+  }
+  return {};
 }
 
 }  // namespace
@@ -61,10 +81,13 @@ result<detail::background_work> inspect_keys(const cluster_hub& hub) {
       return error{errc::internal, "the timers of a key are damaged"};
     add_stored_work(row.at(0), stored, now, found);
   }
+  if (error problem = add_dead_letters(hub.store, found)) return problem;
+  // Keys stay for the window of their idempotency keys, which is longer than a run.
   const auto dead_rows = hub.store.select<std::uint64_t>(R"(
       SELECT count(*) FROM (SELECT name FROM troupe_leases UNION ALL SELECT lease FROM troupe_values)
       WHERE name LIKE '%:%' AND name NOT IN (
-        SELECT lease FROM troupe_values WHERE key = 'state' OR (key = 'timers' AND length(value) > 0)))",
+        SELECT lease FROM troupe_values WHERE key = 'state' OR key LIKE 'dead-letter/%'
+          OR ((key = 'timers' OR key LIKE 'requests/%') AND length(value) > 0)))",
                                                          {});
   if (!dead_rows) return dead_rows.error();
   found.dead_rows = dead_rows->front();

@@ -1,6 +1,12 @@
 #include "runtime/drivers/cluster/store_requests.hpp"
 
-#include "actors/cluster/kept_requests.hpp"
+#include <troupe/personal_data.hpp>
+
+#include "actors/cluster/key_rows.hpp"
+#include "runtime/drivers/cluster/pending_queries.hpp"
+#include "runtime/drivers/cluster/vacant_keys.hpp"
+#include "runtime/drivers/store/catalog.hpp"
+#include "runtime/drivers/store/key_indexes.hpp"
 #include "runtime/drivers/store/leases.hpp"
 #include "runtime/drivers/store/migrations.hpp"
 
@@ -21,19 +27,30 @@ void add_values_of(const store_request& write, std::vector<store::leased_value>&
 void write_one_key(store::sql_connection& connection, const store_request& write) {
   std::vector<store::leased_value> values;
   add_values_of(write, values);
-  if (write.kind == store_request::action::write_key)
-    return store::write_leased_values(connection, std::move(values));
-  std::vector<std::string> deleted{"state"};
-  if (!write.timers || write.timers->empty()) deleted.emplace_back("timers");
+  std::vector<std::string> deleted = write.names;
+  if (write.kind == store_request::action::erase_key) {
+    deleted.emplace_back("state");
+    if (!write.timers || write.timers->empty()) deleted.emplace_back("timers");
+  }
   store::replace_values(connection, deleted, std::move(values));
+  if (!write.erases_letters || has_legal_hold(connection)) return;
+  connection.execute(
+      "DELETE FROM troupe_values WHERE lease = $1 AND key BETWEEN $2 AND $3 AND fencing <= $4",
+      {write.lease, dead_letter_row(0, 0), dead_letter_row(INT64_MAX, 0),
+       static_cast<std::int64_t>(write.fencing)});
 }
+
+// A key may have millions of other rows.
+constexpr auto rows_of_claim = std::to_array<std::string_view>(
+    {"key IN ('state', 'timers', 'requests')", "key BETWEEN 'requests/0' AND 'requests/999'",
+     "key BETWEEN 'responses/0' AND 'responses/99999'"});
 
 std::vector<store_response> claim_keys(store::sql_connection& connection,
                                        std::span<const store_request> claims,
                                        const std::string& owner) {
   std::set<std::string> names;
   for (const store_request& claim : claims) names.insert(claim.lease);
-  auto taken = store::take_leases(connection, names, owner, kept_requests::outbox_prefix);
+  auto taken = store::take_leases(connection, names, owner, rows_of_claim);
   std::vector<store_response> responses;
   for (const store_request& claim : claims) {
     store::taken_lease& key = taken.at(claim.lease);
@@ -69,18 +86,31 @@ result<store_response> execute_in(store::database& pool, const store_request& re
       case action::release: store::release_lease(connection, term); break;
       case action::write_key:
       case action::erase_key: write_one_key(connection, request); break;
-      case action::read_row:
-        response.value = store::read_value(connection, term.name, request.value);
+      case action::read_rows:
+        response.rows = store::read_values(connection, term.name, request.names);
         break;
-      case action::find_timers:
-        response.timers = store::find_values(connection, term.name, "timers", request.value);
+      case action::find_due_keys:
+        connection.begin_snapshot();
+        response = find_due_keys(connection, request);
+        connection.execute_script("COMMIT");
         break;
+      case action::sweep_keys: return sweep_vacant_keys(connection, request);
+      case action::build_indexes: response.has_more = !store::build_key_indexes(connection); break;
       case action::claim_key:
         response = std::move(claim_keys(connection, {&request, 1}, owner).front());
         break;
     }
     return response;
   });
+}
+
+result<store_response> build_indexes_in(store::database& pool, const store_section& settings) {
+  const result<bool> has_all = pool.query(
+      [](store::sql_connection& connection) { return store::has_key_indexes(connection); });
+  if (!has_all) return has_all.error();
+  if (*has_all) return store_response{};
+  store::database patient = store::database_as_it_is(settings, index_build_time);
+  return execute_in(patient, {.kind = store_request::action::build_indexes}, {}, {});
 }
 
 result<store_response> write_keys_in(store::database& pool,

@@ -15,6 +15,11 @@ namespace troupe::cluster {
                                                    const std::vector<store_request>& claims,
                                                    const std::string& owner);
 
+inline constexpr duration index_build_time = std::chrono::hours(1);
+/// Executes `build_indexes` on a connection of its own, which has that time.
+[[nodiscard]] result<store_response> build_indexes_in(store::database& pool,
+                                                      const store_section& settings);
+
 /// Executes `write_key` requests of different keys in one commit. After `fenced`, none is written.
 [[nodiscard]] result<store_response> write_keys_in(store::database& pool,
                                                    const std::vector<store_request>& writes);

@@ -125,7 +125,12 @@ any_topic::any_topic(cluster_handle& members, const std::string& name, detail::c
       node_services{parts, workers.implementation(), publisher});
   if (!settings.stored) return;
   members.add_keyed<cluster::stored_topic>(
-      parts->stored_name(), {.recovery = key_recovery::store, .max_outbox = settings.max_outbox},
+      parts->stored_name(),
+      {.recovery = key_recovery::store,
+       .max_outbox = settings.max_outbox,
+       .max_backlog = settings.max_backlog,
+       .max_sends_in_row = settings.max_sends_in_row,
+       .give_up_after = settings.give_up_after},
       [parts](const std::string& /*key*/) { return cluster::stored_topic(parts); });
 }
 

@@ -40,14 +40,18 @@ void upsert_values(sql_connection& connection, std::vector<leased_value> values,
   connection.execute_list(statement, parameters);
 }
 
-std::string numbered_list(std::size_t count, std::string_view before, std::string_view after) {
-  std::string list;
-  for (std::size_t index = 0; index < count; ++index)
-    list += concat({index == 0 ? "" : ", ", before, "$", std::to_string(index + 2), after});
-  return list;
-}
+constexpr std::string_view floor_of_leases =
+    "coalesce((SELECT fencing FROM troupe_leases WHERE name = ':floor'), 0)";
 
 }  // namespace
+
+std::string parameter_list(std::size_t first, std::size_t count, std::string_view before,
+                           std::string_view after) {
+  std::string list;
+  for (std::size_t index = 0; index < count; ++index)
+    list += concat({index == 0 ? "" : ", ", before, "$", std::to_string(first + index), after});
+  return list;
+}
 
 std::uint64_t acquire_lease(sql_connection& connection, const std::string& name,
                             const std::string& owner, duration time) {
@@ -95,17 +99,23 @@ void write_leased_values(sql_connection& connection, std::vector<leased_value> v
 // No trigger checks a deletion, but that of the written values undoes it.
 void replace_values(sql_connection& connection, const std::vector<std::string>& deleted,
                     std::vector<leased_value> values) {
+  constexpr std::ptrdiff_t max_values = 4000;  // of one statement
+  const bool is_small = std::ssize(values) <= max_values;
+  if (is_small && deleted.empty()) return write_leased_values(connection, std::move(values));
   std::vector<sql_value> parameters{values.at(0).term.name};
   parameters.insert(parameters.end(), deleted.begin(), deleted.end());
   const std::string deletion = concat({"DELETE FROM troupe_values WHERE lease = $1 AND key IN (",
-                                       numbered_list(deleted.size(), "", ""), ")"});
-  if (connection.language() == dialect::postgresql)
+                                       parameter_list(2, deleted.size()), ")"});
+  if (is_small && connection.language() == dialect::postgresql)
     return upsert_values(connection, std::move(values),
                          concat({"WITH deleted AS (", deletion, ") "}), parameters);
   try {
     connection.exclusive_transaction([&] {
-      write_leased_values(connection, std::move(values));
-      connection.execute_list(deletion, parameters);
+      for (auto first = values.begin(); first != values.end();) {
+        const auto end = first + std::min(max_values, values.end() - first);
+        write_leased_values(connection, {std::exchange(first, end), end});
+      }
+      if (!deleted.empty()) connection.execute_list(deletion, parameters);
     });
   } catch (const sql_error& failure) {
     if (failure.code == errc::fenced)
@@ -118,36 +128,54 @@ void replace_values(sql_connection& connection, const std::vector<std::string>& 
 std::map<std::string, taken_lease> take_leases(sql_connection& connection,
                                                const std::set<std::string>& names,
                                                const std::string& owner,
-                                               std::string_view skipped_prefix) {
+                                               std::span<const std::string_view> conditions) {
   std::vector<sql_value> parameters{owner};
   parameters.insert(parameters.end(), names.begin(), names.end());
   std::map<std::string, taken_lease> taken;
   connection.for_each_row(
       concat({"INSERT INTO troupe_leases (name, owner, fencing, expires_ms) VALUES ",
-              numbered_list(names.size(), "(", ", $1, 1, 0)"), R"(
+              parameter_list(2, names.size(), "(", concat({", $1, ", floor_of_leases, " + 1, 0)"})),
+              R"(
       ON CONFLICT (name) DO UPDATE SET owner = excluded.owner, fencing = troupe_leases.fencing + 1, expires_ms = 0
         WHERE troupe_leases.expires_ms <= troupe_now() OR troupe_leases.owner = excluded.owner
       RETURNING name, fencing)"}),
       parameters,
       [&](std::vector<std::string>& row) { taken[row.at(0)].fencing = std::stoull(row.at(1)); });
   if (taken.size() < names.size()) require_owner({}, *names.begin());
-  parameters.front() = concat({skipped_prefix, "%"});
-  connection.for_each_row(
-      concat({"SELECT lease, key, value FROM troupe_values WHERE key NOT LIKE $1 AND lease IN (",
-              numbered_list(names.size(), "", ""), ")"}),
-      parameters, [&](std::vector<std::string>& row) {
-        taken.at(row.at(0)).values[row.at(1)] = std::move(row.at(2));
-      });
+  parameters.erase(parameters.begin());
+  const auto select = [list = parameter_list(1, names.size())](std::string_view condition) {
+    return concat({"SELECT lease, key, value FROM troupe_values WHERE lease IN (", list, ") AND ",
+                   condition});
+  };
+  connection.for_each_row(join(conditions, " UNION ALL ", select), parameters,
+                          [&](std::vector<std::string>& row) {
+                            taken.at(row.at(0)).values[row.at(1)] = std::move(row.at(2));
+                          });
   return taken;
 }
 
-sql_rows find_values(sql_connection& connection, const std::string& prefix, const std::string& key,
-                     const std::string& after) {
-  return connection.execute(R"(
-      SELECT lease, value FROM troupe_values
-      WHERE key = $2 AND lease > $3 AND length(value) > 0 AND substr(lease, 1, length(CAST($1 AS TEXT))) = $1
-      ORDER BY lease LIMIT 1000)",
-                            {prefix, key, after});
+std::uint64_t lease_floor(sql_connection& connection) {
+  return connection.select<std::uint64_t>(concat({"SELECT ", floor_of_leases})).at(0);
+}
+
+// It is a lease like those of keys, so that a restore raises it with them.
+void set_lease_floor(sql_connection& connection, std::uint64_t fencing) {
+  connection.execute(R"(
+      INSERT INTO troupe_leases (name, owner, fencing, expires_ms) VALUES (':floor', '#', $1, 0)
+      ON CONFLICT (name) DO UPDATE SET fencing = excluded.fencing)",
+                     {static_cast<std::int64_t>(fencing)});
+}
+
+std::map<std::string, std::string> read_values(sql_connection& connection, const std::string& lease,
+                                               const std::vector<std::string>& keys) {
+  std::vector<sql_value> parameters{lease};
+  parameters.insert(parameters.end(), keys.begin(), keys.end());
+  std::map<std::string, std::string> values;
+  connection.for_each_row(
+      concat({"SELECT key, value FROM troupe_values WHERE lease = $1 AND key IN (",
+              parameter_list(2, keys.size()), ")"}),
+      parameters, [&](std::vector<std::string>& row) { values[row.at(0)] = std::move(row.at(1)); });
+  return values;
 }
 
 std::optional<std::string> read_value(sql_connection& connection, const std::string& lease,

@@ -7,7 +7,7 @@
 
 #include <troupe/sql.hpp>
 
-// Leases and their values. Each change is a single statement, so that a client that is paused holds no
+// Leases and their values. Each change of a usual size is a single statement, so that a client that is paused holds no
 // lock in PostgreSQL. Those that need the lease throw `fenced` without it.
 
 namespace troupe::store {
@@ -43,15 +43,22 @@ struct taken_lease {
   std::map<std::string, std::string> values;
 };
 
-/// Acquires these leases with the time 0, and then reads their values, but for keys with the prefix.
-[[nodiscard]] std::map<std::string, taken_lease> take_leases(sql_connection& connection,
-                                                             const std::set<std::string>& names,
-                                                             const std::string& owner,
-                                                             std::string_view skipped_prefix);
-/// Returns the leases whose names begin with `prefix` and whose value of `key` is not empty, each with that
-/// value: the first 1,000 after the name `after`.
-[[nodiscard]] sql_rows find_values(sql_connection& connection, const std::string& prefix,
-                                   const std::string& key, const std::string& after = {});
+/// Acquires these leases with the time 0, and then reads the values whose keys meet one of the conditions in SQL.
+/// A new lease begins above `lease_floor`.
+[[nodiscard]] std::map<std::string, taken_lease> take_leases(
+    sql_connection& connection, const std::set<std::string>& names, const std::string& owner,
+    std::span<const std::string_view> conditions);
+/// Such a lease may be deleted if its fencing number is at most this.
+[[nodiscard]] std::uint64_t lease_floor(sql_connection& connection);
+void set_lease_floor(sql_connection& connection, std::uint64_t fencing);
+
+/// "$2, $3" for 2 and 2. The texts stand around each parameter.
+[[nodiscard]] std::string parameter_list(std::size_t first, std::size_t count,
+                                         std::string_view before = {}, std::string_view after = {});
+/// Takes one or more keys, and returns those that exist.
+[[nodiscard]] std::map<std::string, std::string> read_values(sql_connection& connection,
+                                                             const std::string& lease,
+                                                             const std::vector<std::string>& keys);
 [[nodiscard]] std::optional<std::string> read_value(sql_connection& connection,
                                                     const std::string& lease,
                                                     const std::string& key);

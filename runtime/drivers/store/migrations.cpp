@@ -4,6 +4,8 @@
 
 #include <array>
 
+#include "runtime/drivers/store/key_indexes.hpp"
+
 namespace troupe::store {
 namespace {
 
@@ -184,7 +186,10 @@ void set_version(sql_connection& connection, std::uint32_t version) {
 }
 
 void migrate(sql_connection& connection, std::uint32_t version) {
-  connection.exclusive_transaction([&] { set_version(connection, version); });
+  connection.exclusive_transaction([&] {
+    set_version(connection, version);
+    if (version == latest_schema) create_key_indexes(connection);
+  });
 }
 
 void upgrade(sql_connection& connection) {

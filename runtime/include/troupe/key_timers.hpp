@@ -12,6 +12,8 @@ struct key_timer {
   time_point due;
   std::string request;         // serialized
   std::uint32_t attempts = 0;  // on this node
+  time_point retry = {};       // after a failure; `time_point::max()` makes it a dead letter
+  std::string reason = {};     // of that failure
 };
 
 /// The timers of one key by their names. See `key_context::set_timer`.

@@ -3,7 +3,9 @@
 #include <troupe/codec.hpp>
 #include <troupe/handler.hpp>
 #include <troupe/key_timers.hpp>
+#include <troupe/saved_state.hpp>
 #include <troupe/service_options.hpp>
+#include <troupe/support/bindings.hpp>
 
 #include <functional>
 #include <memory>
@@ -34,8 +36,17 @@ struct keyed_options {
   // up to `concurrent` of them.
   service_options service = {};
   std::uint32_t max_timers = 0;  // of one key, see `key_context::set_timer`
-  // Requests in the outbox of one key, see `key_context::send`. It needs `recovery = store`.
+  // Requests in the outbox of one key, beyond which callers that send are rejected. See `key_context::send`.
+  // It needs `recovery = store`.
   std::uint32_t max_outbox = 0;
+  // Timers and requests from outboxes may send this many more, which wait on disk. The default is 1,000,000.
+  std::optional<std::uint32_t> max_backlog = {};
+  // A request to which this many sends have led becomes a dead letter if it sends again. The default is 64.
+  std::optional<std::uint32_t> max_sends_in_row = {};
+  // A timer or send that keeps failing becomes a dead letter this long after it was due. By default it never does.
+  std::optional<duration> give_up_after = {};
+
+  TROUPE_BINDS(keyed_options, recovery, max_keys, idle_time, service, max_timers, max_outbox)
 };
 
 /// A worker that belongs to one key. Its state is what `save` returns:
@@ -90,8 +101,9 @@ class typed_keyed_worker final : public any_keyed_worker {
     return typed_.handle(request, context, later);
   }
   [[nodiscard]] bool has_open_tasks() const override { return typed_.has_open_tasks(); }
-  [[nodiscard]] std::string save() override { return serialize(typed_.worker().save()); }
+  [[nodiscard]] std::string save() override { return serialize_state(typed_.worker().save()); }
   void restore(const std::string& bytes) override {
+    check_wire_types<decltype(typed_.worker().save())>(bytes);
     auto saved = deserialize<decltype(typed_.worker().save())>(bytes);
     if (!saved) throw std::runtime_error("the saved state of the key is not what `restore` takes");
     typed_.worker().restore(*std::move(saved));
@@ -116,8 +128,9 @@ class key_context {
   void erase() const noexcept { session_->is_erased = true; }
 
   /// The key gets `request` after the delay, in its turn like any other. A timer with the same name is
-  /// replaced. If the handler fails, it gets the request again. Throws std::invalid_argument for another
-  /// type than the service's, and std::length_error beyond `keyed_options::max_timers`.
+  /// replaced. If the handler fails, it gets the request again; one that it refuses becomes a dead letter.
+  /// Throws std::invalid_argument for another type than the service's, and std::length_error beyond
+  /// `keyed_options::max_timers`.
   template <serializable Request>
   void set_timer(const std::string& timer_name, time_limit delay, const Request& request) const {
     add_timer(timer_name, delay.value, typeid(Request), detail::serialize(request));
@@ -127,7 +140,7 @@ class key_context {
   /// Sends `request` to a key of a service if this request succeeds, and ignores the response. It is stored
   /// with the state, also after `erase`, and is repeated until it has arrived. Requests to one key keep
   /// their order, and a stored key executes each once. `key` is empty for a service without keys.
-  /// Beyond `keyed_options::max_outbox`, this request fails.
+  /// What the receiver refuses becomes a dead letter. Beyond `keyed_options::max_outbox`, a caller's request fails.
   template <serializable Request>
   void send(const std::string& service_name, const std::string& key, const Request& request) const {
     send_encoded(

@@ -1,9 +1,11 @@
 #pragma once
 
 #include <troupe/cluster.hpp>
+#include <troupe/support/bindings.hpp>
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -23,6 +25,12 @@ struct topic_options {
   bool stored = false;
   // Of a stored topic, 2 to 2048. An event takes one entry for each stored subscription, and one more.
   std::uint32_t max_outbox = 256;
+  // As in `keyed_options`, for the key that passes the events of a stored topic on.
+  std::optional<std::uint32_t> max_backlog = {};
+  std::optional<std::uint32_t> max_sends_in_row = {};
+  std::optional<duration> give_up_after = {};
+
+  TROUPE_BINDS(topic_options, max_buffered, stored, max_outbox)
 };
 
 struct subscription_options {

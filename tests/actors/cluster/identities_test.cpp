@@ -77,6 +77,22 @@ TEST_F(remembered, a_response_above_16_kib_is_not_kept_and_its_request_does_not_
   EXPECT_EQ(again(numbered(1, 1)), "unavailable");
 }
 
+TEST_F(remembered, an_item_gets_its_large_response_again_within_the_limits_and_until_an_erasure) {
+  const auto item = [](int number) {
+    wire::Call call = named(number);
+    call.mutable_identity()->set_accepts_changed_request(true);
+    return call;
+  };
+  for (int number = 0; number < 140; ++number) record(item(number), std::string(16'385, 'x'));
+  EXPECT_EQ(again(item(11)), "too_large");
+  EXPECT_EQ(again(item(12)).size(), 16'385U);
+  record(item(140), std::string(kept_requests::max_large_bytes, 'x'));
+  EXPECT_EQ(again(item(139)), "too_large");
+  EXPECT_EQ(again(item(140)).size(), kept_requests::max_large_bytes);
+  record({}, "", true);
+  for (const auto& [name, row] : rows) EXPECT_FALSE(contains(row, "xxxx")) << name;
+}
+
 TEST_F(remembered, an_erasure_leaves_no_response_and_lets_nothing_run_again) {
   for (int number = 0; number < 40; ++number) record(named(number), "secret");
   record(numbered(1, 5), "secret", true);

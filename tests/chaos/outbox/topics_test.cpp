@@ -223,8 +223,8 @@ TEST_F(a_topic, lets_a_key_subscribe_in_its_handler) {
   EXPECT_EQ(seen_["any"], "abab");
 }
 
-TEST_F(a_topic, waits_for_a_stored_subscriber_that_is_gone_until_it_is_unsubscribed) {
-  start_topic(1, {.stored = true, .max_outbox = 3});
+TEST_F(a_topic, goes_on_without_a_stored_subscriber_until_its_backlog_is_full) {
+  start_topic(1, {.stored = true, .max_outbox = 3, .max_backlog = 99});
   static_cast<void>(recorder(world_->node("n1"), "gone"));
   EXPECT_FALSE(news().subscribe_stored("gone", "", 10s));
   EXPECT_FALSE(news().subscribe_stored("diaries", "k", 10s));
@@ -232,12 +232,14 @@ TEST_F(a_topic, waits_for_a_stored_subscriber_that_is_gone_until_it_is_unsubscri
       news().subscribe_stored("diaries", "third", 10s).text,
       "the topic 'news' has at most 2 stored subscriptions: end one, or raise its max_outbox");
   world_->node("n1").remove("gone");
+  const std::string many(99, 'x');
+  publish_stored(many);
   publish_stored("abc");
-  EXPECT_EQ(ask("diaries", "k"), "a");
+  EXPECT_EQ(ask("diaries", "k"), many + "a");
   EXPECT_FALSE(news().unsubscribe_stored("gone", "", 10s));
   EXPECT_FALSE(news().subscribe_stored("diaries", "third", 10s));
   wait(30s);
-  EXPECT_EQ(ask("diaries", "k"), "abc");
+  EXPECT_EQ(ask("diaries", "k"), many + "abc");
 }
 
 TEST_F(a_topic, rejects_another_type) {

@@ -96,8 +96,10 @@ TEST_P(any_store, only_the_owner_writes_two_values_at_once_or_erases_all) {
     return store.implementation()->pool.run(work).code;
   };
   const auto find = [&] {
-    return *store.implementation()->pool.query(
-        [](sql_connection& connection) { return find_values(connection, "a:", "timers"); });
+    return *store.implementation()->pool.query([](sql_connection& connection) {
+      return connection.execute(
+          "SELECT lease, value FROM troupe_values WHERE lease = 'a:1' AND key = 'timers'");
+    });
   };
   const auto write = [&](const lease_term& term, const std::string& timers) {
     return code_of([&](auto& connection) {

@@ -1,0 +1,31 @@
+#pragma once
+
+#include <string>
+
+#include "actors/cluster/key_table.hpp"
+
+namespace troupe::cluster {
+
+/// Finds the stored keys of this node that have work in the near future, and passes them to `deliveries`.
+/// It repeats that, because a former owner may add work after the search that follows a change of the owners.
+class due_key_search {
+ public:
+  due_key_search(cluster_parts parts, key_table& keys) : parts_(parts), keys_(keys) {}
+
+  /// The next search begins as soon as possible.
+  void hurry() noexcept { next_search_ = {}; }
+  void tick();
+
+ private:
+  void read_page();
+  void add(due_key found);
+
+  cluster_parts parts_;
+  key_table& keys_;
+  time_point next_search_;
+  time_point next_page_;               // `time_point::max()` while one is read
+  std::optional<std::string> cursor_;  // during a search
+  std::size_t upkeeps_ = 0;            // that it has ordered
+};
+
+}  // namespace troupe::cluster

@@ -1,0 +1,77 @@
+#include "actors/cluster/key_janitor.hpp"
+
+#include <troupe/resilience/retry_backoff.hpp>
+
+#include <set>
+#include <utility>
+
+#include "actors/cluster/store_watch.hpp"
+
+namespace troupe::cluster {
+
+bool key_janitor::has_older_member() {
+  member_table& table = parts_.members.table();
+  if (std::exchange(members_version_, table.version()) == table.version() && !has_older_member_)
+    return false;
+  const auto is_older = [](const wire::Offer& offer) {
+    return offer.kind() == wire::Offer::KEYED_IN_STORE && !offer.knows_backlogs();
+  };
+  has_older_member_ = std::ranges::any_of(table.all(), [&](const auto& named) {
+    return std::ranges::any_of(named.second.record.offers(), is_older);
+  });
+  return has_older_member_;
+}
+
+void key_janitor::tick() {
+  if (parts_.context.now < next_run_ || parts_.members.check_writing() ||
+      !reaches_shared_store(parts_.members.self(), parts_.members))
+    return;
+  if (!has_indexes_) return build_indexes();
+  sweep();
+}
+
+void key_janitor::build_indexes() {
+  next_run_ = time_point::max();
+  parts_.context.store.execute(
+      {.kind = store_request::action::build_indexes},
+      [this](const result<store_response>& response) {
+        has_indexes_ = response && !response->has_more;
+        if (!response && ++failed_builds_ > 1)
+          parts_.context.log.warn(
+              "key_indexes_missing",
+              {{"reason", response.error().text}, {"remedy", "run `troupe store migrate`"}});
+        next_run_ = parts_.context.now +
+                    resilience::exponential_backoff(sweep_period, std::chrono::hours(1),
+                                                    response ? 1 : failed_builds_);
+      });
+}
+
+void key_janitor::sweep() {
+  next_run_ = parts_.context.now + sweep_period;
+  if (parts_.members.check_writing() || has_older_member()) return;
+  std::set<std::string> services;
+  for (const auto& [name, node] : parts_.members.table().all()) {
+    for (const wire::Offer& offer : node.record.offers()) {
+      if (offer.kind() != wire::Offer::KEYED_IN_STORE ||
+          !reaches_shared_store(node, parts_.members))
+        continue;
+      if (name < parts_.members.self().name()) return;
+      services.insert(offer.service());
+    }
+  }
+  next_run_ = time_point::max();
+  const auto swept = [this](const result<store_response>& response) {
+    next_run_ = parts_.context.now + sweep_period;
+    if (!response)
+      return parts_.context.log.warn("key_sweep_failed", {{"reason", response.error().text}});
+    cursor_ = response->value.value_or("");
+    if (response->has_more) sweep();
+  };
+  parts_.context.store.execute({.kind = store_request::action::sweep_keys,
+                                .value = cursor_,
+                                .names = {services.begin(), services.end()},
+                                .time_ms = parts_.context.wall_clock_ms()},
+                               swept);
+}
+
+}  // namespace troupe::cluster

@@ -1,0 +1,35 @@
+#pragma once
+
+#include <string>
+
+#include "actors/cluster/cluster_parts.hpp"
+
+// How a send travels to its receiver, and what the reply means.
+
+namespace troupe::cluster {
+
+enum class receiver_kind : std::uint8_t {
+  plain,            // It keeps nothing about the send.
+  stored_key,       // It commits a refusal, after which no other attempt at the send can run.
+  older_stored_key  // It does so only for the `bad_input` of its handler.
+};
+
+struct outbox_call {
+  error problem = {};  // There is no call then.
+  wire::Call call = {};
+  receiver_kind receiver = receiver_kind::plain;
+};
+
+/// For a send of this key of this service.
+[[nodiscard]] outbox_call make_outbox_call(const cluster_parts& parts, const std::string& service,
+                                           const std::string& key,
+                                           const wire::KeyTimers::Send& send);
+/// The name by which receivers know the outbox of the key with this lease.
+[[nodiscard]] std::string outbox_name_of(const std::string& lease);
+
+/// Whether the send shall become a dead letter.
+[[nodiscard]] bool is_refusal_by(receiver_kind receiver, const error& problem);
+/// Prepares a reply for an outbox of any release.
+void adapt_to_outbox(wire::Reply& reply);
+
+}  // namespace troupe::cluster

@@ -1,0 +1,50 @@
+#include "actors/cluster/send_limits.hpp"
+
+#include <troupe/call_attributes.hpp>
+#include <troupe/support/text.hpp>
+
+#include <algorithm>
+
+namespace troupe::cluster {
+namespace {
+
+bool has_bad_address(const detail::key_send& send) {
+  return send.service.empty() ||
+         std::max(send.service.size(), send.key.size()) > max_routing_key_bytes;
+}
+
+error full_outbox(const char* text) {
+  return caused_by(failure_cause::limit, {errc::overloaded, text, std::chrono::milliseconds(100)});
+}
+
+}  // namespace
+
+error send_limits::check(const key_outbox& outbox, const key_state& state) const {
+  if (state.sends.empty()) return {};
+  if (limits.max_outbox == 0 && !is_accepted) return missing_outbox();
+  const auto added = static_cast<std::uint64_t>(
+      std::ranges::count(state.sends, false, &detail::key_send::is_cancellation));
+  if (added == 0) return {};
+  if (depth >= limits.max_sends_in_row) {
+    return {errc::bad_input, concat({std::to_string(depth),
+                                     " sends in a row have led to this request, which sends again; "
+                                     "end the cycle, or use a timer"})};
+  }
+  if (std::ranges::any_of(state.sends, has_bad_address))
+    return {errc::bad_input,
+            "a send needs a service; that name and the key have at most 512 bytes"};
+  const std::uint64_t max_size =
+      std::uint64_t{limits.max_outbox} + (is_accepted ? limits.max_backlog : 0);
+  if (added > max_size) return {errc::too_large, "one request sends more than max_outbox allows"};
+  const bool fits = outbox.size(state.sends) + added <= max_size;
+  if (is_accepted) {
+    if (fits && outbox.window_bytes() / 2 < settings.message_limit_bytes) return {};
+    return full_outbox("as many requests wait in the backlog of the key as may (max_backlog)");
+  }
+  if (check_state_size(state, outbox.window_bytes(), settings))
+    return full_outbox("the outbox of the key would exceed half of cluster.message_limit_bytes");
+  return fits ? error{}
+              : full_outbox("as many requests wait in the outbox of the key as may (max_outbox)");
+}
+
+}  // namespace troupe::cluster

@@ -1,0 +1,195 @@
+#include "actors/cluster/key_rows.hpp"
+
+#include "actors/cluster/key_outbox.hpp"
+#include "actors/cluster/outbox_call.hpp"
+#include "runtime/drivers/cluster/pending_queries.hpp"
+#include "runtime/drivers/cluster/store_requests.hpp"
+#include "runtime/drivers/store/key_indexes.hpp"
+#include "tests/runtime/store/store_fixture.hpp"
+
+namespace troupe::cluster {
+namespace {
+
+using namespace std::chrono_literals;
+
+class rows_of_keys : public store::any_store {
+ protected:
+  using action = store_request::action;
+  using connection = troupe::store::sql_connection;
+
+  template <class Work>
+  auto must(const Work& work) {
+    auto outcome = store.implementation()->pool.query(work);
+    if (!outcome) throw std::runtime_error(outcome.error().text);
+    return *std::move(outcome);
+  }
+  store_response execute(const store_request& request) {
+    auto response = execute_in(store.implementation()->pool, request, "node#1", {});
+    if (!response) throw std::runtime_error(response.error().text);
+    return *std::move(response);
+  }
+  std::uint64_t write(const std::string& lease, key_rows rows) {
+    const std::uint64_t fencing = execute({.kind = action::claim_key, .lease = lease}).fencing;
+    execute({.kind = action::write_key,
+             .lease = lease,
+             .fencing = fencing,
+             .rows = std::move(rows),
+             .keeps_state = true});
+    return fencing;
+  }
+  static key_rows with_sends(int count, int dead = 0) {
+    key_outbox outbox({}, 1, 1);
+    const auto send = send_to_wire({"a", "receiver", "text", "hello"});
+    for (int number = 0; number < count; ++number) outbox.add(send, {10, 1000});
+    for (int number = 1; number <= dead; ++number)
+      outbox.add_dead_letter(encode_parked(send), number);
+    wire::KeyTimers work;
+    store_request request;
+    outbox.save(work, request);
+    request.rows["timers"] = encode_work("a", work);
+    return request.rows;
+  }
+  static key_rows with_timer(std::int64_t due_ms) {
+    wire::KeyTimers work;
+    work.add_timers()->set_due_ms(due_ms);
+    return {{"timers", encode_work("a", work)}, {"state", "s"}};
+  }
+  void copy_key(const std::string& lease, int first, int last) {
+    const std::string numbers = concat({"WITH RECURSIVE n(i) AS (SELECT ", std::to_string(first),
+                                        " UNION ALL SELECT i + 1 FROM n WHERE i < ",
+                                        std::to_string(last), ") INSERT INTO "});
+    ASSERT_FALSE(store.with_timeout(20min).transaction([&](connection& link) {
+      link.execute(numbers +
+                       "troupe_leases SELECT name || i, owner, fencing, 0 FROM n CROSS JOIN "
+                       "troupe_leases WHERE name = $1",
+                   {lease});
+      link.execute(numbers +
+                       "troupe_values SELECT lease || i, key, value, fencing FROM n CROSS JOIN "
+                       "troupe_values WHERE lease = $1",
+                   {lease});
+    }));
+  }
+  /// In blocks for PostgreSQL, and in bytes for SQLite.
+  std::int64_t amount_read(connection& link) const {
+    if (server)
+      return link
+          .select<std::int64_t>(
+              "SELECT sum(pg_stat_get_xact_blocks_fetched(oid)) FROM pg_class WHERE relname LIKE "
+              "'troupe%'")
+          .at(0);
+    std::string name;
+    std::int64_t bytes = 0;
+    std::ifstream("/proc/thread-self/io") >> name >> bytes;
+    return bytes;
+  }
+  std::int64_t cost_of_search() {
+    return must([this](connection& link) {
+      link.execute_script(server ? "BEGIN" : "PRAGMA shrink_memory; BEGIN");
+      const std::int64_t before = amount_read(link);
+      EXPECT_EQ(find_due_keys(link, {.lease = "a:", .time_ms = 100}).due_keys.size(), 2U);
+      EXPECT_EQ(count_pending_work(link, 100).pending.size(), 2U);
+      const std::int64_t cost = amount_read(link) - before;
+      link.execute_script("COMMIT");
+      return cost;
+    });
+  }
+  /// Returns the leases that are left.
+  std::string sweep_at(std::chrono::milliseconds time) {
+    for (const auto each : {time, time + 1min})
+      execute({.kind = action::sweep_keys, .names = {"a"}, .time_ms = each.count()});
+    return join(*sql("SELECT name FROM troupe_leases WHERE name <> ':floor' ORDER BY name"), " ",
+                [](const auto& row) { return row.at(0); });
+  }
+  std::vector<pending_entry> list_all(decltype(list_pending_work)& list,
+                                      const pending_filter& filter) {
+    std::vector<pending_entry> all;
+    pending_page page;
+    for (bool is_first = true; is_first || !page.next.empty(); is_first = false) {
+      page = must([&](connection& link) { return list(link, filter, page.next); });
+      all.insert(all.end(), page.entries.begin(), page.entries.end());
+    }
+    return all;
+  }
+};
+
+TEST_P(rows_of_keys, a_search_reads_at_most_twice_as_much_beside_ten_times_the_idle_keys) {
+  const char* chosen = std::getenv("TROUPE_IDLE_KEYS");
+  const int half = (chosen == nullptr ? 20'000 : std::stoi(chosen)) / 2;
+  write("a:due", with_timer(50));
+  write("a:sender", with_sends(1));
+  write("a:idle", {{"state", "s"}, {"timers", ""}});
+  write("a:later", with_timer(1000));
+  for (const char* lease : {"a:idle", "a:later"}) copy_key(lease, 1, half / 10);
+  const std::int64_t few = cost_of_search();
+  for (const char* lease : {"a:idle", "a:later"}) copy_key(lease, half / 10 + 1, half);
+  const std::int64_t many = cost_of_search();
+  RecordProperty("read", concat({std::to_string(few), " and ", std::to_string(many)}));
+  EXPECT_GT(few, 0);
+  EXPECT_LE(many, 2 * few);
+  ASSERT_TRUE(sql("ANALYZE"));
+  EXPECT_LE(cost_of_search(), 2 * few);
+}
+
+TEST_P(rows_of_keys, a_missing_index_is_built_and_finds_each_row_of_an_older_release_once) {
+  ASSERT_TRUE(sql("DROP INDEX troupe_pending_work"));
+  for (const char* lease : {"a:old", "ab:old"})
+    write(lease, {{"timers", std::string(without_index_tag(with_sends(1)["timers"]))}});
+  copy_key("a:old", 1, 599);
+  write("a:new", with_timer(1));
+  const auto has_indexes = [](connection& link) { return troupe::store::has_key_indexes(link); };
+  EXPECT_FALSE(must(has_indexes));
+  ASSERT_TRUE(build_indexes_in(store.implementation()->pool, settings));
+  EXPECT_TRUE(must(has_indexes));
+  std::set<std::string> found;
+  for (store_response page{.value = ""}; page.value;) {
+    page =
+        execute({.kind = action::find_due_keys, .lease = "a:", .value = *page.value, .time_ms = 2});
+    for (const due_key& key : page.due_keys) EXPECT_TRUE(found.insert(key.lease).second);
+  }
+  EXPECT_EQ(found.size(), 601U);
+}
+
+TEST_P(rows_of_keys, a_backlog_and_dead_letters_are_listed_and_counted_but_not_claimed) {
+  write("a:one", with_sends(4100, 300));
+  write("a:two", with_sends(1, 1));
+  EXPECT_EQ(execute({.kind = action::claim_key, .lease = "a:one"}).rows.size(), 1U);
+  EXPECT_EQ(list_all(list_pending_work, {}).size(), 4101U);
+  EXPECT_EQ(list_all(list_dead_letters, {.from_ms = 1, .to_ms = 290}).size(), 291U);
+  const auto entries = list_all(list_pending_work, {"a", "one"});
+  for (const pending_entry& entry :
+       {entries.at(0), entries.at(4099), list_all(list_dead_letters, {"a", "two"}).at(0)}) {
+    for (const bool is_there : {true, false})
+      EXPECT_EQ(must([&](connection& link) { return drop_without_owner(link, entry); }), is_there);
+  }
+  const pending_census census = must([](connection& link) { return count_pending_work(link, 1); });
+  EXPECT_EQ(census.pending.at(0).count, 4099U);
+  EXPECT_EQ(census.dead_letters.at("a"), 300U);
+}
+
+TEST_P(rows_of_keys,
+       a_vacant_key_goes_when_nothing_can_come_again_and_returns_with_a_higher_number) {
+  const std::string position = concat({"requests-from/", outbox_name_of("a:gone")});
+  const std::uint64_t fencing = write("a:gone", {{"requests", ""}});
+  write("a:kept", {{"requests/0", "page"}});
+  write("a:letter", with_sends(0, 1));
+  write("a:receiver", {{"requests-from/sender", "1"}});
+  write("a:sender", with_sends(1));
+  write("a:used", {{"state", ""}, {position, "1"}});
+  ASSERT_TRUE(store.acquire("a:x", "a program", 0s));
+  const std::string all = "a:gone a:kept a:letter a:receiver a:sender a:used a:x";
+  EXPECT_EQ(sweep_at(0min), all);
+  EXPECT_EQ(sweep_at(28min), all);
+  EXPECT_EQ(sweep_at(30min), "a:kept a:letter a:receiver a:sender a:used a:x");
+  EXPECT_TRUE(
+      execute({.kind = action::read_rows, .lease = "a:used", .names = {position}}).rows.empty());
+  write("a:sender", with_timer(1));
+  EXPECT_EQ(sweep_at(23h), "a:kept a:letter a:sender a:used a:x");
+  EXPECT_EQ(sweep_at(24h), "a:letter a:sender a:used a:x");
+  EXPECT_GT(write("a:gone", {{"state", ""}}), fencing);
+}
+
+INSTANTIATE_TEST_SUITE_P(engines, rows_of_keys, testing::Values("sqlite", "postgresql"),
+                         [](const auto& engine) { return engine.param; });
+
+}  // namespace
+}  // namespace troupe::cluster
