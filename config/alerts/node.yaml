@@ -58,6 +58,10 @@ groups:
         for: 1m
         labels: {severity: page}
         annotations: {summary: The node cannot use its database.}
+      - alert: TroupePendingWork
+        expr: troupe_pending_work_age_seconds > 120 or troupe_pending_work_dead_letters > 0
+        labels: {severity: ticket}
+        annotations: {summary: Sends or timers of keys stand still or were refused.}
       - alert: TroupeCertificateExpires
         expr: troupe_cluster_certificate_expiry_seconds - time() < 7 * 86400
         labels: {severity: ticket}

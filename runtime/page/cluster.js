@@ -1,6 +1,7 @@
-// The section "Cluster" of the status: members, links and where services run.
+// The sections "Cluster" and "Pending work" of the status: members, links, where services run, and what their keys have yet to do.
 import { requestJson } from './api.js';
 import { badge, byId, muted, table, update } from './dom.js';
+import { labelValues, sum } from './metrics.js';
 import { rounded, someOf } from './numbers.js';
 import { hasView } from './page_address.js';
 
@@ -30,4 +31,15 @@ export function showCluster({ self, address, members }) {
     [badge(member.state, tones[member.state] ?? 'warn'), ' ', member.draining && badge('draining', 'warn')],
     member.address, member.version, member.load, linkText(member, self), someOf(servicesOfProgram(member), 12),
   ])));
+}
+
+export function showPendingWork(samples) {
+  const services = labelValues(samples, 'troupe_pending_work', 'service').filter(Boolean).sort();
+  byId('pending').hidden = services.length === 0;
+  update(byId('pending-work'), table(['Service', 'Sends', 'Due timers', 'Oldest', 'Dead letters'], services.map(service => {
+    const ofKinds = name => ['send', 'timer'].map(kind => sum(samples, name, { service, kind }));
+    const letters = sum(samples, 'troupe_pending_work_dead_letters', { service });
+    return [service, ...ofKinds('troupe_pending_work'), `${Math.max(...ofKinds('troupe_pending_work_age_seconds'))} s`,
+      letters > 0 ? badge(String(letters), 'warn') : 0];
+  })));
 }

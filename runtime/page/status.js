@@ -1,7 +1,7 @@
 // The view "Status".
 import { request, requestJson } from './api.js';
 import { sparkline } from './chart.js';
-import { requestCluster, showCluster } from './cluster.js';
+import { requestCluster, showCluster, showPendingWork } from './cluster.js';
 import { badge, byId, element, muted, needsOperator, table, update } from './dom.js';
 import { increase, labelValues, parseMetrics, quantile, sum } from './metrics.js';
 import { duration, percent, rounded } from './numbers.js';
@@ -95,6 +95,7 @@ export async function refreshStatus() {
     const samples = parseMetrics(metrics);
     if (cluster) showCluster(cluster);
     showWorstState({ node: cluster?.self ?? health.node, health, isReady: sum(samples, 'troupe_ready') === 1, members: cluster?.members, alertProblems });
+    showPendingWork(samples);
     showTraffic(samples);
     showBreakers(breakers);
     update(byId('objectives'), objectivesTable(sla.objectives));

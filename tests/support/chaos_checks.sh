@@ -45,6 +45,8 @@ check_key_histories() {
 
 check_key_restarts() { key_trial restart && key_trial restart --recovery store && key_trial upgrade; }
 
+check_shop() { key_trial shop && key_trial outboxes; }
+
 check_key_counts() { need_kafka && key_trial kafka; }
 
 check_bank() {

@@ -98,6 +98,24 @@ void cluster_metrics::update_members(const cluster_view& view) {
   }
 }
 
+void show_pending_work(metric_registry& metrics, const std::string& service,
+                       const pending_figures& figures) {
+  // Unlike a reference to a gauge, this is safe while another thread removes the series of a service.
+  const auto show = [&](const char* name, const char* help, auto value,
+                        const prometheus::Labels& labels) {
+    metrics.observable_gauge(
+        name, help, [value] { return static_cast<double>(value); }, labels);
+  };
+  show("troupe_pending_work_dead_letters", "Sends and timers that were refused or given up",
+       figures.dead_letters, {{"service", service}});
+  for (const auto& [kind, work] : {std::pair{"send", figures.sends}, {"timer", figures.timers}}) {
+    const prometheus::Labels labels{{"service", service}, {"kind", kind}};
+    show("troupe_pending_work", "Sends and due timers that wait", work.count, labels);
+    show("troupe_pending_work_age_seconds", "For how long the oldest has waited",
+         work.age_ms / 1000, labels);
+  }
+}
+
 prometheus::Gauge& certificate_expiry(telemetry::metrics& metrics) {
   return metrics.gauge("troupe_cluster_certificate_expiry_seconds",
                        "When the certificate of this node ends, since 1970");

@@ -34,4 +34,18 @@ class cluster_metrics {
 
 [[nodiscard]] prometheus::Gauge& certificate_expiry(telemetry::metrics& metrics);
 
+/// The pending work of one keyed service.
+struct pending_figures {
+  struct queue {
+    std::uint64_t count = 0;
+    std::int64_t age_ms = 0;  // of the oldest
+  };
+  queue sends = {};
+  queue timers = {};
+  std::uint64_t dead_letters = 0;
+};
+
+void show_pending_work(metric_registry& metrics, const std::string& service,
+                       const pending_figures& figures);
+
 }  // namespace troupe::cluster

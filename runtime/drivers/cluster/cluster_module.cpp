@@ -7,7 +7,9 @@
 #include "runtime/drivers/cluster/cluster_client.hpp"
 #include "runtime/drivers/cluster/cluster_metrics.hpp"
 #include "runtime/drivers/cluster/cluster_routes.hpp"
+#include "runtime/drivers/cluster/pending_privacy.hpp"
 #include "runtime/drivers/cluster/simulated_actor.hpp"
+#include "runtime/drivers/cluster/store_monitor.hpp"
 #include "runtime/drivers/store/store_module.hpp"
 #include "runtime/node/call_drain.hpp"
 #include "runtime/service/batch_job.hpp"
@@ -164,6 +166,8 @@ cluster_module::cluster_module(const module_context& node)
                                 .version = identity.version}}});
   if (!is_enabled_) return;
   *parts_.cluster = [view = hub_->view] { return *view->get(); };
+  monitor_ = std::make_shared<store_monitor>(hub_, node.parts.node_metrics,
+                                             node.find<store::store_module>().node_id());
   *parts_.quarantine = hub_->quarantine;
   hub_->quarantine->start(node.find<store::store_module>().blame());
 }
@@ -184,9 +188,8 @@ void cluster_module::add_services(group& root) {
   auto own = root.add_group("cluster");
   constexpr worker_thread borrowed = worker_thread::borrowed;
   hub->lease_threads = blocking_pool(own, "cluster-leases", 1, {}, borrowed);
-  hub->store_threads =
-      blocking_pool(own, "cluster-store", std::max(2U, parts_.settings.store.connections) - 1, {},
-                    borrowed);
+  hub->store_threads = blocking_pool(
+      own, "cluster-store", std::max(2U, parts_.settings.store.connections) - 1, {}, borrowed);
   if (socket_) hub->dns_threads = blocking_pool(own, "cluster-dns", 2, {}, borrowed);
 
   auto links = leaf_child(
@@ -202,10 +205,11 @@ void cluster_module::add_services(group& root) {
   has_started_ = true;
 
   // The store logs and counts its failures itself.
-  const auto catch_up = [hub] {
+  const auto catch_up = [hub, monitor = monitor_] {
     static_cast<void>(hub->store.recover());
     hub->quarantine->maintain();
     if (may_miss_last_words(*hub)) hub->quarantine->synchronize();
+    monitor->tick();
   };
   own.every(1s, "outbox", catch_up, {.thread = borrowed});
   if (hub->desired.get()->credentials.context)
@@ -277,7 +281,12 @@ std::vector<component_health> cluster_module::health_report() const {
       problem = concat({shown.name, " does not respond"});
   }
   if (problem.empty()) problem = join(*hub_->ejections.get(), "; ");
-  return {{"cluster", problem.empty() ? health::healthy : health::degraded, problem}};
+  auto [problems, pending_work] = monitor_->latest();
+  if (!problem.empty()) problems.push_back(problem);
+  std::vector<component_health> parts{
+      {"cluster", problems.empty() ? health::healthy : health::degraded, join(problems, "; ")}};
+  if (pending_work) parts.push_back(*pending_work);
+  return parts;
 }
 
 void cluster_module::prepare_stop(time_point until) {
@@ -322,6 +331,25 @@ troupe::module_definition troupe::cluster_module(when_unconfigured mode) {
                            {"for", "30s"},
                            {"severity", "error"}},
                 .yields = true});
+  module.alert({.name = "pending_work_stuck",
+                .meaning = "Sends or due timers of keys have waited for two minutes",
+                .values = {{"metric", "troupe_pending_work_age_seconds"},
+                           {"by", "service,kind"},
+                           {"threshold", "120"},
+                           {"severity", "error"}},
+                .yields = true});
+  module.alert({.name = "pending_work_dead",
+                .meaning = "Sends or timers of keys were refused or given up",
+                .values = {{"metric", "troupe_pending_work_dead_letters"},
+                           {"by", "service"},
+                           {"threshold", "0"}},
+                .yields = true});
+  module.keeps(cluster::pending_work_data([](const module_context& node) {
+    for (node_module* running : node.modules()) {
+      if (const auto* own = dynamic_cast<cluster::cluster_module*>(running)) return own->hub();
+    }
+    throw std::logic_error("the node has no module 'cluster'");
+  }));
   module.declaration().is_foundation = true;
   module.declaration().extend_system = [mode](const options& settings,
                                               caf::actor_system_config& config) {

@@ -9,6 +9,7 @@
 namespace troupe::cluster {
 
 class listening_socket;
+class store_monitor;
 
 /// Makes a node a member of a cluster. Its actors are the group "services/cluster".
 /// In a node without CAF's I/O module it starts nothing, and only reports that.
@@ -45,6 +46,7 @@ class cluster_module final : public node_module,
   time_point stop_begun_;
   const std::shared_ptr<cluster_hub> hub_;
   std::shared_ptr<listening_socket> socket_;
+  std::shared_ptr<store_monitor> monitor_;  // null unless it is enabled
 };
 
 }  // namespace troupe::cluster

@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "runtime/drivers/cluster/listing_route.hpp"
+#include "runtime/drivers/cluster/pending_routes.hpp"
 #include "runtime/drivers/cluster/quarantine_routes.hpp"
 
 namespace troupe::cluster {
@@ -118,7 +119,6 @@ class order_handler {
                 }});
   }
 
- private:
   error admit(const audit_entry& entry) {
     {
       const std::lock_guard hold(lock_);
@@ -132,6 +132,7 @@ class order_handler {
     return problem;
   }
 
+ private:
   const std::shared_ptr<cluster_hub> hub_;
   // No worker owns the bucket, because orders must be limited while the links do not run.
   std::mutex lock_;
@@ -163,6 +164,7 @@ std::vector<http_route> cluster_routes(const std::shared_ptr<cluster_hub>& hub, 
                       .executor = http_executor::status,
                       .handler = std::bind_front(list_keys, hub)});
     routes.push_back(listing_route(hub));
+    add_pending_routes(routes, hub, std::bind_front(&order_handler::admit, handler));
     routes.push_back({.method = "POST",
                       .path = "/v1/cluster/keys/reset",
                       .name = "cluster_order",

@@ -1,5 +1,6 @@
 #include "runtime/drivers/cluster/key_runner.hpp"
 
+#include <algorithm>
 #include <map>
 #include <utility>
 
@@ -24,11 +25,31 @@ struct running_session : detail::key_session {
 struct worker_owner {
   std::shared_ptr<any_keyed_worker> worker;
   std::shared_ptr<const void> origin;  // see `key_runner_setup`
+  // What it saved before its first request, if the key has other bytes or none, and until a request changes it.
+  std::unique_ptr<const std::string> first_state = {};
 
   void operator()(any_keyed_worker* /*address*/) {
     detail::run_off_links([ending = std::move(worker)] {});
   }
 };
+
+std::unique_ptr<const std::string> first_state_of(any_keyed_worker& worker,
+                                                  const key_state& key) try {
+  std::string saved = worker.save();
+  return saved == key.bytes ? nullptr : std::make_unique<const std::string>(std::move(saved));
+} catch (const std::exception&) {
+  return nullptr;  // It may need its first request. If it cannot save then either, that request fails.
+}
+
+// A request that changes nothing leaves the bytes as they are, with the fields that this release does not know.
+key_state state_after(const std::shared_ptr<any_keyed_worker>& worker, const key_state& before) {
+  auto& first_state = std::get_deleter<worker_owner>(worker)->first_state;
+  key_state after{.bytes = worker->save(), .worker = worker};
+  after.is_unchanged = first_state ? after.bytes == *first_state : after.bytes == before.bytes;
+  if (!after.is_unchanged) first_state.reset();
+  if (first_state && before.bytes) after.bytes = before.bytes;
+  return after;
+}
 
 /// Brings a response from any thread to a function on the runner, where the state can be saved.
 class posted_response final : public detail::late_response {
@@ -98,13 +119,18 @@ class key_runner final : public detail::isolating_worker {
     std::shared_ptr<any_keyed_worker> fresh = setup_.make(job.key);
     if (job.state.bytes) fresh->restore(*job.state.bytes);
     auto* const address = fresh.get();
-    return {address, worker_owner{std::move(fresh), setup_.origin}};
+    auto first_state = first_state_of(*fresh, job.state);
+    return {address, worker_owner{std::move(fresh), setup_.origin, std::move(first_state)}};
   }
 
   [[nodiscard]] std::shared_ptr<detail::key_session> session_for(const any_value& content) const {
     const keyed_request& job = job_in(content);
     auto session = std::make_shared<running_session>(running_session{
         {{}, job.key, setup_.request_type, setup_.max_timers, job.state.timers}, content});
+    // A timer may set itself again, whatever the options of this release are.
+    if (job.is_timer)
+      session->max_timers =
+          std::max(setup_.max_timers, static_cast<std::uint32_t>(job.state.timers.size() + 1));
     if (!job.release) return session;
     session->release = [weak = session->content] {
       const any_value alive = weak.lock();
@@ -135,7 +161,7 @@ class key_runner final : public detail::isolating_worker {
     });
   }
 
-  static any_result conclude(const attempt& ended, any_result response) {
+  [[nodiscard]] any_result conclude(const attempt& ended, any_result response) {
     if (!response) return response;
     const keyed_request& job = job_in(ended.content);
     if (job.is_released && !ended.session->is_released)
@@ -144,7 +170,10 @@ class key_runner final : public detail::isolating_worker {
     if (ended.session->is_erased) {
       state = {.bytes = std::string(), .is_erased = true};
     } else if (!job.is_released) {
-      state = {ended.worker->save(), ended.worker, std::move(ended.session->timers)};
+      state = state_after(ended.worker, job.state);
+      if (state.is_unchanged && !job.state.bytes)
+        state.is_unchanged = is_usual_beginning(job.key, state.bytes.value_or(""));
+      state.timers = std::move(ended.session->timers);
     }
     if (job.is_released && !ended.session->sends.empty())
       return error{errc::bad_input, "a request that has released its key cannot use its outbox"};
@@ -153,7 +182,15 @@ class key_runner final : public detail::isolating_worker {
                                           *response, std::move(state), job.request}));
   }
 
+  // An id or a time from a constructor cannot be made again, so it must be stored.
+  [[nodiscard]] bool is_usual_beginning(const std::string& key, const std::string& bytes) {
+    if (!first_new_key_) first_new_key_.emplace(key, bytes);
+    return bytes.empty() || (key != first_new_key_->first && bytes == first_new_key_->second);
+  }
+
   const key_runner_setup setup_;
+  std::optional<std::pair<std::string, std::string>>
+      first_new_key_;                      // that was only read, and its state
   std::map<std::uint64_t, attempt> open_;  // by the keys of their open requests
 };
 

@@ -22,7 +22,7 @@ class simulated_actor_state final : private network {
                         std::uint64_t seed)
       : self_(self),
         links_(hub->simulated),
-        quarantine_(hub->quarantine),
+        hub_(hub),
         time_(std::move(time)),
         driver_({.actor = self->address(),
                  .hub = hub,
@@ -32,10 +32,12 @@ class simulated_actor_state final : private network {
                  .now = time_.now(self),
                  .wall_clock_offset = detail::simulated_store::epoch}) {
     links_->listen(listener());
-    quarantine_->simulated_last_words = std::bind_front(&cluster_driver::announce, &driver_);
+    hub_->run_simulated = [this](const cluster_task& task) { run(task.run); };
+    hub_->quarantine->simulated_last_words = std::bind_front(&cluster_driver::announce, &driver_);
   }
   ~simulated_actor_state() override {
-    quarantine_->simulated_last_words = nullptr;
+    hub_->run_simulated = nullptr;
+    hub_->quarantine->simulated_last_words = nullptr;
     links_->shut_down();
   }
 
@@ -97,7 +99,7 @@ class simulated_actor_state final : private network {
 
   handle::pointer self_;
   const std::shared_ptr<detail::simulated_links> links_;
-  const std::shared_ptr<node_quarantine> quarantine_;
+  const std::shared_ptr<cluster_hub> hub_;
   const actor_clock time_;
   std::set<connection_id> open_;
   std::map<connection_id, std::string> unsent_;

@@ -5,6 +5,21 @@
 #include "runtime/telemetry/tracer.hpp"
 
 namespace troupe::store {
+namespace {
+
+// While it connects, libpq names the server before " failed: ", and hosts, users and files in quotes.
+std::string without_address(std::string message, const std::string& file, bool is_connected) {
+  if (const std::size_t offset = message.find(", " + file); offset != std::string::npos)
+    return message.erase(offset, file.size() + 2);
+  if (is_connected || !message.starts_with("PostgreSQL: ")) return message;
+  if (const std::size_t offset = message.find(" failed: "); offset != std::string::npos)
+    message.replace(0, offset, "PostgreSQL: the connection");
+  if (const std::size_t offset = message.find('"'); offset != std::string::npos)
+    message.replace(offset, std::string::npos, "(see the log of the node)");
+  return message;
+}
+
+}  // namespace
 
 // The span has no statement, because a program may have written values into it.
 error database::run(const std::function<void(sql_connection&)>& work) {
@@ -45,8 +60,10 @@ error database::run_on_connection(const std::function<void(sql_connection&)>& wo
 
   const auto start = std::chrono::steady_clock::now();
   error outcome;
+  bool is_connected = false;
   try {
     if (!connection || !connection->begin_use(deadline)) connection = settings_.connect();
+    is_connected = true;
     if (settings_.intercept != nullptr && *settings_.intercept) {
       outcome = (*settings_.intercept)([&] { work(*connection); });
     } else {
@@ -63,7 +80,7 @@ error database::run_on_connection(const std::function<void(sql_connection&)>& wo
   hold.lock();
   --in_use_;
   if (connection) idle_.push_back(std::move(connection));
-  record(outcome);
+  record(outcome, is_connected);
   // Each of them might take another timeout to fail.
   if (outcome.code == errc::unavailable) idle_.clear();
   if (!waiters_.empty()) waiters_.front().notify_one();
@@ -79,6 +96,11 @@ void database::observe(observer watcher) {
   observer_ = std::move(watcher);
 }
 
+void database::hide_address(const std::string& file) {
+  const std::lock_guard hold(lock_);
+  hidden_file_ = file;
+}
+
 database::pool_status database::connections() const {
   const std::lock_guard hold(lock_);
   return {.max_connections = settings_.max_connections,
@@ -88,13 +110,15 @@ database::pool_status database::connections() const {
           .exhausted = exhausted_};
 }
 
-void database::record(const error& outcome) {
+void database::record(error& outcome, bool is_connected) {
   if (outcome.text == fenced_message) ++status_.fenced_writes;
   const bool is_down = outcome.code == errc::unavailable || outcome.code == errc::bad_config;
   if (is_down) ++status_.failures;
   const bool was_down = !std::exchange(status_.problem, is_down ? outcome.text : "").empty();
   if (is_down && !was_down) settings_.log.error("store_down", {{"reason", outcome.text}});
   if (was_down && !is_down) settings_.log.info("store_back");
+  if (hidden_file_ && outcome)
+    outcome.text = without_address(std::move(outcome.text), *hidden_file_, is_connected);
 }
 
 store_status database::status() const {

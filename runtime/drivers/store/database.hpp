@@ -7,6 +7,7 @@
 #include <condition_variable>
 #include <list>
 #include <mutex>
+#include <optional>
 #include <type_traits>
 
 namespace troupe::store {
@@ -55,10 +56,14 @@ class database {
   [[nodiscard]] pool_status connections() const;
   /// The observer is called on the thread of each call, one at a time. An empty one removes it.
   void observe(observer watcher);
+  /// From now on only the log and `status` say where the database is, since handlers pass errors on to their
+  /// callers. `file` is that of SQLite.
+  void hide_address(const std::string& file);
 
  private:
   [[nodiscard]] error run_on_connection(const std::function<void(sql_connection&)>& work);
-  void record(const error& outcome);
+  /// Counts and logs it, and then hides the address in it.
+  void record(error& outcome, bool is_connected);
 
   const options settings_;
   // A lock, because each call takes a connection on its own thread, also in a program without a node.
@@ -68,6 +73,7 @@ class database {
   std::list<std::condition_variable> waiters_;  // They are served in order, so that none starves.
   store_status status_;
   std::uint64_t exhausted_ = 0;
+  std::optional<std::string> hidden_file_;
   std::mutex observer_lock_;  // because the observer runs on the thread of each call
   observer observer_;
 };

@@ -134,14 +134,16 @@ void replace_content(sql_connection& connection, std::istream& input, backup_sum
     migrate_to_backup(connection, backup, request.modules);
   restore_rows(connection, scope, input, request.progress);
   // The numbers that a lost store has given out since are unknown. No lease keeps changing its owner
-  // faster than once in a millisecond; the 1,000 allow for a burst.
+  // faster than once in a millisecond; the 1,000 allow for a burst. For a key it is once in a second, because the
+  // positions of its sends have only 32 bits for that number.
   // A restore copies the identity, so it counts only for leases that are not behind the backup.
   const char* if_behind = R"( WHERE name NOT IN (
       SELECT name FROM troupe_kept k JOIN troupe_leases l USING (name) WHERE k.fencing >= l.fencing))";
   const std::int64_t age_ms = database_time_ms(connection) - backup.time_ms;
-  connection.execute(
-      concat({"UPDATE troupe_leases SET fencing = fencing + $1", is_same_store ? if_behind : ""}),
-      {std::max<std::int64_t>(age_ms, 0) + 1000});
+  connection.execute(concat({R"(UPDATE troupe_leases SET fencing = fencing + 1000 +
+          CAST($1 AS BIGINT) / CASE WHEN expires_ms = 0 AND owner LIKE '%#%' THEN 1000 ELSE 1 END)",
+                             is_same_store ? if_behind : ""}),
+                     {std::max<std::int64_t>(age_ms, 0)});
   if (has_leases) {
     connection.execute_script(R"(
         INSERT INTO troupe_leases SELECT * FROM troupe_kept WHERE true ON CONFLICT (name) DO UPDATE

@@ -133,6 +133,7 @@ error store_module::check_tables() const {
 
 // A database that is down does not keep a node from starting. The store logs and counts its failures itself.
 void store_module::add_services(group& services) {
+  implementation()->pool.hide_address(settings().file);
   presence_ = mark_presence(implementation()->settings);
   observe_calls(node_.parts.node_metrics, *this, crash_note_.get());
   parent_of_watch_ = parent_of_heartbeat_ = services;

@@ -16,11 +16,13 @@
 #include <troupe/interface.hpp>
 #include <troupe/result.hpp>
 #include <troupe/sql.hpp>
+#include <troupe/support/bindings.hpp>
 
 #include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -72,9 +74,19 @@ struct personal_column {
 
 enum class data_medium : std::uint8_t {
   table,
-  memory,      // of each node. The module is a `personal_data_holder`.
-  cache,       // `files`, or a server that `clear` empties as a whole
-  unreachable  // Each export and erasure names it, with `holds` and `kept`.
+  memory,       // of each node. The module is a `personal_data_holder`.
+  cache,        // `files`, or a server that `clear` empties as a whole
+  unreachable,  // Each export and erasure names it, with `holds` and `kept`.
+  packed        // records within rows of the store, which only `read_packed` can tell apart
+};
+
+struct packed_record {
+  struct value {
+    data_form form = data_form::text;
+    std::string content;
+  };
+  std::vector<std::string> key;  // one part for each name in `data_declaration::key`
+  std::vector<value> values;     // that are searched and exported
 };
 
 /// One place where a module keeps data. Each of its tables needs one.
@@ -107,6 +119,16 @@ struct data_declaration {
   std::function<duration(const options&)> configured_retention = {};
   // A column whose value stands for the row's user in the audit log, so that an export finds those records.
   std::string audit_alias = {};
+
+  // For `packed`: the first visits each record. The second deletes those with these keys, which are sorted, within a
+  // transaction, and returns how many it has found. A record that names the subject is deleted as a whole.
+  std::function<void(store::sql_connection&, const std::function<void(const packed_record&)>&)>
+      read_packed = {};
+  std::function<std::size_t(store::sql_connection&, std::span<const std::vector<std::string>>)>
+      remove_packed = {};
+
+  TROUPE_BINDS(data_declaration, name, medium, holds, kept, key, columns, time_column, retention,
+               erase, after_change, clear, files, holder, configured_retention, audit_alias)
 };
 
 /// Something that a node has in memory about a subject.

@@ -209,6 +209,12 @@ std::vector<std::string> find_marked_subjects(
     const std::function<void(const std::string& table)>& progress) {
   mark_search search(data.pseudonyms(), marks);
   for (const data_declaration* table : data.all()) {
+    const auto search_packed = [&](const packed_record& record) {
+      for (const packed_record::value& value : record.values)
+        search.search(value.form, value.content);
+      progress(table->name);
+    };
+    if (table->read_packed) table->read_packed(connection, search_packed);
     if (table->columns.empty()) continue;
     const std::string columns =
         join(table->columns, ", ", [](const personal_column& each) { return each.name; });

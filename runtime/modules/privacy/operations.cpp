@@ -317,7 +317,7 @@ json show_pseudonym(const privacy_request& request) {
 }
 
 json list_data(const privacy_request& request) {
-  constexpr std::array media{"table", "memory", "cache", "unreachable"};
+  constexpr std::array media{"table", "memory", "cache", "unreachable", "packed"};
   json out{
       {"data", json::array()}, {"undeclared", request.data.undeclared()}, {"holds", json::array()}};
   for (const data_declaration* data : request.data.all()) {

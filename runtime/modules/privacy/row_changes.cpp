@@ -97,6 +97,7 @@ bool erase_row(sql_connection& connection, const data_declaration& table, const 
 
 std::size_t erase_batch(const subject_matcher& subject, sql_connection& connection,
                         const data_declaration& table, std::span<const row_key> keys) {
+  if (table.medium == data_medium::packed) return table.remove_packed(connection, keys);
   if (table.erase) table.erase(connection, subject);
   std::size_t count = 0;
   for (const row_key& key : keys) {

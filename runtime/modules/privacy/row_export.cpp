@@ -44,6 +44,21 @@ void export_audit(sql_connection& connection, const subject_matcher& subject,
       });
 }
 
+void export_packed(sql_connection& connection, const data_declaration& place,
+                   const std::set<row_key>& keys, exported_tables& out) {
+  if (!place.read_packed || keys.empty()) return;
+  place.read_packed(connection, [&](const packed_record& record) {
+    if (!keys.contains(record.key)) return;
+    std::vector<std::string> columns = place.key;
+    row_key row = record.key;
+    for (const packed_record::value& value : record.values) {
+      row.push_back(value.content);
+      columns.push_back(concat({"value ", std::to_string(row.size() - record.key.size())}));
+    }
+    out.add(place.name, columns, row);
+  });
+}
+
 // It may hold personal data, and nobody has said in which columns.
 bool is_opaque(const catalog& data, const std::string& name) {
   const data_declaration* table = data.find(name);
@@ -74,6 +89,8 @@ json export_rows(sql_connection& connection, const catalog& data, const std::str
       std::ranges::for_each(
           execute_on_row(connection, concat({"SELECT * FROM ", name}), *table, key), add);
   }
+  for (const data_declaration* place : data.all())
+    export_packed(connection, *place, rows[place->name], out);
   export_audit(connection, matcher, aliases, out);
   return std::move(out.tables);
 }

@@ -74,6 +74,12 @@ bool row_names(const data_declaration& table, const row_key& row, const subject_
   return false;
 }
 
+bool record_names(const packed_record& record, const subject_matcher& subject) {
+  return std::ranges::any_of(record.values, [&](const packed_record::value& value) {
+    return names_subject(value.form, value.content, subject);
+  });
+}
+
 bool stores_pseudonyms(sql_connection& connection, const catalog& data,
                        const std::function<bool(std::string_view)>& is_match = has_pseudonym) {
   bool found = false;
@@ -177,6 +183,12 @@ selection rows_naming(sql_connection& connection, const catalog& data,
     matchers.emplace_back(subject, data.pseudonyms().apply(subject), 0, pseudonym_of);
   selection found;
   for (const data_declaration* table : data.all()) {
+    const auto check_packed = [&](const packed_record& record) {
+      row_pseudonyms.clear();
+      if (std::ranges::any_of(matchers, std::bind_front(record_names, std::cref(record))))
+        found[table->name].insert(record.key);
+    };
+    if (table->read_packed) table->read_packed(connection, check_packed);
     if (table->columns.empty()) continue;
     std::vector<std::string> columns = table->key;
     std::ranges::transform(table->columns, std::back_inserter(columns), &personal_column::name);

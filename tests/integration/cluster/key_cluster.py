@@ -35,15 +35,19 @@ class Member:
 
     def call(self, service, amounts, deadline_ms, identity="-"):
         """Sends each key its amount, all at once. Returns the outcomes by key, and the reasons of the failures."""
+        return self.call_all(service, {key: (key, amount, identity) for key, amount in amounts.items()}, deadline_ms)
+
+    def call_all(self, service, calls, deadline_ms):
+        """The same for calls with any names. Each is a key, an amount and an identity."""
         responses, outcomes, reasons = queue.SimpleQueue(), {}, []
         with self.lock, contextlib.suppress(BrokenPipeError):
             if self.process.stdin.closed:
                 return {}, ["the process has ended"]
-            for (key, amount), number in zip(amounts.items(), self.numbers):
-                self.open_calls[number] = key, responses
+            for (name, (key, amount, identity)), number in zip(calls.items(), self.numbers):
+                self.open_calls[number] = name, responses
                 self.process.stdin.write(f"{number} {service} {key} {amount} {deadline_ms} {identity}\n")
             self.process.stdin.flush()
-        for _ in amounts:
+        for _ in calls:
             try:
                 key, is_done, text = responses.get(timeout=deadline_ms / 1000 + 0.5)
             except queue.Empty:
@@ -91,9 +95,9 @@ class Cluster:
     def start(self, index, program=None, recovery="empty"):
         self.members[index] = Member(self.hosts[index], [program or self.program, recovery], self.settings[index])
 
-    def start_all(self, program=None):
+    def start_all(self, program=None, recovery="empty"):
         for index in range(len(self.hosts)):
-            self.start(index, program)
+            self.start(index, program, recovery)
         self.wait_until_ready()
 
     def wait_until_ready(self):
@@ -104,10 +108,10 @@ class Cluster:
         for member in self.members.values():
             member.stop()
 
-    def replace(self, index, recovery="empty"):
+    def replace(self, index, recovery="empty", program=None):
         """One step of a rolling restart. Returns how long the stop took."""
         seconds = self.members[index].stop()
-        self.start(index, recovery=recovery)
+        self.start(index, program, recovery)
         wait_for(self.members[index].is_ready, "the new member is ready")
         return seconds
 

@@ -1,7 +1,8 @@
 // The program of key_trials.py. With TROUPE_LAST_RELEASE it compiles against the last release.
 //
-//   key_test_node empty|store KEY=VALUE...
-// is a member, whose service "carts" has this recovery. For each line `ID SERVICE KEY AMOUNT MILLISECONDS IDENTITY` of its
+//   key_test_node empty|store|shop-1|shop-2 KEY=VALUE...
+// is a member, whose service "carts" has this recovery, or which runs this release of shop_clerk.hpp.
+// For each line `ID SERVICE KEY AMOUNT MILLISECONDS IDENTITY` of its
 // input it makes a call, and prints `ID done OUTCOME` or `ID failed REASON`. The identity "-" is none. It stops at the end.
 //
 //   key_test_node check
@@ -16,6 +17,7 @@
 #include <iostream>
 #include <syncstream>
 
+#include "tests/integration/cluster/shop_clerk.hpp"
 #include "tests/support/bank_account.hpp"
 
 namespace troupe {
@@ -61,9 +63,7 @@ void call_as_ordered(const cluster_node& member) {
   for (std::string id, name, key, identity;
        std::cin >> id >> name >> key >> amount >> deadline_ms >> identity;) {
     auto target = member.service<amount_message, amount_message>(name).for_key(key);
-#ifndef TROUPE_LAST_RELEASE
     if (identity != "-") target = target.with_attributes({.idempotency_key = identity});
-#endif
     target.call(amount_of(amount), std::chrono::milliseconds(deadline_ms),
                 [id](const result<amount_message>& response) {
                   const std::optional<std::string> outcome = booking_outcome(response);
@@ -75,7 +75,7 @@ void call_as_ordered(const cluster_node& member) {
   }
 }
 
-void run_member(key_recovery recovery, std::span<char*> settings) {
+void run_member(std::string_view mode, std::span<char*> settings) {
   config_request request;
   for (const std::string_view setting : settings) {
     const std::size_t separator = setting.find('=');
@@ -86,8 +86,10 @@ void run_member(key_recovery recovery, std::span<char*> settings) {
   if (!loaded) throw std::invalid_argument(loaded.error().text);
   cluster_node member(loaded->values, request.modules);
   member.add_keyed<bank_account>("accounts", {.recovery = key_recovery::store});
-  member.add_keyed<bank_account>("carts", {.recovery = recovery});
+  member.add_keyed<bank_account>(
+      "carts", {.recovery = mode == "store" ? key_recovery::store : key_recovery::empty});
   member.add_keyed<reminder>("reminders", {.recovery = key_recovery::store, .max_timers = 1});
+  if (mode.starts_with("shop-")) install_shop(member, mode == "shop-1" ? 1 : 2);
   if (!request.modules.empty()) count_records(member);
   call_as_ordered(member);
 }
@@ -109,15 +111,14 @@ void check_history() {
 }  // namespace troupe
 
 int main(int count, char** values) try {
-  using enum troupe::key_recovery;
   const std::string_view mode = count > 1 ? values[1] : "";
   std::cin.tie(nullptr);
   if (mode == "check") {
     troupe::check_history();
-  } else if (mode == "empty" || mode == "store") {
-    troupe::run_member(mode == "store" ? store : empty, {values + 2, values + count});
+  } else if (mode == "empty" || mode == "store" || mode == "shop-1" || mode == "shop-2") {
+    troupe::run_member(mode, {values + 2, values + count});
   } else {
-    throw std::invalid_argument("the first argument is check, empty or store");
+    throw std::invalid_argument("the first argument is check, empty, store, shop-1 or shop-2");
   }
 } catch (const std::exception& problem) {
   std::cerr << problem.what() << '\n';

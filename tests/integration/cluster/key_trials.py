@@ -5,9 +5,11 @@
   failover    the same through a failover of PostgreSQL to a synchronous standby
   restart     a rolling restart loses no key in memory
   upgrade     state and timers of the last release survive a rolling upgrade under load, and one with all nodes down
+  outboxes    the same for the outboxes and the topic of a shop, also those that release 0.5.0 has deadlocked
+  shop        its books agree after bursts, kills, a deploy and its rollback, and nothing stays pending
   kafka       stored keys count each record of a topic once, although members are killed
 
-`./dev check key_histories key_restarts key_counts` runs them all. After a failure the logs are kept."""
+`./dev check key_histories key_restarts key_counts shop` runs them all. After a failure the logs are kept."""
 import argparse
 import collections
 import os
@@ -22,6 +24,7 @@ import types
 
 from key_cluster import Clients, Cluster
 from main import Report
+from shop_trials import run_shop, upgrade_shop
 from testbed import DATABASE_ADDRESS, Host, Testbed, enter_own_namespaces, run, wait_for
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
@@ -96,6 +99,8 @@ def failover(bed, arguments, report):
         cluster.start(0)
         clients.wait_for_responses(100)
     check_history(clients, report, arguments.unprotected)
+    witnesses = sum("went back in time" in member.probe("/health") for member in cluster.members.values())
+    report.check(bool(witnesses) == arguments.unprotected, f"{witnesses} members report lost writes")
     cluster.stop_all()
 
 
@@ -116,7 +121,6 @@ def build_old_node(release, program):
     release = release or build_release(LAST_RELEASE, ROOT / "build/released").parents[2]
     run(os.environ.get("CXX", "g++"), "-std=c++20", "-DTROUPE_LAST_RELEASE", "-DSPDLOG_FMT_EXTERNAL",
         f"-I{release}/include", f"-I{release}/runtime/include", f"-I{ROOT}",
-        f"-I{ROOT}/runtime/include",  # Release 0.4.0 lacks linearizability.hpp, of which its node calls nothing.
         pathlib.Path(__file__).with_name("key_node.cpp"), "-o", program, "-Wl,--start-group",
         *release.rglob("libtroupe_*.a"), "-Wl,--end-group", *(f"-l{name}" for name in LIBRARIES.split()))
     return program
@@ -131,7 +135,7 @@ def upgrade_stopped(cluster, _report):
 
 def upgrade_rolling(cluster, report):
     carts = cluster.call_each("carts", {f"cart-{number}": number + 1 for number in range(1000)})
-    with Clients(cluster, retries=False) as clients:  # An old node ignores idempotency keys.
+    with Clients(cluster, retries=False) as clients:
         for index in range(3):
             clients.wait_for_responses(60)
             cluster.replace(index)
@@ -163,7 +167,16 @@ def upgrade(bed, arguments, report):
         report.check(wrong == 0 and inherited > 0,
                      f"{wrong} of {len(delays_ms)} timers did not ring once; {inherited} were due after the last old node")
         cluster.stop_all()
-        bed.database.query("SET client_min_messages = warning; DROP SCHEMA public CASCADE; CREATE SCHEMA public")
+        bed.database.clear()
+
+
+def outboxes(bed, arguments, report):
+    old_node = arguments.old_node or build_old_node(arguments.release, bed.folder / "old_node")
+    upgrade_shop(bed, three_hosts(), old_node, report)
+
+
+def shop(bed, arguments, report):
+    run_shop(bed, three_hosts(), arguments.minutes, report)
 
 
 def count_through_kills(cluster, brokers, kills, report):
@@ -214,7 +227,7 @@ def kafka(bed, arguments, report):
 
 
 def main():
-    trials = {trial.__name__: trial for trial in (faults, failover, restart, upgrade, kafka)}
+    trials = {trial.__name__: trial for trial in (faults, failover, restart, upgrade, outboxes, shop, kafka)}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("trial", choices=trials)
     for name, default in {"minutes": 20, "keys": 150_000, "kills": 100, "seed": 1}.items():

@@ -123,6 +123,9 @@ class Database:
     def query(self, statement):
         return run(self.programs / "psql", "-XAtq", "-c", statement, self.URL).strip()
 
+    def clear(self):
+        self.query("SET client_min_messages = warning; DROP SCHEMA public CASCADE; CREATE SCHEMA public")
+
     def check_writers(self):
         """Returns the number of writes, of changes of the owner, and of writes that a former or second owner has made."""
         return [int(number) for number in self.query("""

@@ -37,6 +37,10 @@ tests:
       - {series: 'troupe_cluster_certificate_expiry_seconds{instance="forgotten"}', values: 600000x20}
       - {series: 'troupe_rollout_changes_total{instance="healthy", action="promoted"}', values: 0+1x20}
       - {series: 'troupe_rollout_changes_total{instance="judge", action="rolled_back"}', values: 0 0 0 1x17}
+      - {series: 'troupe_pending_work_age_seconds{instance="healthy"}', values: 120x20}
+      - {series: 'troupe_pending_work_age_seconds{instance="stuck"}', values: 121x20}
+      - {series: 'troupe_pending_work_dead_letters{instance="healthy"}', values: 0x20}
+      - {series: 'troupe_pending_work_dead_letters{instance="refused"}', values: 1x20}
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 10m
@@ -54,6 +58,8 @@ tests:
           - {labels: '{alertname="TroupeStoreDown", instance="cut off"}', value: 1}
           - {labels: '{alertname="TroupeCertificateExpires", instance="forgotten"}', value: 1}
           - {labels: '{alertname="TroupeRolloutFailed", instance="judge"}', value: 1}
+          - {labels: '{alertname="TroupePendingWork", instance="stuck"}', value: 1}
+          - {labels: '{alertname="TroupePendingWork", instance="refused"}', value: 1}
       # Later all series have ended, as if the nodes had been removed from the targets.
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 30m

@@ -3,22 +3,22 @@
 #include <troupe/cache/redis_io.hpp>
 #include <troupe/validate.hpp>
 
-#include "actors/breaker/circuit_breaker_metrics.hpp"
 #include "actors/apps/discovery/cache/cache_metrics.hpp"
 #include "actors/apps/discovery/cache/store_metrics.hpp"
 #include "actors/apps/discovery/cache/warm_metrics.hpp"
 #include "actors/apps/discovery/coordinator/discovery_metrics.hpp"
 #include "actors/apps/discovery/deadlines/sla_metrics.hpp"
 #include "actors/apps/discovery/pipeline/worker/stage_metrics.hpp"
+#include "actors/breaker/circuit_breaker_metrics.hpp"
 #include "actors/sla/objective_metrics.hpp"
+#include "runtime/apps/discovery/module_metrics.hpp"
+#include "runtime/apps/discovery/outcome_metrics.hpp"
+#include "runtime/drivers/cluster/cluster_metrics.hpp"
+#include "runtime/drivers/store/store_module.hpp"
 #include "runtime/http/http_metrics.hpp"
 #include "runtime/interceptors/chain.hpp"
 #include "runtime/interceptors/limits.hpp"
 #include "runtime/interceptors/shared_tier.hpp"
-#include "runtime/drivers/cluster/cluster_metrics.hpp"
-#include "runtime/apps/discovery/module_metrics.hpp"
-#include "runtime/apps/discovery/outcome_metrics.hpp"
-#include "runtime/drivers/store/store_module.hpp"
 #include "runtime/node/node_metrics.hpp"
 #include "runtime/node/watchdog.hpp"
 #include "runtime/service/batch_metrics.hpp"
@@ -70,6 +70,7 @@ namespace troupe::telemetry {
   discovery::discovery_metrics(metrics.registry(), "coordinator-1").flush(0);
   worker::stage_metrics(metrics.registry()).record_run(stage_id::grammar, {}, errc::none);
   store::define_store_metrics(metrics, durable_store(store_section()));
+  cluster::show_pending_work(metrics, "carts", {});
   cluster::certificate_expiry(metrics).Set(0);
   auto members = std::make_shared<cluster::cluster_metrics>(
       std::shared_ptr<telemetry::metrics>(&metrics, [](auto*) {}));

@@ -1,1 +1,2 @@
-troupe_commands(troupe_cluster_commands SOURCES cluster_command.cpp quarantine_command.cpp LIBRARIES troupe_cluster)
+troupe_commands(troupe_cluster_commands SOURCES cluster_command.cpp quarantine_command.cpp pending_commands.cpp
+  LIBRARIES troupe_cluster troupe_store_commands)

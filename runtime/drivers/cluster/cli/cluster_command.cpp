@@ -8,6 +8,7 @@
 #include "actors/cluster/member_table.hpp"
 #include "runtime/cli/command_line.hpp"
 #include "runtime/drivers/cluster/certificates.hpp"
+#include "runtime/drivers/cluster/cli/pending_commands.hpp"
 #include "runtime/drivers/cluster/cli/quarantine_command.hpp"
 #include "runtime/http/http_rules.hpp"
 
@@ -192,6 +193,7 @@ void add_cluster_command(command_table& program) {
        option("--limit", "N", "keys on the page").between(1, 1000).or_else("100")},
       show_key_page);
   add_quarantine_command(add);
+  add_pending_commands(add);
   program.add(
       {}, "cluster certs", "Make a small CA, and make or renew certificates for nodes",
       "  troupe cluster certs alpha beta\n  troupe node --config certs/alpha.yaml --cluster "
@@ -239,10 +241,25 @@ node_extension cluster_in_node() {
           }};
 }
 
+// The program may list them itself, or have commands of its own with their names.
+bool lacks_store_commands(const program& definition) {
+  const auto takes_name = [](const command& declared) {
+    const std::string family = declared.name.substr(0, declared.name.find(' '));
+    return family == "store" || family == "audit";
+  };
+  return std::ranges::none_of(definition.commands, takes_name) &&
+         std::ranges::none_of(definition.modules, [&](const program_module& listed) {
+           const auto& declared = listed.definition.declaration;
+           return listed.add_commands == store_commands ||
+                  (declared && std::ranges::any_of(declared->commands, takes_name));
+         });
+}
+
 }  // namespace
 }  // namespace troupe::cli
 
 void troupe::cluster_commands(cli::command_table& program) {
   cli::add_cluster_command(program);
+  if (cli::lacks_store_commands(program.definition)) store_commands(program);
   program.node_extensions.push_back(cli::cluster_in_node());
 }

@@ -296,6 +296,7 @@ void add_store_command(command_table& program) {
 }  // namespace troupe::cli
 
 void troupe::store_commands(cli::command_table& program) {
+  if (program.find("store") != nullptr) return;  // Those of the cluster have brought them.
   cli::add_audit_command(program);
   cli::add_store_command(program);
 }

@@ -17,6 +17,7 @@ std::string printable(const json& value) {
 
 void print_list(const json& response, console& io) {
   for (const auto& [medium, title] : {std::pair{"table", "Tables"},
+                                      {"packed", "Within rows of the store"},
                                       {"memory", "Memory of each node"},
                                       {"cache", "Caches outside of the node"},
                                       {"unreachable", "Out of reach"}}) {
