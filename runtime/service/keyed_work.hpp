@@ -33,7 +33,6 @@ const Envelope* envelope_of(const any_value& content) {
 struct key_envelope {
   std::string key;
   bool is_timer = false;
-  mutable std::atomic<bool> is_dropped = false;  // from the quarantine, by an operator
   // Its last call to another key is open or has failed. A failure then counts for that key only.
   mutable std::atomic<bool> depends_on_key = false;
 };
