@@ -170,6 +170,12 @@ class keys_over_time : public cluster_fixture {
     nodes.start(0, {.seeds = {0}, .settings = settings});
     wait(10min);
   }
+  void set_new(bool is_new) {
+    on(0, [&](cluster_state& state) {
+      state.members().update_self(
+          [&](wire::Member& own) { own.mutable_offers(0)->set_knows_backlogs(is_new); });
+    });
+  }
   void offer_carts(std::size_t host, wire::Offer::Kind kind) {
     wire::Offer offer;
     offer.set_service("carts");
@@ -189,12 +195,6 @@ TEST_F(keys_over_time, the_rows_of_short_lived_keys_level_off_over_a_week) {
 
 TEST_F(keys_over_time, nothing_expires_while_an_older_member_runs) {
   start_slowly();
-  const auto set_new = [this](bool is_new) {
-    on(0, [&](cluster_state& state) {
-      state.members().update_self(
-          [&](wire::Member& own) { own.mutable_offers(0)->set_knows_backlogs(is_new); });
-    });
-  };
   set_new(false);
   use_and_erase("a");
   wait(1h);
@@ -202,6 +202,24 @@ TEST_F(keys_over_time, nothing_expires_while_an_older_member_runs) {
   set_new(true);
   wait(5min);
   EXPECT_EQ(count_rows(), 1);
+}
+
+TEST_F(keys_over_time, a_replay_waits_while_the_row_for_an_older_member_is_full) {
+  start_slowly();
+  wire::KeyTimers work;
+  work.add_outbox()->set_request(std::string(cluster_section().message_limit_bytes, 'x'));
+  ASSERT_FALSE(world.tables.run([&](store::sql_connection& connection) {
+    connection.execute("INSERT INTO troupe_leases VALUES ('carts:a', 'n#1', 1, 0)");
+    connection.execute("INSERT INTO troupe_values VALUES ('carts:a', 'timers', $1, 1)",
+                       {store::blob{encode_work("carts", work)}});
+  }));
+  for (const bool is_new : {false, true}) {
+    set_new(is_new);
+    call_request replay = request_for("carts", "a");
+    replay.call = order_call(wire::Order::RETRY_WORK, "carts", "a");
+    replay.call.mutable_order()->add_ids(dead_letter_row(1, 1));
+    EXPECT_EQ(call(0, replay), is_new ? "" : "overloaded");
+  }
 }
 
 TEST_F(keys_over_time, no_change_is_lost_with_the_first_node_that_stores_them) {

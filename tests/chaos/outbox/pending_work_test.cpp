@@ -166,6 +166,72 @@ TEST_F(pending_work_of_keys, a_backlog_with_refusals_arrives_once_and_in_order_t
   });
 }
 
+TEST_F(pending_work_of_keys, many_sends_to_an_absent_receiver_wait_on_disk_and_arrive_in_order) {
+  const char* chosen = std::getenv("TROUPE_WAITING_SENDS");
+  const int batches = (chosen == nullptr ? 2000 : std::stoi(chosen)) / 1000;
+  int sent = 0;
+  start_keys(1, [&](const note& step, const key_context& key) {
+    for (int count = 0; step.text == "t" && count < 1000; ++count)
+      key.send("late", "", note{std::to_string(sent++)});
+    if (sent < 1000 * batches) key.set_timer("more", 0s, note{"t"});
+    return error{};
+  });
+  ask("keys", "a", "p");
+  wait((1 + batches) * 1s);
+  EXPECT_EQ(rows("key LIKE 'backlog/%'"), 1000 * batches - 64);
+  EXPECT_EQ(rows("length(value) > 16384"), 0) << "the key has only its row of timers in memory";
+  int arrived = 0;
+  int misplaced = 0;
+  world_->node("n1").add_function("late", [&](const note& number) {
+    misplaced += number.text == std::to_string(arrived++) ? 0 : 1;
+  });
+  wait(20s);
+  EXPECT_EQ(arrived, 1000 * batches);
+  EXPECT_EQ(misplaced, 0);
+  EXPECT_EQ(rows("key LIKE 'backlog/%'"), 0);
+}
+
+TEST_F(pending_work_of_keys, a_store_that_only_reads_confirms_nothing_and_loses_nothing) {
+  start_keys(1, [](const note& step, const key_context& key) {
+    if (step.text == "p") key.set_timer("t", 1s, note{"t"});
+    return key.send("diaries", "d", step), error{};
+  });
+  ASSERT_EQ(ask("keys", "a", "p"), "p");
+  change_store([](store::sql_connection& connection) {
+    connection.execute_script(R"(CREATE TRIGGER full_disk BEFORE INSERT ON troupe_values
+        BEGIN SELECT RAISE(ABORT, 'database or disk is full'); END)");
+  });
+  EXPECT_EQ(ask("keys", "a", "x"), "unavailable");
+  wait(20s);
+  change_store([](store::sql_connection& connection) {
+    connection.execute_script("DROP TRIGGER full_disk");
+  });
+  wait(20s);
+  EXPECT_EQ(ask("diaries", "d"), "pt");
+  EXPECT_EQ(ask("keys", "a"), "pt");
+  EXPECT_EQ(letters(), 0);
+}
+
+TEST_F(pending_work_of_keys, a_replayed_timer_of_an_erased_key_backs_off) {
+  errc failure = errc::bad_input;
+  int attempts = 0;
+  start_keys(1, [&](const note& step, const key_context& key) {
+    if (step.text == "p") key.set_timer("t", 0s, note{"t"});
+    if (step.text == "e") key.erase();
+    if (step.text != "t") return error{};
+    ++attempts;
+    return error{failure, "no"};
+  });
+  ask("keys", "a", "p");
+  wait(1s);
+  ask("keys", "a", "e");
+  failure = errc::rate_limited;
+  replay();
+  wait(20s);
+  EXPECT_GT(attempts, 4);
+  EXPECT_LT(attempts, 12);
+}
+
 TEST_F(pending_work_of_keys, the_last_of_too_many_sends_in_a_row_can_be_replayed) {
   options_.max_sends_in_row = 3;
   start_keys(1, [](const note& step, const key_context& key) {

@@ -188,6 +188,35 @@ TEST_P(rows_of_keys,
   EXPECT_GT(write("a:gone", {{"state", ""}}), fencing);
 }
 
+TEST_P(rows_of_keys, an_interrupted_build_of_the_indexes_is_repeated) {
+  ASSERT_TRUE(sql("DROP INDEX troupe_vacant_keys"));
+  if (server) {  // This is what a killed CREATE INDEX CONCURRENTLY leaves.
+    ASSERT_TRUE(sql(
+        "UPDATE pg_index SET indisvalid = false WHERE indexrelid = 'troupe_dead_sends'::regclass"));
+  }
+  ASSERT_TRUE(store.implementation()->pool.run([](connection& link) {
+    link.execute_script("BEGIN");
+    troupe::store::create_key_indexes(link);
+    throw std::runtime_error("the connection ends before its commit");
+  }));
+  const auto has_indexes = [](connection& link) { return troupe::store::has_key_indexes(link); };
+  EXPECT_FALSE(must(has_indexes));
+  ASSERT_TRUE(build_indexes_in(store.implementation()->pool, settings));
+  EXPECT_TRUE(must(has_indexes));
+}
+
+TEST_P(rows_of_keys, a_sweep_hurries_only_while_its_keys_can_go) {
+  write("a:r", {{"requests", index_tag(tag_kind::vacancy, {}, 1)}, {"requests-from/s", "1"}});
+  copy_key("a:r", 1, 600);
+  const store_request sweep{.kind = action::sweep_keys, .time_ms = 2};
+  EXPECT_TRUE(execute(sweep).has_more);
+  wire::KeyTimers work;
+  for (int number = 1; number <= 600; ++number)
+    *work.add_outbox() = send_to_wire({"a", concat({"r", std::to_string(number)}), "text", ""});
+  write("a:s", {{"timers", encode_work("a", work)}});
+  EXPECT_FALSE(execute(sweep).has_more);
+}
+
 INSTANTIATE_TEST_SUITE_P(engines, rows_of_keys, testing::Values("sqlite", "postgresql"),
                          [](const auto& engine) { return engine.param; });
 
