@@ -47,6 +47,13 @@ check_key_restarts() { key_trial restart && key_trial restart --recovery store &
 
 check_shop() { key_trial shop && key_trial outboxes; }
 
+check_key_millions() {
+  configure release TROUPE_BUILD_TESTS
+  build release cluster_node_test outbox_and_topics_test
+  TROUPE_IDLE_KEYS=1000000 "$root/build/release/bin/cluster_node_test" --gtest_filter='*a_search_reads*' &&
+    TROUPE_WAITING_SENDS=1000000 "$root/build/release/bin/outbox_and_topics_test" --gtest_filter='*many_sends_to_an_absent*'
+}
+
 check_key_counts() { need_kafka && key_trial kafka; }
 
 check_bank() {
