@@ -48,8 +48,8 @@ class Workers(unittest.TestCase):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (self.folder / "model.py").write_text(MODEL)
         self.pool = self.enterContext(concurrent.futures.ThreadPoolExecutor(4))
-        command = [*launcher, os.environ["TROUPE"], "serve", f"model.py:{handler}", "--port", "0", "--python", sys.executable,
-                   "--deadline", "2m", "--set", "log.level=off", *arguments]
+        command = [*launcher, os.environ["TROUPE"], "serve", f"model.py:{handler}", "--port", "0",
+                   "--python", sys.executable, "--deadline", "2m", "--set", "log.level=off", *arguments]
         self.node = self.enterContext(subprocess.Popen(command, stdout=subprocess.PIPE, text=True, cwd=self.folder,
                                                        env={"HOME": self.folder, "TMPDIR": self.folder}))
         self.addCleanup(self.node.kill)
