@@ -131,10 +131,9 @@ std::optional<worker_index> routing_table::worker_for(const job_record& job, tim
   const bool is_urgent = now - job.arrival > job.spec.deadline - now;
   if (job.is_admitted) return workers_.least_loaded(job.lane, now, is_urgent, slot_claim::admitted);
   if (!shedder_.may_start(running(), jobs_.recent(), now)) return std::nullopt;
-  const bool is_stalled =
-      is_urgent || now - std::max(job.arrival, shedder_.last_success()) > max_stall;
-  return workers_.least_loaded(job.lane, now, is_urgent,
-                               is_stalled ? slot_claim::stalled : slot_claim::none);
+  slot_claim claim = is_urgent ? slot_claim::urgent : slot_claim::none;
+  if (now - std::max(job.arrival, shedder_.last_success()) > max_stall) claim = slot_claim::stalled;
+  return workers_.least_loaded(job.lane, now, is_urgent, claim);
 }
 
 bool routing_table::sheds_front(job_record& job, time_point now) {

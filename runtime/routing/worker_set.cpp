@@ -141,9 +141,9 @@ bool worker_set::all_gone() const {
 bool worker_set::takes_job(worker_index worker, placement lane, time_point now,
                            slot_claim claim) const {
   if (!workers_[worker].is_ready(lane, now)) return false;
-  const bool has_slot = !workers_[worker].slots.full();
-  if (monitor_ == nullptr) return has_slot;
-  return (has_slot || monitor_->exceeds_slots(worker, claim)) && !monitor_->is_busy(worker, now);
+  const worker_slots& slots = workers_[worker].slots;
+  if (monitor_ == nullptr) return !slots.full();
+  return monitor_->has_room(worker, slots, claim, now) && !monitor_->is_busy(worker, now);
 }
 
 // A suspect that has a thread would otherwise take a whole burst before its siblings have begun.

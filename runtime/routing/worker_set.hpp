@@ -23,7 +23,8 @@ inline constexpr worker_index no_worker = UINT32_MAX;
 /// The reason that a job has to begin at a worker whose slots are all taken.
 enum class slot_claim : std::uint8_t {
   none,
-  stalled,  // It has waited for long, or the requests in the slots do not end.
+  urgent,   // It has waited for half of its time.
+  stalled,  // The requests in the slots do not end.
   admitted  // An accepted request waits for it.
 };
 
@@ -34,9 +35,10 @@ class worker_monitor : public interface {
   [[nodiscard]] virtual bool is_busy(worker_index worker, time_point now) = 0;
   /// Whether it has a job, and only waits for a thread.
   [[nodiscard]] virtual bool is_about_to_begin(worker_index /*worker*/) { return false; }
-  /// Whether it can begin a job although all its slots are taken.
-  [[nodiscard]] virtual bool exceeds_slots(worker_index /*worker*/, slot_claim /*claim*/) {
-    return false;
+  /// Whether it can have a further job.
+  [[nodiscard]] virtual bool has_room(worker_index /*worker*/, const worker_slots& slots,
+                                      slot_claim /*claim*/, time_point /*now*/) {
+    return !slots.full();
   }
   /// Whether the workers were then busy with jobs that they had suspended before.
   [[nodiscard]] virtual bool were_computing_at(time_point /*time*/) { return false; }

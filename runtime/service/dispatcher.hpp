@@ -92,8 +92,9 @@ class dispatcher final : public std::enable_shared_from_this<dispatcher> {
   void retire(worker_queue& queue);
   /// The attempts that the worker has not begun go to others.
   void remove(worker_queue& queue);
-  void record_later_work(time_point start, time_point end) noexcept {
+  void record_later_work(worker_queue& queue, time_point start, time_point end) noexcept {
     later_work_.record(start, end);
+    queue.gate.record(start, end);
   }
 
  private:

@@ -176,12 +176,18 @@ bool dispatcher::transport::is_about_to_begin(routing::worker_index index) {
 }
 
 // A burst of requests that each make many calls would overflow the queues of the called services, so it is paced.
-bool dispatcher::transport::exceeds_slots(routing::worker_index index, routing::slot_claim claim) {
+bool dispatcher::transport::has_room(routing::worker_index index,
+                                     const routing::worker_slots& slots, routing::slot_claim claim,
+                                     time_point now) {
   constexpr std::uint32_t max_awaited_calls = 1000;
   constexpr std::uint64_t max_backlog = 16;
-  if (claim != routing::slot_claim::admitted && !protection_.frees_slots) return false;
   worker_queue* const queue = queue_of(index);
-  if (queue == nullptr) return false;
+  if (queue == nullptr) return !slots.full();
+  const bool is_new = claim != routing::slot_claim::admitted;
+  if (is_new && !queue->gate.admits(slots.in_use(), claim == routing::slot_claim::stalled, now))
+    return false;
+  if (!slots.full()) return true;
+  if (is_new && !protection_.frees_slots) return false;
   if (claim == routing::slot_claim::none && queue->awaited_calls >= max_awaited_calls) return false;
   // A handler that blocks may be the one that waits for the job.
   if (!queue->can_skip) return queue->pace.has_backlog_below(1) && queue->is_free;

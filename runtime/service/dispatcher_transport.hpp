@@ -53,7 +53,8 @@ class dispatcher::transport final : private routing::job_transport,
   void wake_after(duration delay) override;
   [[nodiscard]] bool is_busy(routing::worker_index index, time_point now) override;
   [[nodiscard]] bool is_about_to_begin(routing::worker_index index) override;
-  [[nodiscard]] bool exceeds_slots(routing::worker_index index, routing::slot_claim claim) override;
+  [[nodiscard]] bool has_room(routing::worker_index index, const routing::worker_slots& slots,
+                              routing::slot_claim claim, time_point now) override;
   [[nodiscard]] bool were_computing_at(time_point time) override {
     return owner_.later_work_.was_busy_at(time);
   }

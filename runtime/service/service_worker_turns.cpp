@@ -99,7 +99,7 @@ void service_worker_state::take_turn() {
   queue_->now = {};
   if (std::exchange(is_pausing_, false)) {  // It only ends the turn in which that work began.
     if (host_->now() - pause_start_ > max_short_run) queue_->pace.record_run(false);
-    if (calls_ && open_.size() > 0) calls_->record_later_work(pause_start_, host_->now());
+    if (calls_ && open_.size() > 0) calls_->record_later_work(*queue_, pause_start_, host_->now());
     queue_->is_free = true;
     if (has_run_posts_) queue_->wake();
     return run_requests(0, duration{0});
@@ -156,7 +156,7 @@ inline duration service_worker_state::measure(time_point start) {
 
 duration service_worker_state::measure_later_work(time_point start) {
   const duration elapsed = measure(start);
-  if (elapsed > max_short_run && calls_) calls_->record_later_work(start, start + elapsed);
+  if (elapsed > max_short_run && calls_) calls_->record_later_work(*queue_, start, start + elapsed);
   return elapsed;
 }
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "runtime/routing/worker_set.hpp"
+#include "runtime/service/compute_gate.hpp"
 #include "runtime/service/service_job.hpp"
 #include "runtime/service/worker_pace.hpp"
 #include "runtime/shared/spin_lock.hpp"
@@ -64,6 +65,7 @@ struct worker_queue {
   std::atomic<bool> is_replaced = false;       // see `worker_overlap`
   std::atomic<std::uint32_t> awaited_calls = 0;  // of its coroutines
   worker_pace pace;
+  compute_gate gate;
 
   // Only the worker's thread uses these.
   std::vector<assigned_attempt> taken = {};
