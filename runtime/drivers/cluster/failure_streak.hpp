@@ -18,7 +18,7 @@ namespace troupe::cluster {
 /// Thread-safe, because the threads of callers decide where their calls go. While it serves, a success takes no lock.
 class failure_streak {
  public:
-  static constexpr std::uint32_t min_failures = 5;
+  static constexpr std::uint32_t min_failures = 3;
   static constexpr duration first_rest = std::chrono::milliseconds(100);
   static constexpr duration max_rest = std::chrono::seconds(8);
 

@@ -203,7 +203,7 @@ TEST_F(several_nodes, take_the_calls_of_one_whose_own_workers_fail_until_its_pro
   cost_ = 1ms;
   start({1, 1}, {.breaker = {.enabled = false}, .retries = {.attempts = 1}});
   broken_ = {"n1"};
-  EXPECT_EQ(failures_of(10), 5);
+  EXPECT_EQ(failures_of(10), 3);
   for (const duration rest : {100ms, 200ms, 400ms}) {
     wait(rest);
     EXPECT_EQ(failures_of(5), 1);
@@ -216,10 +216,10 @@ TEST_F(several_nodes, take_the_calls_of_one_whose_own_workers_fail_until_its_pro
   EXPECT_EQ(ejected(), "");
 }
 
-TEST_F(several_nodes, lose_only_four_calls_to_a_failing_one_if_calls_may_be_repeated) {
+TEST_F(several_nodes, lose_only_two_calls_to_a_failing_one_if_calls_may_be_repeated) {
   start({1, 1});
   broken_ = {"n1"};
-  EXPECT_EQ(failures_of(60), 4);
+  EXPECT_EQ(failures_of(60), 2);
 }
 
 TEST_F(several_nodes, repeat_few_calls_and_recover_at_once_if_all_their_workers_fail) {
