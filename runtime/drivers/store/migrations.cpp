@@ -178,6 +178,7 @@ void set_version(sql_connection& connection, std::uint32_t version) {
   for (; current < version; ++current) {
     execute(connection, migrations.at(static_cast<std::size_t>(current)).up);
     connection.execute("INSERT INTO troupe_migrations VALUES ($1)", {current + 1});
+    if (current + 1 == latest_schema) create_key_indexes(connection);
   }
   for (; current > version; --current) {
     execute(connection, migrations.at(static_cast<std::size_t>(current - 1)).down);
@@ -188,6 +189,7 @@ void set_version(sql_connection& connection, std::uint32_t version) {
 void migrate(sql_connection& connection, std::uint32_t version) {
   connection.exclusive_transaction([&] {
     set_version(connection, version);
+    // Older releases have made this version without them.
     if (version == latest_schema) create_key_indexes(connection);
   });
 }

@@ -77,6 +77,7 @@ OF_PAGE = {
     "keys": """
         extern troupe::service<shop::Price, shop::Price> alice; extern shop::Price item, deposit;
         extern std::string order_id; extern troupe::call_context context; using account = cart_worker;""",
+    "pending-work": "using account = cart_worker;",
     "migrating-from-caf": """
         struct session_table {}; struct booking { int number; }; struct balance {};
         template <class Inspector> auto inspect(Inspector& inspector, booking& value) { return inspector(value.number); }
