@@ -11,7 +11,6 @@
 #include <cstdlib>
 #include <filesystem>
 #include <latch>
-#include <thread>
 
 namespace {
 
@@ -104,10 +103,10 @@ void measure(const std::string& folder) {
 
   start = steady_clock::now();
   const auto payments = call_all_keys(payers, -1, 5s);
-  while (committed_credits(node.store()) < payments->confirmed) {
-    if (steady_clock::now() > start + 2min) throw std::runtime_error("sends have not arrived");
-    std::this_thread::sleep_for(50ms);
-  }
+  const auto have_arrived = [&](const troupe::cluster_view&) {
+    return committed_credits(node.store()) >= payments->confirmed;
+  };
+  if (!node.wait_until(have_arrived, 2min)) throw std::runtime_error("sends have not arrived");
   report("delivered sends, each from a durable call,", *payments, start);
 }
 
