@@ -65,6 +65,7 @@ class reloaded_node {
   http_reply get(const std::string& path, const std::string& headers = "") {
     const auto socket = port_.connect("10.0.0.1");
     port_.write(socket, http_text("GET " + path, headers + "Connection: close\r\n"));
+    world_.run_until(world_.now());  // With `http.half_close_cancels`, it must not leave earlier.
     port_.leave(socket);
     world_.run_until(world_.now());
     if (socket->responses.empty()) throw std::runtime_error(path + " does not respond");
