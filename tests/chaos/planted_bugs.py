@@ -37,7 +37,7 @@ BUGS = [
      "if (open.may_repeat() && budget_", "if (budget_", "cluster kill"),
     ("cluster: a waiting call outlasts its deadline", "actors/cluster/outgoing_calls.cpp",
      "std::min(due, open.request.deadline)", "due", "cluster kill"),
-    ("cluster: nobody relays", "actors/cluster/outgoing_calls.cpp",
+    ("cluster: nobody relays", "actors/cluster/member_choice.cpp",
      "!peer.suspects(target)", "peer.suspects(target)", "cluster broken-link"),
     ("cluster: a key begins before the others have settled", "actors/cluster/memory_keys.cpp",
      "key.state.bytes && !key.may_have_moved", "!key.may_have_moved", "cluster planned"),
@@ -85,13 +85,13 @@ BUGS = [
      "  settings_.backoff.attempts = settings.kills_limit;",
      "  settings_.backoff.attempts = settings_.kills_limit = 1000;", "poison"),
     ("a job is not sent again after its worker has ended", "runtime/routing/routing_table.cpp",
-     "  auto& job = *jobs_.find(*key);\n",
-     "  auto& job = *jobs_.find(*key);\n"
+     "  job_record& job = *first;\n",
+     "  job_record& job = *first;\n"
      "  if (job.start_time != time_point{}) {\n"
      "    queue_.pop(lane);\n    return next_of(lane, now);\n  }\n"),
     ("a worker that has lost a job does not get its slots back", "runtime/routing/worker_set.cpp",
-     "  if (auto* worker = find(ended)) worker->slots.release();",
-     "  auto* worker = find(ended);\n  if (worker != nullptr && worker->losses == 0) worker->slots.release();"),
+     "  if (auto* worker = find(ended)) return worker->slots.release();",
+     "  if (auto* worker = find(ended)) return worker->losses == 0 ? worker->slots.release() : void();"),
     ("the queue of a router has no limit", "runtime/routing/routing_table.cpp",
      "  if (!may_wait && !can_start(spec, now)) return admission::overloaded;\n",
      "  static_cast<void>(may_wait);\n", "short_queue"),
