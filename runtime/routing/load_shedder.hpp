@@ -55,8 +55,8 @@ class load_shedder {
     return limit_.allows(running, covered, now);
   }
   [[nodiscard]] bool is_shedding() const noexcept { return is_shedding_; }
-  [[nodiscard]] bool has_standing_queue(time_point now) const noexcept {
-    return now - standing_since_ >= min_standing_time;
+  [[nodiscard]] duration standing_time(time_point now) const noexcept {
+    return now - standing_since_;
   }
   [[nodiscard]] time_point last_success() const noexcept { return last_success_; }
 

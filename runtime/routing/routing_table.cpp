@@ -96,13 +96,17 @@ routing_table::admission routing_table::check_admission(const job_spec& spec,
 void routing_table::plan_turns(duration budget, time_point now) {
   if (waiting() == 0 && !shedder_.is_shedding()) {
     if (queue_.takes_turns()) queue_.end_turns();
+    min_budget_ = budget;
     return;
   }
-  const bool is_due =
-      queue_.takes_turns()
-          ? now >= next_turns_
-          : shedder_.is_shedding() || (shedder_.has_standing_queue(now) &&
-                                       (waiting() >= crowded_size() || queue_time() > budget / 2));
+  min_budget_ = std::min(min_budget_, budget);
+  const duration stood = shedder_.standing_time(now);
+  const duration max_wait = min_budget_ / 8;  // A request may pass several queues.
+  const auto is_at_risk = [&] {
+    return shedder_.is_shedding() || (stood > max_wait && queue_time() > max_wait) ||
+           (stood >= load_shedder::min_standing_time && waiting() >= crowded_size());
+  };
+  const bool is_due = queue_.takes_turns() ? now >= next_turns_ : is_at_risk();
   if (!is_due) return;
   next_turns_ = now + load_shedder::min_standing_time;
   queue_.remove_if([this](job_key key) { return !is_open(key); });
@@ -257,6 +261,24 @@ bool routing_table::answered(const dispatch& sent, answer kind, time_point now) 
   jobs_.drop_attempt(*job, sent.attempt);
   end(*job, now);
   return true;
+}
+
+std::optional<dispatch> routing_table::pass_to_sibling(const dispatch& sent, time_point now) {
+  job_record& job = *jobs_.find(sent.job);
+  if (!workers_.fails_alone(sent.attempt.worker) || job.hedge ||
+      job.attempts >= settings_.kills_limit)
+    return std::nullopt;
+  const auto sibling = workers_.idle_besides(sent.attempt.worker, now);
+  if (!sibling || !retry_budget_.try_take(resilience::retry_budget::extra::retry, now))
+    return std::nullopt;
+  workers_.release(sent.attempt);
+  workers_.record_answer(sent.attempt);
+  record_answer(job, sent.attempt, answer::error, now);
+  jobs_.drop_attempt(job, sent.attempt);
+  jobs_.start(job, workers_.assign(*sibling), now);
+  ++counters_.retried;
+  ++counters_.reissued;
+  return dispatch{job.key, job.primary};
 }
 
 void routing_table::record_answer(job_record& job, const attempt& ended, answer kind,

@@ -137,7 +137,10 @@ class routing_table {
   /// Records the answer of a worker. Returns true if the job was still open, so that the answer
   /// must be delivered.
   [[nodiscard]] bool answered(const dispatch& sent, answer kind, time_point now);
-  /// The same for the result of an open job that `start` has sent.
+  /// In place of `answered`, for the error of an open job at a worker that `fails_alone`: the job goes to a free sibling, if
+  /// its attempts and the retry budget allow it. So callers do not pay for the evidence that an ejection needs.
+  [[nodiscard]] std::optional<dispatch> pass_to_sibling(const dispatch& sent, time_point now);
+  /// Like `answered`, for the result of an open job that `start` has sent.
   void succeeded(const dispatch& sent, time_point now);
 
   /// Records that a worker died before it answered a job. `jitter` is a random number from U(0, 1)
@@ -237,9 +240,10 @@ class routing_table {
   worker_set workers_;
   hedge_schedule hedges_;
   load_shedder shedder_;
-  worker_monitor* monitor_ = nullptr;  // null unless it is protected
-  time_point held_until_;              // No job leaves before the retry of an earlier one.
-  time_point next_turns_;              // see `job_queue::take_turns`
+  worker_monitor* monitor_ = nullptr;      // null unless it is protected
+  time_point held_until_;                  // No job leaves before the retry of an earlier one.
+  duration min_budget_ = duration::max();  // of the jobs since the queue was empty
+  time_point next_turns_;                  // see `job_queue::take_turns`
   resilience::retry_budget retry_budget_;
   quarantine quarantine_;
   dead_letter_log dead_letters_;
