@@ -164,15 +164,18 @@ error process_relay::call(std::uint64_t id, const isolation::call_message& messa
        .trace = context.trace,
        .attributes = isolation::attributes_of(context, added.cancel.get_token(), message.version),
        .origin = requests_.nested_origin(context.id)},
-      [this, post = post_, id, max_bytes, type = codecs.response](const any_result& response) {
-        post([this, id, max_bytes, type, response] {
-          const auto ended = calls_.extract(id);
-          call_bytes_ -= ended.mapped().bytes;
-          if (!response) requests_.note_failed_call(ended.mapped().request, response.error());
-          answer(id, response ? isolation::encode(type, *response, max_bytes) : response.error());
-        });
+      [this, post = post_, id, type = codecs.response](const any_result& response) {
+        post([this, id, type, response] { end_call(id, type, response); });
       });
   return {};
+}
+
+void process_relay::end_call(std::uint64_t id, const codec& type, const any_result& response) {
+  const auto ended = calls_.extract(id);
+  call_bytes_ -= ended.mapped().bytes;
+  if (!response) requests_.note_failed_call(ended.mapped().request, response.error());
+  answer(id, response ? isolation::encode(type, *response, service_.start.max_message_bytes)
+                      : response.error());
 }
 
 void process_relay::answer(std::uint64_t id, const result<std::string>& response) {

@@ -54,6 +54,7 @@ class process_relay {
   void record(const isolation::span_message& ended) const;
   void record(const isolation::metric_message& sample);
   [[nodiscard]] error call(std::uint64_t id, const isolation::call_message& message);
+  void end_call(std::uint64_t id, const codec& type, const any_result& response);
   void answer(std::uint64_t id, const result<std::string>& response);
 
   const process_service::setup& service_;
