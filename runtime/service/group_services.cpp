@@ -58,6 +58,13 @@ bool is_keeper(const service_definition& definition) {
   return request != nullptr && *request == typeid(keeper_request);
 }
 
+// No caller depends on a shadow, and the module of a keeper reports its troubles itself.
+std::shared_ptr<service_metrics> metrics_for_health(const service_definition& definition,
+                                                    const service_policies& policies,
+                                                    bool is_shadow) {
+  return is_shadow || is_keeper(definition) ? nullptr : policies.metrics;
+}
+
 void claim_series(const service_host& host, const std::string& service,
                   const service_options& options, const std::shared_ptr<worker_starts>& user) {
   telemetry::member_series& series = *host.parts().series;
@@ -223,7 +230,7 @@ supervised_group::prepared_service supervised_group::prepare(const service_defin
               .calls = connections.calls,
               .client = client,
               .serves_program = !is_shadow && !roster.is_built_in(own_path),
-              .metrics = is_shadow || is_keeper(definition) ? nullptr : policies.metrics});
+              .metrics = metrics_for_health(definition, policies, is_shadow)});
   auto child = service_child(parts, in_tree, connections);
   if (!options.direct) child.spec.restart_backoff = member_backoff();
   const bool has_objective = in_tree.options.objective.latency > duration{0};
