@@ -61,7 +61,7 @@ result<pending_page> read_stored_page(const durable_store& database,
 error check_entry_found(bool is_found) {
   if (is_found) return {};
   return {errc::bad_input,
-          "the key has no entry with this id: it has run, or has a new id; list the entries again"};
+          "the key has no entry with this id: it may have run or moved; list the entries again"};
 }
 
 result<bool> drop_in_store(const durable_store& database, const pending_entry& entry) {
@@ -168,11 +168,17 @@ void find_pending_page(const std::shared_ptr<cluster_hub>& hub, const pending_se
     if (search.cursor.empty()) timers = state.incoming().troubled_timers(SIZE_MAX);
     std::erase_if(timers, [&](const pending_entry& entry) { return !is_found_by(search, entry); });
     timers.resize(std::min(timers.size(), store_monitor::max_timers_in_memory));
+    const std::string& service = search.filter.service;
+    const bool may_be_mistyped = search.cursor.empty() && !service.empty() &&
+                                 service_directory(state.members()).find(service) == nullptr;
     hub->store_threads.run<pending_page>(
         pending_order_time,
         std::bind_front(read_stored_page, hub->store, state.members().store_id(), search),
-        [done, timers = std::move(timers)](result<pending_page> page) {
+        [done, may_be_mistyped, timers = std::move(timers)](result<pending_page> page) {
           if (page) page->entries.insert(page->entries.end(), timers.begin(), timers.end());
+          if (page && may_be_mistyped && page->entries.empty() && page->next.empty())
+            return done(
+                error{errc::bad_input, "no member runs this service, and it has no such entries"});
           done(std::move(page));
         });
   });

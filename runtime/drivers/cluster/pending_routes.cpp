@@ -34,8 +34,12 @@ std::string text_parameter(const http_request& request, const char* name) {
   return std::string(request.parameter(name).value_or(""));
 }
 
+// A smaller number is an age whose unit was forgotten, and would mean all dead letters.
+constexpr std::int64_t min_moment_ms = 1'000'000'000;
+
 std::optional<std::int64_t> parse_moment_ms(const std::string& text, std::int64_t now_ms) {
-  if (const auto milliseconds = parse_number<std::int64_t>(text)) return milliseconds;
+  if (const auto milliseconds = parse_number<std::int64_t>(text))
+    return *milliseconds == 0 || *milliseconds >= min_moment_ms ? milliseconds : std::nullopt;
   if (const auto age = parse_duration(text))
     return std::max<std::int64_t>(0, now_ms - *age / std::chrono::milliseconds(1));
   std::tm parts{};
@@ -141,6 +145,7 @@ void change_work(wire::Order::Kind kind, const pending_request& order) {
 void replay_work(const pending_request& order) {
   pending_search search = order.search;
   pending_filter& period = search.filter;
+  if (period.from_ms < min_moment_ms) period.from_ms = 0;  // The next request names it.
   // What is refused again must not be replayed again.
   period.to_ms = std::min(period.to_ms, order.hub->quarantine->now_ms() - 1);
   if (period.from_ms > period.to_ms)

@@ -192,8 +192,10 @@ TEST_F(operated_keys, a_replay_brings_the_letters_of_its_period_once_and_in_thei
 }
 
 TEST_F(operated_keys, a_wrong_period_key_or_cursor_is_rejected) {
-  for (const char* since : {"yesterday", "-5", "2020-02-30T00:00:00Z", "9999-01-01T00:00:00Z"})
+  for (const char* since :
+       {"yesterday", "-5", "30", "2020-02-30T00:00:00Z", "9999-01-01T00:00:00Z"})
     EXPECT_EQ(order("replay", {{"since", since}}).status, 400) << since;
+  EXPECT_EQ(order("replay", {{"since", "1m"}, {"service", "sendres"}}).status, 400);
   EXPECT_EQ(order("replay", {{"since", "1m"}, {"until", "2m"}}).status, 400);
   EXPECT_EQ(order("replay", {{"since", "1970-01-01T00:00:01Z"}}).status, 200);
   EXPECT_EQ(http("GET", "/v1/cluster/pending", {{"key", "ann"}}).status, 400);

@@ -17,15 +17,15 @@ void print_pending_page(const nlohmann::json& page, console& io) {
     const auto text = [&entry](const char* name) { return clean_text(entry.value(name, "")); };
     io.out << text("service") << ' ' << text("key") << ' ' << text("id") << "\n  " << text("kind")
            << ' ' << text("name");
-    if (!text("receiver").empty())
-      io.out << " to " << text("receiver") << ' ' << text("receiver_key");
+    if (!text("receiver").empty()) io.out << " to " << text("receiver");
+    if (!text("receiver_key").empty()) io.out << ' ' << text("receiver_key");
     if (const std::int64_t since_ms = entry.at("since_ms"); since_ms > 0)
       io.out << (entry.at("dead") ? ", dead since " : ", due ")
              << format_utc(since_ms / 1000, "%FT%TZ");
     if (!text("reason").empty()) io.out << "\n  " << text("reason");
     io.out << '\n';
   }
-  if (page.at("entries").empty()) io.err << "This page has no entries.\n";
+  if (page.at("entries").empty()) io.err << "No entries were found.\n";
   if (!page.at("next").is_null())
     io.err << "There may be more: add --after " << clean_text(page.value("next", "")) << '\n';
 }
