@@ -29,6 +29,16 @@ std::string reason_to_keep(const error& problem) {
                               : problem.text.substr(0, max_bytes);
 }
 
+void report_failed_send(key_troubles& troubles, key_entry& key, key_outbox::receiver& target,
+                        const error& problem, const std::function<void(std::string_view)>& warn) {
+  const bool has_doubled = std::has_single_bit(target.failures);
+  if (target.failures >= lasting_failures && has_doubled)
+    key.claim->outbox.set_reason(target, reason_to_keep(problem));
+  if (target.failures <= quiet_failures) return;
+  troubles.count_failure(key.name, errc::unavailable);
+  if (has_doubled) warn("outbox_request_failed");
+}
+
 }  // namespace
 
 // Only the reason outlasts a claim.
@@ -126,13 +136,14 @@ void deliveries::tick() {
   while (const auto name = schedule_.next(now - duration(1))) {
     const auto shard = keys_.shards().of(*name);
     const auto key = shard->find(*name);
-    if (keys_.is_stored() && !(key && key->claim)) {
+    const bool is_claimed = key && key->claim;
+    if (keys_.is_stored() && !is_claimed) {
       std::ignore = enqueue({turn_kind::timer}, *name);  // Its claim shows what is due.
     } else if (key) {
       review(*key);
-      if (key->claim && key->claim->outbox.has_changes())
-        std::ignore = enqueue({turn_kind::upkeep}, *name);
     }
+    if (is_claimed && key->claim->outbox.has_changes())
+      std::ignore = enqueue({turn_kind::upkeep}, *name);
   }
   begin_waiting();
 }
@@ -337,10 +348,7 @@ void deliveries::end_send(const open_send& sent, const wire::Reply& reply, bool 
   } else {
     target->is_open = false;
     target->retry = next_attempt(failures, problem);
-    if (failures >= lasting_failures && std::has_single_bit(failures))
-      outbox.set_reason(*target, reason_to_keep(problem));
-    if (failures > quiet_failures) keys_.troubles().count_failure(key.name, errc::unavailable);
-    if (failures > quiet_failures && std::has_single_bit(failures)) warn("outbox_request_failed");
+    report_failed_send(keys_.troubles(), key, *target, problem, warn);
   }
   review(key);
 }

@@ -8,6 +8,17 @@
 #include "actors/cluster/store_watch.hpp"
 
 namespace troupe::cluster {
+namespace {
+
+std::set<std::string> stored_services_of(const wire::Member& record) {
+  std::set<std::string> names;
+  for (const wire::Offer& offer : record.offers()) {
+    if (offer.kind() == wire::Offer::KEYED_IN_STORE) names.insert(offer.service());
+  }
+  return names;
+}
+
+}  // namespace
 
 bool key_janitor::has_older_member() {
   member_table& table = parts_.members.table();
@@ -51,13 +62,10 @@ void key_janitor::sweep() {
   if (parts_.members.check_writing() || has_older_member()) return;
   std::set<std::string> services;
   for (const auto& [name, node] : parts_.members.table().all()) {
-    for (const wire::Offer& offer : node.record.offers()) {
-      if (offer.kind() != wire::Offer::KEYED_IN_STORE ||
-          !reaches_shared_store(node, parts_.members))
-        continue;
-      if (name < parts_.members.self().name()) return;
-      services.insert(offer.service());
-    }
+    if (!reaches_shared_store(node, parts_.members)) continue;
+    std::set<std::string> offered = stored_services_of(node.record);
+    if (!offered.empty() && name < parts_.members.self().name()) return;
+    services.merge(offered);
   }
   next_run_ = time_point::max();
   const auto swept = [this](const result<store_response>& response) {

@@ -33,6 +33,20 @@ bool stems_from_pending_work(const waiting_request& request) {
   return request.kind != turn_kind::call || origin == source::timer || origin == source::outbox;
 }
 
+bool has_unsaved_work(const key_entry& key) { return key.claim && key.claim->outbox.has_changes(); }
+
+void save_work_of(key_entry& key, const std::string& service, const cluster_context& context,
+                  store_request& write) {
+  key_claim& claimed = *key.claim;
+  wire::KeyTimers pending = timers_to_wire(key.state.timers, context);
+  claimed.outbox.save(pending, write);
+  std::string row = encode_work(service, std::move(pending));
+  if (row.empty() && !key.state.bytes)
+    claimed.requests.mark_as_vacant(write.rows, context.wall_clock_ms());
+  if (std::exchange(claimed.has_work_row, !row.empty()) || !row.empty())
+    write.timers = std::move(row);
+}
+
 }  // namespace
 
 key_outbox::window_size stored_keys::outbox_window() const {
@@ -342,8 +356,7 @@ void stored_keys::add_send(key_claim& claimed, key_outbox::send request,
 void stored_keys::commit(const entry_ptr& key, wire::Reply&& reply, key_state state,
                          const turn& current) {
   if (current.identity.is_refused_send(error_in(reply))) reply.set_not_run(false);
-  const bool must_write =
-      current.is_awaited ? !reply.not_run() : key->claim && key->claim->outbox.has_changes();
+  const bool must_write = current.is_awaited ? !reply.not_run() : has_unsaved_work(*key);
   if (!state.bytes && !must_write) return end_turn(key, current, std::move(reply));
   if (const error problem = check_writing(*key))
     return end_turn(key, current, uncommitted(problem.text));
@@ -372,13 +385,7 @@ void stored_keys::write(const entry_ptr& key, store_request request, wire::Reply
   if (!request.keeps_state) request.value = key->state.bytes.value_or("");
   request.rows = claimed.requests.record(current.identity, reply, context.wall_clock_ms(),
                                          request.kind == store_request::action::erase_key);
-  wire::KeyTimers pending = timers_to_wire(key->state.timers, context);
-  claimed.outbox.save(pending, request);
-  std::string row = encode_work(service(), std::move(pending));
-  if (row.empty() && !key->state.bytes)
-    claimed.requests.mark_as_vacant(request.rows, context.wall_clock_ms());
-  if (std::exchange(claimed.has_work_row, !row.empty()) || !row.empty())
-    request.timers = std::move(row);
+  save_work_of(*key, service(), context, request);
   count_kept_bytes(claimed);
   auto written = [this, key, current, start = context.now, has_work = request.timers.has_value(),
                   reply = std::move(reply)](const result<store_response>& response) mutable {

@@ -279,8 +279,8 @@ pending_page list_dead_letters(sql_connection& connection, const pending_filter&
   connection.for_each_row(
       concat({"SELECT key, lease, value FROM troupe_values WHERE ", store::is_letter_row, " AND ",
               filter.key ? "lease = $1" : has_lease_prefix,
-              " AND (key, lease) > ($2, $3) AND key >= $2 AND key <= $4 ORDER BY key, lease LIMIT "
-              "$5"}),
+              " AND (key, lease) > ($2, $3) AND key >= $2 AND key <= $4",
+              " ORDER BY key, lease LIMIT $5"}),
       values, [&](const std::vector<std::string>& row) {
         if (page.is_full()) return;
         ++rows;

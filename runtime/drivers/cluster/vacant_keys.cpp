@@ -94,8 +94,8 @@ class key_sweep {
         execute_for("SELECT name FROM troupe_leases WHERE name", leases,
                     store::uses_sqlite(connection_) ? "" : "FOR UPDATE SKIP LOCKED"));
     const std::string select =
-        concat({"SELECT name, fencing, (SELECT value FROM troupe_values WHERE lease = name AND key "
-                "= 'requests'), ",
+        concat({"SELECT name, fencing, ",
+                "(SELECT value FROM troupe_values WHERE lease = name AND key = 'requests'), ",
                 as_sql_flag(lease_has_content), ", ", as_sql_flag(lease_has_positions), ", ",
                 as_sql_flag(lease_has_pages), " FROM troupe_leases WHERE name"});
     std::vector<candidate> keys;

@@ -42,6 +42,15 @@ class modelled_outbox {
       outbox_.remove_first(target);
     }
   }
+  void step(rng& random, std::uint64_t keys) {
+    const key_outbox::address target{random.chance(0.5) ? "a" : "b",
+                                     std::to_string(random.below(keys))};
+    add(target);
+    if (random.chance(0.02)) cancel(target);
+    if (random.chance(0.1)) deliver_all_but("0");
+    if (random.chance(0.1)) crash();
+    if (random.chance(0.1)) keep_up();
+  }
   /// Returns the keys for which requests are left.
   std::set<std::string> drain(const std::string& absent_key) {
     for (int round = 0; round < sends_; ++round) {
@@ -80,15 +89,7 @@ TEST(an_outbox, keeps_each_order_in_a_bounded_window_and_passes_an_absent_receiv
     SCOPED_TRACE(seed);
     rng random(seed);
     modelled_outbox model;
-    for (int step = 0; step < 300; ++step) {
-      const key_outbox::address target{random.chance(0.5) ? "a" : "b",
-                                       std::to_string(random.below(1 + seed))};
-      model.add(target);
-      if (random.chance(0.02)) model.cancel(target);
-      if (random.chance(0.1)) model.deliver_all_but("0");
-      if (random.chance(0.1)) model.crash();
-      if (random.chance(0.1)) model.keep_up();
-    }
+    for (int step = 0; step < 300; ++step) model.step(random, 1 + seed);
     model.add({"a", "0"});
     EXPECT_EQ(model.drain("0"), std::set<std::string>{"0"});
     EXPECT_TRUE(model.drain("").empty());
