@@ -146,14 +146,15 @@ class AdvisoryFaults(ProjectTest):
                     "sh", "-c", f"rm once && exec {' '.join(SERVE)}")
 
     def test_fail_a_service_that_a_burst_breaks_for_good(self):
+        self.project.write("broken_node", "")
         self.project.write("model.py", """import asyncio, os, pathlib
 device, waiting = asyncio.Lock(), 0
-broken = pathlib.Path(f"broken-{os.getppid()}")  # for the life of the node, which replaces a worker that keeps failing
+broken, node = pathlib.Path("broken_node"), str(os.getppid())  # A new worker must not mend it.
 async def score(request):
     global waiting
     waiting += 1
-    if waiting > 40 or broken.exists():
-        broken.touch()
+    if waiting > 40 or broken.read_text() == node:
+        broken.write_text(node)
         raise RuntimeError("the device is broken")
     async with device:
         await asyncio.sleep(0.05)
