@@ -77,6 +77,14 @@ class program_run {
     return read_error_ = state.error();
   }
 
+  // All callers of a service share its total rate limit.
+  [[nodiscard]] bool meets_total_limit(std::size_t root) const {
+    return std::ranges::any_of(played_.tree_of(root), [this](std::size_t index) {
+      return played_.services[played_.operations[index].service].options.contains(
+          "service.rate_limit.total");
+    });
+  }
+
   // Only state that moved could help the callers of a bad node. A burst that needs most of their time is an overload.
   [[nodiscard]] bool is_contained(const trouble_plan& trouble) const {
     const service_kind kind = played_.kind_of(played_.operations[trouble.target]);
@@ -85,8 +93,11 @@ class program_run {
       case trouble_kind::slow: return false;
       case trouble_kind::bad_node:
         return played_.nodes == 3 && !has_keys(kind) && kind != service_kind::singleton;
+      case trouble_kind::noisy:
+      case trouble_kind::gives_up: return !meets_total_limit(trouble.root);
       case trouble_kind::burst:
-        return trouble.amount * (played_.work_of(trouble.root) + 500us) < 500ms;
+        return trouble.amount * (played_.work_of(trouble.root) + 500us) < 500ms &&
+               !meets_total_limit(trouble.root);
       default: return true;
     }
   }
