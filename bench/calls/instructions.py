@@ -23,15 +23,15 @@ class Workload(NamedTuple):
 
 
 WORKLOADS = {
-    "call": Workload(2_600, 1000),
+    "call": Workload(2_860, 1000),
     "cancellable": Workload(3_200, 1000),
     "traced_canary": Workload(8_000, 4000, slowdown=10),  # The collector of spans needs its timer.
     "await": Workload(6_000, 1000),
     "chain": Workload(37_000, 200),
     "fan_out": Workload(57_000, 200),
     "key": Workload(14_000, 500),
-    "remote": Workload(45_000, 400, slowdown=30),  # The nodes need their timers to join.
-    "pipeline": Workload(9_500, 1024),
+    "remote": Workload(49_500, 400, slowdown=30),  # The nodes need their timers to join.
+    "pipeline": Workload(10_450, 1024),
 }
 
 

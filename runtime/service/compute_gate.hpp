@@ -8,21 +8,19 @@
 
 namespace troupe::detail {
 
-/// Keeps the number of a worker's requests from growing while it computes for suspended ones without a pause. More could
-/// not end sooner, and would wait where callers take no turns. The first pause opens it, so it costs no throughput.
+/// Keeps the number of a worker's requests from growing while it computes for suspended ones nearly all the time. More could
+/// not end sooner, and would wait where callers take no turns. It opens when the worker is idle for a sixth of its time.
 class compute_gate {
  public:
   static constexpr duration min_busy_time = std::chrono::milliseconds(50);
 
   /// For the worker, after each long run.
   void record(time_point start, time_point end) noexcept {
-    const duration run = end - start;
-    if (start - last_end_ > run / 8) busy_since_ = start;
+    const duration pause = std::clamp(start - last_end_, duration{0}, min_busy_time);
     last_end_ = end;
-    longest_run_ = busy_since_ == start ? run : std::max(longest_run_, run);
-    closed_until_ = end - busy_since_ < min_busy_time
-                        ? time_point{}
-                        : end + std::min(2 * longest_run_, min_busy_time);
+    busy_time_ = std::min(std::max(busy_time_ - pause_weight * pause, duration{0}) + (end - start),
+                          4 * min_busy_time);
+    closed_until_ = busy_time_ < min_busy_time ? time_point{} : end + busy_time_ / pause_weight;
   }
 
   /// For the thread that routes. `is_stalled` says that the `open` requests do not end, as with long streams.
@@ -34,9 +32,10 @@ class compute_gate {
   }
 
  private:
-  time_point busy_since_;
+  static constexpr int pause_weight = 5;
+
   time_point last_end_;
-  duration longest_run_{0};
+  duration busy_time_{0};  // less the weighted pauses
   std::atomic<time_point> closed_until_ = time_point{};
   std::uint32_t max_open_ = UINT32_MAX;
 };

@@ -284,6 +284,7 @@ void service_worker_state::plan_restart() {
 
 // It has given back the attempts that it has not begun, so its successor gets them in their order.
 [[gnu::noinline]] void service_worker_state::make_way() {
+  if (is_pausing_ || open_.size() == 0 || time_.now(self_) >= drain_end_) return;
   const auto supervisor = caf::actor_cast<caf::actor>(supervisor_);
   if (!crash_ || !supervisor || queue_->is_ejected || !overlap_->make_way()) return;
   supervisor_ = nullptr;

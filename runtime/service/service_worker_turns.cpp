@@ -134,9 +134,8 @@ void service_worker_state::take_turn() {
                                                                         duration elapsed) {
   for (; settle() && calls_; --count) {
     exchange();
+    if (batch_.empty() && queue_->taken.empty()) break;
     if (batch_.empty()) {
-      if (queue_->taken.empty() && crash_) make_way();
-      if (queue_->taken.empty()) break;
       batch_.swap(queue_->taken);
       std::ranges::reverse(batch_);
     }
@@ -145,6 +144,7 @@ void service_worker_state::take_turn() {
     batch_.pop_back();
     ++queue_->through;
   }
+  if (crash_) make_way();
   if (posts_.has_next()) queue_->wake();
 }
 
