@@ -48,7 +48,7 @@ result<version_route> routed_versions::route_of(const outgoing_request& request)
        .routing_key = key != nullptr ? *key : attributes.routing_key,
        .now = host_->now(),
        .is_item = (request.origin.source == call_origin::kind::item && !request.origin.is_nested) ||
-                  attributes.accepts_changed_request});
+                  request.is_item || attributes.accepts_changed_request});
   if (route &&
       (!route->version || reachable_version::parts_of(*route->version).service != service_))
     route = error{errc::bad_config,

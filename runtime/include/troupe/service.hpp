@@ -28,7 +28,10 @@ struct outgoing_request {
   trace_id trace = {};
   shared_attributes attributes = {};
   time_point sent = {};  // if the caller has just read the clock
+  bool is_item = false;  // see `routed_call::is_item`, which the origin of an item also sets
   call_origin origin = {};
+
+  TROUPE_BINDS(outgoing_request, content, deadline, id, trace, attributes, sent, is_item)
 };
 
 /// Sends requests to one service. It stays valid over restarts, and after the service was removed
