@@ -126,16 +126,6 @@ void job_router::failed(const dispatch& sent, const caf::error& error, bool spar
   continue_sending(now);
 }
 
-bool job_router::pass_to_sibling(const dispatch& sent, errc code) {
-  const auto now = read_clock();
-  const auto again = batches_ ? std::nullopt : table_.pass_to_sibling(sent, now);
-  if (!again) return false;
-  end_attempt(sent, code, false, now);
-  transport_.send(call_of_[sent.job.index], *again, now);
-  continue_sending(now);
-  return true;
-}
-
 void job_router::expire(time_point now) {
   for (const auto job : table_.sweep(now)) reject_unserved(job, "no answer before the deadline");
 }

@@ -63,8 +63,6 @@ class job_router {
   /// `spares_worker` means that a crash of this job does not end its worker.
   void failed(const dispatch& sent, const caf::error& error, bool spares_worker = false,
               routing_table::answer kind = routing_table::answer::error);
-  /// See `routing_table::pass_to_sibling`. After false, `failed` must follow.
-  [[nodiscard]] bool pass_to_sibling(const dispatch& sent, errc code);
   /// Ends the jobs whose deadline has passed, without waiting for the timer.
   void expire(time_point now);
 

@@ -98,12 +98,6 @@ bool outlier_detector::record_end(const attempt& ended, outcome result, duration
   return was_ejected != is_ejected(ended.worker);
 }
 
-bool outlier_detector::fails_alone(worker_index worker) const {
-  const worker_record& record = workers_[worker];
-  return record.state != health::healthy && record.has_failed && record.own.strikes >= 3 &&
-         record.own.successes == 0 && has_healthy_worker();
-}
-
 bool outlier_detector::has_healthy_worker() const {
   return std::ranges::any_of(workers_, [](const worker_record& worker) {
     return worker.state == health::healthy && !worker.is_excluded;

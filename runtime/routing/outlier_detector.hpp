@@ -42,8 +42,6 @@ class outlier_detector {
   [[nodiscard]] bool is_ejected(worker_index worker) const {
     return workers_[worker].state == health::ejected;
   }
-  /// Whether it has only failed, three times or more, while a sibling has succeeded in between.
-  [[nodiscard]] bool fails_alone(worker_index worker) const;
 
  private:
   enum class health : std::uint8_t { healthy, suspect, accused, ejected };

@@ -263,24 +263,6 @@ bool routing_table::answered(const dispatch& sent, answer kind, time_point now) 
   return true;
 }
 
-std::optional<dispatch> routing_table::pass_to_sibling(const dispatch& sent, time_point now) {
-  job_record& job = *jobs_.find(sent.job);
-  if (!workers_.fails_alone(sent.attempt.worker) || job.hedge ||
-      job.attempts >= settings_.kills_limit)
-    return std::nullopt;
-  const auto sibling = workers_.idle_besides(sent.attempt.worker, now);
-  if (!sibling || !retry_budget_.try_take(resilience::retry_budget::extra::retry, now))
-    return std::nullopt;
-  workers_.release(sent.attempt);
-  workers_.record_answer(sent.attempt);
-  record_answer(job, sent.attempt, answer::error, now);
-  jobs_.drop_attempt(job, sent.attempt);
-  jobs_.start(job, workers_.assign(*sibling), now);
-  ++counters_.retried;
-  ++counters_.reissued;
-  return dispatch{job.key, job.primary};
-}
-
 void routing_table::record_answer(job_record& job, const attempt& ended, answer kind,
                                   time_point now) {
   using enum outlier_detector::outcome;

@@ -137,9 +137,6 @@ class routing_table {
   /// Records the answer of a worker. Returns true if the job was still open, so that the answer
   /// must be delivered.
   [[nodiscard]] bool answered(const dispatch& sent, answer kind, time_point now);
-  /// In place of `answered`, for the error of an open job at a worker that `fails_alone`: the job goes to a free sibling, if
-  /// its attempts and the retry budget allow it. So callers do not pay for the evidence that an ejection needs.
-  [[nodiscard]] std::optional<dispatch> pass_to_sibling(const dispatch& sent, time_point now);
   /// Like `answered`, for the result of an open job that `start` has sent.
   void succeeded(const dispatch& sent, time_point now);
 

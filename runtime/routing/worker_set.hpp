@@ -68,9 +68,6 @@ class worker_set {
   }
   void record_end(const attempt& ended, outlier_detector::outcome result, duration run_time,
                   time_point now);
-  [[nodiscard]] bool fails_alone(worker_index worker) const {
-    return outliers_.fails_alone(worker);
-  }
   [[nodiscard]] bool are_all_healthy() const noexcept { return outliers_.are_all_healthy(); }
 
   /// Adds the worker, or its next incarnation with free slots. Returns its index.

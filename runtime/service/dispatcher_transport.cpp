@@ -130,11 +130,6 @@ void dispatcher::transport::failed(const routing::dispatch& sent, const caf::err
     return router_.failed(sent, broken_stream_error(reason), false,
                           routing::routing_table::answer::error);
   const bool blames_worker = evidence_in(failure) == call_outcome::failed;
-  if (blames_worker && call && router_.has_outliers() &&
-      is_caused_by(failure_cause::handler, failure) &&
-      claim_further_attempt(calls_[*call]->job.attributes) &&
-      router_.pass_to_sibling(sent, failure.code))
-    return;
   using answer = routing::routing_table::answer;
   router_.failed(sent, reason,
                  call && envelope_of<key_envelope>(calls_[*call]->job.request) != nullptr,

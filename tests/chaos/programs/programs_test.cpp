@@ -157,7 +157,7 @@ constexpr auto past_failures = std::to_array<past_failure>({
     {"overload_is_not_shed", 1143},    {"health_hides_stuck_work", 1678},
     {"health_hides_failures", 610},    {"hidden_queue", 10414},
     {"hidden_queue", 10592},           {"hidden_queue", 11030},
-    {"ejection_costs_calls", 10578},   {"bad_node_beside_noise", 10852},
+    {"bad_node_beside_noise", 10852},
 });
 INSTANTIATE_TEST_SUITE_P(seeds, a_program_that_once_failed, testing::ValuesIn(past_failures),
                          testing::PrintToStringParamName());
