@@ -131,7 +131,7 @@ void deliveries::tick() {
     queue.round = ++last_round_;
   }
   std::erase_if(lanes_, [](const auto& named) {
-    return named.second.waiting.empty() && named.second.open + named.second.failed == 0;
+    return named.second.waiting.size() + named.second.open + named.second.failed == 0;
   });
   while (const auto name = schedule_.next(now - duration(1))) {
     const auto shard = keys_.shards().of(*name);
