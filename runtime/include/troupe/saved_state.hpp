@@ -8,7 +8,7 @@
 // How <troupe/keyed.hpp> writes and checks the state of a key. docs/guides/state-schemas.md is the guide.
 
 namespace google::protobuf {
-class MessageLite;
+class MessageLite;  // NOLINT(readability-identifier-naming)
 }  // namespace google::protobuf
 
 namespace troupe::detail {
