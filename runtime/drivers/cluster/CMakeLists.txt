@@ -1,6 +1,6 @@
 # The decisions of a node about its cluster, which the simulator drives as well.
 troupe_library(troupe_cluster_state SOURCES cluster_state.cpp store_requests.cpp pending_queries.cpp vacant_keys.cpp group_commit.cpp member_outliers.cpp
-          served_calls.cpp chunk_window.cpp failure_streak.cpp
+          served_calls.cpp chunk_window.cpp failure_streak.cpp self_ejection.cpp
   LIBRARIES troupe_core_cluster troupe_store_core)
 target_link_libraries(troupe_cluster_state PRIVATE troupe_routing_core)
 troupe_library(troupe_cluster_tls SOURCES tls.cpp certificates.cpp LIBRARIES troupe_core_cluster troupe_net)

@@ -53,18 +53,42 @@ void cluster_driver::apply_desired_state() {
   const auto wanted = hub_->desired.get();
   if (wanted == desired_) return;
   for (const auto& [name, service] : desired_->services) {
-    if (wanted->find(name) != service.get()) state_.incoming().withdraw(name);
+    if (wanted->find(name) == service.get()) continue;
+    state_.incoming().withdraw(name);
+    self_ejections_.erase(name);
   }
   desired_ = wanted;
   for (const auto& [name, service] : desired_->services) {
-    if (!service->offer.signature().empty())
-      state_.incoming().offer(service->offer, service->limits);
+    if (service->offer.signature().empty() || self_ejections_.contains(name)) continue;
+    state_.incoming().offer(service->offer, service->limits);
+    if (needs_shared_store(service->offer))
+      self_ejections_[name] =
+          std::make_shared<self_ejection>(service->offer, state_.context(), state_.members());
   }
   state_.links().schedule().set_seeds(desired_->seeds);
   state_.links().connect();
   if (desired_->uses_store) state_.incoming().announce_store();
   state_.set_draining(desired_->draining);
   if (desired_->leave_deadline) state_.leave(*desired_->leave_deadline);
+}
+
+void cluster_driver::review_ejections() {
+  for (const auto& [name, ejection] : self_ejections_) {
+    if (!ejection->review()) continue;
+    if (ejection->is_ejected()) {
+      hub_->log.warn("member_ejected", {{"service", name}, {"member", hub_->identity.name}});
+      state_.incoming().withdraw(name);
+    } else {
+      hub_->log.info("member_readmitted", {{"service", name}, {"member", hub_->identity.name}});
+      const local_service& service = *desired_->services.at(name);
+      state_.incoming().offer(service.offer, service.limits);
+    }
+  }
+}
+
+std::shared_ptr<self_ejection> cluster_driver::ejection_of(const std::string& name) const {
+  const auto found = self_ejections_.find(name);
+  return found == self_ejections_.end() ? nullptr : found->second;
 }
 
 void cluster_driver::publish(time_point time) {
@@ -86,6 +110,9 @@ std::vector<std::string> cluster_driver::ejections(time_point time) const {
       continue;
     std::string text = ejection_text(hub_->identity.name, name);
     if (std::ranges::count(texts, text) == 0) texts.push_back(std::move(text));
+  }
+  for (const auto& [name, ejection] : self_ejections_) {
+    if (ejection->is_ejected()) texts.push_back(ejection_text(hub_->identity.name, name));
   }
   return texts;
 }
@@ -114,8 +141,14 @@ void cluster_driver::execute(wire::Call&& call, time_point deadline, key_state s
     };
   }
   auto service = desired_->services.at(call.service());
+  auto finish = [ejection = ejection_of(call.service()), key_hash = stable_hash(call.key()),
+                 counts_failure = !call.repeated() && call.version().empty(),
+                 done = std::move(done)](wire::Reply&& reply, key_state&& changed) {
+    if (ejection) ejection->record(key_hash, counts_failure, reply);
+    done(std::move(reply), std::move(changed));
+  };
   // To decode the request is code of the program.
-  detail::run_off_links([service = std::move(service), deadline, done = on_actor(std::move(done)),
+  detail::run_off_links([service = std::move(service), deadline, done = on_actor(std::move(finish)),
                          kept = std::make_shared<std::tuple<wire::Call, key_state, call_control>>(
                              std::move(call), std::move(state), std::move(control))]() mutable {
     auto& [its_call, its_state, its_control] = *kept;
@@ -144,7 +177,8 @@ wire::ServiceLoad cluster_driver::load_of(const std::string& name) const {
   const local_service* service = desired_->find(name);
   if (service == nullptr || !service->client) return report;
   report.set_workers(desired_->workers_of(name).count);
-  report.set_failing(service->is_resting());
+  const auto ejection = ejection_of(name);
+  report.set_failing(ejection ? ejection->reports_failure() : service->is_resting());
   report.set_calls(static_cast<std::uint32_t>(service->client->open_requests()));
   return report;
 }

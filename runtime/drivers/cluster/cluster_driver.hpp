@@ -8,6 +8,7 @@
 #include "runtime/drivers/cluster/cluster_hub.hpp"
 #include "runtime/drivers/cluster/cluster_metrics.hpp"
 #include "runtime/drivers/cluster/group_commit.hpp"
+#include "runtime/drivers/cluster/self_ejection.hpp"
 
 namespace troupe::cluster {
 
@@ -34,6 +35,7 @@ class cluster_driver final : private local_services, private lease_store {
     state_.run(now, [&] {
       apply_desired_state();
       action(state_);
+      if (now >= next_publication_) review_ejections();
     });
     publish(now);
     return alarm_.set(state_.next_due(), now, std::chrono::microseconds(200));
@@ -45,6 +47,8 @@ class cluster_driver final : private local_services, private lease_store {
 
  private:
   void apply_desired_state();
+  void review_ejections();
+  [[nodiscard]] std::shared_ptr<self_ejection> ejection_of(const std::string& name) const;
   void publish(time_point time);
   [[nodiscard]] std::vector<std::string> ejections(time_point time) const;
   void commit_group(std::vector<store_request> writes, lease_store::callback done);
@@ -73,6 +77,8 @@ class cluster_driver final : private local_services, private lease_store {
   group_commit key_claims_;
   cluster_state state_;
   const std::string owner_;  // of its leases
+  // For each singleton and each service with stored keys. Open calls may outlive their service.
+  std::map<std::string, std::shared_ptr<self_ejection>> self_ejections_;
   alarm alarm_;
   time_point next_publication_;
   // The revision of the own record, and whether the node is partitioned or has departed. A change of these

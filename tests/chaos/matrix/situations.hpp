@@ -25,7 +25,7 @@ struct cell_outcome {
   double possible = 0;  // by the capacity
   std::map<errc, std::size_t> errors;
   bool was_troubled = false;  // Otherwise the situation has missed the service.
-  // For each look at the nodes, those whose health says that they fail most calls of the service.
+  // For each look at the nodes, those whose health says that they fail the service, or are ejected from it.
   std::map<duration, std::set<std::string>> degraded;
   std::set<std::string> unready;  // at any look
   simulation_report report;
@@ -92,6 +92,7 @@ class cell_run {
         return page && page->body.find(text) != std::string::npos;
       };
       if (has("services/echo/calls") && has(concat({"shed on ", node}))) degraded.insert(node);
+      if (has(concat({node, " is ejected from 'echo'"}))) degraded.insert(node);
     });
     world_.request(node, {.path = "/health/ready"},
                    [this, node](const result<http_response>& page) {

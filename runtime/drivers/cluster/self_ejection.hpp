@@ -1,0 +1,54 @@
+#pragma once
+
+#include <set>
+#include <string>
+
+#include "actors/cluster/membership.hpp"
+
+namespace troupe::cluster {
+
+/// Decides when this node withdraws its offer of a singleton or of stored keys, because it alone fails their calls. To
+/// the members of all releases that is a removed service, so they take the state from the store.
+///
+///   serving -- `min_failures` in a row --> failing -- it goes on, and `has_relief` --> ejected
+///     ^  ^                                    |                                           |
+///     |  '----------- any success ------------'                                           |
+///     '------------------------ the rest is over, or the relief ends ---------------------'
+///
+/// A member that has been failing says so in its heartbeats, until a success or for `memory_time`. Meanwhile no other
+/// has relief. So a fault that all share moves nothing, and one that follows the state does not drive it around.
+class self_ejection {
+ public:
+  static constexpr std::size_t min_failures = 5;  // of different keys, if it has keys
+  static constexpr int witness_intervals = 5;     // for the others to report the same fault
+  /// The rest doubles with each ejection within `memory_time` of the last rest, up to that time.
+  static constexpr duration first_rest = std::chrono::seconds(30);
+  static constexpr duration memory_time = std::chrono::minutes(10);
+
+  self_ejection(wire::Offer offer, const cluster_context& context, membership& members)
+      : offer_(std::move(offer)), context_(context), members_(members) {}
+
+  /// For each call that was given to the workers of this node.
+  void record(std::uint64_t key_hash, bool counts_failure, const wire::Reply& reply);
+  /// To be called at least once in each interval. Returns whether `is_ejected` has changed.
+  [[nodiscard]] bool review();
+
+  [[nodiscard]] bool is_ejected() const noexcept { return is_ejected_; }
+  [[nodiscard]] bool reports_failure() const noexcept { return context_.now < report_end_; }
+
+ private:
+  [[nodiscard]] bool has_relief() const;
+
+  const wire::Offer offer_;
+  const cluster_context& context_;
+  membership& members_;
+  std::set<std::uint64_t> failures_;  // since the last success; at most `min_failures`
+  time_point last_failure_;
+  time_point alone_since_;  // since when it has been failing, with relief
+  time_point report_end_;
+  time_point rest_end_;
+  duration rest_{0};
+  bool is_ejected_ = false;
+};
+
+}  // namespace troupe::cluster
