@@ -20,6 +20,7 @@ using kept_request = wire::KeptRequests::Request;
 using kept_sender = wire::KeptRequests::Sender;
 
 constexpr std::uint32_t kept_requests_version = 1;
+constexpr std::size_t max_recent_positions = 16;
 constexpr const char* senders_row = "requests";
 constexpr std::string_view page_row_prefix = "requests/";
 constexpr std::string_view large_row_prefix = "responses/";
@@ -193,6 +194,12 @@ std::optional<wire::Reply> kept_requests::find_send(const wire::Identity& identi
   if (arrived > known) return std::nullopt;
   return arrived == known && last->refused() ? failure({errc::bad_input, "the request was refused"})
                                              : wire::Reply();
+}
+
+// A sweep may have deleted the row since, but then any send is new.
+bool kept_requests::is_surely_new_send(const wire::Identity& identity) const {
+  const auto row = recent_positions_.find(outbox_row(identity));
+  return row != recent_positions_.end() && !find_send(identity, row->second);
 }
 
 void kept_requests::mark_as_vacant(key_rows& rows, std::int64_t now_ms) const {
@@ -375,7 +382,9 @@ key_rows kept_requests::record(const request_identity& identity, const wire::Rep
     position.set_watermark(identity.sent.outbox_position());
     position.set_epoch(identity.sent.outbox_epoch());
     position.set_refused(static_cast<bool>(problem));
-    rows[outbox_row(identity.sent)] = position.SerializeAsString();
+    if (recent_positions_.size() >= max_recent_positions) recent_positions_.clear();
+    const std::string name = outbox_row(identity.sent);
+    rows[name] = recent_positions_[name] = position.SerializeAsString();
   }
   if (erases) {
     erase_responses();
@@ -387,7 +396,8 @@ key_rows kept_requests::record(const request_identity& identity, const wire::Rep
 }
 
 std::size_t kept_requests::bytes() const {
-  std::size_t total = senders_.ByteSizeLong();
+  constexpr std::size_t bytes_per_position = 192;
+  std::size_t total = senders_.ByteSizeLong() + bytes_per_position * recent_positions_.size();
   for (const kept_sender& sender : senders_.senders())
     total += sizeof(kept_request) * (1 + static_cast<std::size_t>(sender.requests_size()));
   for (const page& counted : pages_) total += sizeof(page) + counted.requests.capacity();

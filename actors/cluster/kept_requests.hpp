@@ -30,7 +30,7 @@ struct request_identity {
 ///   numbers up to that are refused. So none runs twice, whatever the limits are.
 /// - Idempotency keys fill a ring of pages, of which a commit writes only the last.
 /// - An item of a pipeline cannot go on without its response, so large ones fill a second ring, one in each page.
-/// - Each outbox that sends to the key has a row with its last position, which is not kept in memory.
+/// - Each outbox that sends to the key has a row with its last position. Only a few of these are in memory.
 class kept_requests {
  public:
   static constexpr std::size_t max_response_bytes = 16U << 10U;
@@ -53,6 +53,8 @@ class kept_requests {
 
   /// Returns the reply if the request must not run.
   [[nodiscard]] std::optional<wire::Reply> find(const request_identity& identity) const;
+  /// Whether the send must run. If not, only its row can say.
+  [[nodiscard]] bool is_surely_new_send(const wire::Identity& identity) const;
   /// Keeps a response or a refusal. Returns the rows to write, at least one. With `erases`, no response stays.
   [[nodiscard]] key_rows record(const request_identity& identity, const wire::Reply& reply,
                                 std::int64_t now_ms, bool erases);
@@ -92,6 +94,7 @@ class kept_requests {
   wire::KeptRequests senders_;
   std::vector<page> pages_;  // the oldest first
   std::vector<page> large_pages_;
+  key_rows recent_positions_;
 };
 
 }  // namespace troupe::cluster

@@ -296,15 +296,17 @@ error key_outbox::refill(const std::vector<std::string>& names, const key_rows& 
   return {};
 }
 
-void key_outbox::save(wire::KeyTimers& work, store_request& write) {
+std::string key_outbox::save(std::string_view service, wire::KeyTimers work, store_request& write) {
   while (!discarded_.empty() && deleted_rows_.size() < max_discarded_rows) {
     backlog& queue = discarded_.back();
     delete_row(backlog_row(queue.id(), queue.first()));
     queue.set_first(queue.first() + 1);
     if (!has_backlog_rows(queue)) discarded_.pop_back();
   }
+  std::vector<const send*> sends;
+  sends.reserve(used_.sends);
   for (const auto& [name, target] : receivers_) {
-    for (const waiting_send& each : target.window) *work.add_outbox() = each.request;
+    for (const waiting_send& each : target.window) sends.push_back(&each.request);
     if (has_backlog_rows(target.rest)) *work.add_backlogs() = target.rest;
   }
   for (const auto& [name, queue] : services_) *work.add_backlogs() = queue;
@@ -313,6 +315,7 @@ void key_outbox::save(wire::KeyTimers& work, store_request& write) {
   write.names = std::exchange(deleted_rows_, {});
   has_changes_ = false;
   ++begun_commits_;
+  return encode_work(service, std::move(work), sends);
 }
 
 std::vector<key_outbox::receiver*> key_outbox::free_receivers() {

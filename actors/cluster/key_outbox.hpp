@@ -68,8 +68,10 @@ class key_outbox {
   [[nodiscard]] error refill(const std::vector<std::string>& names, const key_rows& rows,
                              window_size room);
 
-  /// Puts all changes into a write. `confirm` follows its success, and after a failure the outbox must be read anew.
-  void save(wire::KeyTimers& work, store_request& write);
+  /// Returns the row `timers` with `work` and the window, and puts all other changes into the write.
+  /// `confirm` follows its success, and after a failure the outbox must be read anew.
+  [[nodiscard]] std::string save(std::string_view service, wire::KeyTimers work,
+                                 store_request& write);
   void confirm() noexcept { confirmed_commits_ = begun_commits_; }
   void mark_as_changed() noexcept { has_changes_ = true; }
 

@@ -1,5 +1,7 @@
 #include "actors/cluster/key_rows.hpp"
 
+#include <google/protobuf/io/coded_stream.h>
+#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 #include <troupe/support/hex.hpp>
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
@@ -29,6 +31,17 @@ std::string padded_decimal(std::uint64_t number, std::size_t width = 20) {
   return std::string(width - digits.size(), '0').append(digits);
 }
 
+void append_to_outbox(std::string& row, std::span<const wire::KeyTimers::Send* const> sends) {
+  constexpr std::uint32_t outbox_tag = 0x1a;  // the field 3, with a length
+  google::protobuf::io::StringOutputStream stream(&row);
+  google::protobuf::io::CodedOutputStream output(&stream);
+  for (const auto* send : sends) {
+    output.WriteTag(outbox_tag);
+    output.WriteVarint64(send->ByteSizeLong());
+    send->SerializeWithCachedSizes(&output);
+  }
+}
+
 error unreadable_work() {
   return {errc::bad_config, "the timers of the key are damaged, or of a newer release"};
 }
@@ -51,8 +64,9 @@ std::string_view without_index_tag(std::string_view row) {
 }
 
 // The version is the lowest that fits, so that older releases read all that they can deliver.
-std::string encode_work(std::string_view service, wire::KeyTimers work) {
-  const bool has_sends = !work.outbox().empty() || !work.backlogs().empty();
+std::string encode_work(std::string_view service, wire::KeyTimers work,
+                        std::span<const wire::KeyTimers::Send* const> sends) {
+  const bool has_sends = !sends.empty() || !work.outbox().empty() || !work.backlogs().empty();
   if (!has_sends && work.timers().empty()) return {};
   work.clear_index_tag();
   work.set_version(has_sends ? version_with_outbox : version_with_timers);
@@ -60,8 +74,10 @@ std::string encode_work(std::string_view service, wire::KeyTimers work) {
   std::int64_t first_ms = INT64_MAX - 1;
   for (const auto& timer : work.timers()) first_ms = std::min(first_ms, timer.due_ms());
   for (const auto& send : work.outbox()) first_ms = std::min(first_ms, send.sent_ms());
+  for (const auto* send : sends) first_ms = std::min(first_ms, send->sent_ms());
   std::string row = index_tag(has_sends ? tag_kind::sends : tag_kind::timers, service, first_ms);
   work.AppendToString(&row);
+  append_to_outbox(row, sends);
   return row;
 }
 

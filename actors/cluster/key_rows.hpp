@@ -1,5 +1,6 @@
 #pragma once
 
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -34,8 +35,9 @@ enum class tag_kind : char { sends, timers, vacancy };
 [[nodiscard]] std::string first_index_tag(tag_kind kind);
 [[nodiscard]] std::string_view without_index_tag(std::string_view row);
 
-/// The row `timers`. No work is no bytes.
-[[nodiscard]] std::string encode_work(std::string_view service, wire::KeyTimers work);
+/// The row `timers`. No work is no bytes. `sends` follow those of `work`, without the cost of a copy.
+[[nodiscard]] std::string encode_work(std::string_view service, wire::KeyTimers work,
+                                      std::span<const wire::KeyTimers::Send* const> sends = {});
 /// Both return `bad_config` for bytes that this release cannot read.
 [[nodiscard]] result<wire::KeyTimers> decode_work(const std::string& row);
 [[nodiscard]] result<wire::ParkedWork> decode_parked(const std::string& row);

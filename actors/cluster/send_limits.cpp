@@ -13,8 +13,15 @@ bool has_bad_address(const detail::key_send& send) {
          std::max(send.service.size(), send.key.size()) > max_routing_key_bytes;
 }
 
-error full_outbox(const char* text) {
-  return caused_by(failure_cause::limit, {errc::overloaded, text, std::chrono::milliseconds(100)});
+// It names no key, which may be personal data of somebody else than the caller.
+error full_outbox(const key_outbox& outbox, std::string text) {
+  const auto longest = std::ranges::max_element(outbox.receivers(), {}, [](const auto& named) {
+    return named.second.window.size() + named.second.rest.size();
+  });
+  if (longest != outbox.receivers().end())
+    text += concat({"; its longest queue is for the service '", longest->first.first, "'"});
+  return caused_by(failure_cause::limit,
+                   {errc::overloaded, std::move(text), std::chrono::milliseconds(100)});
 }
 
 }  // namespace
@@ -39,12 +46,15 @@ error send_limits::check(const key_outbox& outbox, const key_state& state) const
   const bool fits = outbox.size(state.sends) + added <= max_size;
   if (is_accepted) {
     if (fits && outbox.window_bytes() / 2 < settings.message_limit_bytes) return {};
-    return full_outbox("as many requests wait in the backlog of the key as may (max_backlog)");
+    return full_outbox(outbox,
+                       "as many requests wait in the backlog of the key as may (max_backlog)");
   }
   if (check_state_size(state, outbox.window_bytes(), settings))
-    return full_outbox("the outbox of the key would exceed half of cluster.message_limit_bytes");
+    return full_outbox(outbox,
+                       "the outbox of the key would exceed half of cluster.message_limit_bytes");
   return fits ? error{}
-              : full_outbox("as many requests wait in the outbox of the key as may (max_outbox)");
+              : full_outbox(outbox,
+                            "as many requests wait in the outbox of the key as may (max_outbox)");
 }
 
 }  // namespace troupe::cluster

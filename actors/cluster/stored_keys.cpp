@@ -38,9 +38,7 @@ bool has_unsaved_work(const key_entry& key) { return key.claim && key.claim->out
 void save_work_of(key_entry& key, const std::string& service, const cluster_context& context,
                   store_request& write) {
   key_claim& claimed = *key.claim;
-  wire::KeyTimers pending = timers_to_wire(key.state.timers, context);
-  claimed.outbox.save(pending, write);
-  std::string row = encode_work(service, std::move(pending));
+  std::string row = claimed.outbox.save(service, timers_to_wire(key.state.timers, context), write);
   if (row.empty() && !key.state.bytes)
     claimed.requests.mark_as_vacant(write.rows, context.wall_clock_ms());
   if (std::exchange(claimed.has_work_row, !row.empty()) || !row.empty())
@@ -183,7 +181,8 @@ void stored_keys::begin_turn(const entry_ptr& key) {
   if (request.call.handovers_size() > 0)
     return store_handover(key, request.call.handovers(0), current);
   if (request.call.has_order()) return execute_order(key, request.call.order(), current);
-  if (current.identity.sent.outbox().empty())
+  const wire::Identity& sent = current.identity.sent;
+  if (sent.outbox().empty() || key->claim->requests.is_surely_new_send(sent))
     return execute(key, std::move(request), std::move(current));
   execute_unless_delivered(key, std::move(request), current);
 }

@@ -58,6 +58,10 @@ void group_commit::commit(std::vector<pending_write> writes) {
     // The store does not say which key is fenced. After any other error the group may be written.
     const bool repeats_each =
         writes.size() > 1 && !response && response.error().code == errc::fenced;
+    // A full group gains nothing by waiting, so the store works on it during these responses.
+    if (response && open_commits_ == 1 && waiting_.size() >= max_writes &&
+        waiting_.front().deadline > deps_.now())
+      commit(take_group());
     for (const pending_write& write : writes) {
       if (repeats_each) {
         commit({write});

@@ -335,9 +335,8 @@ bool drop_without_owner(sql_connection& connection, const pending_entry& entry) 
       if (id_of_timer(timer.name()) != entry.id) *rest.add_timers() = timer;
     }
     is_found |= rest.timers_size() < stored.timers_size();
-    outbox.save(rest, write);
     store::write_value(connection, {lease, fencing.at(0)}, "timers",
-                       encode_work(entry.service, std::move(rest)));
+                       outbox.save(entry.service, std::move(rest), write));
   }
   for (const std::string& name : write.names)
     connection.execute("DELETE FROM troupe_values WHERE lease = $1 AND key = $2", {lease, name});

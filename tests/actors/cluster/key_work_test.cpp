@@ -1,6 +1,7 @@
 #include <deque>
 
 #include "actors/cluster/incoming_calls.hpp"
+#include "actors/cluster/send_limits.hpp"
 #include "tests/actors/cluster/cluster_fixture.hpp"
 
 namespace troupe::cluster {
@@ -66,11 +67,10 @@ class modelled_outbox {
 
  private:
   void commit() {
-    wire::KeyTimers work;
     store_request write;
-    outbox_.save(work, write);
-    EXPECT_LE(work.outbox_size(), 16) << "twice the window, and the first sends of two services";
-    rows["timers"] = encode_work("senders", work);
+    rows["timers"] = outbox_.save("senders", {}, write);
+    EXPECT_LE(decode_work(rows["timers"])->outbox_size(), 16)
+        << "twice the window, and the first sends of two services";
     rows.merge(write.rows);
     for (const std::string& name : write.names) rows.erase(name);
     outbox_.confirm();
@@ -103,7 +103,7 @@ TEST(an_outbox, sends_on_only_when_the_store_has_the_dead_letter_before) {
   key_outbox outbox(stored, 1, 1);
   outbox.give_up_first({}, "no", 1);
   store_request write;
-  outbox.save(stored, write);
+  EXPECT_EQ(decode_work(outbox.save("a", {}, write))->outbox_size(), 1);
   EXPECT_EQ(write.rows.size(), 1U);
   EXPECT_TRUE(outbox.free_receivers().empty());
   outbox.confirm();
@@ -115,15 +115,45 @@ TEST(an_outbox, takes_its_backlog_back_into_the_row_that_an_older_member_reads) 
   for (int number = 0; number < 10; ++number) outbox.add({}, {2, 1000});
   store_request write;
   const auto save = [&] {
-    wire::KeyTimers work;
-    outbox.save(work, write);
-    return std::pair(decode_work(encode_work("a", work))->version(), work.outbox_size());
+    const wire::KeyTimers work = *decode_work(outbox.save("a", {}, write));
+    return std::pair(work.version(), work.outbox_size());
   };
   EXPECT_EQ(save(), std::pair(3U, 2));
   const key_outbox::window_size whole{SIZE_MAX, 4000};
   EXPECT_TRUE(outbox.is_held_up(whole));
   EXPECT_FALSE(outbox.refill(outbox.rows_to_read(whole), write.rows, whole));
   EXPECT_EQ(save(), std::pair(2U, 10));
+}
+
+TEST(an_outbox, that_is_full_names_the_service_of_its_longest_queue_but_no_key) {
+  key_outbox outbox({}, 1, 1);
+  for (const char* service : {"audit", "mail", "mail", "stock"})
+    outbox.add(send_to_wire({service, "alice", "text", ""}), {2, 1000});
+  const key_limits limits{.max_outbox = 4};
+  const cluster_section settings;
+  key_state state{.bytes = ""};
+  state.sends.push_back({"stock", "bob", "text", ""});
+  const send_limits rules{.limits = limits, .settings = settings, .is_accepted = false, .depth = 0};
+  EXPECT_EQ(rules.check(outbox, state).text,
+            "as many requests wait in the outbox of the key as may (max_outbox); its longest queue "
+            "is for the service 'mail'");
+}
+
+TEST(a_receiver, needs_no_read_only_for_a_later_send_of_a_recent_sender) {
+  const auto send = [](int sender, std::uint64_t position) {
+    request_identity identity;
+    identity.sent.set_outbox(std::to_string(sender));
+    identity.sent.set_outbox_position(position);
+    return identity;
+  };
+  kept_requests kept;
+  std::ignore = kept.record(send(0, 10), {}, 1, false);
+  EXPECT_TRUE(kept.is_surely_new_send(send(0, 11).sent));
+  EXPECT_FALSE(kept.is_surely_new_send(send(0, 10).sent));
+  EXPECT_FALSE(kept.is_surely_new_send(send(1, 11).sent));
+  for (int sender = 1; sender <= 16; ++sender)
+    std::ignore = kept.record(send(sender, 1), {}, 1, false);
+  EXPECT_FALSE(kept.is_surely_new_send(send(0, 11).sent));
 }
 
 TEST(a_receiver, repeats_its_refusal_and_orders_sends_by_their_epochs_if_both_have_one) {

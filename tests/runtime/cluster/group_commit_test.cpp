@@ -51,6 +51,15 @@ TEST_F(commit_groups, up_to_64_writes_share_a_commit_and_respond_only_after_it) 
   EXPECT_EQ(running().at(0).lease, "64");
 }
 
+TEST_F(commit_groups, a_full_group_begins_before_the_responses_of_the_one_before) {
+  std::string latest;
+  writes.submit(key_write("a"), 4s, [&](const auto&) { latest = open.back().first.at(0).lease; });
+  finish();
+  for (int key = 0; key < 64; ++key) submit(key_write(std::to_string(key)));
+  finish();
+  EXPECT_EQ(latest, "0");
+}
+
 TEST_F(commit_groups, a_group_has_up_to_256_kib_and_each_of_its_writes_up_to_64_kib) {
   store_request large = key_write("a", std::string(65'536, 'x'));
   for (const char* key : {"a", "b", "c", "d"}) submit(key_write(key, large.value));

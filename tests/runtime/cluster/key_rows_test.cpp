@@ -43,10 +43,8 @@ class rows_of_keys : public store::any_store {
     for (int number = 0; number < count; ++number) outbox.add(send, {10, 1000});
     for (int number = 1; number <= dead; ++number)
       outbox.add_dead_letter(encode_parked(send), number);
-    wire::KeyTimers work;
     store_request request;
-    outbox.save(work, request);
-    request.rows["timers"] = encode_work("a", work);
+    request.rows["timers"] = outbox.save("a", {}, request);
     return request.rows;
   }
   static key_rows with_timer(std::int64_t due_ms) {
@@ -186,6 +184,12 @@ TEST_P(rows_of_keys,
   EXPECT_EQ(sweep_at(23h), "a:kept a:letter a:sender a:used a:x");
   EXPECT_EQ(sweep_at(24h), "a:letter a:sender a:used a:x");
   EXPECT_GT(write("a:gone", {{"state", ""}}), fencing);
+}
+
+TEST_P(rows_of_keys, a_lease_without_rows_as_a_restore_leaves_it_expires) {
+  execute({.kind = action::claim_key, .lease = "a:bare"});
+  EXPECT_EQ(sweep_at(0min), "a:bare");
+  EXPECT_EQ(sweep_at(30min), "");
 }
 
 TEST_P(rows_of_keys, an_interrupted_build_of_the_indexes_is_repeated) {
