@@ -141,10 +141,11 @@ void cluster_driver::execute(wire::Call&& call, time_point deadline, key_state s
     };
   }
   auto service = desired_->services.at(call.service());
-  auto finish = [ejection = ejection_of(call.service()), key_hash = stable_hash(call.key()),
-                 counts_failure = !call.repeated() && call.version().empty(),
-                 done = std::move(done)](wire::Reply&& reply, key_state&& changed) {
-    if (ejection) ejection->record(key_hash, counts_failure, reply);
+  auto ejection = ejection_of(call.service());
+  const auto watched = ejection ? ejection->record_start(call) : self_ejection::watched_call{};
+  auto finish = [ejection = std::move(ejection), watched, done = std::move(done)](
+                    wire::Reply&& reply, key_state&& changed) {
+    if (ejection) ejection->record_end(watched, reply);
     done(std::move(reply), std::move(changed));
   };
   // To decode the request is code of the program.

@@ -8,20 +8,32 @@
 
 namespace troupe::cluster {
 
-void self_ejection::record(std::uint64_t key_hash, bool counts_failure, const wire::Reply& reply) {
+self_ejection::watched_call self_ejection::record_start(const wire::Call& call) {
+  ++open_calls_;
+  ++last_serial_;
+  return {.subject = is_keyed(offer_) ? stable_hash(call.key()) : last_serial_,
+          .serial = last_serial_,
+          .counts_failure = !call.repeated() && call.version().empty()};
+}
+
+void self_ejection::record_end(const watched_call& call, const wire::Reply& reply) {
+  --open_calls_;
+  if (call.serial <= last_early_serial_) --open_early_calls_;
   if (is_ejected_) return;
   if (reply.error_code().empty()) {
     failures_.clear();
     report_end_ = {};
     return;
   }
-  if (!counts_failure || reply.misrouted() || reply.passed_on() ||
+  if (!call.counts_failure || reply.misrouted() || reply.passed_on() ||
       evidence_in(error_in(reply)) != call_outcome::failed)
     return;
   if (context_.now - last_failure_ >= memory_time) failures_.clear();
   last_failure_ = context_.now;
   if (failures_.size() < min_failures) {
-    failures_.insert(is_keyed(offer_) ? key_hash : failures_.size());
+    failures_.insert(call.subject);
+    last_early_serial_ = last_serial_;
+    open_early_calls_ = open_calls_;
     alone_since_ = context_.now;
   }
   if (failures_.size() == min_failures) report_end_ = context_.now + memory_time;
@@ -35,7 +47,8 @@ bool self_ejection::review() {
   }
   if (failures_.size() < min_failures) return false;
   if (!has_relief()) alone_since_ = now;
-  if (last_failure_ - alone_since_ < witness_intervals * context_.interval) return false;
+  if (open_early_calls_ > 0 || last_failure_ - alone_since_ < witness_intervals * context_.interval)
+    return false;
   if (now - rest_end_ >= memory_time) rest_ = {};
   rest_ = std::clamp(2 * rest_, first_rest, memory_time);
   rest_end_ = now + rest_;

@@ -28,8 +28,15 @@ class self_ejection {
   self_ejection(wire::Offer offer, const cluster_context& context, membership& members)
       : offer_(std::move(offer)), context_(context), members_(members) {}
 
-  /// For each call that was given to the workers of this node.
-  void record(std::uint64_t key_hash, bool counts_failure, const wire::Reply& reply);
+  struct watched_call {
+    std::uint64_t subject = 0;  // the hash of its key, or else its serial
+    std::uint64_t serial = 0;
+    bool counts_failure = false;
+  };
+
+  /// Both are for each call that is given to the workers of this node.
+  [[nodiscard]] watched_call record_start(const wire::Call& call);
+  void record_end(const watched_call& call, const wire::Reply& reply);
   /// To be called at least once in each interval. Returns whether `is_ejected` has changed.
   [[nodiscard]] bool review();
 
@@ -43,6 +50,11 @@ class self_ejection {
   const cluster_context& context_;
   membership& members_;
   std::set<std::uint64_t> failures_;  // since the last success; at most `min_failures`
+  std::uint64_t last_serial_ = 0;
+  std::uint64_t open_calls_ = 0;
+  // Of the calls that were open when it began to be failing. A long one may hold up all others, and yet succeed.
+  std::uint64_t last_early_serial_ = 0;
+  std::uint64_t open_early_calls_ = 0;
   time_point last_failure_;
   time_point alone_since_;  // since when it has been failing, with relief
   time_point report_end_;

@@ -15,11 +15,13 @@ namespace {
 using namespace std::chrono_literals;
 using tally = google::protobuf::Int32Value;
 
+/// A request says how many seconds it takes.
 struct tally_worker {
   std::function<error()> check;
   tally total = {};
 
-  result<tally> operator()(const tally& /*request*/) {
+  result<tally> operator()(const tally& request, call_context& context) {
+    context.simulated_cost(request.value() * 1s);
     if (const error problem = check()) return problem;
     total.set_value(total.value() + 1);
     return total;
@@ -148,6 +150,23 @@ TEST_P(failing_owner, keeps_its_state_after_bad_input) {
 
 INSTANTIATE_TEST_SUITE_P(singleton, failing_owner, testing::Values(0));
 INSTANTIATE_TEST_SUITE_P(stored, failing_owner, testing::Values(60));
+
+class busy_owner : public failing_owner {};
+
+TEST_P(busy_owner, keeps_its_state_while_a_long_call_makes_others_miss_their_deadlines) {
+  start(3);
+  tally request;
+  request.set_value(20);
+  bool has_succeeded = false;
+  cluster_->service<tally, tally>("n1", "tally")
+      .call(request, 1min,
+            [&](const result<tally>& response) { has_succeeded = static_cast<bool>(response); });
+  EXPECT_GT(failures_in(25s), 6);
+  EXPECT_TRUE(has_succeeded);
+  EXPECT_EQ(departures_, 0U);
+}
+
+INSTANTIATE_TEST_SUITE_P(singleton, busy_owner, testing::Values(0));
 
 class failing_keys : public failing_owner {};
 
