@@ -19,6 +19,9 @@ constexpr int slow_factor = 5;
 constexpr duration min_slow_time = std::chrono::milliseconds(20);
 constexpr std::size_t min_lots = 4;  // With half of the jobs, a suspect could open the breaker.
 
+constexpr std::uint64_t successes_between_trials = 64;
+constexpr duration max_time_between_trials = std::chrono::seconds(3);
+
 double log_likelihood(double bad, double good) {
   const auto term = [&](double part) {
     return part > 0 ? part * std::log(part / (bad + good)) : 0;
@@ -49,13 +52,22 @@ outlier_detector::rank outlier_detector::rank_of(worker_index worker, time_point
   const worker_record& record = workers_[worker];
   if (record.state == health::healthy) return rank::healthy;
   if (record.state == health::suspect) {
-    if (worker == on_trial_) return rank::on_trial;
+    if (worker == on_trial_ && !awaits_evidence(record, now)) return rank::on_trial;
     return now < record.rest_end && has_healthy_worker() ? rank::last_resort : rank::resting;
   }
   // The siblings of an accused worker may all hang.
   const duration patience = record.state == health::accused ? first_ejection : duration{0};
   if (record.has_yielded || now >= record.next_probe + patience) return rank::on_trial;
   return record.has_failed ? rank::barred : rank::last_resort;
+}
+
+// If only the suspect fails, each success of a sibling adds to the evidence, and costs no call.
+bool outlier_detector::awaits_evidence(const worker_record& suspect, time_point now) const {
+  const auto [strikes, successes] = suspect.own;
+  return successes == 0 && strikes > 1 && strikes < min_outcomes && suspect.has_failed &&
+         all_.strikes - suspect.all_before.strikes == strikes &&
+         all_.successes < suspect.next_strike + successes_between_trials &&
+         now < suspect.last_end + max_time_between_trials;
 }
 
 // Callers that wait for each response tend to keep their workers. So an accused one changes places with a sibling.
@@ -85,6 +97,7 @@ bool outlier_detector::record_end(const attempt& ended, outcome result, duration
   worker.has_failed = result == outcome::failure;
   if (worker.failures < failures_to_rest && all_.successes >= worker.next_strike)
     worker.failures = 0;  // The siblings keep up with it.
+  worker.last_end = now;
   plan_rest(worker, now);
   const bool is_bad = worker.has_failed || is_slow(run_time);
   const bool was_ejected = is_ejected(ended.worker);

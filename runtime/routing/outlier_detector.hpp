@@ -63,11 +63,13 @@ class outlier_detector {
     bool is_excluded = false;
     std::uint32_t failures = 0;  // in a row
     time_point rest_end = {};
+    time_point last_end = {};
   };
 
   [[nodiscard]] bool is_slow(duration run_time);
   void count(worker_record& worker, bool is_bad);
   [[nodiscard]] health judge(const worker_record& suspect, bool was_bad) const;
+  [[nodiscard]] bool awaits_evidence(const worker_record& suspect, time_point now) const;
   [[nodiscard]] bool has_healthy_worker() const;
   static void plan_rest(worker_record& worker, time_point now);
   static void accuse(worker_record& worker, time_point now);

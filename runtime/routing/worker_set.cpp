@@ -22,6 +22,11 @@ bool is_below(std::string_view path, std::string_view supervisor) {
          path[supervisor.size()] == '/';
 }
 
+shared_paths with_toggled(std::set<std::string> paths, const std::string& path) {
+  if (paths.erase(path) == 0) paths.insert(path);
+  return std::make_shared<std::set<std::string>>(std::move(paths));
+}
+
 }  // namespace
 
 worker_index worker_set::up(const std::string& path, incarnation_id incarnation,
@@ -47,7 +52,7 @@ worker_index worker_set::up(const std::string& path, incarnation_id incarnation,
     if (monitor_ != nullptr && depth > 1) worker.slots.inherit(found->slots);
     *found = std::move(worker);
   }
-  if (cordoned_.contains(path)) cordon(path);
+  if (cordoned_->contains(path)) cordon(path);
   return index;
 }
 
@@ -66,7 +71,7 @@ void worker_set::supervisor_gone(std::string_view supervisor_path) {
 }
 
 void worker_set::cordon(const std::string& path) {
-  cordoned_.insert(path);
+  if (!cordoned_->contains(path)) cordoned_ = with_toggled(*cordoned_, path);
   const worker_index index = index_of(path);
   if (index == no_worker) return;
   workers_[index].is_cordoned = true;
@@ -76,7 +81,9 @@ void worker_set::cordon(const std::string& path) {
 
 void worker_set::uncordon(const std::string& path) {
   const worker_index index = index_of(path);
-  if (cordoned_.erase(path) == 0 || index == no_worker) return;
+  if (!cordoned_->contains(path)) return;
+  cordoned_ = with_toggled(*cordoned_, path);
+  if (index == no_worker) return;
   workers_[index].is_cordoned = false;
   outliers_.reset(index);
 }

@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -19,6 +20,9 @@
 namespace troupe::routing {
 
 inline constexpr worker_index no_worker = UINT32_MAX;
+
+/// Paths of workers. A change makes a new set, so any thread may read one that it was given.
+using shared_paths = std::shared_ptr<const std::set<std::string>>;
 
 /// The reason that a job has to begin at a worker whose slots are all taken.
 enum class slot_claim : std::uint8_t {
@@ -80,6 +84,7 @@ class worker_set {
   /// No incarnation at this path gets further jobs or counts as a worker, until `uncordon`. It need not be announced yet.
   void cordon(const std::string& path);
   void uncordon(const std::string& path);
+  [[nodiscard]] const shared_paths& cordoned() const noexcept { return cordoned_; }
   /// Whether it has a job in flight, be it overdue.
   [[nodiscard]] bool has_jobs(const std::string& path) const;
   /// Whether it runs, and is not suspected to be an outlier.
@@ -159,7 +164,7 @@ class worker_set {
 
   depths max_in_flight_;
   std::vector<worker_record> workers_;
-  std::set<std::string> cordoned_;
+  shared_paths cordoned_ = std::make_shared<std::set<std::string>>();
   std::uint64_t last_sequence_ = 0;
   bool may_have_overdue_ = false;
   worker_index preferred_ = no_worker;

@@ -24,12 +24,7 @@ class compute_gate {
   }
 
   /// For the thread that routes. `is_stalled` says that the `open` requests do not end, as with long streams.
-  [[nodiscard]] bool admits(std::uint32_t open, bool is_stalled, time_point now) noexcept {
-    constexpr std::uint32_t spare = 4;
-    if (is_stalled || now >= closed_until_.load(std::memory_order_relaxed))
-      max_open_ = open + spare;
-    return open < max_open_;
-  }
+  [[nodiscard]] bool admits(std::uint32_t open, bool is_stalled, time_point now) noexcept;
 
  private:
   static constexpr int pause_weight = 5;
@@ -38,6 +33,7 @@ class compute_gate {
   duration busy_time_{0};  // less the weighted pauses
   std::atomic<time_point> closed_until_ = time_point{};
   std::uint32_t max_open_ = UINT32_MAX;
+  time_point last_room_;
 };
 
 }  // namespace troupe::detail

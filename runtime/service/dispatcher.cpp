@@ -90,7 +90,7 @@ dispatcher::worker_summary dispatcher::summarize_workers() const {
   for (const auto& queue : queues_) {
     if (queue->is_ejected) continue;
     summary.suspended += queue->suspended;
-    if (queue->is_cordoned || queue->is_replaced) continue;
+    if ((cordoned_ && cordoned_->contains(queue->path)) || queue->is_replaced) continue;
     ++summary.count;
     summary.has_brisk_one |= queue->pace.keeps_up();
   }
@@ -297,19 +297,15 @@ void dispatcher::list_held(held_resources& held) const {
   if (transport_) transport_->router().list_held(held);
 }
 
-void dispatcher::set_cordoned(const std::string& path, bool is_cordoned) {
+void dispatcher::publish_cordon(routing::shared_paths cordoned) {
   const std::lock_guard hold(lock_);
-  cordoned_.erase(path);
-  if (is_cordoned) cordoned_.insert(path);
-  for (const auto& queue : std::ranges::equal_range(queues_, path, {}, &worker_queue::path))
-    queue->is_cordoned = is_cordoned;
+  cordoned_.swap(cordoned);
 }
 
 // The order is that of the paths, so that calls without company go to the first worker.
 void dispatcher::add(std::shared_ptr<worker_queue> queue) {
   const std::lock_guard hold(lock_);
   const auto position = std::ranges::upper_bound(queues_, queue->path, {}, &worker_queue::path);
-  queue->is_cordoned = cordoned_.contains(queue->path);
   queues_.insert(position, std::move(queue));
 }
 

@@ -5,7 +5,6 @@
 #include <atomic>
 #include <memory>
 #include <mutex>
-#include <set>
 #include <vector>
 
 #include "runtime/node/watchdog.hpp"
@@ -76,8 +75,8 @@ class dispatcher final : public std::enable_shared_from_this<dispatcher> {
   void list_held(held_resources& held) const;
 
   // For the `worker_pool`.
-  /// A cordoned worker counts as no room. See `worker_set::cordon`.
-  void set_cordoned(const std::string& path, bool is_cordoned);
+  /// Shows `worker_set::cordoned` to `summarize_workers`, which any thread may call.
+  void publish_cordon(routing::shared_paths cordoned);
 
   // For workers.
   void add(std::shared_ptr<worker_queue> queue);
@@ -127,8 +126,8 @@ class dispatcher final : public std::enable_shared_from_this<dispatcher> {
   std::vector<std::shared_ptr<service_call>> arrivals_;
   std::vector<routing_event> inbox_;
   std::vector<std::shared_ptr<worker_queue>> queues_;
-  std::set<std::string> cordoned_;
-  caf::actor_addr router_;  // null while none runs
+  routing::shared_paths cordoned_;  // may be null
+  caf::actor_addr router_;          // null while none runs
   std::atomic<bool> is_open_ = false;
   std::atomic<std::uint64_t> capacity_ = 0;
   bool is_routing_ = false;

@@ -58,8 +58,11 @@ dispatcher::transport::transport(dispatcher& owner, const caf::actor_addr& actor
                 });
               }) {
   if (protection.is_on) router_.protect(*this);
-  if (owner.batch_metrics_)
-    router_.use_batches({owner.batch_options_.max_size, owner.batch_options_.max_wait});
+  if (!owner.batch_metrics_) return;
+  router_.use_batches({owner.batch_options_.max_size, owner.batch_options_.max_wait});
+  attempt_transport& attempts = *this;
+  batches_ =
+      std::make_unique<running_batches>(attempts, router_, *owner.batch_metrics_, owner.epoch_);
 }
 
 bool dispatcher::transport::accept(std::shared_ptr<service_call>&& call, time_point now) {
@@ -129,7 +132,8 @@ void dispatcher::transport::failed(const routing::dispatch& sent, const caf::err
   if (is_lost && call && !claim_further_attempt(calls_[*call]->job.attributes))
     return router_.failed(sent, broken_stream_error(reason), false,
                           routing::routing_table::answer::error);
-  const bool blames_worker = evidence_in(failure) == call_outcome::failed;
+  const bool is_of_other_handler = failure.is_passed_on && failure.cause == failure_cause::handler;
+  const bool blames_worker = evidence_in(failure) == call_outcome::failed && !is_of_other_handler;
   using answer = routing::routing_table::answer;
   router_.failed(sent, reason,
                  call && envelope_of<key_envelope>(calls_[*call]->job.request) != nullptr,
@@ -213,7 +217,7 @@ void dispatcher::transport::send(std::uint32_t call, const routing::dispatch& se
 }
 
 bool dispatcher::transport::may_recall(const worker_link& worker) const {
-  return router_.has_siblings() && protection_.is_on && !owner_.batch_metrics_ && worker.queue &&
+  return router_.has_siblings() && protection_.is_on && !batches_ && worker.queue &&
          worker.queue->can_skip &&
          worker.queue->pace.backlog() > (worker.queue->is_free ? 1U : 0U) &&
          worker.last_assigned > 0;

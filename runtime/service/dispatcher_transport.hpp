@@ -2,12 +2,14 @@
 
 #include "runtime/routing/job_router.hpp"
 #include "runtime/service/dispatcher.hpp"
+#include "runtime/service/running_batches.hpp"
 
 namespace troupe::detail {
 
 /// The open calls of one incarnation of a service's router. Only the thread that routes uses it.
 class dispatcher::transport final : private routing::job_transport,
-                                    private routing::worker_monitor {
+                                    private routing::worker_monitor,
+                                    private attempt_transport {
  public:
   transport(dispatcher& owner, const caf::actor_addr& actor, routing::router_setup setup,
             call_protection protection);
@@ -16,14 +18,14 @@ class dispatcher::transport final : private routing::job_transport,
   bool accept(std::shared_ptr<service_call>&& call, time_point now);
   /// `now` may be empty.
   void receive(ended_attempt<any_value>& answer, time_point now) {
-    if (owner_.batch_metrics_) return batch_answered(answer.ticket.sent, answer.outcome);
+    if (batches_) return batches_->answered(answer.ticket.sent, answer.outcome);
     answered(answer.ticket.sent, std::move(answer.outcome), now);
   }
   void receive(const ended_attempt<caf::error>& failure) {
-    if (owner_.batch_metrics_) return batch_failed(failure.ticket.sent, failure.outcome);
+    if (batches_) return batches_->failed(failure.ticket.sent, failure.outcome);
     failed(failure.ticket.sent, failure.outcome);
   }
-  void send_batches();
+  void send_batches() { batches_->send_all(); }
   /// Also gives others the attempts that wait at a worker which stands still.
   void tick();
   /// Makes the supervisor replace the router, after a broken invariant.
@@ -40,12 +42,6 @@ class dispatcher::transport final : private routing::job_transport,
     std::uint64_t last_message = 0;
   };
 
-  struct running_batch {
-    std::uint64_t sequence = 0;  // of its attempts
-    std::vector<routing::dispatch> members = {};
-    time_point start = {};
-  };
-
   void send(std::uint32_t call, const routing::dispatch& sent, time_point now) override;
   void respond(std::uint32_t call, any_value value, bool is_intercepted) override;
   void fail(std::uint32_t call, const caf::error& reason, bool may_have_run) override;
@@ -60,11 +56,12 @@ class dispatcher::transport final : private routing::job_transport,
   }
   void set_ejected(routing::worker_index index, bool is_ejected) override;
 
-  void answered(const routing::dispatch& sent, any_value&& value, time_point now = {});
-  void failed(const routing::dispatch& sent, const caf::error& reason);
-  // In a service with batches, a ticket names the member that has the slot.
-  void batch_answered(const routing::dispatch& leader, const any_value& value);
-  void batch_failed(const routing::dispatch& leader, const caf::error& reason);
+  void answered(const routing::dispatch& sent, any_value&& value, time_point now) override;
+  void failed(const routing::dispatch& sent, const caf::error& reason) override;
+  [[nodiscard]] std::shared_ptr<const service_job> job_of(std::uint32_t call,
+                                                          const routing::dispatch& sent,
+                                                          time_point now) override;
+  void pass_on(assigned_attempt&& attempt) override;
 
   [[nodiscard]] bool gets_messages(routing::worker_index index) const;
   [[nodiscard]] bool may_recall(const worker_link& worker) const;
@@ -72,17 +69,9 @@ class dispatcher::transport final : private routing::job_transport,
   void link(routing::worker_index index);
   /// Null if the worker has ended.
   [[nodiscard]] worker_queue* queue_of(routing::worker_index index);
-  /// Begins the span of the attempt.
-  [[nodiscard]] std::shared_ptr<const service_job> job_of(std::uint32_t call,
-                                                          const routing::dispatch& sent,
-                                                          time_point now);
   [[nodiscard]] std::shared_ptr<const service_job> traced_job_of(std::uint32_t call,
                                                                  const routing::dispatch& sent,
                                                                  time_point now);
-  void pass_on(assigned_attempt&& attempt);
-  void send_batch(std::vector<routing::dispatch> members, time_point now);
-  [[nodiscard]] running_batch take_batch(const routing::dispatch& leader);
-  void measure(const running_batch& ended);
   void send_message(const caf::actor& worker, const assigned_attempt& attempt);
   void expire_if_late(const routing::dispatch& sent, time_point now);
 
@@ -93,7 +82,7 @@ class dispatcher::transport final : private routing::job_transport,
   const call_protection protection_;
   std::vector<std::shared_ptr<service_call>> calls_;  // by their index
   std::vector<worker_link> links_;                    // by `worker_index`
-  std::vector<std::vector<running_batch>> batches_;   // likewise
+  std::unique_ptr<running_batches> batches_;          // null without batches
   routing::job_router router_;                        // Its destructor uses the others.
 };
 

@@ -1,413 +1,220 @@
 #include "runtime/service/service_worker_actor.hpp"
 
-#include <troupe/module/actor_base.hpp>
-#include <troupe/module/external_request.hpp>
-#include <troupe/resilience/retry_backoff.hpp>
-
 #include <algorithm>
-#include <atomic>
 #include <utility>
-
-#include "runtime/service/keyed_work.hpp"
-#include "runtime/service/worker_seam.hpp"
 
 namespace troupe::detail {
 
-/// Keeps a weak reference to the worker, because the program may keep contexts for any time.
-class service_worker_state::scope final : public task_scope {
- public:
-  scope(service_worker_state& state, const worker_context& context,
-        std::shared_ptr<service_host> host)
-      : task_scope(context.seed + context.incarnation, state.stop_.get_token(), context.log),
-        owner(&state),
-        queue_(state.queue_),
-        host_(std::move(host)) {}
-
-  [[nodiscard]] time_point now() const override { return host_->now(); }
-  [[nodiscard]] service_host& host() const override { return *host_; }
-  void simulate_cost(duration cost) override { host_->simulate_cost(cost); }
-  void post(std::uint64_t open_request_key, std::function<void()> function) override {
-    if (!is_direct) {
-      if (posts.add({std::move(function), open_request_key})) queue_->wake();
-    } else if (const auto worker = caf::actor_cast<caf::strong_actor_ptr>(queue_->worker)) {
-      worker->enqueue(
-          caf::make_mailbox_element(nullptr, caf::make_message_id(), {},
-                                    posted_function{std::move(function), open_request_key}),
-          current_unit(*worker->home_system));
-    }
-  }
-  std::uint64_t start_timer(timer_order order) override {
-    if (owner == nullptr) return 0;
-    const auto id = owner->timers_.add(std::move(order));
-    owner->set_timer();
-    return id;
-  }
-  void cancel_timer(std::uint64_t id) override {
-    if (owner != nullptr) owner->timers_.remove(id);
-  }
-  void cancel_timers() override {
-    if (owner != nullptr) owner->timers_.clear();
-  }
-
-  /// On the worker's own thread, a posted function could wait behind its next requests.
-  void finish(std::uint64_t key, any_result&& response) {
-    if (of_thread == this)
-      return static_cast<void>(owner->finished_.emplace_back(key, std::move(response)));
-    post(0, [this, key, response = std::move(response)]() mutable {
-      owner->finished_.emplace_back(key, std::move(response));
-    });
-  }
-
-  service_worker_state* owner;  // null once the worker has ended
-  bool is_direct =
-      false;  // Its requests are messages, and posted functions keep their order with them.
-  static inline thread_local const scope* of_thread = nullptr;  // whose handler it runs
-
- private:
-  const std::shared_ptr<worker_queue> queue_;
-  const std::shared_ptr<service_host> host_;
-};
-
-/// Shows the watchdog and a fatal signal that code of the program runs.
-class service_worker_state::running_handler {
- public:
-  running_handler(service_worker_state& worker, time_point now, time_point deadline)
-      : worker_(worker),
-        alone_(worker.exclude_others()),
-        site_(worker.site_),
-        outer_(std::exchange(scope::of_thread, worker.scope_.get())) {
-    worker_.queue_->is_free.store(false, std::memory_order_relaxed);
-    if (!worker_.activity_) return;
-    worker_.activity_->begun.store(now, std::memory_order_relaxed);
-    worker_.activity_->deadline.store(deadline, std::memory_order_relaxed);
-  }
-  running_handler(const running_handler&) = delete;
-  running_handler& operator=(const running_handler&) = delete;
-  ~running_handler() {
-    scope::of_thread = outer_;
-    worker_.queue_->is_free.store(true, std::memory_order_relaxed);
-    if (!worker_.activity_) return;
-    worker_.activity_->begun.store(worker_activity::idle, std::memory_order_relaxed);
-    worker_.activity_->deadline.store(worker_activity::idle, std::memory_order_relaxed);
-  }
-
- private:
-  service_worker_state& worker_;
-  const std::unique_lock<std::mutex> alone_;
-  const site_scope site_;
-  const scope* const outer_;
-};
-
 namespace {
 
-template <class Scope>
-class response_message final : public late_response {
- public:
-  response_message(std::shared_ptr<Scope> scope, std::uint64_t key, const service_job& job)
-      : scope_(std::move(scope)), key_(key), request_(job.request) {
-    // The worker's slot at the router is free at once, whenever the handler ends.
-    const std::stop_token& cancel = or_defaults(job.attributes).cancel;
-    if (cancel.stop_possible())
-      on_cancel_.emplace(cancel, [this] {
-        deliver(error{errc::cancelled, "the call was cancelled"});
-      });
-  }
-  ~response_message() override {
-    on_cancel_.reset();
-    if (!delivered_)
-      deliver(error{errc::unavailable, "the worker dropped the request without a response"});
-  }
-  response_message(const response_message&) = delete;
-  response_message& operator=(const response_message&) = delete;
+// A turn counts as one message for `node.max_throughput`.
+constexpr int max_turn_requests = 64;
+constexpr duration max_turn_time = std::chrono::microseconds(200);
+// After this many quick responses in a row, a worker keeps the calls that it routes.
+constexpr std::uint32_t min_quick_requests = 32;
 
-  void deliver(any_result response) override {
-    if (delivered_.exchange(true)) return;
-    scope_->finish(key_, std::move(response));
-  }
+// A worker with a thread of its own must see the order to end before its next request.
+int requests_in_turn(const worker_queue& queue) {
+  return queue.shares_thread ? max_turn_requests : 1;
+}
 
- private:
-  std::shared_ptr<Scope> scope_;
-  std::uint64_t key_;
-  any_value request_;  // Whoever has the `reply` may still read it.
-  std::atomic<bool> delivered_ = false;
-  std::optional<std::stop_callback<std::function<void()>>> on_cancel_;
-};
+bool has_results(const worker_queue& queue) {
+  return queue.answer.outcome || !queue.reports.empty();
+}
 
 }  // namespace
 
 service_worker_state::service_worker_state(handle::pointer self, dependencies deps)
     : self_(self),
-      host_(std::move(deps.host)),
-      seam_(host_->seam_of(deps.context.path, self->address())),
-      site_(std::move(deps.site)),
-      screen_(std::move(deps.screen)),
-      supervisor_stop_(deps.context.stop, [this] { stop_.request_stop(); }),
-      queue_(std::make_shared<worker_queue>(deps.context, self->address(), !deps.has_own_thread)),
-      scope_(std::make_shared<scope>(*this, deps.context, host_)),
-      posts_(scope_->posts),
-      timer_time_(deps.timer_time),
-      repeats_begun_requests_(deps.repeats_begun_requests),
-      calls_(std::move(deps.calls)),
+      host_(deps.host.get()),
+      calls_(deps.calls.get()),
+      time_(deps.time),
       max_quick_time_(deps.quick_time.value_or(duration::min())),
-      drain_time_(deps.hang_time > duration{0} ? deps.hang_time : std::chrono::years(1)),
-      time_(std::move(deps.time)),
-      ejections_(std::move(deps.ejections)),
-      overlap_(std::move(deps.overlap)) {
-  queue_->schedule = deps.schedule;
-  queue_->can_skip = deps.quick_time.has_value();
-  queue_->through = 0;
-  scope_->is_direct = !calls_;
-  scope_->service_id = deps.service_id;
-  scope_->awaited_calls = &queue_->awaited_calls;
-  scope_->as_caller = std::move(deps.as_caller);
-  scope_->traces = std::move(deps.traces);
-  deps.context.stop = stop_.get_token();
-  deps.context.timers = worker_timers(scope_);
-  watch(deps);
-  auto create = [this, make = std::move(deps.make_worker), context = deps.context]() mutable {
-    const site_scope constructing(site_);
-    const auto alone = exclude_others();
-    worker_ = make(context);
-    if (!context.stop.stop_requested() && context.heir.take_loss()) {
-      context.log.warn(
-          "worker_state_lost",
-          {{"worker", context.path},
-           {"reason",
-            "its heir was still in use: keep no copy of that shared_ptr outside of the worker"}});
-    }
-  };
-  try {
-    if (deps.has_own_thread) {
-      create_ = std::move(create);
-    } else {
-      create();
-    }
-  } catch (...) {
-    scope_->owner = nullptr;
-    posts_.close();
-    throw;
-  }
-  if (overlap_ && deps.context.heir.is_empty()) supervisor_ = deps.supervisor;
-  if (calls_) calls_->add(queue_);
-}
+      runner_(self, std::move(deps)) {}
 
-// No message reaches an actor whose handler hangs. So its supervisor is told that it has ended, and it gets
-// the order to end when the handler returns.
-void service_worker_state::watch(dependencies& deps) {
-  const auto watcher = host_->watch();
-  if (!watcher) return;
-  activity_ = std::make_shared<worker_activity>();
-  activity_->path = deps.context.path;
-  activity_->shares_thread = !deps.has_own_thread;
-  activity_->hang_time = deps.hang_time;
-  const auto reason = make_error(errc::deadline_exceeded, "its handler hung (hang_time)");
-  activity_->stop = [worker = self_->address(), stop = stop_, on_hang = std::move(deps.on_hang),
-                     reason]() mutable {
-    if (const auto alive = caf::actor_cast<caf::actor>(worker))
-      caf::anon_send(alive, caf::exit_msg{nullptr, reason});
-    if (on_hang) on_hang();
-    stop.request_stop();
-  };
-  activity_->give_up = [worker = self_->address(), supervisor = deps.supervisor, reason] {
-    if (const auto alive = caf::actor_cast<caf::actor>(supervisor))
-      caf::anon_send(alive, caf::down_msg{worker, reason});
-  };
-  watcher->add_worker(activity_);
-  watcher->start();
-}
-
-// A request that the worker answers later may never be answered.
-void service_worker_state::set_timer() {
-  constexpr duration min_delay = std::chrono::milliseconds(1);
-  const auto due = std::min({open_.next_due(), timers_.next_due(), drain_end_});
-  if (due == time_point::max() || !has_started_) return;
-  if (const auto delay = alarm_.set(due, time_.now(self_), min_delay)) {
-    time_.send_after(self_, *delay, tick_atom::value);
-  }
-}
-
-// These requests were begun. If they must not run twice, they get an error of their own, because the
-// router sends requests again that get `request_receiver_down`.
+// The runner gives these attempts back to the dispatcher.
 service_worker_state::~service_worker_state() {
-  scope_->owner = nullptr;
-  const caf::error reason =
-      repeats_begun_requests_
-          ? caf::make_error(caf::sec::request_receiver_down)
-          : make_error(errc::unavailable, "the worker ended before it responded");
-  open_.answer_due(time_point::max(), reason);
   std::ranges::move(batch_, std::back_inserter(queue_->taken));
-  const auto end_worker = [this] {
-    const auto alone = exclude_others();
-    worker_.reset();
-    posts_.close();
-  };
-  if (queue_->is_replaced)
-    end_worker();  // A stop of the service waits only while the dispatcher lists it.
-  if (calls_) calls_->remove(*queue_);
-  queue_->taken.clear();
-  queue_->is_replaced ? overlap_->leave() : end_worker();
-}
-
-// Handles the current exception. The request with this key gets the error by which the router knows the culprit.
-[[gnu::noinline]] void service_worker_state::fail(std::uint64_t key, request_id request,
-                                                  bool is_of_request) {
-  const std::exception_ptr thrown = std::current_exception();
-  const bool drains = std::exchange(scope_->has_failed_task, false) && calls_;
-  auto* const isolating = is_of_request ? dynamic_cast<isolating_worker*>(worker_.get()) : nullptr;
-  if (isolating != nullptr || crash_) {  // The supervisor logs only the reason of an end.
-    scope_->log.error("handler_threw", {{"worker", queue_->path}, {"reason", text_of(thrown)}},
-                      {request, {}});
-  }
-  open_.answer(key, crash_error(thrown, request, true));
-  if (isolating != nullptr) {
-    set_timer();  // The request may have lowered `next_due`.
-    return isolating->discard(key);
-  }
-  if (!crash_) crash_ = crash_error(thrown, request, static_cast<bool>(request));
-  if (!drains || !queue_->is_replaced) drain(drains ? drain_time_ : duration{0});
-}
-
-void service_worker_state::plan_restart() {
-  using namespace std::chrono_literals;
-  is_restart_planned_ = true;
-  const time_point now = host_->now();
-  if (now - start_ >= 1min) *ejections_ = 0;
-  const auto restart = [this](call_context&) {
-    is_restart_planned_ = crash_ || queue_->is_ejected;
-    if (crash_ || !is_restart_planned_) return;
-    crash_ = make_error(errc::unavailable, "it was ejected (restarts.when_ejected)");
-    drain(std::chrono::years(1));
-  };
-  scope_->start_timer(
-      {.due = now + resilience::exponential_backoff(1s, 30s, ++*ejections_), .call = restart});
-}
-
-// It has given back the attempts that it has not begun, so its successor gets them in their order.
-[[gnu::noinline]] void service_worker_state::make_way() {
-  if (is_pausing_ || open_.size() == 0 || time_.now(self_) >= drain_end_) return;
-  const auto supervisor = caf::actor_cast<caf::actor>(supervisor_);
-  if (!crash_ || !supervisor || queue_->is_ejected || !overlap_->make_way()) return;
-  supervisor_ = nullptr;
-  queue_->is_replaced = true;
-  own_life_ = self_->ctrl();
-  drain_end_ = time_point::max();
-  caf::anon_send(supervisor, caf::down_msg{self_->address(), *crash_});
-}
-
-void service_worker_state::drain(duration max_time) {
-  drain_end_ = std::min(drain_end_, time_.now(self_) + max_time);
-  if (end_if_due()) return;
-  calls_->retire(*queue_);
-  set_timer();
-}
-
-[[gnu::noinline]] bool service_worker_state::end_if_due() {
-  if (!crash_ || (open_.size() > 0 && time_.now(self_) < drain_end_)) return false;
-  if (!pauses_for_cost()) self_->quit(*crash_);
-  return true;
-}
-
-std::optional<any_result> service_worker_state::handle_request(const service_job& job,
-                                                               const attempt_ticket* ticket,
-                                                               time_point now) {
-  if (crash_) {
-    target_of(job, ticket).deliver(caf::make_error(caf::sec::request_receiver_down));
-    return std::nullopt;
-  }
-  if (now >= job.deadline)
-    return error{errc::deadline_exceeded, "the deadline had passed when the worker was free"};
-  call_context context(job.id, job.trace, job.deadline, scope_, job.attributes, job.origin);
-  if (context.cancelled()) return error{errc::cancelled, "the call was cancelled"};
-  if (job.begun) *job.begun = now;
-  running_call call{{job.id, job.trace}, scope_->traces.get()};
-  const call_scope in_call(call);
-  std::uint64_t key = 0;
-  const auto later = [&] {
-    const bool is_earliest = job.deadline < open_.next_due();
-    key = open_.add(target_of(job, ticket), job.deadline);
-    context.set_open_request_key(key);
-    queue_->suspended.store(open_.size(), std::memory_order_relaxed);
-    if (is_earliest) set_timer();
-    return std::make_shared<response_message<scope>>(scope_, key, job);
-  };
-  try {
-    // The notice that makes or destroys a singleton may wait for long, but not work for long.
-    const running_handler running(*this, now,
-                                  job.request ? job.deadline : now + std::chrono::minutes(1));
-    if (is_screened_.load(std::memory_order_relaxed)) [[unlikely]]
-      return handle_screened(job, context, now, std::cref(later));
-    return worker_->handle(job.request, context, std::cref(later));
-  } catch (...) {
-    // If the request that waits for this one ran again, it would cause the exception again.
-    scope_->has_failed_task |= job.origin.is_admitted && !is_in_seam_;
-    fail(key != 0 ? key : open_.add(target_of(job, ticket), job.deadline), job.id,
-         !std::exchange(is_in_seam_, false));
-    return std::nullopt;
-  }
-}
-
-void service_worker_state::run_later_work(std::uint64_t key, const std::function<void()>& work,
-                                          time_point now) {
-  try {
-    const running_handler running(
-        *this, now, std::max(open_.deadline_of(key).value_or(now), now + timer_time_));
-    marks_.empty() ? work() : run_marked(key, work);
-  } catch (...) {
-    fail(key, {}, key != 0);
-  }
-}
-
-void service_worker_state::run_timers() {
-  const auto now = time_.now(self_);
-  while (const auto order = timers_.next(now)) {
-    request_id id;
-    trace_id trace;
-    host_->assign_ids(id, trace);
-    call_context context(id, trace, host_->now() + timer_time_, scope_);
-    running_call call = context.as_running();
-    const call_scope in_call(call);
-    const time_point start = host_->now();
-    run_later_work(
-        order->open_request_key, [&] { order->call(context); }, start);
-    if (end_if_due()) return;
-    // Its response leaves before the next timer runs.
-    const bool was_long =
-        measure_later_work(start) > max_short_run || (seam_ && seam_->owes_time());
-    if (!was_long || timers_.next_due() > now) continue;
-    if (!std::exchange(has_due_timers_, true)) self_->send(self_, timers_atom::value);
-    return;
-  }
 }
 
 service_worker_state::handle::behavior_type service_worker_state::make_behavior() {
-  if (create_) std::exchange(create_, {})();
-  has_started_ = true;
-  queue_->is_free = true;
-  set_timer();
+  runner_.start();
   return {
       [this](wake_atom) { take_turn(); },
       [this](const service_job& job) { return handle_message(job); },
       [this](const posted_function& function) {
-        run_later_work(function.open_request_key, function.call, host_->now());
+        runner_.run_later_work(function.open_request_key, function.call, host_->now());
         hand_in();
       },
       [this](timers_atom) {
         has_due_timers_ = false;
         run_timers();
-        set_timer();
+        runner_.set_timer();
         hand_in();
       },
       [this](tick_atom) {
         const auto now = time_.now(self_);
-        static_cast<void>(alarm_.rang(now));
+        runner_.record_tick(now);
         run_timers();
-        if (open_.next_due() <= now)
-          open_.answer_due(now,
-                           make_error(errc::deadline_exceeded, "no answer before the deadline"));
-        set_timer();
+        if (runner_.responses().open().next_due() <= now)
+          runner_.responses().open().answer_due(
+              now, make_error(errc::deadline_exceeded, "no answer before the deadline"));
+        runner_.set_timer();
         hand_in();
       },
   };
+}
+
+void service_worker_state::run_timers() {
+  const auto now = time_.now(self_);
+  while (const auto start = runner_.run_timer(now)) {
+    if (runner_.ending().end_if_due()) return;
+    // Its response leaves before the next timer runs.
+    const bool was_long =
+        measure_later_work(*start) > max_short_run || runner_.screen().owes_time();
+    if (!was_long || !runner_.has_due_timer(now)) continue;
+    if (!std::exchange(has_due_timers_, true)) self_->send(self_, timers_atom::value);
+    return;
+  }
+}
+
+[[gnu::flatten, gnu::noinline]] bool service_worker_state::settle_all() {
+  if (runner_.screen().pauses_for_cost()) return false;
+  if (runner_.ending().has_begun() && runner_.ending().end_if_due()) return false;
+  if (!runner_.responses().has_finished()) return true;
+  runner_.responses().deliver_finished();
+  return !runner_.ending().end_if_due();
+}
+
+inline void service_worker_state::exchange() {
+  if (!batch_.empty()) queue_->next = batch_.back().ticket.sent.attempt.sequence;
+  calls_->exchange(*queue_, !batch_.empty());
+}
+
+void service_worker_state::take_turn() {
+  queue_->now = {};
+  if (runner_.screen().is_pausing()) {  // It only ends the turn in which that work began.
+    const time_point start = runner_.screen().end_pause();
+    if (host_->now() - start > max_short_run) queue_->pace.record_run(false);
+    if (calls_ && runner_.open_requests() > 0)
+      calls_->record_later_work(*queue_, start, host_->now());
+    queue_->is_free = true;
+    if (has_run_posts_) queue_->wake();
+    return run_requests(0, duration{0});
+  }
+  const bool defers_posts =
+      has_run_posts_ || queue_->calls_came_first.load(std::memory_order_relaxed);
+  queue_->is_woken = false;
+  if (runner_.ending().needs_restart()) runner_.plan_restart();
+  posts_.collect();
+  duration elapsed{0};
+  has_run_posts_ = posts_.has_next() && !defers_posts;
+  if (has_run_posts_ && !run_posts(elapsed)) return;
+  has_run_posts_ = false;
+  run_requests(requests_in_turn(*queue_), std::min(elapsed, max_turn_time / 2));
+}
+
+[[gnu::flatten, gnu::noinline]] bool service_worker_state::run_posts(duration& elapsed) {
+  for (;;) {
+    const time_point start = read_clock();
+    {
+      const posted_function function = posts_.next();
+      runner_.run_later_work(function.open_request_key, function.call, start);
+    }
+    elapsed += measure_later_work(start);
+    if (!settle()) return false;
+    if (!posts_.has_next() || elapsed >= max_turn_time) return true;
+    if (calls_ && has_results(*queue_)) exchange();
+  }
+}
+
+[[gnu::flatten, gnu::noinline]] void service_worker_state::run_requests(int count,
+                                                                        duration elapsed) {
+  for (; settle() && calls_; --count) {
+    exchange();
+    if (batch_.empty() && queue_->taken.empty()) break;
+    if (batch_.empty()) {
+      batch_.swap(queue_->taken);
+      std::ranges::reverse(batch_);
+    }
+    if (count == 0 || elapsed >= max_turn_time) return queue_->wake();
+    if (!queue_->skips_next) elapsed += run_attempt(*batch_.back().job, batch_.back().ticket);
+    batch_.pop_back();
+    ++queue_->through;
+  }
+  if (runner_.ending().has_begun()) runner_.ending().make_way();
+  if (posts_.has_next()) queue_->wake();
+}
+
+inline duration service_worker_state::measure(time_point start) {
+  const time_point end = host_->now();
+  queue_->now = runner_.screen().has_seam() ? time_point{} : end;
+  return end - start;
+}
+
+duration service_worker_state::measure_later_work(time_point start) {
+  const duration elapsed = measure(start);
+  if (elapsed > max_short_run && calls_) calls_->record_later_work(*queue_, start, start + elapsed);
+  return elapsed;
+}
+
+inline duration service_worker_state::run_attempt(const service_job& job,
+                                                  const attempt_ticket& ticket) {
+  const time_point start = read_clock();
+  std::optional<any_result> response = runner_.handle_request(job, &ticket, start);
+  const duration elapsed = job.origin.is_admitted ? measure_later_work(start) : measure(start);
+  if (response && *response) {
+    if (**response) ++quick_requests_;
+    runner_.responses().report(ticket, **std::move(response));
+  } else if (response) {
+    runner_.responses()
+        .target_of(job, &ticket)
+        .deliver(runner_.responses().failure(response->error()));
+  }
+  if (elapsed > max_quick_time_) quick_requests_ = 0;
+  queue_->is_quick = quick_requests_ >= min_quick_requests;
+  queue_->pace.record_run(elapsed <= max_short_run);
+  return elapsed;
+}
+
+caf::result<service_response> service_worker_state::handle_message(const service_job& job) {
+  std::optional<any_result> response = runner_.handle_request(job, nullptr, host_->now());
+  hand_in();
+  if (!response) return caf::delegated<service_response>{};
+  if (!*response) return runner_.responses().failure(response->error());
+  return service_response{job.request, **std::move(response)};
+}
+
+void service_worker_state::hand_in() {
+  runner_.responses().publish_open_count();
+  queue_->now = {};
+  if (settle() && has_results(*queue_)) run_requests(requests_in_turn(*queue_), duration{0});
+}
+
+void scheduled_worker::schedule(caf::strong_actor_ptr& actor, caf::execution_unit& unit) {
+  // NOLINTBEGIN(cppcoreguidelines-pro-type-static-cast-downcast): it is this class, once its constructor has ended
+  if (!static_cast<caf::scheduled_actor*>(actor->get())->mailbox().try_unblock()) return;
+  auto* const self = static_cast<scheduled_worker*>(actor->get());
+  // NOLINTEND(cppcoreguidelines-pro-type-static-cast-downcast)
+  self->owes_turn_.store(true, std::memory_order_relaxed);
+  actor.release();
+  unit.exec_later(self);
+}
+
+caf::resumable::resume_result scheduled_worker::resume(caf::execution_unit* unit,
+                                                       std::size_t throughput) {
+  if (!owes_turn_.load(std::memory_order_relaxed)) return actor_base::resume(unit, throughput);
+  owes_turn_.store(false, std::memory_order_relaxed);
+  take_over(this);
+  context(unit);
+  try {
+    current_state()->take_turn();
+  } catch (...) {
+    quit(crash_error(std::current_exception(), {}, false));
+  }
+  if (!has_behavior() && finalize()) return done;
+  hand_over(this);
+  return mailbox().try_block() ? awaiting_message : resume_later;
 }
 
 }  // namespace troupe::detail

@@ -159,7 +159,7 @@ void worker_pool::set_cordoned(const worker& member, bool is_cordoned,
                                routing::worker_set& routed) const {
   const std::string path = path_of(member);
   is_cordoned ? routed.cordon(path) : routed.uncordon(path);
-  deps_.calls->set_cordoned(path, is_cordoned);
+  deps_.calls->publish_cordon(routed.cordoned());
 }
 
 void worker_pool::forget_gone() {

@@ -85,7 +85,6 @@ struct worker_queue {
   routing::worker_index index = routing::no_worker;
   bool is_awake = false;
   bool has_ended = false;
-  bool is_cordoned = false;
 };
 
 /// Sends `wake_atom`.

@@ -50,8 +50,8 @@ class outlier_ejection : public testing::Test, private worker_monitor {
   }
 };
 
-TEST_F(outlier_ejection, costs_about_ten_failures) {
-  EXPECT_LE(send(1000, first), 12);
+TEST_F(outlier_ejection, costs_six_failures) {
+  EXPECT_EQ(send(1000, first), 6);
   EXPECT_EQ(ejected_, indexes{0});
 }
 

@@ -1,13 +1,11 @@
-// The part of `dispatcher::transport` that sends many calls as one job, and gives each its part of the response.
+#include "runtime/service/running_batches.hpp"
 
 #include <algorithm>
 #include <utility>
-
 #include "messages/error_with_cause.hpp"
 #include "runtime/service/batch_job.hpp"
 #include "runtime/service/batch_metrics.hpp"
 #include "runtime/service/chunk_sink.hpp"
-#include "runtime/service/dispatcher_transport.hpp"
 
 namespace troupe::detail {
 
@@ -17,17 +15,17 @@ double as_seconds(duration time) { return std::chrono::duration<double>(time).co
 
 }  // namespace
 
-void dispatcher::transport::send_batches() {
+void running_batches::send_all() {
   for (;;) {
     const time_point now = router_.read_clock();
     auto [members, waited] = router_.next_batch(now);
-    if (waited > duration{0}) owner_.batch_metrics_->wait_seconds.Increment(as_seconds(waited));
+    if (waited > duration{0}) metrics_.wait_seconds.Increment(as_seconds(waited));
     if (members.empty()) return;
     send_batch(std::move(members), now);
   }
 }
 
-void dispatcher::transport::send_batch(std::vector<routing::dispatch> members, time_point now) {
+void running_batches::send_batch(std::vector<routing::dispatch> members, time_point now) {
   batch_job contents;
   contents.members.reserve(members.size());
   auto whole = std::make_shared<service_job>();
@@ -35,7 +33,7 @@ void dispatcher::transport::send_batch(std::vector<routing::dispatch> members, t
   routing::dispatch leader;
   for (const routing::dispatch& sent : members) {
     const service_job& job =
-        *contents.members.emplace_back(job_of(router_.call_of(sent).value(), sent, now));
+        *contents.members.emplace_back(transport_.job_of(router_.call_of(sent).value(), sent, now));
     if (job.attributes && job.attributes->stream) job.attributes->stream->decline();
     if (!routing::has_slot(sent.attempt)) continue;
     leader = sent;
@@ -47,7 +45,7 @@ void dispatcher::transport::send_batch(std::vector<routing::dispatch> members, t
     if (members.size() == 1) whole->attributes = job.attributes;
   }
   whole->request = to_any(std::move(contents));
-  owner_.batch_metrics_->sizes.Observe(static_cast<double>(members.size()));
+  metrics_.sizes.Observe(static_cast<double>(members.size()));
 
   const routing::worker_index worker = leader.attempt.worker;
   if (worker >= batches_.size()) batches_.resize(worker + 1);
@@ -58,12 +56,11 @@ void dispatcher::transport::send_batch(std::vector<routing::dispatch> members, t
     });
   });
   batches_[worker].push_back({leader.attempt.sequence, std::move(members), now});
-  pass_on({std::move(whole), {leader, owner_.epoch_}});
+  transport_.pass_on({std::move(whole), {leader, epoch_}});
 }
 
 // A batch that was forgotten has no open call, and only its slot is left to free.
-dispatcher::transport::running_batch dispatcher::transport::take_batch(
-    const routing::dispatch& leader) {
+running_batches::running_batch running_batches::take_batch(const routing::dispatch& leader) {
   std::vector<running_batch>& running = batches_[leader.attempt.worker];
   const auto found = std::ranges::find(running, leader.attempt.sequence, &running_batch::sequence);
   if (found == running.end()) return {.members = {leader}};
@@ -72,15 +69,15 @@ dispatcher::transport::running_batch dispatcher::transport::take_batch(
   return ended;
 }
 
-void dispatcher::transport::measure(const running_batch& ended) {
+void running_batches::measure(const running_batch& ended) {
   if (ended.sequence == 0) return;
   const time_point now = router_.read_clock();
   router_.record_batch(ended.members.size(), now - ended.start, now);
-  owner_.batch_metrics_->seconds.Observe(as_seconds(now - ended.start));
+  metrics_.seconds.Observe(as_seconds(now - ended.start));
 }
 
-[[gnu::noinline]] void dispatcher::transport::batch_answered(const routing::dispatch& leader,
-                                                             const any_value& value) {
+[[gnu::noinline]] void running_batches::answered(const routing::dispatch& leader,
+                                                 const any_value& value) {
   const running_batch ended = take_batch(leader);
   measure(ended);
   const auto& results = *static_cast<const any_results*>(value.get());
@@ -89,27 +86,27 @@ void dispatcher::transport::measure(const running_batch& ended) {
                                     ? results[index]
                                     : miscounted_batch(results.size(), ended.members.size());
     if (response) {
-      answered(ended.members[index], any_value(*response));
+      transport_.answered(ended.members[index], any_value(*response), {});
     } else if (response.error()) {
-      failed(ended.members[index], error_with_cause(response.error()));
+      transport_.failed(ended.members[index], error_with_cause(response.error()));
     } else {
-      failed(ended.members[index],
-             make_error(errc::internal, "the worker responded with an error without a code"));
+      transport_.failed(
+          ended.members[index],
+          make_error(errc::internal, "the worker responded with an error without a code"));
     }
   }
 }
 
-void dispatcher::transport::batch_failed(const routing::dispatch& leader,
-                                         const caf::error& reason) {
+void running_batches::failed(const routing::dispatch& leader, const caf::error& reason) {
   const running_batch ended = take_batch(leader);
   if (!crash_in(reason)) {
     // A batch that was too slow has cost at least this much. Other errors may come before any work.
     if (to_error(reason).code == errc::deadline_exceeded) measure(ended);
   } else if (ended.members.size() > 1) {
-    owner_.batch_metrics_->crashes.Increment();
+    metrics_.crashes.Increment();
     return router_.split(ended.members, reason);
   }
-  for (const routing::dispatch& sent : ended.members) failed(sent, reason);
+  for (const routing::dispatch& sent : ended.members) transport_.failed(sent, reason);
 }
 
 }  // namespace troupe::detail

@@ -1,0 +1,46 @@
+#include "runtime/service/compute_gate.hpp"
+
+#include <gtest/gtest.h>
+
+namespace troupe::detail {
+namespace {
+
+using namespace std::chrono_literals;
+
+/// It had eight requests when it began to compute.
+class a_computing_worker : public testing::Test {
+ protected:
+  a_computing_worker() { EXPECT_TRUE(gate_.admits(8, false, now_)); }
+
+  void compute(duration time) {
+    gate_.record(now_, now_ + time);
+    now_ += time;
+  }
+
+  compute_gate gate_;
+  time_point now_ = time_point{} + 1h;
+};
+
+TEST_F(a_computing_worker, takes_any_number_of_requests_for_49_ms) {
+  compute(49ms);
+  EXPECT_TRUE(gate_.admits(1000, false, now_));
+}
+
+TEST_F(a_computing_worker, takes_four_more_after_50_ms_and_all_after_a_pause) {
+  compute(50ms);
+  EXPECT_TRUE(gate_.admits(11, false, now_));
+  EXPECT_FALSE(gate_.admits(12, false, now_ + 9ms));
+  EXPECT_TRUE(gate_.admits(1000, false, now_ + 10ms));
+}
+
+TEST_F(a_computing_worker, takes_half_as_many_again_for_each_50_ms_in_which_none_ends) {
+  compute(50ms);
+  EXPECT_FALSE(gate_.admits(12, true, now_));
+  compute(1ms);
+  EXPECT_TRUE(gate_.admits(12, true, now_));
+  EXPECT_TRUE(gate_.admits(21, true, now_));
+  EXPECT_FALSE(gate_.admits(22, true, now_));
+}
+
+}  // namespace
+}  // namespace troupe::detail
