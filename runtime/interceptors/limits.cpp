@@ -137,36 +137,79 @@ class admission_interceptor final : public interceptor {
   prometheus::Gauge& limit_;
 };
 
+/// When a caller has found a limit filled by others, it keeps the last quarter from those that hold half, for a while.
+class limit_reserve {
+ public:
+  explicit limit_reserve(std::size_t limit) : limit_(limit) {}
+
+  [[nodiscard]] bool excludes(const std::string& caller, time_point now) const {
+    return now < kept_until_ && total_ >= limit_ - limit_ / 4 && holds_half(caller);
+  }
+  void record_rejection(const std::string& caller, time_point now) {
+    if (!holds_half(caller)) kept_until_ = now + std::chrono::seconds(10);
+  }
+  void add(const std::string& caller) {
+    ++total_;
+    ++open_[caller];
+  }
+  void remove(const std::string& caller) {
+    --total_;
+    if (--open_.at(caller) == 0) open_.erase(caller);
+  }
+
+ private:
+  [[nodiscard]] bool holds_half(const std::string& caller) const {
+    const auto found = open_.find(caller);
+    return found != open_.end() && 2 * found->second >= limit_;
+  }
+
+  std::size_t limit_;
+  std::size_t total_ = 0;
+  std::unordered_map<std::string, std::size_t> open_;
+  time_point kept_until_;
+};
+
 /// Nested calls pass as they do in `admission_interceptor`.
 class bulkhead_interceptor final : public interceptor {
  public:
   explicit bulkhead_interceptor(const service_bulkhead& rules)
-      : bulkhead_({.concurrent = rules.concurrent, .waiting = rules.waiting}) {}
+      : bulkhead_({.concurrent = rules.concurrent, .waiting = rules.waiting}),
+        reserve_(std::size_t{rules.concurrent} + rules.waiting) {}
 
   interception before(intercepted_call& call) override {
     if (call.is_admitted()) return interception::pass();
+    const std::string& caller = call.attributes().caller;
+    if (reserve_.excludes(caller, call.now())) return reject(call);
     const auto [verdict, permit] = bulkhead_.enter(call.deadline(), call.now());
     call.set_note(permit);
+    if (permit.value != 0) reserve_.add(caller);
     if (verdict == bulkhead::verdict::waiting) return waiting_.hold(permit.value, call);
     // The router rejects a call that has expired.
     if (verdict != bulkhead::verdict::full) return interception::pass();
-    return reject_at_limit(
-        {errc::overloaded,
-         concat({call.target().name, " has as many open calls as it may (bulkhead)"}),
-         std::chrono::milliseconds(100)});
+    reserve_.record_rejection(caller, call.now());
+    return reject(call);
   }
 
   // Those that the bulkhead rejects have reached their deadline, and end without an order.
   interception after(const intercepted_call& call, const call_response& /*response*/) override {
     const auto permit = call.note<bulkhead::permit>();
     waiting_.forget(permit.value);
+    if (permit.value != 0) reserve_.remove(call.attributes().caller);
     const bulkhead::orders orders = bulkhead_.leave(permit, call.now());
     for (const auto next : orders.enter) waiting_.resume(next.value, interception::pass());
     return interception::pass();
   }
 
  private:
+  [[nodiscard]] static interception reject(const intercepted_call& call) {
+    return reject_at_limit(
+        {errc::overloaded,
+         concat({call.target().name, " has as many open calls as it may (bulkhead)"}),
+         std::chrono::milliseconds(100)});
+  }
+
   bulkhead bulkhead_;
+  limit_reserve reserve_;
   waiting_calls waiting_;
 };
 

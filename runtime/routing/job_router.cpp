@@ -64,13 +64,15 @@ job_router::~job_router() {
   if (deps_.metrics) deps_.metrics->end_incarnation();
 }
 
-void job_router::accept(const job_spec& job, detail::call_content&& content, time_point now) {
+void job_router::accept(const job_spec& job, detail::call_content&& content, time_point now,
+                        std::size_t turn) {
   const call_attributes* const attributes = content.attributes.get();
   const job_caller caller = caller_of(content);
   const auto step = calls_.open(job.id, job.deadline, std::move(content), now);
   open_job& added = add_job(step.index, attributes);
   added.spec = job;
   added.caller = caller;
+  if (turn != 0) added.caller.id = turn;
   execute(step, now);
   send_waiting(now);
   arm(now);

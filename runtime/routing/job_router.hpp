@@ -44,7 +44,9 @@ class job_router {
 
   /// Where the transport must have the job before `accept`.
   [[nodiscard]] std::uint32_t next_call() const noexcept { return calls_.next_index(); }
-  void accept(const job_spec& job, detail::call_content&& content, time_point now);
+  /// Unless it is 0, `turn` replaces the id of the job's caller.
+  void accept(const job_spec& job, detail::call_content&& content, time_point now,
+              std::size_t turn = 0);
   void resume(resumed_call call);
   void count_cached_answer();
 

@@ -72,6 +72,7 @@ bool dispatcher::transport::accept(std::shared_ptr<service_call>&& call, time_po
   calls_[index].swap(call);
   service_job& job = record.job;
   if (router_.spans().is_on()) router_.spans().begin(index, job.trace, std::min(job.sent, now));
+  const std::size_t turn = job.attributes ? key_callers_.turn_of(job) : 0;
   if (owner_.breaker_) record.permit = owner_.breaker_->closed_permit();
   if (owner_.only_counts_ && job.request && (!owner_.breaker_ || record.permit.generation != 0)) {
     if (const auto sent =
@@ -83,7 +84,7 @@ bool dispatcher::transport::accept(std::shared_ptr<service_call>&& call, time_po
       return true;
     }
   }
-  router_.accept(spec_of(job), content_of(job), now);
+  router_.accept(spec_of(job), content_of(job), now, turn);
   return false;
 }
 

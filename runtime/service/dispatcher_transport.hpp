@@ -2,6 +2,7 @@
 
 #include "runtime/routing/job_router.hpp"
 #include "runtime/service/dispatcher.hpp"
+#include "runtime/service/key_callers.hpp"
 #include "runtime/service/running_batches.hpp"
 
 namespace troupe::detail {
@@ -80,6 +81,7 @@ class dispatcher::transport final : private routing::job_transport,
   const actor_clock time_;
   const bool repeats_requests_;
   const call_protection protection_;
+  key_callers key_callers_;
   std::vector<std::shared_ptr<service_call>> calls_;  // by their index
   std::vector<worker_link> links_;                    // by `worker_index`
   std::unique_ptr<running_batches> batches_;          // null without batches

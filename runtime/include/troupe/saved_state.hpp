@@ -8,7 +8,7 @@
 // How <troupe/keyed.hpp> writes and checks the state of a key. docs/guides/state-schemas.md is the guide.
 
 namespace google::protobuf {
-class MessageLite;  // NOLINT(readability-identifier-naming)
+class MessageLite;  // NOLINT(readability-identifier-naming): the name is Protobuf's
 }  // namespace google::protobuf
 
 namespace troupe::detail {

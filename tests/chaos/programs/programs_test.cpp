@@ -148,6 +148,9 @@ constexpr auto past_failures = std::to_array<past_failure>({
 
     {"cancellations_open_gate", 10057},
     {"own_calls_pass_gate", 30310},
+    {"sends_hold_key", 40231},
+    {"items_hold_key", 41086},
+    {"caller_fills_bulkhead", 40801},
     {"slots_deadlock", 1413},
     {"probes_deadlock", 465},
     {"validator_blocks_outbox", 10},
