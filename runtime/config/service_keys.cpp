@@ -201,6 +201,7 @@ std::optional<std::string> apply_setting(const service_setting& setting, service
     const auto problem = assign(found->rule, setting.value, slot_for(*found, into, value));
     if (!problem && found->store != nullptr) found->store(value, into);
     if (!problem && setting.key == "concurrent") into.stated.concurrent = true;
+    if (!problem && setting.key == "workers") into.stated.workers = true;
     if (!problem) return std::nullopt;
     return in_quotes(setting.value) + " is not allowed: " + *problem;
   }

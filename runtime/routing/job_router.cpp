@@ -31,12 +31,16 @@ caf::error rejection(routing_table::admission verdict) {
   return make_error(errc::stopping, "the router is stopping");
 }
 
-// Each kind of background work is a caller of its own.
-job_caller caller_of(const detail::call_content& content) {
+// Each kind of background work is a caller of its own. But a call must not pass the sends of its own sender, and those of
+// a handler have no name.
+job_caller caller_of(const detail::call_content& content, bool gets_sends) {
+  const detail::call_origin& origin = content.origin;
+  const bool is_send = origin.source == detail::call_origin::kind::send;
+  const std::size_t source = is_send ? 0 : static_cast<std::size_t>(origin.source);
   const call_attributes& attributes = detail::or_defaults(content.attributes);
   const std::size_t name =
       attributes.caller.empty() ? 0 : std::hash<std::string>()(attributes.caller);
-  return {.id = name + static_cast<std::size_t>(content.origin.source),
+  return {.id = gets_sends && origin.is_nested ? 0 : name + source,
           .is_admitted = content.origin.is_admitted,
           .may_cancel = attributes.cancel.stop_possible()};
 }
@@ -67,7 +71,8 @@ job_router::~job_router() {
 void job_router::accept(const job_spec& job, detail::call_content&& content, time_point now,
                         std::size_t turn) {
   const call_attributes* const attributes = content.attributes.get();
-  const job_caller caller = caller_of(content);
+  gets_sends_ |= content.origin.source == detail::call_origin::kind::send && !content.origin.is_nested;
+  const job_caller caller = caller_of(content, gets_sends_);
   const auto step = calls_.open(job.id, job.deadline, std::move(content), now);
   open_job& added = add_job(step.index, attributes);
   added.spec = job;

@@ -161,6 +161,7 @@ class job_router {
   std::vector<std::uint32_t> call_of_;  // that index, by `job_key::index`
   std::vector<child_up> workers_;       // by `worker_index`
   std::unique_ptr<batch_planner> batches_;
+  bool gets_sends_ = false;
   alarm alarm_;
   std::mt19937_64 random_;
 };

@@ -3,7 +3,7 @@ troupe_actor_library(troupe_calls
   SOURCES service_client.cpp caller_list.cpp dispatcher.cpp dispatcher_transport.cpp running_batches.cpp
           breaker_gate.cpp handler_runner.cpp service_worker_actor.cpp service_metrics.cpp service_fallback.cpp
           task_frame.cpp worker_api.cpp worker_queue.cpp worker_screen.cpp worker_responses.cpp worker_ending.cpp
-          chunk_sink.cpp compute_gate.cpp
+          chunk_sink.cpp compute_gate.cpp lost_messages.cpp send_api.cpp requests_api.cpp
   LIBRARIES troupe_node troupe_actors_breaker)
 
 # The public interface of a node, and the services of the program that embeds it.

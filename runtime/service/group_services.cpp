@@ -162,6 +162,17 @@ std::shared_ptr<service_client> supervised_group::fallback_service_of(
   return found->second.client;
 }
 
+// The messages of a shadow to itself must not reach the real service, so it counts as no version.
+std::shared_ptr<own_service> supervised_group::self_of(const service_definition& definition,
+                                                       bool is_version) const {
+  const std::lock_guard hold(lock_);
+  const auto first = members_.find(definition.name);
+  if (is_version && first != members_.end() && first->second.self) return first->second.self;
+  const auto& [request, response] =
+      definition.codecs.request.type != nullptr ? definition.codecs : definition.unoffered_codecs;
+  return std::make_shared<own_service>(request.type, response.type);
+}
+
 supervised_group::prepared_service supervised_group::prepare(const service_definition& definition,
                                                              const service_place& place) const {
   const service_options& options = definition.options;
@@ -200,6 +211,8 @@ supervised_group::prepared_service supervised_group::prepare(const service_defin
   if (place.name != definition.name) in_tree.options.objective = {};  // The service watches it.
   const bool is_shadow = place.service != own_path;
   if (!is_shadow) connections.pool = register_pool(definition, connections, starts);
+  const bool is_version = place.branch != place.service;
+  connections.self = self_of(definition, is_version);
   const std::uint64_t running = set_first_workers(in_tree.options, connections);
   auto client = std::make_shared<routed_service_client>(routed_service_client::dependencies{
       .name = place.branch,
@@ -223,7 +236,9 @@ supervised_group::prepared_service supervised_group::prepare(const service_defin
                           path = place.service](const any_value& request) {
         const auto alive = observer.lock();
         return alive && alive->invalidated ? alive->invalidated(path, request) : error{};
-      }});
+      },
+      .self = connections.self});
+  if (!is_version) connections.self->set_client(client);
   service_roster& roster = environment_.processes->roster;
   roster.add({.path = place.branch,
               .starts = starts,
@@ -239,7 +254,8 @@ supervised_group::prepared_service supervised_group::prepare(const service_defin
            .gate = policies.breaker,
            .objective = has_objective ? objective_name(place.branch) : std::string{},
            .client = client,
-           .codecs = definition.codecs},
+           .codecs = definition.codecs,
+           .self = connections.self},
           {client, connections.started, policies.breaker ? policies.breaker->metrics() : nullptr}};
 }
 

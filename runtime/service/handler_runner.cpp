@@ -161,6 +161,7 @@ handler_runner::handler_runner(service_worker_actor::pointer self, worker_depend
   queue_->through = 0;
   scope_->is_direct = !calls_;
   scope_->service_id = deps.service_id;
+  scope_->self = deps.self;
   scope_->awaited_calls = &queue_->awaited_calls;
   scope_->as_caller = std::move(deps.as_caller);
   scope_->traces = std::move(deps.traces);

@@ -18,6 +18,7 @@ class task_scope : public worker_scope {
 
   bool has_failed_task = false;  // The exception that is on its way has ended a coroutine.
   posted_functions posts;
+  std::shared_ptr<const own_service> self;
 };
 
 /// Owns the worker object of the program, and runs its code: in its scope, in sight of the watchdog, and with its exceptions

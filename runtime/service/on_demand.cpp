@@ -23,6 +23,8 @@ class starting_client final : public hosted_client,
                       parent->environment().host->parts().log),
         definition_(std::move(definition)),
         yields_(yields),
+        losses_(std::make_shared<lost_messages>(parent->environment().host,
+                                                concat({parent->path(), "/", definition_.name}), host().parts().log)),
         parent_(std::move(parent)) {}
 
   void count_rejection() override {
@@ -31,6 +33,13 @@ class starting_client final : public hosted_client,
   [[nodiscard]] error invalidate(const any_value& request) override {
     const auto target = running();
     return target ? target->invalidate(request) : error{};
+  }
+  [[nodiscard]] std::shared_ptr<lost_messages> losses() const override { return losses_; }
+  [[nodiscard]] error post(any_value&& message, const shared_attributes& attributes,
+                           send_mode mode) override {
+    const auto target = running();
+    return target ? target->post(std::move(message), attributes, mode)
+                  : hosted_client::post(std::move(message), attributes, mode);
   }
 
  private:
@@ -88,6 +97,7 @@ class starting_client final : public hosted_client,
 
   const service_definition definition_;
   const bool yields_;
+  const std::shared_ptr<lost_messages> losses_;
   const std::shared_ptr<watchdog> watch_ = host().watch();
   std::mutex lock_;                           // of all that follows
   std::shared_ptr<supervised_group> parent_;  // until the first call

@@ -128,7 +128,7 @@ supervised_child worker_child(const tree_parts& parts, const service_definition&
        hang_time = definition.options.direct ? duration{0} : definition.options.hang_time,
        on_hang = definition.on_hang, calls = connections.calls, quick_time, site = connections.site,
        thread = definition.options.thread, ejections, overlap,
-       own_id = service_id(connections.caller),
+       own_id = service_id(connections.caller), self = connections.self,
        screen = screen_of_service(parts, definition, connections.site),
        repeats = definition.options.retries.attempts > 1](spawn_context& context) {
         const bool has_own_thread =
@@ -161,7 +161,8 @@ supervised_child worker_child(const tree_parts& parts, const service_definition&
                 .ejections = ejections,
                 .screen = screen,
                 .overlap = overlap,
-                .service_id = own_id});
+                .service_id = own_id,
+                .self = self});
       },
       runs_on);
   return child;

@@ -29,6 +29,7 @@ struct service_connections {
   code_site site = {};
   service_environment node = {};
   std::shared_ptr<worker_pool> pool = {};  // null if the number of workers cannot change
+  std::shared_ptr<own_service> self = {};
 };
 
 /// Returns `bad_config` with the reason if the options cannot hold.

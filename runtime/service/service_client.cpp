@@ -146,6 +146,38 @@ void hosted_client::send(outgoing_request request, std::function<void(any_result
   is_sending = false;
 }
 
+outgoing_request hosted_client::request_for_send(any_value&& message,
+                                                 const shared_attributes& attributes) const {
+  const log_context ids = call_of_thread == nullptr ? log_context{} : call_of_thread->ids;
+  const time_point sent = now();
+  return {.content = std::move(message),
+          .deadline = sent + send_time(),
+          .id = ids.request,
+          .trace = ids.trace,
+          .attributes = attributes,
+          .sent = sent,
+          .origin = {.source = call_origin::kind::send}};
+}
+
+error hosted_client::post(any_value&& message, const shared_attributes& attributes,
+                          send_mode mode) {
+  std::shared_ptr<lost_messages> lost = losses();
+  if (!lost) return service_client::post(std::move(message), attributes, mode);
+  const bool may_wait = mode == send_mode::if_room;
+  if (may_wait && !has_room_for_sender()) return not_run(no_room(false));
+  outgoing_request request = request_for_send(std::move(message), attributes);
+  std::function<void(any_result)> done = [lost = std::move(lost)](const any_result& response) {
+    if (!response) lost->count(response.error());
+  };
+  const bool is_outermost = !std::exchange(is_sending, true);
+  error problem = try_send(request, done);
+  if (is_outermost && has_early_responses) deliver_early_responses();
+  is_sending = !is_outermost;
+  if (!problem) return problem;
+  if (!may_wait || problem.code != errc::overloaded) losses()->count(problem);
+  return not_run(std::move(problem));
+}
+
 void deliver_response(std::function<void(any_result)> done, any_result response, logger log) {
   deliver([done = std::move(done), response = std::move(response), log = std::move(log)] {
     invoke_callback(done, any_result(response), log);

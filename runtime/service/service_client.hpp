@@ -9,7 +9,9 @@
 #include <utility>
 
 #include "runtime/node/watchdog.hpp"
+#include "runtime/service/lost_messages.hpp"
 #include "runtime/service/open_request_count.hpp"
+#include "runtime/service/own_service.hpp"
 #include "runtime/service/service_host.hpp"
 #include "runtime/service/service_policies.hpp"
 
@@ -95,6 +97,19 @@ class hosted_client : public service_client {
   [[nodiscard]] time_point now() const final { return host_->now(); }
   void send(outgoing_request request, std::function<void(any_result)> done) final;
   [[nodiscard]] any_result call(outgoing_request request) final;
+  /// A send is a call whose failure is counted.
+  [[nodiscard]] error post(any_value&& message, const shared_attributes& attributes,
+                           send_mode mode) override;
+  /// Without it, the client takes no sends.
+  [[nodiscard]] virtual std::shared_ptr<lost_messages> losses() const { return nullptr; }
+  /// See `send_mode::if_room`.
+  [[nodiscard]] virtual bool has_room_for_sender() const { return true; }
+  [[nodiscard]] outgoing_request request_for_send(any_value&& message,
+                                                  const shared_attributes& attributes) const;
+  /// Nobody waits for a send, so a burst of them may take long.
+  [[nodiscard]] duration send_time() const noexcept {
+    return std::clamp<duration>(deadline_, std::chrono::minutes(1), std::chrono::years(1));
+  }
 
   [[nodiscard]] duration deadline() const noexcept { return deadline_; }
   [[nodiscard]] service_host& host() const noexcept { return *host_; }
@@ -131,6 +146,7 @@ class routed_service_client final : public hosted_client {
     std::string span_name = {};
     std::shared_ptr<dispatcher> calls = {};  // null for a direct service
     std::function<error(const any_value& request)> on_invalidation = {};
+    std::shared_ptr<own_service> self = {};
   };
 
   explicit routed_service_client(dependencies deps);
@@ -140,6 +156,11 @@ class routed_service_client final : public hosted_client {
   }
 
   [[nodiscard]] error invalidate(const any_value& request) override;
+  [[nodiscard]] std::shared_ptr<lost_messages> losses() const override { return losses_; }
+  [[nodiscard]] bool has_room_for_sender() const override {
+    return open_requests() <= deps_.max_open / 2;
+  }
+  [[nodiscard]] const std::shared_ptr<own_service>& self() const noexcept { return deps_.self; }
   [[nodiscard]] error invalidate_locally(const any_value& request);
 
   [[nodiscard]] std::uint64_t open_requests() const;
@@ -179,6 +200,8 @@ class routed_service_client final : public hosted_client {
 
   const dependencies deps_;
   const std::uint32_t id_;  // see `service_id`
+  const std::shared_ptr<lost_messages> losses_ =
+      std::make_shared<lost_messages>(deps_.host, deps_.name, deps_.log);
   std::shared_ptr<caller_list> open_;
   std::shared_ptr<versioned_calls> owned_versions_;
   std::atomic<versioned_calls*> versions_ = nullptr;

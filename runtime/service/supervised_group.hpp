@@ -116,6 +116,7 @@ class supervised_group : public interface, public std::enable_shared_from_this<s
   /// unless that is null.
   void release(objective_registry* objectives = nullptr);
 
+  [[nodiscard]] const std::string& path() const noexcept { return path_; }
   [[nodiscard]] const service_environment& environment() const noexcept { return environment_; }
 
  private:
@@ -127,6 +128,7 @@ class supervised_group : public interface, public std::enable_shared_from_this<s
     std::string objective = {};                   // the name of its objective; empty if it has none
     std::shared_ptr<service_client> client = {};  // of a service, like `codecs`
     service_codecs codecs = {};
+    std::shared_ptr<own_service> self = {};
     std::weak_ptr<void> stop_order = {};  // lives while that of `end_branch` has no response
     bool yields = false;                  // see `add_yielding`
     std::shared_ptr<const start_outcome> started =
@@ -150,6 +152,8 @@ class supervised_group : public interface, public std::enable_shared_from_this<s
   [[nodiscard]] prepared_service prepare(const service_definition& definition,
                                          const service_place& place) const;
   [[nodiscard]] std::shared_ptr<version_keeper> versions_or_throw() const;
+  [[nodiscard]] std::shared_ptr<own_service> self_of(const service_definition& definition,
+                                                     bool is_version) const;
   void forget(const std::string& name);
   [[nodiscard]] std::shared_ptr<service_client> fallback_service_of(
       const service_definition& definition) const;

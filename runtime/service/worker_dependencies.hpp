@@ -5,6 +5,7 @@
 #include <troupe/module/actor_base.hpp>
 #include <troupe/module/actor_clock.hpp>
 #include "runtime/service/dispatcher.hpp"
+#include "runtime/service/own_service.hpp"
 #include "runtime/service/request_screen.hpp"
 #include "runtime/service/service_host.hpp"
 #include "runtime/service/service_job.hpp"
@@ -45,6 +46,7 @@ struct worker_dependencies {
   std::shared_ptr<const request_screen> screen = {};  // null without a cluster
   std::shared_ptr<worker_overlap> overlap = {};       // null if its successor must wait for its end
   std::uint32_t service_id = 0;
+  std::shared_ptr<const own_service> self = {};
 };
 
 }  // namespace troupe::detail

@@ -11,13 +11,14 @@ namespace {
 
 /// The label that names the member in the series of a family. It is empty if they belong to none.
 std::string_view member_label_of(std::string_view family) {
-  constexpr std::array<std::pair<std::string_view, std::string_view>, 7> labels{
+  constexpr std::array<std::pair<std::string_view, std::string_view>, 8> labels{
       {{"troupe_service_", "service"},
        {"troupe_interceptor_", "target"},
        {"troupe_validator_", "target"},
        {"troupe_router_", "router"},
        {"troupe_breaker_", "dependency"},
        {"troupe_objective_", "objective"},
+       {"troupe_lost_messages_", "receiver"},
        {"troupe_task_", "task"}}};
   for (const auto& [prefix, label] : labels) {
     if (family.starts_with(prefix)) return label;

@@ -201,6 +201,8 @@ class cluster_node : public node, public cluster_handle {
   explicit cluster_node(options settings = options(),
                         const std::vector<module_definition>& modules = {});
 
+  using cluster_handle::add_keyed;
+
  protected:
   using unconfigured = when_unconfigured;
   cluster_node(options settings, const std::vector<module_definition>& modules, unconfigured mode);

@@ -36,9 +36,12 @@ struct task_options {
   worker_thread thread = worker_thread::own;
 };
 
+struct keyed_options;
+
 namespace detail {
 
 class held_command;
+struct key_setup;
 
 /// A service before it runs.
 struct service_definition {
@@ -53,6 +56,10 @@ struct service_definition {
   bool inherits_options = false;       // of a version: all but `options.version` are the service's
   bool takes_batches = false;          // Its workers have `any_worker::handle_batch`.
   std::shared_ptr<const held_command> command = {};  // of its processes, see <troupe/process.hpp>
+  std::shared_ptr<const key_setup> keys = {};  // of a keyed service
+
+  TROUPE_BINDS(service_definition, name, options, make_worker, work_id, codecs, unoffered_codecs,
+               on_hang, inherits_options, takes_batches, command)
 };
 
 /// Creates a worker from its `worker_context` if it takes one, and else without.
@@ -105,7 +112,7 @@ class group {
   /// requests with `operator()` (see troupe/handler.hpp for its forms) and is created anew after a
   /// crash, either from a `worker_context&` or without arguments.
   template <detail::service_worker Worker>
-  detail::service_of<Worker> add(const std::string& name,
+  detail::handle_of<Worker> add(const std::string& name,
                                  const service_options& options = service_options()) {
     return add_workers(name, detail::construct_worker<Worker>(), options);
   }
@@ -116,17 +123,27 @@ class group {
   auto add_workers(const std::string& name, Make make_worker,
                    const service_options& options = service_options()) {
     using worker = std::invoke_result_t<Make&, worker_context&>;
-    return detail::service_of<worker>(
+    return detail::handle_of<worker>(
         add_service(detail::define_service(name, std::move(make_worker), options)));
   }
 
   /// Adds a service whose workers call copies of one function.
   template <detail::service_worker Function>
-  detail::service_of<Function> add_function(const std::string& name, Function function,
+  detail::handle_of<Function> add_function(const std::string& name, Function function,
                                             const service_options& options = service_options()) {
     return add_workers(
         name, [function = std::move(function)](worker_context&) { return function; }, options);
   }
+
+  /// Adds a service with one `Worker` for each key, on this node alone. A worker is made at the first message for its
+  /// key: by `make(key)`, which must be thread-safe, or by a constructor with the key or without. These functions
+  /// need <troupe/actors.hpp>, and return a `keyed_service<Worker>`.
+  template <class Worker>
+  auto add_keyed(const std::string& name);
+  template <class Worker>
+  auto add_keyed(const std::string& name, const keyed_options& options);
+  template <class Worker, class Make>
+  auto add_keyed(const std::string& name, const keyed_options& options, Make make);
 
   /// Adds a version to a service of this group: a branch with workers of the class `Worker`, which has the
   /// same types of request and response. It gets calls once a rollout says so, see docs/guides/rollouts.md.

@@ -118,17 +118,31 @@ struct signature_of<R (C::*)(A...) noexcept> : handler_signature<R, A...> {};
 template <class R, class C, class... A>
 struct signature_of<R (C::*)(A...) const noexcept> : handler_signature<R, A...> {};
 
+/// A class with several handlers. See <troupe/requests.hpp>.
 template <class Worker>
-concept service_worker = requires {
+concept declares_requests = Worker::requests::is_troupe_one_of;
+
+template <class Worker>
+concept service_worker = declares_requests<Worker> || requires {
   &Worker::operator();
 };
 
+template <class Worker>
+struct worker_types {
+  using handler = signature_of<decltype(&Worker::operator())>;
+  using handle = service<typename handler::request, typename handler::response>;
+};
+
 template <service_worker Worker>
-using handler_of = signature_of<decltype(&Worker::operator())>;
+using handler_of = typename worker_types<Worker>::handler;
 
 template <class Worker>
 using service_of =
     service<typename handler_of<Worker>::request, typename handler_of<Worker>::response>;
+
+/// What `group::add` returns.
+template <service_worker Worker>
+using handle_of = typename worker_types<Worker>::handle;
 
 /// A worker whose types are not visible to the runtime.
 class any_worker : public interface {
@@ -196,6 +210,46 @@ template <class Handler>
   return results.front();
 }
 
+/// The value becomes a `Response`, which is its own type or a `one_of` that has it.
+template <class Response, class Value>
+[[nodiscard]] any_result as_response(result<Value>&& outcome) {
+  if (!outcome) return std::move(outcome).error();
+  return any_value(std::make_shared<Response>(*std::move(outcome)));
+}
+
+/// Calls the operator with the signature `Handler`. `content` keeps the request alive.
+template <class Handler, class Response = typename Handler::outcome, class Worker>
+std::optional<any_result> run_handler(Worker& worker, task_set& tasks,
+                                      const typename Handler::argument& request,
+                                      const any_value& content, call_context& context,
+                                      const any_worker::make_late_response& later) {
+  using outcome = typename Handler::outcome;
+  const auto call = [&]([[maybe_unused]] call_context& current, auto... rest) -> decltype(auto) {
+    if constexpr (Handler::takes_context) {
+      return worker(request, current, std::move(rest)...);
+    } else {
+      return worker(request, std::move(rest)...);
+    }
+  };
+  if constexpr (Handler::is_coroutine) {
+    auto target = later();  // It changes the context.
+    const auto added = tasks.add({content, context, std::move(target), [](task_frame& ended) {
+                                    return as_response<Response>(Handler::return_type::take(ended));
+                                  }});
+    added->frame = std::move(call(added->context).frame());
+    tasks.start(added);
+    return std::nullopt;
+  } else if constexpr (Handler::responds_later) {
+    call(context, reply<outcome>(later()));
+    return std::nullopt;
+  } else if constexpr (std::is_void_v<typename Handler::return_type>) {
+    call(context);
+    return as_response<Response, success>(success{});
+  } else {
+    return as_response<Response, outcome>(call(context));
+  }
+}
+
 template <class Worker>
 class typed_worker final : public any_worker {
  public:
@@ -204,6 +258,7 @@ class typed_worker final : public any_worker {
 
   [[nodiscard]] Worker& worker() noexcept { return worker_; }
   [[nodiscard]] bool has_open_tasks() const noexcept { return !tasks_.empty(); }
+  [[nodiscard]] static bool only_reads(const any_value& /*content*/) noexcept { return false; }
 
   [[nodiscard]] std::optional<any_result> handle(const any_value& content, call_context& context,
                                                  const make_late_response& later) override {
@@ -245,42 +300,8 @@ class typed_worker final : public any_worker {
 
   std::optional<any_result> call_handler(const any_value& content, call_context& context,
                                          const make_late_response& later) {
-    using response = typename handler::outcome;
     const auto& request = *static_cast<const typename handler::argument*>(content.get());
-    if constexpr (handler::is_coroutine) {
-      auto target = later();  // It changes the context.
-      const auto added = tasks_.add({content, context, std::move(target), [](task_frame& ended) {
-                                       return to_any_result(handler::return_type::take(ended));
-                                     }});
-      if constexpr (handler::takes_context) {
-        added->frame = std::move(worker_(request, added->context).frame());
-      } else {
-        added->frame = std::move(worker_(request).frame());
-      }
-      tasks_.start(added);
-      return std::nullopt;
-    } else if constexpr (handler::responds_later) {
-      if constexpr (handler::takes_context) {
-        worker_(request, context, reply<response>(later()));
-      } else {
-        worker_(request, reply<response>(later()));
-      }
-      return std::nullopt;
-    } else if constexpr (handler::takes_context) {
-      return respond<response>([&]() -> decltype(auto) { return worker_(request, context); });
-    } else {
-      return respond<response>([&]() -> decltype(auto) { return worker_(request); });
-    }
-  }
-
-  template <class Response, class Call>
-  static any_result respond(const Call& call) {
-    if constexpr (std::is_void_v<decltype(call())>) {
-      call();
-      return to_any(success{});
-    } else {
-      return to_any_result<Response>(call());
-    }
+    return run_handler<handler>(worker_, tasks_, request, content, context, later);
   }
 
   Worker worker_;

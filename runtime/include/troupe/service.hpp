@@ -11,6 +11,8 @@
 #include <chrono>
 #include <functional>
 #include <memory>
+#include <optional>
+#include <string_view>
 #include <string>
 #include <type_traits>
 #include <utility>
@@ -34,6 +36,13 @@ struct outgoing_request {
   TROUPE_BINDS(outgoing_request, content, deadline, id, trace, attributes, sent, is_item)
 };
 
+/// What `service_client::post` does with a message that it cannot deliver.
+enum class send_mode : std::uint8_t {
+  plain,    // It counts as lost.
+  if_room,  // Beyond half of the bound it gets `overloaded`, and does not count, since its sender waits.
+  if_alive  // Like `plain`, but it begins no key.
+};
+
 /// Sends requests to one service. It stays valid over restarts, and after the service was removed
 /// or the node was destroyed. Thread-safe.
 class service_client : public interface {
@@ -49,7 +58,36 @@ class service_client : public interface {
   [[nodiscard]] virtual error invalidate(const any_value& /*request*/) {
     return {errc::bad_input, "the service has no cache on this node"};
   }
+  /// See `service::send`. The client chooses the deadline, the ids and the origin.
+  [[nodiscard]] virtual error post(any_value&& /*message*/, const shared_attributes& /*attributes*/,
+                                   send_mode /*mode*/) {
+    return not_run({errc::unavailable, "this handle takes no sends: call its service instead"});
+  }
+  /// The client of one key of the service, or null if it has none. `nullopt` asks for a key that was never used.
+  [[nodiscard]] virtual std::shared_ptr<service_client> client_of_key(
+      std::optional<std::string>&& /*key*/) const {
+    return nullptr;
+  }
+  /// It is empty unless this is the client of a key.
+  [[nodiscard]] virtual std::string_view key_name() const { return {}; }
+  /// See `actor_ref::watch`.
+  [[nodiscard]] virtual error watch_key(const std::shared_ptr<service_client>& /*watcher*/,
+                                        const any_value& /*notice*/) {
+    return {errc::bad_input, "only a key in the memory of this node can be watched"};
+  }
 };
+
+// The two forms of `service::send_when_ready`.
+[[nodiscard]] error post_when_ready(const planned_call& message, duration max_time);
+task<success> post_task(planned_call message);
+
+template <class Request>
+constexpr void check_awaited_temporary() {
+  static_assert(has_safe_temporaries || !std::is_aggregate_v<Request> ||
+                    std::is_trivially_destructible_v<Request>,
+                "GCC 12 destroys a temporary aggregate in co_await twice: pass the request as a "
+                "variable, or give its type a constructor");
+}
 
 /// Answers every call with `unavailable`, at once. It is always the same object.
 [[nodiscard]] std::shared_ptr<service_client> missing_service();
@@ -128,6 +166,9 @@ class service {
   service() : client_(detail::missing_service()) {}
   explicit service(std::shared_ptr<detail::service_client> client) : client_(std::move(client)) {}
 
+  service(std::shared_ptr<detail::service_client> client, detail::shared_attributes attributes)
+      : client_(std::move(client)), attributes_(std::move(attributes)) {}
+
   /// Returns a handle whose calls carry a caller, a routing key or a priority, or can be cancelled:
   ///
   ///   prices.with_attributes({.caller = "billing", .routing_key = user}).call(order, 50ms);
@@ -162,14 +203,14 @@ class service {
   requires std::is_class_v<Done> && std::is_invocable_v<Done&, result<Response>>
   void call(Request request, time_limit max_time, Done done) const {
     const time_point now = client_->now();
-    send(request, detail::deadline_after(now, max_time), {}, done, now);
+    start(request, detail::deadline_after(now, max_time), {}, done, now);
   }
 
   /// Like the second function, for a request that entered the node in another way, for example by an
   /// HTTP route: the call has its deadline and its ids.
   void call(Request request, time_point deadline, const log_context& ids,
             std::function<void(result<Response>)> done) const {
-    send(request, deadline, ids, done);
+    start(request, deadline, ids, done);
   }
 
   /// For workers that are `blocking`: like the first function, with the deadline and the ids of the
@@ -199,11 +240,29 @@ class service {
   /// request that the task handles.
   task<Response> call(const Request& request) const& { return task_of(request); }
   task<Response> call(Request&& request) const& {
-    static_assert(detail::has_safe_temporaries || !std::is_aggregate_v<Request> ||
-                      std::is_trivially_destructible_v<Request>,
-                  "GCC 12 destroys a temporary aggregate in co_await twice: pass the request as a "
-                  "variable, or give its type a constructor");
+    detail::check_awaited_temporary<Request>();
     return task_of(std::move(request));
+  }
+
+  /// Sends a message, and ignores its response. Does not block. Returns an error if the message is rejected at once.
+  /// That and each later failure is counted and logged. Within a handler, it continues the trace of the request, but
+  /// has neither its deadline nor its cancellation. See docs/guides/actors.md.
+  error send(Request message) const {
+    return client_->post(detail::to_any(std::move(message)), attributes_, detail::send_mode::plain);
+  }
+
+  /// Like `send`, but blocks while the receiver has many messages. After `max_time` it returns `deadline_exceeded`.
+  [[nodiscard]] error send_when_ready(Request message, time_limit max_time) const {
+    return detail::post_when_ready({client_, detail::to_any(std::move(message)), attributes_},
+                                   max_time.value);
+  }
+  /// The same for `co_await`, until the deadline of the task.
+  task<success> send_when_ready(const Request& message) const {
+    return detail::post_task({client_, detail::to_any(message), attributes_});
+  }
+  task<success> send_when_ready(Request&& message) const {
+    detail::check_awaited_temporary<Request>();
+    return detail::post_task({client_, detail::to_any(std::move(message)), attributes_});
   }
 
   /// Removes the cached response to this request, or all of them. Later calls on this node get none
@@ -230,7 +289,7 @@ class service {
 
   /// Moves from `request` and `done`.
   template <class Done>
-  void send(Request& request, time_point deadline, const log_context& ids, Done& done,
+  void start(Request& request, time_point deadline, const log_context& ids, Done& done,
             time_point now = {}) const {
     client_->send({.content = detail::to_any(std::move(request)),
                    .deadline = deadline,

@@ -151,6 +151,7 @@ struct service_batch {
 /// The members of `service_options` that count as set although they have their defaults. A configuration key sets them.
 struct stated_service_options {
   bool concurrent = false;
+  bool workers = false;  // of keys, which otherwise may have one for each thread of the node
 };
 
 /// The properties of a service. The configuration keys `services.<name>.<member>` override them,

@@ -29,7 +29,7 @@ class worker_scope;
 
 /// Where a call comes from. Nested calls inherit `source` and `is_repeated`.
 struct call_origin {
-  enum class kind : std::uint8_t { caller, timer, outbox, item };
+  enum class kind : std::uint8_t { caller, timer, outbox, item, send };
 
   // The ids of the nearest services whose requests wait for the call, and then zeros.
   std::array<std::uint32_t, 7> waiting = {};

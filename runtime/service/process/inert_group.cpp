@@ -20,6 +20,12 @@ class border_client final : public service_client {
 
   [[nodiscard]] time_point now() const override { return std::chrono::steady_clock::now(); }
   void count_rejection() override {}
+  // A message would be lost with this process, and nobody could count it. Those of `main` were sent by the node.
+  [[nodiscard]] error post(any_value&& /*message*/, const shared_attributes& /*attributes*/,
+                           send_mode /*mode*/) override {
+    if (link_of_this_process() == nullptr) return {};
+    throw std::logic_error(concat({"an isolated worker cannot send to '", name_, "'; call it"}));
+  }
   [[nodiscard]] error invalidate(const any_value& /*request*/) override {
     return {errc::bad_input, "an isolated worker cannot invalidate a cache"};
   }

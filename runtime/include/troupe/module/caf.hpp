@@ -1,8 +1,7 @@
 #pragma once
 
-// This is the only file that depends on CAF's version (0.17). It defines the atoms, the error
-// category and what actors may send. Headers with actor handles include it; decision classes never
-// do.
+// Defines the atoms, the error category and what actors may send, for CAF 0.17. Headers with actor
+// handles include it; decision classes never do.
 
 #include <troupe/error.hpp>
 

@@ -1,0 +1,188 @@
+#pragma once
+
+#include <troupe/codec.hpp>
+#include <troupe/handler.hpp>
+
+#include <array>
+#include <span>
+#include <string>
+#include <variant>
+
+// Several typed messages for one actor. Programs include <troupe/actors.hpp>.
+
+namespace troupe {
+
+template <class Worker>
+class actor_ref;
+
+namespace detail {
+
+/// A message with the name of its type, in the encoding of `google.protobuf.Any`. So a release may add or reorder types.
+struct named_message {
+  std::string type = {};
+  std::string bytes = {};
+
+  // NOLINTBEGIN(readability-identifier-naming): see `protobuf_message`
+  [[nodiscard]] std::string SerializeAsString() const;
+  [[nodiscard]] bool ParseFromString(const std::string& encoded);
+  [[nodiscard]] static std::string GetTypeName() { return "google.protobuf.Any"; }
+  // NOLINTEND(readability-identifier-naming)
+
+  /// Throws std::invalid_argument unless exactly one of the names is `type`.
+  [[nodiscard]] std::size_t index_among(std::span<const std::string> names) const;
+};
+
+}  // namespace detail
+
+/// Lists the messages of a class that has one `operator()` for each, in any form of <troupe/handler.hpp> but a batch:
+///
+///   struct account {
+///     using requests = troupe::one_of<deposit, balance>;
+///     void operator()(const deposit& request);
+///     long operator()(const balance&) const;  // A key is not saved after a `const` handler.
+///   };
+///
+/// The operators are no templates. It is `serializable` if all its types are, each as another Protobuf message.
+template <class... Message>
+class one_of {
+ public:
+  static constexpr bool is_troupe_one_of = true;
+  template <class T>
+  static constexpr bool has = (std::is_same_v<T, Message> || ...);
+
+  template <class T, std::enable_if_t<has<std::remove_cvref_t<T>>, int> = 0>
+  // NOLINTNEXTLINE(google-explicit-constructor): each of the messages is one
+  one_of(T&& message)
+      : value(std::in_place_type<std::remove_cvref_t<T>>, std::forward<T>(message)) {}
+
+  [[nodiscard]] detail::named_message to_proto() const requires(serializable<Message>&&...) {
+    return {names()[value.index()],
+            std::visit([](const auto& message) { return detail::serialize(message); }, value)};
+  }
+  [[nodiscard]] static one_of from_proto(const detail::named_message& named) requires(
+      serializable<Message>&&...) {
+    return std::array{&decode<Message>...}[named.index_among(names())](named);
+  }
+
+  std::variant<Message...> value;
+
+ private:
+  static std::span<const std::string> names() {
+    static const std::array all{detail::codec_of<Message>().message_name...};
+    return all;
+  }
+  template <class T>
+  static one_of decode(const detail::named_message& named) {
+    std::optional<T> message = detail::deserialize<T>(named.bytes);
+    if (!message) throw std::invalid_argument("the message is no valid " + named.type);
+    return *std::move(message);
+  }
+};
+
+namespace detail {
+
+template <bool IsConst, class... Types>
+struct overload_signature : handler_signature<Types...> {
+  static constexpr bool is_const = IsConst;
+};
+
+/// Finds the operator for one message among the overloads.
+template <class Message>
+struct overload_for {
+  template <class R, class C, class... A>
+  static overload_signature<false, R, Message, A...> in(R (C::*)(const Message&, A...));
+  template <class R, class C, class... A>
+  static overload_signature<true, R, Message, A...> in(R (C::*)(const Message&, A...) const);
+  template <class R, class C, class... A>
+  static overload_signature<false, R, Message, A...> in(R (C::*)(Message, A...));
+  template <class R, class C, class... A>
+  static overload_signature<true, R, Message, A...> in(R (C::*)(Message, A...) const);
+};
+
+template <class Worker, class Message>
+auto find_overload() {
+  if constexpr (!declares_requests<Worker>) {
+    return handler_of<Worker>();
+  } else if constexpr (requires { overload_for<Message>::in(&Worker::operator()); }) {
+    return decltype(overload_for<Message>::in(&Worker::operator()))();
+  } else {
+    static_assert(
+        sizeof(Message) == 0,
+        "each of the `requests` needs exactly one operator(), and none may be a template");
+    return overload_signature<false, void, Message>();
+  }
+}
+
+template <class Worker, class Message>
+using handler_for = decltype(find_overload<Worker, Message>());
+
+template <class Found, class... Rest>
+struct distinct : std::type_identity<Found> {};
+template <class... Found, class Next, class... Rest>
+struct distinct<one_of<Found...>, Next, Rest...>
+    : distinct<std::conditional_t<(std::is_same_v<Next, Found> || ...), one_of<Found...>,
+                                  one_of<Found..., Next>>,
+               Rest...> {};
+
+template <class Worker, class Requests = typename Worker::requests>
+struct all_handlers;
+template <class Worker, class... Message>
+struct all_handlers<Worker, one_of<Message...>> {
+  static constexpr bool takes_batches = false;
+  static constexpr std::array are_const{handler_for<Worker, Message>::is_const...};
+  using request = one_of<Message...>;
+  using response =
+      typename distinct<one_of<>, typename handler_for<Worker, Message>::response...>::type;
+};
+
+template <declares_requests Worker>
+struct worker_types<Worker> {
+  using handler = all_handlers<Worker>;
+  using handle = actor_ref<Worker>;
+};
+
+template <declares_requests Worker>
+class typed_worker<Worker> final : public any_worker {
+ public:
+  template <class Make, class Argument>
+  typed_worker(Make& make, Argument& argument) : worker_(make(argument)) {}
+
+  [[nodiscard]] Worker& worker() noexcept { return worker_; }
+  [[nodiscard]] bool has_open_tasks() const noexcept { return !tasks_.empty(); }
+  [[nodiscard]] static bool only_reads(const any_value& content) noexcept {
+    return all_handlers<Worker>::are_const[message_in(content).index()];
+  }
+
+  [[nodiscard]] std::optional<any_result> handle(const any_value& content, call_context& context,
+                                                 const make_late_response& later) override {
+    const auto run = [&]<class Message>(const Message& message) {
+      using handler = handler_for<Worker, Message>;
+      if constexpr (handler::responds_later) {
+        return run_handler<handler>(worker_, tasks_, message, content, context, [&] {
+          return std::make_shared<converted_response>(later(), &wrap<typename handler::outcome>);
+        });
+      } else {
+        return run_handler<handler, responses>(worker_, tasks_, message, content, context, later);
+      }
+    };
+    return std::visit(run, message_in(content));
+  }
+
+ private:
+  using responses = typename all_handlers<Worker>::response;
+
+  static const auto& message_in(const any_value& content) {
+    return static_cast<const typename Worker::requests*>(content.get())->value;
+  }
+  template <class Value>
+  static any_result wrap(any_result response) {
+    return as_response<responses>(typed<Value>(std::move(response)));
+  }
+
+  Worker worker_;
+  task_set tasks_;  // Their frames refer to the worker.
+};
+
+}  // namespace detail
+
+}  // namespace troupe

@@ -1,0 +1,60 @@
+// The functions of the public interface for sends and own handles (runtime/include/troupe/service.hpp and actor_ref.hpp).
+
+#include <troupe/actor_ref.hpp>
+#include <troupe/keyed.hpp>
+
+#include "runtime/service/handler_runner.hpp"
+#include "runtime/service/service_client.hpp"
+
+namespace troupe::detail {
+
+namespace {
+
+// A sender waits only while the receiver has a long queue, so it can look again later without letting it run dry.
+constexpr duration room_check_period = std::chrono::milliseconds(1);
+
+error post_if_room(const planned_call& message) {
+  return message.client->post(any_value(message.request), message.attributes, send_mode::if_room);
+}
+
+}  // namespace
+
+error post_when_ready(const planned_call& message, duration max_time) {
+  auto* const hosted = dynamic_cast<hosted_client*>(message.client.get());
+  if (hosted == nullptr) return post_if_room(message);
+  if (error problem = hosted->host().check_blocking()) return not_run(std::move(problem));
+  const time_point start = hosted->now();
+  for (time_point now = start;; now = hosted->now()) {
+    if (error problem = post_if_room(message); problem.code != errc::overloaded) return problem;
+    if (now - start >= max_time)
+      return not_run({errc::deadline_exceeded, "the receiver had no room for the message in time"});
+    std::ignore = wait_for(hosted->host(), awaited_value<bool>(), now + room_check_period);
+  }
+}
+
+task<success> post_task(planned_call message) {
+  for (;;) {
+    error problem = post_if_room(message);
+    if (!problem) co_return success{};
+    if (problem.code != errc::overloaded) co_return problem;
+    co_await sleep_time{room_check_period};
+  }
+}
+
+std::shared_ptr<service_client> own_client(const call_context& context, own_handle wanted,
+                                           const std::type_info& request,
+                                           const std::type_info& response) {
+  const auto* const scope = dynamic_cast<const task_scope*>(context.scope().get());
+  if (scope == nullptr || !scope->self)
+    throw std::logic_error("an isolated worker has no handle of its own");
+  if (!scope->self->has_types(request, response))
+    throw std::logic_error("this_actor and this_service need the class of the running handler");
+  if (wanted == own_handle::keys && !context.key())
+    throw std::logic_error("this_service is for the workers of `add_keyed`");
+  std::shared_ptr<service_client> client = scope->self->client();
+  if (client && wanted == own_handle::actor && context.key())
+    client = client->client_of_key(this_key(context).name());
+  return client ? client : missing_service();
+}
+
+}  // namespace troupe::detail
