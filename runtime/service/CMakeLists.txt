@@ -6,6 +6,12 @@ troupe_actor_library(troupe_calls
           chunk_sink.cpp compute_gate.cpp lost_messages.cpp send_api.cpp requests_api.cpp
   LIBRARIES troupe_node troupe_actors_breaker)
 
+# The keys in the memory of a node, and the runners of all keys.
+troupe_actor_library(troupe_keys
+  SOURCES keys/key_cells.cpp keys/key_mailboxes.cpp keys/key_ledger.cpp keys/key_circle.cpp keys/key_loans.cpp
+          keys/local_keys.cpp keys/key_client.cpp keys/key_runner.cpp keys/unsaved_key_runner.cpp
+  LIBRARIES troupe_calls)
+
 # The public interface of a node, and the services of the program that embeds it.
 troupe_actor_library(troupe_runtime
   SOURCES node_api.cpp group_api.cpp caf_api.cpp service_module.cpp supervised_group.cpp service_branch.cpp
@@ -14,6 +20,6 @@ troupe_actor_library(troupe_runtime
           process/process_service.cpp process/process_relay.cpp process/process_requests.cpp
           process/process_worker_actor.cpp process/process_child.cpp process/inert_group.cpp process/process_driver.cpp
           service_roster.cpp worker_pool.cpp pool_registry.cpp stream_api.cpp http_streaming_api.cpp
-          process/process_streams.cpp process/worker_metrics.cpp
-  LIBRARIES troupe_calls troupe_isolation troupe_node troupe_actors_breaker)
+          process/process_streams.cpp process/worker_metrics.cpp keys/key_setup.cpp keys/key_branch.cpp
+  LIBRARIES troupe_keys troupe_calls troupe_isolation troupe_node troupe_actors_breaker)
 target_compile_features(troupe_runtime PUBLIC cxx_std_20)  # for programs that link an installed copy

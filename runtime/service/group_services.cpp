@@ -11,6 +11,7 @@
 #include "runtime/service/batch_job.hpp"
 #include "runtime/service/dispatcher.hpp"
 #include "runtime/service/group_orders.hpp"
+#include "runtime/service/keys/key_branch.hpp"
 #include "runtime/service/process/process_service.hpp"
 #include "runtime/service/service_branch.hpp"
 #include "runtime/service/worker_pool.hpp"
@@ -232,20 +233,24 @@ supervised_group::prepared_service supervised_group::prepare(const service_defin
       .traces = parts.traces,
       .span_name = spans.service,
       .calls = connections.calls,
-      .on_invalidation = [observer = std::weak_ptr(environment_.observer),
-                          path = place.service](const any_value& request) {
-        const auto alive = observer.lock();
-        return alive && alive->invalidated ? alive->invalidated(path, request) : error{};
-      },
+      .on_invalidation =
+          [observer = std::weak_ptr(environment_.observer),
+           path = place.service](const any_value& request) {
+            const auto alive = observer.lock();
+            return alive && alive->invalidated ? alive->invalidated(path, request) : error{};
+          },
       .self = connections.self});
   if (!is_version) connections.self->set_client(client);
+  const auto keys = place.branch == own_path ? open_keys(in_tree, connections, client) : nullptr;
+  connections.keys = keys;
   service_roster& roster = environment_.processes->roster;
   roster.add({.path = place.branch,
               .starts = starts,
               .calls = connections.calls,
               .client = client,
               .serves_program = !is_shadow && !roster.is_built_in(own_path),
-              .metrics = metrics_for_health(definition, policies, is_shadow)});
+              .metrics = metrics_for_health(definition, policies, is_shadow),
+              .keys = keys});
   auto child = service_child(parts, in_tree, connections);
   if (!options.direct) child.spec.restart_backoff = member_backoff();
   const bool has_objective = in_tree.options.objective.latency > duration{0};
@@ -256,7 +261,8 @@ supervised_group::prepared_service supervised_group::prepare(const service_defin
            .client = client,
            .codecs = definition.codecs,
            .self = connections.self},
-          {client, connections.started, policies.breaker ? policies.breaker->metrics() : nullptr}};
+          {client, connections.started, policies.breaker ? policies.breaker->metrics() : nullptr},
+          keys};
 }
 
 result<version_branch> supervised_group::begin_branch(const std::string& name,

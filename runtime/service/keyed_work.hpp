@@ -6,11 +6,11 @@
 #include <memory>
 #include <string>
 
-// What services know of the keys of a cluster, so that the trouble of one key stays with it.
+// What services know of keys, so that the trouble of one key stays with it.
 
 namespace troupe::detail {
 
-/// Interceptors see the program's own request and response. What the cluster adds to them travels in
+/// Interceptors see the program's own request and response. What a key adds to them travels in
 /// the deleter of their pointer.
 template <class Envelope>
 struct envelope_holder {

@@ -15,6 +15,7 @@
 #include "messages/versions.hpp"
 #include "runtime/node/sla_branch.hpp"
 #include "runtime/service/batch_job.hpp"
+#include "runtime/service/keys/key_branch.hpp"
 #include "runtime/service/policy_branch.hpp"
 #include "runtime/service/process/process_service.hpp"
 #include "runtime/service/service_id.hpp"
@@ -303,6 +304,8 @@ supervised_child service_child(const tree_parts& parts, const service_definition
           return make_child(id, std::make_shared<worker_factory>(factory.get()));
         });
   }
+  if (!connections.keys.expired())
+    plan.children.push_back(key_alarm_child(parts, connections.keys));
   return supervisor_child(definition.name, std::move(plan));
 }
 

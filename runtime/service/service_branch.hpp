@@ -12,6 +12,7 @@
 
 namespace troupe::detail {
 
+class local_keys;
 class worker_pool;
 
 /// What connects the actors of a service with those who use it.
@@ -30,6 +31,7 @@ struct service_connections {
   service_environment node = {};
   std::shared_ptr<worker_pool> pool = {};  // null if the number of workers cannot change
   std::shared_ptr<own_service> self = {};
+  std::weak_ptr<local_keys> keys = {};
 };
 
 /// Returns `bad_config` with the reason if the options cannot hold.
@@ -46,6 +48,7 @@ struct service_connections {
 ///   router     distributes the requests
 ///   workers    one_for_one
 ///     worker-<n>
+///   keys       the alarm of its keys, if it has them in memory
 ///
 /// A direct service is only its worker.
 [[nodiscard]] supervision::supervised_child service_child(const tree_parts& parts,

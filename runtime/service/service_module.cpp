@@ -10,6 +10,7 @@
 
 #include "runtime/node/scheduler.hpp"
 #include "runtime/service/fault_agent.hpp"
+#include "runtime/service/keys/local_keys.hpp"
 #include "runtime/service/process/process_service.hpp"
 
 namespace troupe::detail {
@@ -118,6 +119,17 @@ void service_module::await_calls(time_point until) {
 void service_module::resize(const std::vector<service_setting>& wanted, reload_report& report) {
   const service_environment& services = root_->environment();
   services.processes->pools.resize(services.host->parts().settings.services, wanted, report);
+}
+
+result<background_work> service_module::inspect_work() const {
+  background_work work;
+  for (const service_roster::branch& listed : root_->environment().processes->roster.branches()) {
+    const std::shared_ptr<const local_keys> keys = listed.keys.lock();
+    if (!keys) continue;
+    const auto next_timer = [](const key_ledger& ledger) { return ledger.cells().next_timer(); };
+    work.next_timer = std::min(work.next_timer, keys->inspect(next_timer));
+  }
+  return work;
 }
 
 void service_module::release() {

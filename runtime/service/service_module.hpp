@@ -2,6 +2,7 @@
 
 #include <memory>
 
+#include "runtime/node/background_work.hpp"
 #include "runtime/node/call_drain.hpp"
 #include "runtime/node/node_context.hpp"
 #include "runtime/node/worker_resizer.hpp"
@@ -13,6 +14,7 @@ namespace troupe::detail {
 /// supervisor "services".
 class service_module final : public node_module,
                              public group,
+                             public background_worker,
                              public call_drain,
                              public worker_resizer {
  public:
@@ -42,6 +44,8 @@ class service_module final : public node_module,
   }
   void await_calls(time_point until) override;
   void resize(const std::vector<service_setting>& wanted, reload_report& report) override;
+  /// It has only the next timer of the keys that stay on this node.
+  [[nodiscard]] result<background_work> inspect_work() const override;
   void release() override;
 
  private:

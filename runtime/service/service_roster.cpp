@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "runtime/service/dispatcher.hpp"
+#include "runtime/service/keys/local_keys.hpp"
 
 namespace troupe::detail {
 namespace {
@@ -161,7 +162,9 @@ error service_roster::check_readiness() const {
 bool service_roster::has_open_calls() const {
   return std::ranges::any_of(branches(), [](const branch& listed) {
     const std::shared_ptr<routed_service_client> client = listed.client.lock();
-    return listed.serves_program && client && client->open_requests() > 0;
+    const std::shared_ptr<const local_keys> keys = listed.keys.lock();
+    return listed.serves_program &&
+           ((keys && keys->has_work()) || (client && client->open_requests() > 0));
   });
 }
 

@@ -16,6 +16,8 @@
 
 namespace troupe::detail {
 
+class local_keys;
+
 /// How the latest start of each worker of one branch has ended. Thread-safe: probes cannot wait for a message.
 class worker_starts {
  public:
@@ -54,6 +56,7 @@ class service_roster {
     bool serves_program = true;  // It is no shadow, and belongs to no built-in module.
     std::weak_ptr<const service_metrics> metrics =
         {};  // null if its calls say nothing about health
+    std::weak_ptr<const local_keys> keys = {};
   };
 
   void add(branch added);

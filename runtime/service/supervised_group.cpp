@@ -12,6 +12,8 @@
 #include <utility>
 
 #include "runtime/service/group_orders.hpp"
+#include "runtime/service/keys/key_branch.hpp"
+#include "runtime/service/keys/key_setup.hpp"
 #include "runtime/service/periodic_task_actor.hpp"
 #include "runtime/service/process/process_service.hpp"
 #include "runtime/service/routed_versions.hpp"
@@ -197,10 +199,13 @@ std::shared_ptr<service_client> supervised_group::add_service(service_definition
   const auto path = path_ + "/" + definition.name;
   apply_settings(environment_.host->parts().settings.services, definition);
   name_own_command(definition, name_below_root(path), {});
-  auto [added, branch] =
+  fit_options_to_keys(definition, environment_.host->parts().settings.node.scheduler_threads);
+  auto [added, branch, keys] =
       prepare(definition, {definition.name, path, path, environment_.open_requests});
   vacate(definition.name);
   reserve(definition.name);
+  if (keys) added.keys = std::make_shared<key_owner>(keys);
+  std::shared_ptr<service_client> client = keys ? added.keys->client() : branch.client;
   environment_.processes->list(name_below_root(path), {branch.client, definition.codecs});
   start(std::move(added), branch.started, definition.options.start_time);
   if (const auto versions = environment_.versions->keeper.lock()) {
@@ -210,7 +215,7 @@ std::shared_ptr<service_client> supervised_group::add_service(service_definition
   }
   if (const auto& notify = environment_.observer->service_added)
     notify(path, definition, branch.client);
-  return branch.client;
+  return client;
 }
 
 std::shared_ptr<version_keeper> supervised_group::versions_or_throw() const {
@@ -332,6 +337,7 @@ void supervised_group::forget(const std::string& name) {
 void supervised_group::member::release(objective_registry* objectives) const {
   if (actor) actor->set(nullptr);
   if (gate) gate->attach(nullptr);
+  if (keys) keys->close();
   if (objectives != nullptr && !objective.empty()) objectives->remove(objective);
   if (group) group->release(objectives);
 }

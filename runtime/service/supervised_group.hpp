@@ -40,6 +40,8 @@ struct version_keeping {
   std::weak_ptr<supervised_group> root = {};
 };
 
+class key_owner;
+class local_keys;
 class process_hub;
 [[nodiscard]] std::shared_ptr<process_hub> make_process_hub();
 
@@ -133,6 +135,7 @@ class supervised_group : public interface, public std::enable_shared_from_this<s
     bool yields = false;                  // see `add_yielding`
     std::shared_ptr<const start_outcome> started =
         {};  // null unless an `add` waits, or has waited, for it
+    std::shared_ptr<const key_owner> keys = {};
 
     void release(objective_registry* objectives) const;  // as that of the group
   };
@@ -147,6 +150,7 @@ class supervised_group : public interface, public std::enable_shared_from_this<s
   struct prepared_service {
     member added;
     version_branch branch;
+    std::shared_ptr<local_keys> keys;  // may be null
   };
 
   [[nodiscard]] prepared_service prepare(const service_definition& definition,

@@ -46,13 +46,17 @@ key_context::key_context(const call_context& context)
 }
 
 void key_context::add_timer(const std::string& timer_name, duration delay,
-                            const std::type_info& type, std::string request) const {
-  if (type != *session_->request_type)
+                            const std::type_info& type, const detail::any_value& message) const {
+  const detail::any_value request = session_->make_request(type, message);
+  if (!request)
     throw std::invalid_argument(
         "the request of a timer must have the type of the service's requests");
   if (!session_->timers.contains(timer_name) && session_->timers.size() >= session_->max_timers)
     throw std::length_error("the key has as many timers as keyed_options::max_timers allows");
-  session_->timers[timer_name] = {scope_->now() + delay, std::move(request)};
+  session_->timers[timer_name] = {
+      .due = scope_->now() + delay,
+      .request = session_->encode != nullptr ? session_->encode(request) : std::string(),
+      .message = session_->encode != nullptr ? nullptr : request};
 }
 
 void key_context::release() const {

@@ -4,7 +4,10 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
+#include <optional>
 #include <string>
+#include <vector>
 
 namespace troupe::detail {
 
@@ -14,6 +17,7 @@ struct key_timer {
   std::uint32_t attempts = 0;  // on this node
   time_point retry = {};       // after a failure; `time_point::max()` makes it a dead letter
   std::string reason = {};     // of that failure
+  std::shared_ptr<const void> message = {};  // in place of `request`, if the key stays on its node
 };
 
 /// The timers of one key by their names. See `key_context::set_timer`.
@@ -26,6 +30,17 @@ struct key_send {
   std::string type;     // the name of the Protobuf message
   std::string request;  // serialized
   bool is_cancellation = false;
+};
+
+/// What one key of a keyed service has between two requests.
+struct key_state {
+  std::optional<std::string> bytes = {};  // `nullopt` for a new key, and without `save`
+  std::shared_ptr<void> worker = {};      // If it is null, a worker is made from the bytes.
+  key_timers timers = {};
+  bool is_erased = false;            // in a response: the key shall have nothing from now on
+  std::vector<key_send> sends = {};  // in a response
+  bool is_unchanged = false;   // in a response: the worker saves what it did before the request
+  bool was_only_read = false;  // in a response: its handler is `const`
 };
 
 }  // namespace troupe::detail

@@ -3,6 +3,7 @@
 #include <troupe/codec.hpp>
 #include <troupe/handler.hpp>
 #include <troupe/key_timers.hpp>
+#include <troupe/requests.hpp>
 #include <troupe/saved_state.hpp>
 #include <troupe/service_options.hpp>
 #include <troupe/support/bindings.hpp>
@@ -33,9 +34,11 @@ struct keyed_options {
   // unless it has a timer. 0: never.
   duration idle_time{0};
   // Its `workers` are the number of keys that compute at the same time. While keys wait, each of these has
-  // up to `concurrent` of them.
+  // up to `concurrent` of them. With `group::add_keyed`, or if the class declares `requests`, the default is
+  // one for each thread of the node; `stated.workers` keeps a single one.
   service_options service = {};
-  std::uint32_t max_timers = 0;  // of one key, see `key_context::set_timer`
+  // Of one key, see `key_context::set_timer`. For `group::add_keyed`, 0 stands for 100.
+  std::uint32_t max_timers = 0;
   // Requests in the outbox of one key, beyond which callers that send are rejected. See `key_context::send`.
   // It needs `recovery = store`.
   std::uint32_t max_outbox = 0;
@@ -45,6 +48,9 @@ struct keyed_options {
   std::optional<std::uint32_t> max_sends_in_row = {};
   // A timer or send that keeps failing becomes a dead letter this long after it was due. By default it never does.
   std::optional<duration> give_up_after = {};
+  // Sends that wait for the keys in the memory of one node, at least 2; one key may have half of them. Further ones
+  // get `overloaded`. It is also the number of watches. The default is 250,000.
+  std::optional<std::uint32_t> max_messages = {};
 
   TROUPE_BINDS(keyed_options, recovery, max_keys, idle_time, service, max_timers, max_outbox)
 };
@@ -69,10 +75,48 @@ concept keyed_worker = detail::service_worker<Worker> && requires(Worker& worker
 
 namespace detail {
 
+/// Creates a worker from the argument if it takes one, and else without.
+template <class Worker>
+struct construct {
+  template <class Argument>
+  Worker operator()([[maybe_unused]] const Argument& argument) const {
+    if constexpr (!std::is_aggregate_v<Worker> &&
+                  std::is_constructible_v<Worker, const Argument&>) {
+      return Worker(argument);
+    } else {
+      return Worker();
+    }
+  }
+};
+
+/// Makes a request of a message that nobody else has. Returns null if the service does not take its type.
+using request_maker = any_value (*)(const std::type_info& type, const any_value& message);
+
+template <class Request>
+struct request_from {
+  static any_value make(const std::type_info& type, const any_value& message) {
+    return type == typeid(Request) ? message : nullptr;
+  }
+};
+template <class... Message>
+struct request_from<one_of<Message...>> {
+  static any_value make(const std::type_info& type, const any_value& message) {
+    any_value out = type == typeid(one_of<Message...>) ? message : nullptr;
+    void* const content = std::const_pointer_cast<void>(message).get();
+    const auto wrap = [&]<class Chosen>(Chosen* chosen) {
+      if (type == typeid(Chosen)) out = to_any<one_of<Message...>>(std::move(*chosen));
+    };
+    (wrap(static_cast<Message*>(content)), ...);
+    return out;
+  }
+};
+
 /// What one request does to its key besides changing the worker.
 struct key_session : key_lifetime {
   std::string key;
-  const std::type_info* request_type = nullptr;
+  request_maker make_request = nullptr;
+  std::string (*encode)(const any_value&) =
+      nullptr;  // for timers; null if the key stays on its node
   std::uint32_t max_timers = 0;
   key_timers timers = {};
   std::function<void()> release = {};  // empty for the request of a timer
@@ -84,13 +128,16 @@ struct key_session : key_lifetime {
 class any_keyed_worker : public any_worker {
  public:
   [[nodiscard]] virtual bool has_open_tasks() const = 0;
+  [[nodiscard]] virtual bool only_reads(const any_value& request) const = 0;
+  [[nodiscard]] virtual request_maker maker_of_requests() const = 0;
   [[nodiscard]] virtual std::string save() = 0;
   virtual void restore(const std::string& bytes) = 0;
 };
 
 using keyed_factory = std::function<std::shared_ptr<any_keyed_worker>(const std::string& key)>;
 
-template <keyed_worker Worker>
+/// Unless its state `Travels`, no other release reads it, and the program need not link the cluster.
+template <service_worker Worker, bool Travels = true>
 class typed_keyed_worker final : public any_keyed_worker {
  public:
   template <class Make>
@@ -101,12 +148,29 @@ class typed_keyed_worker final : public any_keyed_worker {
     return typed_.handle(request, context, later);
   }
   [[nodiscard]] bool has_open_tasks() const override { return typed_.has_open_tasks(); }
-  [[nodiscard]] std::string save() override { return serialize_state(typed_.worker().save()); }
-  void restore(const std::string& bytes) override {
-    check_wire_types<decltype(typed_.worker().save())>(bytes);
-    auto saved = deserialize<decltype(typed_.worker().save())>(bytes);
-    if (!saved) throw std::runtime_error("the saved state of the key is not what `restore` takes");
-    typed_.worker().restore(*std::move(saved));
+  [[nodiscard]] bool only_reads(const any_value& request) const override {
+    return typed_worker<Worker>::only_reads(request);
+  }
+  [[nodiscard]] request_maker maker_of_requests() const override {
+    return &request_from<typename handler_of<Worker>::request>::make;
+  }
+  [[nodiscard]] std::string save() override {
+    if constexpr (Travels) {
+      return serialize_state(typed_.worker().save());
+    } else if constexpr (keyed_worker<Worker>) {
+      return serialize(typed_.worker().save());
+    } else {
+      return {};
+    }
+  }
+  void restore([[maybe_unused]] const std::string& bytes) override {
+    if constexpr (keyed_worker<Worker>) {
+      if constexpr (Travels) check_wire_types<decltype(typed_.worker().save())>(bytes);
+      auto saved = deserialize<decltype(typed_.worker().save())>(bytes);
+      if (!saved)
+        throw std::runtime_error("the saved state of the key is not what `restore` takes");
+      typed_.worker().restore(*std::move(saved));
+    }
   }
 
  private:
@@ -116,7 +180,7 @@ class typed_keyed_worker final : public any_keyed_worker {
 }  // namespace detail
 
 /// The key of the request that a keyed worker handles. Its changes take effect with the state, that is,
-/// only if the request succeeds. Only the handler may use it.
+/// only if the request succeeds; without `save`, unless the handler throws. Only the handler may use it.
 class key_context {
  public:
   /// Throws std::logic_error if the worker is not keyed.
@@ -131,9 +195,16 @@ class key_context {
   /// replaced. If the handler fails, it gets the request again; one that it refuses becomes a dead letter.
   /// Throws std::invalid_argument for another type than the service's, and std::length_error beyond
   /// `keyed_options::max_timers`.
-  template <serializable Request>
+  /// Without `save`, a failure is only counted, like that of a send.
+  template <class Request>
   void set_timer(const std::string& timer_name, time_limit delay, const Request& request) const {
-    add_timer(timer_name, delay.value, typeid(Request), detail::serialize(request));
+    detail::any_value copy;
+    if constexpr (serializable<Request> && !detail::is_copyable<Request>()) {
+      copy = detail::to_any(detail::deserialize<Request>(detail::serialize(request)).value());
+    } else {
+      copy = detail::to_any(request);
+    }
+    add_timer(timer_name, delay.value, typeid(Request), copy);
   }
   void cancel_timer(const std::string& timer_name) const { session_->timers.erase(timer_name); }
 
@@ -156,11 +227,14 @@ class key_context {
 
   /// Lets the next requests of the key run while this one goes on. It keeps a worker of its own, and
   /// nothing that it changes is kept. It has no effect in the request of a timer.
+  ///
+  /// Without `save`, it is for a handler that keeps its `reply` for a later message: the key is free when the handler
+  /// returns, its changes stay, and the callbacks of its calls end. It then has no effect in a coroutine.
   void release() const;
 
  private:
   void add_timer(const std::string& timer_name, duration delay, const std::type_info& type,
-                 std::string request) const;
+                 const detail::any_value& message) const;
 
   std::shared_ptr<detail::key_session> session_;
   std::shared_ptr<detail::worker_scope> scope_;

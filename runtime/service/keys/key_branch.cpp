@@ -1,0 +1,108 @@
+#include "runtime/service/keys/key_branch.hpp"
+
+#include <troupe/module/actor_base.hpp>
+#include <troupe/module/alarm.hpp>
+#include <troupe/module/configured_children.hpp>
+#include <troupe/module/spawn_on.hpp>
+
+#include "runtime/service/keys/key_client.hpp"
+#include "runtime/service/service_job.hpp"
+
+namespace troupe::detail {
+namespace {
+
+class key_alarm_state {
+ public:
+  using handle = caf::typed_actor<caf::reacts_to<wake_atom>, caf::reacts_to<tick_atom>>;
+  static constexpr const char* name = "key_alarm";
+
+  key_alarm_state(handle::pointer self, std::weak_ptr<local_keys> keys, actor_clock time)
+      : self_(self), keys_(std::move(keys)), time_(std::move(time)) {}
+
+  handle::behavior_type make_behavior() {
+    if (const auto keys = keys_.lock()) keys->attach(caf::actor_cast<caf::actor>(self_));
+    tick();
+    return {[this](wake_atom) { tick(); },
+            [this](tick_atom) {
+              alarm_.rang(time_.now(self_));
+              tick();
+            }};
+  }
+
+ private:
+  void tick() {
+    const std::shared_ptr<local_keys> keys = keys_.lock();
+    if (!keys) return;
+    const time_point due = keys->tick();
+    if (const auto delay = alarm_.set(due, keys->parts().host->now(), std::chrono::milliseconds(1)))
+      time_.send_after(self_, *delay, tick_atom::value);
+  }
+
+  handle::pointer self_;
+  const std::weak_ptr<local_keys> keys_;
+  const actor_clock time_;
+  alarm alarm_;
+};
+
+// A direct service has no branch for the alarm.
+void tick_in_worker(service_definition& definition, const std::weak_ptr<local_keys>& keys) {
+  definition.make_worker = [keys,
+                            make = std::move(definition.make_worker)](worker_context& context) {
+    context.timers.every(watchdog::period, [keys](call_context&) {
+      if (const auto alive = keys.lock()) alive->tick();
+    });
+    return make(context);
+  };
+}
+
+void add_key_gauges(telemetry::metrics& metrics, const std::shared_ptr<local_keys>& keys) {
+  const auto add = [&](const char* name, const char* help, auto read) {
+    const auto value = [weak = std::weak_ptr(keys), read] {
+      const std::shared_ptr<local_keys> alive = weak.lock();
+      return static_cast<double>(alive ? alive->inspect(read) : 0);
+    };
+    metrics.observable_gauge(name, help, value, {{"service", keys->parts().path}});
+  };
+  add("troupe_service_keys", "Keys whose state is only in the memory of this node",
+      [](const key_ledger& ledger) { return ledger.cells().alive(); });
+  add("troupe_service_key_messages", "Messages that wait in the mailboxes of keys",
+      [](const key_ledger& ledger) { return ledger.waiting(); });
+}
+
+}  // namespace
+
+std::shared_ptr<local_keys> open_keys(service_definition& definition,
+                                      const service_connections& connections,
+                                      std::shared_ptr<routed_service_client> runners) {
+  if (!definition.keys || definition.keys->options.recovery != key_recovery::empty) return nullptr;
+  const tree_parts& parts = connections.host->parts();
+  const auto keys = std::make_shared<local_keys>(
+      local_keys::dependencies{.path = connections.path,
+                               .setup = definition.keys,
+                               .host = connections.host,
+                               .runners = std::move(runners),
+                               .open_in_node = connections.node.open_requests,
+                               .log = parts.log},
+      definition.options);
+  if (const auto watcher = connections.host->watch()) watcher->add_calls(keys);
+  if (definition.options.direct) tick_in_worker(definition, keys);
+  return keys;
+}
+
+key_owner::key_owner(std::shared_ptr<local_keys> keys)
+    : keys_(std::move(keys)), client_(make_key_client(keys_)) {
+  add_key_gauges(*keys_->parts().host->parts().readable_metrics, keys_);
+  keys_->parts().runners->self()->set_client(client_);
+}
+
+void key_owner::close() const { keys_->close(); }
+
+supervision::supervised_child key_alarm_child(const tree_parts& parts,
+                                              const std::weak_ptr<local_keys>& keys) {
+  return leaf_child(parts, "keys", [keys](spawn_context& context) {
+    return spawn_worker<actor_base<key_alarm_state>>(context, placement::pool, keys,
+                                                     context.environment->time);
+  });
+}
+
+}  // namespace troupe::detail

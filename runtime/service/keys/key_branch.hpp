@@ -1,0 +1,33 @@
+#pragma once
+
+#include "runtime/service/service_branch.hpp"
+
+namespace troupe::detail {
+
+/// Returns null unless the service has keys in memory.
+[[nodiscard]] std::shared_ptr<local_keys> open_keys(service_definition& definition,
+                                                    const service_connections& connections,
+                                                    std::shared_ptr<routed_service_client> runners);
+
+/// Keeps the keys of a member of a group, and closes them at the end, since those with handles keep each other alive.
+class key_owner {
+ public:
+  /// Adds their metrics, and gives the workers of the service their client.
+  explicit key_owner(std::shared_ptr<local_keys> keys);
+  ~key_owner() { close(); }
+  key_owner(const key_owner&) = delete;
+  key_owner& operator=(const key_owner&) = delete;
+
+  void close() const;
+  [[nodiscard]] const std::shared_ptr<service_client>& client() const noexcept { return client_; }
+
+ private:
+  const std::shared_ptr<local_keys> keys_;
+  const std::shared_ptr<service_client> client_;
+};
+
+/// The actor that rings for their timers, their idle time, and the deadlines of the calls that wait.
+[[nodiscard]] supervision::supervised_child key_alarm_child(const tree_parts& parts,
+                                                            const std::weak_ptr<local_keys>& keys);
+
+}  // namespace troupe::detail
