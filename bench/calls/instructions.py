@@ -1,4 +1,4 @@
-"""Counts the instructions of one call of each kind, and fails if a count is above its limit.
+"""Counts the instructions of one call of each kind and the bytes of an idle key, and fails if a count is above its limit.
 
     ./dev bench calls
     ./dev bench calls chain --profiles /tmp/profiles && callgrind_annotate /tmp/profiles/chain
@@ -20,6 +20,8 @@ class Workload(NamedTuple):
     limit: int
     calls: int  # of each caller
     slowdown: int = 300  # of the clock
+    program: str = "call-workloads"
+    unit: str = "instructions"
 
 
 WORKLOADS = {
@@ -32,6 +34,11 @@ WORKLOADS = {
     "key": Workload(14_000, 500),
     "remote": Workload(49_500, 400, slowdown=30),  # The nodes need their timers to join.
     "pipeline": Workload(10_450, 1024),
+    "send": Workload(4_500, 1000, program="actor-workloads"),
+    "send_to_key": Workload(4_500, 1000, program="actor-workloads"),
+    "local_key": Workload(8_500, 1000, program="actor-workloads"),
+    "large_key": Workload(8_500, 1000, program="actor-workloads"),
+    "idle_key": Workload(300, 12_500, program="actor-workloads", unit="bytes"),
 }
 
 
@@ -41,7 +48,7 @@ def count_instructions(name: str, profiles: Path | None) -> float:
     output = profiles.resolve() / name if profiles else os.devnull
     with tempfile.TemporaryDirectory() as folder:
         process = subprocess.run(["valgrind", "--tool=callgrind", "--instr-atstart=no", f"--callgrind-out-file={output}",
-                                  str(BUILD / "bin/call-workloads"), name, str(workload.calls)],
+                                  str(BUILD / "bin" / workload.program), name, str(workload.calls)],
                                  cwd=folder, env=environment, capture_output=True, text=True, timeout=300)
     count = re.search(r"Collected : ([1-9]\d*)", process.stderr)
     if process.returncode != 0 or not count:
@@ -49,8 +56,16 @@ def count_instructions(name: str, profiles: Path | None) -> float:
     return int(count[1]) / (CALLERS * workload.calls)
 
 
+def count_bytes(name: str) -> float:
+    workload = WORKLOADS[name]
+    output = subprocess.check_output([BUILD / "bin" / workload.program, name, str(workload.calls)], timeout=300)
+    return int(output) / (CALLERS * workload.calls)
+
+
 def lowest_count(name: str, profiles: Path | None) -> float:
     """A busy machine can only add instructions, those of timers. So a count above the limit is taken up to three times."""
+    if WORKLOADS[name].unit == "bytes":
+        return count_bytes(name)
     counts = [count_instructions(name, profiles)]
     while len(counts) < 3 and min(counts) > WORKLOADS[name].limit:
         counts.append(count_instructions(name, profiles))
@@ -69,7 +84,8 @@ def main() -> int:
     passes = True
     for name in arguments.workloads:
         count, limit = lowest_count(name, arguments.profiles), WORKLOADS[name].limit
-        print(f"{name:14}{count:8,.0f} instructions, {'within' if count <= limit else 'ABOVE'} {limit:,}", flush=True)
+        verdict = "within" if count <= limit else "ABOVE"
+        print(f"{name:14}{count:8,.0f} {WORKLOADS[name].unit}, {verdict} {limit:,}", flush=True)
         passes &= count <= limit
     return 0 if passes else 1
 

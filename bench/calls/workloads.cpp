@@ -3,7 +3,6 @@
 // Callgrind counts from the end of a warm-up. See instructions.py.
 
 #include <troupe/cluster.hpp>
-#include <troupe/future.hpp>
 #include <troupe/module.hpp>
 #include <troupe/pipeline.hpp>
 #include <troupe/rollouts.hpp>
@@ -15,16 +14,15 @@
 #include <valgrind/callgrind.h>
 
 #include <latch>
-#include <list>
 #include <span>
 
+#include "bench/calls/counting.hpp"
 #include "bench/order.pb.h"
 #include "bench/peers/services.hpp"
 
 namespace troupe::bench::peers::services {
 namespace {
 
-using count_service = service<int, bool>;
 using count_message = google::protobuf::Int64Value;
 using json_bench::Order;
 
@@ -110,15 +108,6 @@ void call_with_callbacks(const service<Message, Message>& target, const Message&
   running.wait();
 }
 
-void await_calls(const std::vector<count_service>& callers, int count) {
-  std::list<std::future<result<bool>>> calls;
-  for (const count_service& caller : callers)
-    calls.push_back(call_async(caller, count, std::chrono::minutes(1)));
-  for (std::future<result<bool>>& call : calls) {
-    if (const result<bool> outcome = call.get(); !outcome) fail(outcome.error().text);
-  }
-}
-
 std::function<void(int)> prepare(node& host, std::string_view name) {
   number_service target = host.add<server>("server");
   const std::stop_source cancellation;
@@ -140,14 +129,6 @@ std::function<void(int)> prepare(node& host, std::string_view name) {
     callers.push_back(add_copy(host, caller, awaiting_caller{target}));
   }
   return [callers](int count) { await_calls(callers, count); };
-}
-
-[[noreturn]] void count_calls(const std::function<void(int)>& make_calls, int count) {
-  CALLGRIND_START_INSTRUMENTATION;
-  make_calls(count / 2);
-  CALLGRIND_ZERO_STATS;
-  make_calls(count);
-  std::_Exit(0);
 }
 
 [[noreturn]] void count_key_calls(const options& settings, int count) {

@@ -57,7 +57,8 @@ def prepare_erlang() -> Contestant:
                       warm_up_seconds=2)
 
 
-def prepare_pekko() -> list[Contestant]:
+def prepare_java(sources: Path = SOURCES, heap: str = "1g") -> list[str]:
+    """Compiles the classes of a folder, and returns the command of a JVM that has them and Pekko."""
     programs = install("openjdk", JDK_VERSION)
     jars = BUILD / f"pekko-{PEKKO_VERSION}"
     if not any(jars.glob("pekko-stream*")):
@@ -65,8 +66,12 @@ def prepare_pekko() -> list[Contestant]:
         output_of("mvn", "-q", "-B", "-f", shutil.copy(SOURCES / "pom.xml", BUILD), f"-Dmaven.repo.local={BUILD}/maven",
                   f"-Dpekko.version={PEKKO_VERSION}", f"-DoutputDirectory={jars}",
                   "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies")
-    output_of(programs / "javac", "-cp", jars / "*", "-d", BUILD / "classes", *SOURCES.glob("*.java"))
-    java = [str(programs / "java"), "-XX:+UseParallelGC", "-Xms1g", "-Xmx1g", "-cp", f"{BUILD}/classes:{jars}/*"]
+    output_of(programs / "javac", "-cp", jars / "*", "-d", BUILD / "classes", *sources.glob("*.java"))
+    return [str(programs / "java"), "-XX:+UseParallelGC", f"-Xms{heap}", f"-Xmx{heap}", "-cp", f"{BUILD}/classes:{jars}/*"]
+
+
+def prepare_pekko() -> list[Contestant]:
+    java = prepare_java()
     return [Contestant("Pekko", [*java, "Pekko"], warm_up_seconds=7),
             Contestant("Pekko, no timeout", [*java, "-Dtell=true", "Pekko"], workloads=("request",), warm_up_seconds=7)]
 
@@ -87,8 +92,8 @@ def measure(contestant: Contestant, workload: str, threads: int, is_quick: bool)
     warm_up, round_ms = (1, QUICK_ROUND_MS) if is_quick else (contestant.warm_up_seconds * 1000 // ROUND_MS, ROUND_MS)
     command = [*contestant.command, workload, str(threads), str(warm_up + 1), str(round_ms), *contestant.last_arguments]
     print(f"peers: {workload}, threads: {threads}, {contestant.name}:", end=" ", file=sys.stderr, flush=True)
-    with tempfile.TemporaryDirectory() as folder:  # for the store of a cluster node, and for crash dumps
-        environment = {**os.environ, "XDG_STATE_HOME": folder, "ERL_FLAGS": f"+S {threads}:{threads}"}
+    with tempfile.TemporaryDirectory() as folder:  # for crash dumps
+        environment = {**os.environ, "ERL_FLAGS": f"+S {threads}:{threads}"}
         try:
             output = subprocess.check_output(command, cwd=folder, env=environment, stderr=subprocess.STDOUT, text=True,
                                              timeout=60)

@@ -1,6 +1,6 @@
 #pragma once
 
-// The services of the workloads request, fan-out and chain.
+// The services of the workloads request, fan-out, chain and keys.
 
 #include <troupe/node.hpp>
 #include <troupe/task.hpp>
@@ -13,6 +13,12 @@ using number_service = service<std::int64_t, std::int64_t>;
 
 struct server {
   std::int64_t operator()(const std::int64_t& number) const { return number + 1; }
+};
+
+struct counter {
+  std::int64_t count = 0;
+
+  std::int64_t operator()(const std::int64_t& /*number*/) { return ++count; }
 };
 
 struct aggregator {

@@ -4,7 +4,7 @@ import re
 from pathlib import Path
 from statistics import median
 
-from main import BUILD, output_of, prepare_pekko
+from main import BUILD, output_of, prepare_java
 
 WARM_UP_ROUNDS, ROUNDS = 2, 3
 
@@ -20,7 +20,7 @@ def main() -> None:
     parser.add_argument("--program", type=Path, default=BUILD.parent / "release" / "bin" / "peers-streams")
     parser.add_argument("--threads", nargs="+", type=int, choices=(1, 2), default=[1, 2])
     arguments = parser.parse_args()
-    program, java = str(arguments.program), [*prepare_pekko()[0].command[:-1], "Streams"]
+    program, java = str(arguments.program), [*prepare_java(), "Streams"]
     print("| threads |", " | ".join(map(str, arguments.threads)), "|\n|---|" + "---|" * len(arguments.threads))
     for name, command, items in (("Troupe, a call for each item", [program, "troupe"], 500_000),
                                  ("Troupe, `then_grouped` by 64", [program, "grouped"], 2_000_000),

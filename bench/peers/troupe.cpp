@@ -1,15 +1,11 @@
 // The workloads of README.md as services of Troupe, with their default protections.
 
-#include <troupe/cluster.hpp>
+#include <troupe/actors.hpp>
 #include <troupe/future.hpp>
-
-#include <google/protobuf/wrappers.pb.h>
 
 #include "bench/peers/services.hpp"
 
 namespace troupe::bench::peers::services {
-
-using number_message = google::protobuf::Int64Value;
 
 struct crashing_server {
   int requests = 0;
@@ -18,17 +14,6 @@ struct crashing_server {
     if (++requests == crash_period) throw std::runtime_error("planned crash");
     return number + 1;
   }
-};
-
-struct counter {
-  number_message count;
-
-  number_message operator()(const number_message&) {
-    count.set_value(count.value() + 1);
-    return count;
-  }
-  [[nodiscard]] number_message save() const { return count; }
-  void restore(const number_message& saved) { count = saved; }
 };
 
 /// One call of it is one round. It is a worker, so that responses go to an actor as in the other systems.
@@ -50,16 +35,15 @@ struct client {
 };
 
 struct keyed_client {
-  cluster_service<number_message, number_message> counters;
+  keyed_service<counter> counters;
 
   task<bool> operator()(client_progress* const& progress) {
-    number_message request;
     while (progress->begin_request()) {
-      request.set_value(progress->number);
-      const service<number_message, number_message> target = counters.for_key(progress->key());
-      const result<number_message> response = co_await target.call(request).within(request_timeout);
+      const actor_ref<counter> target = counters.for_key(progress->key());
+      const result<std::int64_t> response =
+          co_await target.call(progress->number).within(request_timeout);
       if (!response) co_return response.error();
-      progress->end_request(response->value());
+      progress->end_request(*response);
     }
     co_return true;
   }
@@ -87,13 +71,11 @@ template <class MakeClient>
   options settings;
   settings.log.level = "off";
   settings.node.scheduler_threads = plan.threads;
+  node host(settings);
   if (plan.kind == workload::keys) {
-    cluster_node host(settings);
-    keyed_client caller{
-        host.add_keyed<counter>("counters", {.service = {.workers = plan.threads}})};
+    keyed_client caller{host.add_keyed<counter>("counters")};
     measure(host, plan, [&](const std::string&) { return caller; });
   }
-  node host(settings);
   if (plan.kind == workload::fan_out || plan.kind == workload::chain) {
     const auto add_target = plan.kind == workload::fan_out ? add_fan : add_chain;
     measure(host, plan, [&](const std::string& name) { return client{add_target(host, name)}; });

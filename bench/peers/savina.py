@@ -1,0 +1,131 @@
+"""Runs 13 programs of the Savina suite and Skynet with Troupe, plain CAF and Apache Pekko, and prints Markdown tables."""
+import argparse
+import select
+import subprocess
+import sys
+from contextlib import ExitStack
+from pathlib import Path
+from statistics import geometric_mean, mean, median
+from typing import NamedTuple
+
+from main import BUILD, SOURCES, prepare_java
+
+SIZES = {"ping_pong": 40_000, "ring": 100_000, "counting": 200_000, "fork_join": 40_000, "chameneos": 20_000, "big": 400,
+         "dictionary": 2_000, "philosophers": 1_500, "banking": 20_000,
+         "trapezoid": 100_000, "queens": 12, "sieve": 50_000, "quicksort": 500_000, "skynet": 100_000}
+SYSTEMS = ("troupe", "caf", "pekko")
+ROUND_SECONDS, JVM_WARM_UP_SECONDS, MAX_RUN_SECONDS = 0.15, 20, 90
+
+Rounds = dict[str, dict[str, list[float]]]  # seconds of a run, by program and contestant
+
+
+class Program(NamedTuple):
+    name: str
+    size: int
+    result: int
+
+
+class Contestant:
+    """A process that runs programs on request, and is idle in between."""
+
+    def __init__(self, name: str, command: list[str], cleanup: ExitStack) -> None:
+        self.name = name
+        self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        cleanup.enter_context(self.process)
+        cleanup.callback(self.process.kill)
+
+    def run(self, program: str, size: int) -> tuple[int, float]:
+        assert self.process.stdout
+        print(program, size, file=self.process.stdin, flush=True)
+        has_output = select.select([self.process.stdout], [], [], MAX_RUN_SECONDS)[0]
+        words = self.process.stdout.readline().split() if has_output else []
+        if len(words) != 2:
+            sys.exit(f"savina: {self.name} has no result for {program}. {' '.join(words)}")
+        return int(words[0]), float(words[1])
+
+    def repeat(self, program: Program, min_seconds: float) -> list[float]:
+        """Runs a program at least once, checks each result, and returns the times."""
+        times: list[float] = []
+        while sum(times) <= min_seconds:
+            result, seconds = self.run(program.name, program.size)
+            if result != program.result:
+                sys.exit(f"savina: {program.name} gives {result} with {self.name}, and not {program.result}")
+            times.append(seconds)
+        return times
+
+    def warm_up(self, programs: list[Program]) -> None:
+        elapsed = sum(sum(self.repeat(program, 0)) for program in programs)
+        while self.name == "Pekko" and elapsed < JVM_WARM_UP_SECONDS:
+            rounds = [self.repeat(program, ROUND_SECONDS) for program in programs]
+            elapsed += sum(seconds for times in rounds for seconds in times)
+            print(f"savina: after {elapsed:.0f} s, Pekko takes {geometric_mean(map(mean, rounds)) * 1000:.1f} ms",
+                  file=sys.stderr)
+
+
+def commands_of(system: str, folder: Path) -> dict[str, list[str]]:
+    if system == "troupe":
+        return {"Troupe": [str(folder / "savina-troupe")]}
+    if system == "caf":
+        return {f"CAF, work {policy}": [str(folder / "savina-caf"), policy] for policy in ("stealing", "sharing")}
+    without_warnings = ["-Dslf4j.internal.verbosity=ERROR", "--sun-misc-unsafe-memory-access=allow"]
+    return {"Pekko": [*prepare_java(SOURCES.parent / "savina", heap="2g"), *without_warnings, "Savina"]}
+
+
+def measure(contestants: list[Contestant], programs: list[Program], count: int) -> Rounds:
+    """The contestants take turns, so that a noisy machine disturbs them alike."""
+    for contestant in contestants:
+        contestant.warm_up(programs)
+    rounds: Rounds = {program.name: {contestant.name: [] for contestant in contestants} for program in programs}
+    for program in programs * count:
+        for contestant in contestants:
+            rounds[program.name][contestant.name].append(mean(contestant.repeat(program, ROUND_SECONDS)))
+    return rounds
+
+
+def check(contestants: list[Contestant], programs: list[Program], threads: int) -> None:
+    for contestant in contestants:
+        for program in programs:
+            seconds = contestant.repeat(program, 0)[0]
+            print(f"{contestant.name}, threads: {threads}, {program.name}: right after {seconds:.3f} s", flush=True)
+
+
+def cell_of(times: list[float]) -> str:
+    return f"{median(times) * 1000:,.0f} ms ({(max(times) - min(times)) / median(times):.0%})"
+
+
+def print_table(rounds: Rounds, names: list[str], threads: int) -> None:
+    means = [geometric_mean(median(row[name]) for row in rounds.values()) for name in names]
+    rows = [["one thread" if threads == 1 else f"{threads} threads", *names], ["---"] * (len(names) + 1),
+            *([f"`{program}`", *map(cell_of, row.values())] for program, row in rounds.items()),
+            ["geometric mean", *(f"{seconds * 1000:,.0f} ms" for seconds in means)],
+            [f"rate of {names[0]} against it", "", *(f"{seconds / means[0]:.2f}" for seconds in means[1:])]]
+    print("", *(f"| {' | '.join(row)} |" for row in rows), sep="\n", flush=True)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(prog="./dev bench savina", description=__doc__)
+    parser.add_argument("--quick", action="store_true", help="only checks the results, with one run of each program")
+    parser.add_argument("--systems", nargs="+", choices=SYSTEMS, default=SYSTEMS)
+    parser.add_argument("--workloads", nargs="+", choices=SIZES, default=list(SIZES))
+    parser.add_argument("--threads", nargs="+", type=int, choices=range(1, 257), metavar="1..256", default=[1, 2])
+    parser.add_argument("--rounds", type=int, choices=range(1, 21), metavar="1..20", default=3)
+    parser.add_argument("--leaves", type=int, choices=(100_000, 1_000_000), default=SIZES["skynet"], help="of Skynet")
+    parser.add_argument("--programs", type=Path, default=BUILD.parent / "release" / "bin",
+                        help="the folder of savina-troupe and savina-caf")
+    arguments = parser.parse_args()
+    folder, sizes = arguments.programs.resolve(), SIZES | {"skynet": arguments.leaves}
+    commands = {name: command for system in arguments.systems for name, command in commands_of(system, folder).items()}
+    with ExitStack() as cleanup:
+        reference = Contestant("the reference", [str(folder / "savina-troupe"), "results"], cleanup)
+        programs = [Program(name, sizes[name], reference.run(name, sizes[name])[0]) for name in arguments.workloads]
+    for threads in arguments.threads:
+        with ExitStack() as cleanup:
+            contestants = [Contestant(name, [*command, str(threads)], cleanup) for name, command in commands.items()]
+            if arguments.quick:
+                check(contestants, programs, threads)
+            else:
+                print_table(measure(contestants, programs, arguments.rounds), list(commands), threads)
+
+
+if __name__ == "__main__":
+    main()
