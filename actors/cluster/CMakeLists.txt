@@ -3,7 +3,7 @@ troupe_core_library(cluster
           link_table.cpp service_directory.cpp replies.cpp outgoing_calls.cpp incoming_calls.cpp key_table.cpp timer_schedule.cpp
           memory_keys.cpp stored_keys.cpp key_troubles.cpp singleton.cpp service_loads.cpp member_choice.cpp
           peer_clock.cpp store_watch.cpp cluster_readiness.cpp
-          key_shards.cpp key_queue.cpp key_rows.cpp key_outbox.cpp deliveries.cpp outbox_call.cpp send_limits.cpp
+          key_entries.cpp key_lender.cpp key_queue.cpp key_rows.cpp key_outbox.cpp deliveries.cpp outbox_call.cpp send_limits.cpp
           due_key_search.cpp key_janitor.cpp kept_requests.cpp
           call_identities.cpp call_invalidations.cpp
   LIBRARIES troupe_core_resilience troupe_cluster_proto troupe_xxhash)

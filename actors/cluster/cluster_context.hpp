@@ -40,15 +40,8 @@ class network : public interface {
                                           const std::string& name) const = 0;
 };
 
-/// What one key of a keyed service has between two requests.
-struct key_state {
-  std::optional<std::string> bytes = {};  // `nullopt` for a new key
-  std::shared_ptr<void> worker = {};      // If it is null, a worker is made from the bytes.
-  detail::key_timers timers = {};
-  bool is_erased = false;  // in a response: the key shall have nothing from now on
-  std::vector<detail::key_send> sends = {};  // in a response
-  bool is_unchanged = false;  // in a response: the worker saves what it did before the request
-};
+using detail::key_state;
+class key_lender;
 
 /// Gets the chunks of a streamed response in their order, and calls `taken` once for each.
 using chunk_callback = std::function<void(std::string payload, std::function<void()> taken)>;
@@ -68,6 +61,8 @@ class local_services : public interface {
   /// Calls `done` exactly once. After a success of a keyed service it gets the new state.
   virtual void execute(wire::Call&& call, time_point deadline, key_state state,
                        call_control control, callback done) = 0;
+  /// For a service with keys in memory.
+  [[nodiscard]] virtual std::unique_ptr<key_lender> lender_of(const std::string& service) = 0;
   /// The singleton may run until this time. The fencing number 0 stops it.
   virtual void set_lease(const std::string& service, std::uint64_t fencing,
                          time_point valid_until) = 0;
@@ -98,8 +93,9 @@ struct store_request {
     release,
     claim_key,  // takes the lease from any owner, and returns the state of the key as the value
     write_key,
-    erase_key,  // deletes state and timers, and writes the rest like `write_key`
-    read_rows,  // returns those rows of a key that have the `names`
+    erase_key,     // deletes state and timers, and writes the rest like `write_key`
+    read_rows,     // returns those rows of a key that have the `names`
+    read_fencing,  // returns the number of the latest claim of a key, or 0
     // These two begin at the cursor `value`, and return the next one.
     find_due_keys,  // with the prefix `lease` and work until `time_ms`; no cursor at the end
     sweep_keys,     // deletes what vacant keys have left; `names` are the services with stored keys

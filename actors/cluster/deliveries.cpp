@@ -100,7 +100,7 @@ void deliveries::review(key_entry& key) {
 }
 
 void deliveries::review_later(const std::string& name) {
-  if (schedule_.size() < keys_.size() + max_waiting_names || keys_.shards().of(name)->find(name))
+  if (schedule_.size() < keys_.size() + max_waiting_names || keys_.entries().find(name))
     schedule_.bring_forward(name, parts_.context.now + lane_period);
 }
 
@@ -134,8 +134,7 @@ void deliveries::tick() {
     return named.second.waiting.size() + named.second.open + named.second.failed == 0;
   });
   while (const auto name = schedule_.next(now - duration(1))) {
-    const auto shard = keys_.shards().of(*name);
-    const auto key = shard->find(*name);
+    const auto key = keys_.entries().find(*name);
     const bool is_claimed = key && key->claim;
     if (keys_.is_stored() && !is_claimed) {
       std::ignore = enqueue({turn_kind::timer}, *name);  // Its claim shows what is due.
@@ -179,11 +178,10 @@ void deliveries::release(const slot& taken, bool has_failed) {
 }
 
 void deliveries::begin(const lane_id& id, const std::string& name) {
-  const auto shard = keys_.shards().of(name);
-  if (!shard->find(name)) {
+  if (!keys_.entries().find(name)) {
     if (!keys_.is_stored() || !keys_.owns(name)) return;
     // Keys that push each other out of the memory would never finish.
-    if (keys_.size() >= keys_.limits().max_keys && shard->by_use.front()->is_delivering())
+    if (keys_.size() >= keys_.limits().max_keys && keys_.entries().by_use.front()->is_delivering())
       return review_later(name);
   }
   const auto key = keys_.use(name);

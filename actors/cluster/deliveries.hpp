@@ -6,7 +6,7 @@
 #include <string>
 
 #include "actors/cluster/cluster_parts.hpp"
-#include "actors/cluster/key_shards.hpp"
+#include "actors/cluster/key_entries.hpp"
 #include "actors/cluster/outbox_call.hpp"
 #include "actors/cluster/timer_schedule.hpp"
 
@@ -38,7 +38,6 @@ class deliveries {
   /// The key leaves the memory.
   void forget(const std::string& name);
 
-  /// These two take access to shards, so their caller must have none.
   void begin_waiting();
   void tick();
 

@@ -36,7 +36,7 @@ void due_key_search::read_page() {
 void due_key_search::add(due_key found) {
   const std::string name = key_of(keys_.service(), found.lease);
   if (!keys_.owns(name)) return;
-  if (const auto key = keys_.shards().of(name)->find(name); key && key->claim) {
+  if (const auto key = keys_.entries().find(name); key && key->claim) {
     if (key->claim->fencing >= found.fencing) return;
     key->claim->trusted_until = {};  // Another node has had the key since.
     found.needs_upkeep = true;

@@ -41,9 +41,10 @@ void incoming_calls::offer(wire::Offer added, const key_limits& limits) {
   if (is_keyed(added)) {
     keyed_service& keys = keyed_.try_emplace(name, parts_, name, slots_).first->second;
     keys.in_memory.configure(limits);
-    key_limits unshared = limits;
-    unshared.shards.reset();
-    keys.stored.configure(std::move(unshared));
+    keys.in_memory.set_lender(added.kind() == wire::Offer::KEYED_IN_MEMORY
+                                  ? parts_.context.services.lender_of(name)
+                                  : nullptr);
+    keys.stored.configure(limits);
   }
   if (is_singleton) singletons_.try_emplace(name, parts_, name);
   parts_.members.update_self([&](wire::Member& record) { *record.add_offers() = added; });
@@ -127,10 +128,11 @@ void incoming_calls::serve(wire::Call&& call, const std::stop_token& cancel, rep
   const wire::Offer& offer = *parts_.directory.own_offer(call.service());
   const bool reports_load = offer.kind() == wire::Offer::STATELESS && call.key().empty();
   auto respond = [this, reports_load, service = call.service(), slot = call_slots::slot_of(call),
-                  is_send = !call.identity().outbox().empty(),
+                  is_send = !call.identity().outbox().empty(), is_one_way = call.one_way(),
                   done = std::move(done)](wire::Reply&& reply, const key_state& = {}) {
     slots_.release(slot);
     if (is_send) adapt_to_outbox(reply);
+    if (is_one_way) reply.clear_payload();
     if (reports_load) *reply.mutable_load() = parts_.context.services.load_of(service);
     done(std::move(reply));
   };
@@ -154,13 +156,11 @@ key_table& incoming_calls::keys_of(const std::string& service) {
   return keys.in_memory;
 }
 
-void incoming_calls::attend(const std::string& service, const std::shared_ptr<key_entry>& key) {
-  if (const auto found = keyed_.find(service); found != keyed_.end())
-    found->second.in_memory.attend(key);
-}
-
 void incoming_calls::forget_work(const std::function<bool(const pending_entry&, bool)>& is_chosen) {
-  for (const auto& named : keyed_) keys_of(named.first).forget_work(is_chosen);
+  for (auto& [name, keys] : keyed_) {
+    keys.in_memory.read_news();
+    keys_of(name).forget_work(is_chosen);
+  }
 }
 
 void incoming_calls::apply_placement() {
@@ -199,9 +199,10 @@ std::size_t incoming_calls::keys() const {
 
 std::map<std::string, std::vector<key_report>> incoming_calls::worst_keys(std::size_t count) {
   std::map<std::string, std::vector<key_report>> out;
-  for (const auto& named : keyed_) {
+  for (auto& named : keyed_) {
+    named.second.in_memory.read_news();
     key_table& table = keys_of(named.first);
-    out[named.first] = table.troubles().worst(table.shards(), count);
+    out[named.first] = table.troubles().worst(table, count);
   }
   return out;
 }

@@ -25,8 +25,6 @@ class incoming_calls {
   /// May call `done` before it returns.
   void serve(wire::Call&& call, const std::stop_token& cancel, reply_callback done,
              chunk_callback on_chunk = {});
-  /// See `memory_keys::attend`.
-  void attend(const std::string& service, const std::shared_ptr<key_entry>& key);
   /// See `key_table::forget_work`.
   void forget_work(const std::function<bool(const pending_entry&, bool is_stored)>& is_chosen);
   /// To be called after records have changed.

@@ -30,6 +30,7 @@ class usual_time {
     mean_ += (std::min(sample, last_) - mean_) / 4;
     last_ = sample;
   }
+  void set(duration mean) noexcept { mean_ = last_ = mean; }
   [[nodiscard]] duration get() const noexcept { return mean_; }
 
  private:
@@ -48,6 +49,7 @@ class key_queue {
 
   /// A request has had the key for this time, with its commit.
   void record_turn(duration elapsed) noexcept { turn_time_.record(elapsed); }
+  void set_turn_time(duration usual) noexcept { turn_time_.set(usual); }
   void record_shedding(time_point now) noexcept {
     overloaded_until_ = now + std::chrono::seconds(1);
   }

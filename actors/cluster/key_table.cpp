@@ -3,6 +3,7 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 namespace troupe::cluster {
@@ -36,6 +37,34 @@ std::vector<pending_entry> work_in_memory_of(const std::string& service, const k
   return entries;
 }
 
+wire::Reply list_keys_of(const key_table& keys, const std::string& after, std::size_t limit) {
+  limit = std::clamp<std::size_t>(limit, 1, 1000);
+  std::set<std::string> names;
+  keys.for_each([&](const key_summary& key) {
+    if (!key.has_state || key.name <= after ||
+        (names.size() == limit && key.name > *names.rbegin()))
+      return;
+    names.insert(key.name);
+    if (names.size() > limit) names.erase(std::prev(names.end()));
+  });
+  wire::Reply reply;
+  for (const std::string& name : names) reply.add_keys(name);
+  return reply;
+}
+
+// The next send of its node waits for the reply, so a send gets that when it releases its key.
+void confirm_at_release(call_control& control, reply_callback& done, const key_limits& limits) {
+  const auto unconfirmed = std::make_shared<reply_callback>(std::move(done));
+  control.release_key = [unconfirmed, release = std::move(control.release_key)] {
+    if (*unconfirmed) std::exchange(*unconfirmed, {})({});
+    release();
+  };
+  done = [unconfirmed, &limits](wire::Reply&& reply) {
+    if (*unconfirmed) return std::exchange(*unconfirmed, {})(std::move(reply));
+    if (const error problem = error_in(reply)) limits.count_loss(problem);
+  };
+}
+
 }  // namespace
 
 key_table::key_table(cluster_parts parts, std::string service, const call_slots& slots)
@@ -45,23 +74,27 @@ key_table::key_table(cluster_parts parts, std::string service, const call_slots&
       troubles_(parts, service_),
       deliveries_(parts, *this) {}
 
-// The shards may outlive the table, but the callbacks of its requests must not.
+// An entry may outlive the table, but the callbacks of its requests must not.
 key_table::~key_table() {
-  shards_->for_each([this](const key_shards::access& shard) {
-    shard->own.reset();
-    shard->entries.clear();
-    for (const entry_ptr& key : std::exchange(shard->by_use, {})) {
-      key->waiting = {};
-      key->is_dropped = true;
-      shards_->count_keys(-1);
-    }
-  });
+  for (const entry_ptr& key : entries_.by_use) key->waiting = {};
+}
+
+void key_table::for_each(const key_visitor& visit) const {
+  for (const entry_ptr& key : entries_.by_use)
+    visit({.name = key->name,
+           .has_state = key->state.bytes.has_value(),
+           .waiting = key->waiting.size(),
+           .busy_time = key->busy_time});
+}
+
+key_holder key_table::holder_of(const std::string& name) const {
+  const entry_ptr key = entries_.find(name);
+  return key ? key->holder : key_holder{};
 }
 
 void key_table::configure(key_limits limits) {
   drop_all();
   limits_ = std::move(limits);
-  shards_ = limits_.shards ? limits_.shards : std::make_shared<key_shards>(1);
 }
 
 const provider* key_table::owner(const std::string& key) {
@@ -91,32 +124,30 @@ wire::Reply key_table::uncommitted(const std::string& reason) const {
 }
 
 key_table::entry_ptr key_table::use(const std::string& name, bool ignores_limit) {
-  const auto shard = shards_->of(name);
-  entry_ptr key = shard->find(name);
+  entry_ptr key = entries_.find(name);
   if (!key) {
-    if (is_stored() && size() >= limits_.max_keys && !shard->by_use.front()->is_busy) {
-      drop(shard->by_use.front());
-    } else if (size() >= limits_.max_keys && !ignores_limit) {
+    const bool is_full = is_stored() && size() >= limits_.max_keys;
+    if (is_full && !entries_.by_use.front()->is_busy) {
+      drop(entries_.by_use.front());
+    } else if (is_full && !ignores_limit) {
       return nullptr;
     }
-    shards_->count_keys(1);
-    key = shard->add(name);
+    key = entries_.add(name);
   }
-  shard->mark_as_used(*key, parts_.context.now);
+  entries_.mark_as_used(*key, parts_.context.now);
   return key;
 }
 
 void key_table::submit(wire::Call&& call, time_point deadline, std::stop_token cancel,
                        reply_callback done) {
   if (call.order().kind() == wire::Order::FIND_CIRCLE) {
-    troubles_.find_circle(*shards_, call.order());
+    troubles_.find_circle(*this, call.order());
     return done({});
   }
   if (call.order().kind() == wire::Order::LIST_KEYS)
-    return done(shards_->list_keys(call.key(), call.order().limit()));
+    return done(list_keys_of(*this, call.key(), call.order().limit()));
   if (call.handover_version() != 0 || call.handovers_size() > 0)
     return adopt_all(std::move(call), deadline, std::move(done));
-  const auto shard = shards_->of(call.key());
   const entry_ptr key = use(call.key());
   if (!key) {
     limits_.count_rejection();
@@ -145,9 +176,7 @@ void key_table::forget_work(const std::function<bool(const pending_entry&, bool)
     drop(key);
     deliveries_.review_later(key->name);
   };
-  shards_->for_each([&](const key_shards::access& shard) {
-    std::ranges::for_each(std::vector(shard->by_use.begin(), shard->by_use.end()), forget_at);
-  });
+  std::ranges::for_each(entries_.copy(), forget_at);
 }
 
 // An upkeep goes first, because sends wait for it.
@@ -167,7 +196,6 @@ void key_table::submit_own(const entry_ptr& key, turn_kind kind, reply_callback 
 
 void key_table::adopt_all(wire::Call&& call, time_point deadline, reply_callback done) {
   const auto adopt_one = [&](wire::KeyHandover moved, reply_callback adopted) {
-    const auto shard = shards_->of(moved.key());
     // The limit does not hold for a handover, or its state would be lost. The cluster as a whole stays bounded.
     const entry_ptr key = use(moved.key(), true);
     adopt(key, std::move(moved), deadline, std::move(adopted));
@@ -204,8 +232,8 @@ void key_table::enqueue(key_entry& key, waiting_request request) {
     if (excess == key.waiting.end()) return reject(key, request, problem);
     reject(key, key.waiting.take(excess), problem);
   }
-  if (key.hold != 0 && request.call.has_awaited_by())
-    troubles_.begin_search(key, request.call.awaited_by());
+  if (request.call.has_awaited_by())
+    troubles_.begin_search(*this, key.name, request.call.awaited_by());
   key.waiting.push_back(std::move(request));
 }
 
@@ -218,9 +246,6 @@ void key_table::reject(const key_entry& key, const waiting_request& request, con
 
 void key_table::advance(const entry_ptr& key) {
   if (key->is_dropped) return;
-  if (key->direct.failures > 0)
-    troubles_.count_failure(key->name, key->direct.last_error,
-                            std::exchange(key->direct.failures, 0));
   const time_point now = parts_.context.now;
   key_queue& queue = key->waiting;
   while (!key->is_busy && !key->is_dropped) {
@@ -243,24 +268,28 @@ void key_table::advance(const entry_ptr& key) {
 }
 
 void key_table::execute(const entry_ptr& key, waiting_request request, turn current) {
+  if (request.call.needs_state() && !key->state.bytes)
+    return end_turn(key, current, rejected({errc::unavailable, "the watcher has ended"}));
   const auto is_free = std::make_shared<bool>(false);  // The request no longer holds the key.
   call_control control{.cancel = request.cancel};
   if (request.kind == turn_kind::timer) {
     current.timer = deliveries_.prepare_timer(*key, request);
     if (!current.timer) return commit(key, {}, {}, current);
   } else {
-    control.release_key = with_access(key, [this, key, is_free, start = parts_.context.now] {
+    control.release_key = then_deliver([this, key, is_free, start = parts_.context.now] {
       if (std::exchange(*is_free, true)) return;
       key->waiting.record_turn(parts_.context.now - start);
-      key->hold = 0;
+      key->holder = {};
       key->is_busy = false;
       advance(key);
     });
   }
-  key_state state = shards_->of(key->name)->lend_state(*key);
+  if (request.call.one_way()) confirm_at_release(control, current.done, limits_);
+  // The worker leaves with the request, so one that fails or is late is never used again.
+  key_state state{key->state.bytes, std::move(key->state.worker), key->state.timers};
   if (current.timer) state.timers.erase(*current.timer);
-  control.hold = key->hold;
-  key->awaited_by.reset(request.call.release_awaited_by());
+  control.hold = ++last_hold_;
+  key->holder = {control.hold, std::unique_ptr<wire::KeyHold>(request.call.release_awaited_by())};
   current.start = parts_.context.now;
   auto finish = [this, key, is_free, start = parts_.context.now, deadline = request.deadline,
                  cancel = request.cancel,
@@ -268,7 +297,7 @@ void key_table::execute(const entry_ptr& key, waiting_request request, turn curr
     const error problem = error_in(reply);
     if (is_failure_of_key(problem)) troubles_.count_failure(key->name, problem.code);
     if (std::exchange(*is_free, true)) return current.done(std::move(reply));
-    key->hold = 0;
+    key->holder = {};
     key->busy_time += parts_.context.now - start;
     if (cancel.stop_requested() ||
         (problem.code == errc::deadline_exceeded && parts_.context.now >= deadline))
@@ -276,7 +305,7 @@ void key_table::execute(const entry_ptr& key, waiting_request request, turn curr
     conclude(key, std::move(reply), std::move(changed), current);
   };
   parts_.context.services.execute(std::move(request.call), request.deadline, std::move(state),
-                                  std::move(control), with_access(key, std::move(finish)));
+                                  std::move(control), then_deliver(std::move(finish)));
 }
 
 void key_table::conclude(const entry_ptr& key, wire::Reply&& reply, key_state changed,
@@ -300,19 +329,14 @@ void key_table::end_turn(const entry_ptr& key, const turn& current, wire::Reply&
 }
 
 void key_table::drop_all() {
-  shards_->for_each([this](const key_shards::access& shard) {
-    shard->own.reset();
-    while (!shard->by_use.empty()) drop(shard->by_use.front());
-  });
+  while (!entries_.by_use.empty()) drop(entries_.by_use.front());
 }
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): the argument may be an element that is erased
 void key_table::drop(entry_ptr key) {
-  const auto shard = shards_->of(key->name);
   key->is_dropped = true;
-  shard->by_use.erase(key->position);
-  shard->entries.erase(key->name);
-  shards_->count_keys(-1);
+  entries_.by_use.erase(key->position);
+  entries_.by_name.erase(key->name);
   deliveries_.forget(key->name);
   on_drop(*key);
   for (const auto& request : std::exchange(key->waiting, {}))

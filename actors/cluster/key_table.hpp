@@ -14,19 +14,20 @@ struct key_limits {
   duration idle_time{0};  // A key without requests is dropped after this time; 0 means never.
   std::uint32_t max_timers = 0;
   std::uint32_t max_outbox = 0;
-  std::shared_ptr<key_shards> shards = {};  // if local callers share them
   std::uint32_t max_backlog = 1'000'000;
   std::uint32_t max_sends_in_row = 64;
   std::optional<duration> give_up_after = {};
   duration deadline{0};  // of the service
   std::function<void()> count_rejection = [] {
   };  // for a call that fails without reaching the service
+      // For a send that fails after it has released its key, of which its sender does not hear.
+  std::function<void(const error&)> count_loss = [](const error&) {};
 };
 
 /// Gives the requests of each key of one service their turns, one at a time. Only a success changes the state.
 /// Where that state is kept is the matter of `memory_keys` and `stored_keys`.
 ///
-/// Functions that take a key need access to its shard. A table lives as long as its node's cluster, because callbacks refer to it.
+/// A table lives as long as its node's cluster, because callbacks refer to it.
 class key_table : public interface {
  public:
   using entry_ptr = std::shared_ptr<key_entry>;
@@ -44,18 +45,20 @@ class key_table : public interface {
   void submit_own(const entry_ptr& key, turn_kind kind, reply_callback done);
 
   [[nodiscard]] bool owns(const std::string& key);
-  /// Returns null if there is no room for a new key.
+  /// Returns null if there is no room for a new stored key.
   [[nodiscard]] entry_ptr use(const std::string& name, bool ignores_limit = false);
   [[nodiscard]] virtual bool is_stored() const noexcept = 0;
   /// What an outbox may have in memory.
   [[nodiscard]] virtual key_outbox::window_size outbox_window() const { return {}; }
 
-  [[nodiscard]] std::size_t size() const {
-    return static_cast<std::size_t>(shards_->count_keys(0));
-  }
+  // These three are about all keys in the memory of this node, also those without an entry.
+  [[nodiscard]] virtual std::size_t size() const { return entries_.by_name.size(); }
+  virtual void for_each(const key_visitor& visit) const;
+  [[nodiscard]] virtual key_holder holder_of(const std::string& name) const;
+
   [[nodiscard]] const std::string& service() const noexcept { return service_; }
   [[nodiscard]] const key_limits& limits() const noexcept { return limits_; }
-  [[nodiscard]] key_shards& shards() const noexcept { return *shards_; }
+  [[nodiscard]] const key_entries& entries() const noexcept { return entries_; }
   [[nodiscard]] key_troubles& troubles() noexcept { return troubles_; }
   [[nodiscard]] deliveries& work() noexcept { return deliveries_; }
 
@@ -72,12 +75,9 @@ class key_table : public interface {
 
   /// For a callback that never comes at once.
   template <class Callback>
-  auto with_access(const entry_ptr& key, Callback callback) {
-    return [this, key, callback = std::move(callback)](auto&&... results) mutable {
-      {
-        const auto shard = shards_->of(key->name);
-        callback(std::forward<decltype(results)>(results)...);
-      }
+  auto then_deliver(Callback callback) {
+    return [this, callback = std::move(callback)](auto&&... results) mutable {
+      callback(std::forward<decltype(results)>(results)...);
       deliveries_.begin_waiting();
     };
   }
@@ -119,7 +119,8 @@ class key_table : public interface {
   std::string service_;
   const call_slots& slots_;
   key_limits limits_;
-  std::shared_ptr<key_shards> shards_ = std::make_shared<key_shards>(1);
+  key_entries entries_;
+  std::uint64_t last_hold_ = 0;
   key_troubles troubles_;
   deliveries deliveries_;
 };

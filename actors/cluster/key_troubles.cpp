@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/cluster/key_table.hpp"
+
 namespace troupe::cluster {
 namespace {
 
@@ -28,12 +30,15 @@ error circle_error(const wire::Order& search) {
 
 }  // namespace
 
-void key_troubles::begin_search(const key_entry& key, const wire::KeyHold& waiter) {
+void key_troubles::begin_search(const key_table& keys, const std::string& key,
+                                const wire::KeyHold& waiter) {
+  const std::uint64_t hold = keys.holder_of(key).hold;
+  if (hold == 0) return;
   wire::Order search;
   wire::KeyHold& own = *search.add_path();
   own.set_service(service_);
-  own.set_key(key.name);
-  own.set_serial(key.hold);
+  own.set_key(key);
+  own.set_serial(hold);
   send_search(std::move(search), waiter);
 }
 
@@ -49,12 +54,13 @@ void key_troubles::send_search(wire::Order search, const wire::KeyHold& next) {
 }
 
 // Edge chasing, from a key to those that wait for it (Chandy, Misra, Haas, "Distributed Deadlock Detection", 1983).
-void key_troubles::find_circle(key_shards& shards, const wire::Order& search) {
+void key_troubles::find_circle(const key_table& keys, const wire::Order& search) {
   const wire::KeyHold& last = *search.path().rbegin();
-  const auto shard = shards.of(last.key());
-  const auto found = shard->find(last.key());
-  if (!found || found->hold != last.serial()) return;
-  key_entry& key = *found;
+  const key_holder holder = keys.holder_of(last.key());
+  if (holder.hold != last.serial()) return;
+  const auto found = keys.entries().find(last.key());
+  key_entry without_requests;
+  key_entry& key = found ? *found : without_requests;
   if (is_same_hold(last, search.path(0))) return break_circle(key, search);
   int branches = search.path_size() < max_circle_keys ? max_search_branches : 0;
   const auto follow = [&](const wire::KeyHold& waiter) {
@@ -62,7 +68,7 @@ void key_troubles::find_circle(key_shards& shards, const wire::Order& search) {
     if (seen == search.path().begin() || (seen == search.path().end() && --branches >= 0))
       send_search(search, waiter);
   };
-  if (key.awaited_by) follow(*key.awaited_by);
+  if (holder.awaited_by) follow(*holder.awaited_by);
   for (const waiting_request& each : key.waiting) {
     if (each.call.has_awaited_by() && !each.cancel.stop_requested() &&
         each.deadline > parts_.context.now)
@@ -96,7 +102,7 @@ void key_troubles::forget_old_failures() {
   });
 }
 
-std::vector<key_report> key_troubles::worst(key_shards& shards, std::size_t count) const {
+std::vector<key_report> key_troubles::worst(const key_table& keys, std::size_t count) const {
   std::vector<key_report> out;
   const auto add = [&](key_report report) {
     const auto badness = [](const key_report& each) {
@@ -106,18 +112,15 @@ std::vector<key_report> key_troubles::worst(key_shards& shards, std::size_t coun
     out.insert(position, std::move(report));
     if (out.size() > count) out.pop_back();
   };
-  for (const auto& [name, report] : failing_) {
-    if (!shards.of(name)->find(name)) add(report);
-  }
-  shards.for_each([&](const key_shards::access& shard) {
-    for (const auto& key : shard->by_use) {
-      key_report report =
-          failing_.contains(key->name) ? failing_.at(key->name) : key_report{key->name};
-      report.waiting = key->waiting.size() + key->direct.waiting.size();
-      report.busy_time = key->busy_time;
-      add(std::move(report));
-    }
+  std::map<std::string, key_report> unlisted = failing_;
+  keys.for_each([&](const key_summary& key) {
+    auto failed = unlisted.extract(key.name);
+    key_report report = failed ? std::move(failed.mapped()) : key_report{key.name};
+    report.waiting = key.waiting;
+    report.busy_time = key.busy_time;
+    add(std::move(report));
   });
+  for (const auto& [name, report] : unlisted) add(report);
   return out;
 }
 

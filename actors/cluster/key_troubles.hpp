@@ -5,9 +5,11 @@
 #include <vector>
 
 #include "actors/cluster/cluster_parts.hpp"
-#include "actors/cluster/key_shards.hpp"
+#include "actors/cluster/key_entries.hpp"
 
 namespace troupe::cluster {
+
+class key_table;
 
 struct key_report {
   std::string key;
@@ -28,11 +30,11 @@ class key_troubles {
   void forget(const std::string& key) { failing_.erase(key); }
   void forget_old_failures();
   /// By their failures and waiting requests, and then by their busy time.
-  [[nodiscard]] std::vector<key_report> worst(key_shards& shards, std::size_t count) const;
+  [[nodiscard]] std::vector<key_report> worst(const key_table& keys, std::size_t count) const;
 
   /// For a call that waits for the key, while the request `waiter` waits for that call.
-  void begin_search(const key_entry& key, const wire::KeyHold& waiter);
-  void find_circle(key_shards& shards, const wire::Order& search);
+  void begin_search(const key_table& keys, const std::string& key, const wire::KeyHold& waiter);
+  void find_circle(const key_table& keys, const wire::Order& search);
 
  private:
   void send_search(wire::Order search, const wire::KeyHold& next);

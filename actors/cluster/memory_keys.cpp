@@ -18,6 +18,15 @@ std::size_t max_keys_on_way_to(const provider& successor) {
   return stores_keys(successor) ? 256 : 4096;
 }
 
+void begin_loan(key_entry& key, lent_key lent) {
+  key.loan = {.turns_left = std::max<std::size_t>(key.waiting.size(), 1)};
+  key.is_busy = false;
+  key.state = std::move(lent.state);
+  key.version = std::max(key.version, lent.version);  // The lender forgets that of an erased key.
+  key.busy_time = lent.busy_time;
+  if (lent.turn_time != key.waiting.turn_time()) key.waiting.set_turn_time(lent.turn_time);
+}
+
 // Older releases send and take one key in a call.
 void to_single_handover(wire::Call& call) {
   const wire::KeyHandover& moved = call.handovers(0);
@@ -32,18 +41,79 @@ void to_single_handover(wire::Call& call) {
 }  // namespace
 
 error memory_keys::check_serving(const key_entry& key) {
-  const bool has_only_copy = key.state.bytes && !key.may_have_moved;
+  const bool has_state = key.loan ? key.state.bytes.has_value() : lender_->has_state(key.name);
+  const bool has_only_copy = has_state && !key.may_have_moved;
   return !has_seen_store_ && owns(key.name) && (has_only_copy || others_have_settled())
              ? error{}
              : moving_key();
 }
 
-void memory_keys::attend(const entry_ptr& key) {
-  if (key->is_dropped) return;
-  const auto shard = shards().of(key->name);
-  key->direct.is_reported = false;
-  review(*key);
-  advance(key);
+void memory_keys::close_lender() {
+  is_open_ = false;
+  if (!lender_) return;
+  lender_->set_ownership({}, false);
+  lender_->clear();
+}
+
+void memory_keys::set_lender(std::unique_ptr<key_lender> lender) {
+  close_lender();
+  lender_ = std::move(lender);
+}
+
+std::size_t memory_keys::size() const {
+  return std::max(lender_ ? lender_->size() : 0, leaving_.size());
+}
+
+void memory_keys::for_each(const key_visitor& visit) const {
+  if (!lender_) return;
+  lender_->for_each([&](key_summary listed) {
+    if (const entry_ptr key = entries().find(listed.name)) {
+      listed.waiting += key->waiting.size();
+      listed.has_state |= key->state.bytes.has_value();
+    }
+    visit(listed);
+  });
+}
+
+key_holder memory_keys::holder_of(const std::string& name) const {
+  const entry_ptr key = entries().find(name);
+  return key && key->loan ? key->holder : lender_->holder_of(name);
+}
+
+void memory_keys::read_news() {
+  if (!lender_) return;
+  for (auto& [name, news] : lender_->take_news()) {
+    if (news.failures > 0) troubles().count_failure(name, news.last_error, news.failures);
+    const entry_ptr key = news.timers.empty() ? entries().find(name) : use(name);
+    if (!key) continue;
+    if (!key->loan) key->state.timers = std::move(news.timers);
+    review(*key);
+    advance(key);
+  }
+}
+
+error memory_keys::borrow(const entry_ptr& key, bool ignores_limit) {
+  if (key->loan || key->is_busy) return {};
+  auto lent = lender_->borrow(key->name, ignores_limit, then_deliver([this, key](lent_key later) {
+                                if (key->is_dropped) return;
+                                begin_loan(*key, std::move(later));
+                                advance(key);
+                              }));
+  if (!lent) return lent.error();
+  key->is_busy = true;
+  if (std::optional<lent_key>& at_once = *lent) begin_loan(*key, *std::move(at_once));
+  return {};
+}
+
+void memory_keys::give_back(key_entry& key) {
+  const std::optional<key_loan> loan = std::exchange(key.loan, std::nullopt);
+  if (!loan) return;
+  lender_->give_back(key.name,
+                     {.state = std::exchange(key.state, {.timers = key.state.timers}),
+                      .version = key.version,
+                      .busy_time = key.busy_time,
+                      .turn_time = key.waiting.turn_time()},
+                     loan->was_used);
 }
 
 void memory_keys::review(key_entry& key) {
@@ -59,8 +129,7 @@ void memory_keys::review(key_entry& key) {
 void memory_keys::list_troubled_timers(std::vector<pending_entry>& entries,
                                        std::size_t limit) const {
   for (const std::string& key : troubled_) {
-    const auto shard = shards().of(key);
-    const entry_ptr found = shard->find(key);
+    const entry_ptr found = key_table::entries().find(key);
     for (const auto& [name, timer] : found->state.timers) {
       if (entries.size() >= limit) return;
       if (!timer.reason.empty())
@@ -70,6 +139,18 @@ void memory_keys::list_troubled_timers(std::vector<pending_entry>& entries,
 }
 
 void memory_keys::begin_turn(const entry_ptr& key) {
+  std::optional<key_loan>& loan = key->loan;
+  if (!loan || loan->turns_left == 0) {
+    give_back(*key);
+    if (const error problem = borrow(key, false)) {
+      const bool is_full = problem.code == errc::overloaded;
+      if (is_full) limits().count_rejection();
+      key->waiting.take(key->waiting.begin())
+          .done(is_full ? rejected(problem) : misrouted(problem.text));
+    }
+    return;
+  }
+  loan = {.turns_left = loan->turns_left - 1, .was_used = true};
   waiting_request request = key->waiting.take(key->waiting.begin());
   turn current{std::move(request.done)};
   key->is_busy = true;
@@ -98,7 +179,12 @@ std::optional<wire::Reply> memory_keys::check_change(const key_entry& /*key*/,
 void memory_keys::commit(const entry_ptr& key, wire::Reply&& reply, key_state state,
                          const turn& current) {
   if (!key->is_dropped) {
-    if (state.bytes) key->change_state(std::move(state));
+    if (state.bytes) {
+      key->was_erased = state.is_erased;
+      key->state = state.is_erased ? key_state{} : std::move(state);
+      ++key->version;
+      if (key->was_erased) give_back(*key);  // Its watchers must hear of it before it begins again.
+    }
     review(*key);
   } else if (state.bytes) {
     reply = uncommitted("the node has lost the key during the request");
@@ -106,14 +192,24 @@ void memory_keys::commit(const entry_ptr& key, wire::Reply&& reply, key_state st
   end_turn(key, current, std::move(reply));
 }
 
-// Until the others have settled, one of them may repeat a handover of the state that was erased.
+// Until the others have settled, one of them may have a newer state, or repeat a handover of one that was erased.
 void memory_keys::drop_unless_needed(const entry_ptr& key) {
-  if (key->state.bytes) return;
-  if (key->version == 0 || !owns(key->name) || others_have_settled()) return drop(key);
-  erased_.insert(key->name);
+  if (leaving_.contains(key->name)) {
+    if (key->loan && !key->state.bytes) drop(key);
+    return;
+  }
+  give_back(*key);
+  if ((key->may_have_moved || key->was_erased) && !(owns(key->name) && others_have_settled())) {
+    unsettled_.insert(key->name);
+  } else if (key->state.timers.empty()) {
+    drop(key);
+  } else {
+    key->may_have_moved = false;
+  }
 }
 
 void memory_keys::on_drop(key_entry& key) {
+  if (std::exchange(key.loan, std::nullopt)) lender_->give_back(key.name, {}, true);
   leaving_.erase(key.name);
   troubled_.erase(key.name);
 }
@@ -122,38 +218,21 @@ void memory_keys::abandon() {
   if (size() > 0)
     parts().context.log.warn("keys_dropped",
                              {{"service", service()}, {"keys", std::to_string(size())}});
-  if (size() > 0 || are_shards_open_) drop_all();
-  are_shards_open_ = false;
-  if (parts().directory.own_offer(service()) == nullptr) has_seen_store_ = false;
-}
-
-void memory_keys::drop_idle_keys() {
-  const time_point now = parts().context.now;
-  shards().for_each([&](const key_shards::access& shard) {
-    while (!shard->by_use.empty() && !shard->by_use.front()->is_busy) {
-      const entry_ptr key = shard->by_use.front();
-      if (now - key->used < limits().idle_time) return;
-      shard->mark_as_used(*key, now);
-      if (key->state.timers.empty()) drop(key);
-    }
-  });
+  close_lender();
+  drop_all();
+  leaving_.clear();
+  if (parts().directory.own_offer(service()) != nullptr) return;
+  has_seen_store_ = false;
+  lender_.reset();
 }
 
 void memory_keys::tick() {
   troubles().forget_old_failures();
-  if (limits().idle_time > duration{0}) drop_idle_keys();
-  for (const auto& name : std::exchange(erased_, {})) {
-    const auto shard = shards().of(name);
-    if (const entry_ptr key = shard->find(name)) advance(key);
+  read_news();
+  for (const auto& name : std::exchange(unsettled_, {})) {
+    if (const entry_ptr key = entries().find(name)) advance(key);
   }
   work().tick();
-}
-
-void memory_keys::open_shards(const service_placement& placement, bool is_open) {
-  if (!std::exchange(are_shards_open_, is_open) && !is_open) return;
-  shards().for_each([&](const key_shards::access& shard) {
-    shard->own = is_open ? std::optional(key_ownership(placement.owners)) : std::nullopt;
-  });
 }
 
 void memory_keys::apply_placement() {
@@ -166,7 +245,9 @@ void memory_keys::apply_placement() {
     const bool is_news = goes_to_store && !std::exchange(has_seen_store_, true);
     const bool has_changed = std::exchange(placement_hash_, placement.hash) != placement.hash;
     const bool is_open = placement.others_have_settled && !has_seen_store_;
-    if (has_changed || are_shards_open_ != is_open) open_shards(placement, is_open);
+    if (std::exchange(is_open_, is_open) != is_open || has_changed || is_news)
+      lender_->set_ownership(has_seen_store_ ? key_ownership() : key_ownership(placement.owners),
+                             is_open);
     if (has_changed || is_news) find_leaving_keys();
     if (has_seen_store_ && !goes_to_store) follow_into_store();
   }
@@ -175,18 +256,19 @@ void memory_keys::apply_placement() {
 
 void memory_keys::find_leaving_keys() {
   leaving_.clear();
-  shards().for_each([this](const key_shards::access& shard) {
-    for (const entry_ptr& key : std::vector(shard->by_use.begin(), shard->by_use.end())) {
-      if (owns(key->name)) continue;
-      leaving_.insert(key->name);
-      advance(key);
-    }
-  });
+  std::vector<std::string> names;
+  lender_->for_each([&](const key_summary& key) { names.push_back(key.name); });
+  for (const entry_ptr& key : entries().by_use) names.push_back(key->name);
+  for (std::string& name : names) {
+    if (!owns(name)) leaving_.insert(std::move(name));
+  }
+  for (const entry_ptr& key : entries().copy()) advance(key);
 }
 
 // If this node is handing over the same key, both would drop it. So it accepts none that is busy.
 void memory_keys::adopt(const entry_ptr& key, wire::KeyHandover moved, time_point /*deadline*/,
                         reply_callback done) {
+  if (const error problem = borrow(key, true)) return done(misrouted(problem.text));
   if (moved.version() < key->version) return done({});
   if (key->is_busy || !owns(key->name)) return done(misrouted("the new owner is not ready"));
   const auto pending = decode_work(moved.timers());
@@ -194,6 +276,7 @@ void memory_keys::adopt(const entry_ptr& key, wire::KeyHandover moved, time_poin
   key->state = {.bytes = std::move(*moved.mutable_state()),
                 .timers = timers_from_wire(*pending, parts().context)};
   review(*key);
+  key->loan = {.was_used = true};
   key->version = moved.version();
   key->may_have_moved = moved.repeated();
   done({});
@@ -206,7 +289,6 @@ void memory_keys::hand_over(handover_batch batch) {
     const std::set<std::string_view> refused(reply.keys().begin(), reply.keys().end());
     bool has_progress = false;
     for (const entry_ptr& key : keys) {
-      const auto shard = shards().of(key->name);
       key->is_busy = false;
       if (!reply.error_code().empty() || key->is_dropped || refused.contains(key->name)) {
         advance(key);
@@ -229,8 +311,9 @@ void memory_keys::hand_over(handover_batch batch) {
 }
 
 void memory_keys::add_to_batch(const std::string& name, std::vector<handover_batch>& batches) {
-  const auto shard = shards().of(name);
-  const entry_ptr key = shard->find(name);
+  const entry_ptr key = use(name);
+  if (borrow(key, true)) return drop(key);  // The service has ended.
+  advance(key);
   const provider* successor = key->is_busy || !key->state.bytes ? nullptr : owner(name);
   if (successor == nullptr || (has_seen_store_ && !stores_keys(*successor))) return;
   auto batch = std::ranges::find_if(batches, [successor](const handover_batch& open) {

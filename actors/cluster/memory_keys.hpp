@@ -8,7 +8,8 @@
 
 namespace troupe::cluster {
 
-/// Keys whose only copy is in memory.
+/// What a cluster adds to keys whose only copy is in memory. It borrows a key from their `key_lender` for calls that
+/// come through the cluster, for timers, orders and handovers, and has an entry only while the key has any of these.
 ///
 /// When the owners change, each node hands over the keys that are no longer its own, and then announces that it has
 /// settled. A node begins a new key only when all others have settled, so a key whose state is on its way never starts empty.
@@ -19,11 +20,15 @@ class memory_keys final : public key_table {
  public:
   using key_table::key_table;
 
-  /// Does what a local caller has left to do for a key.
-  void attend(const entry_ptr& key);
+  ~memory_keys() override { close_lender(); }
+
+  /// Replaces the former one, whose keys end. It is null if the service stores its keys.
+  void set_lender(std::unique_ptr<key_lender> lender);
+  /// Learns of the failures and timers of local messages.
+  void read_news();
   /// To be called after records have changed.
   void apply_placement();
-  /// Drops idle keys, and runs timers.
+  /// Runs timers.
   void tick();
   /// Drops all keys, and logs their loss.
   void abandon();
@@ -32,6 +37,9 @@ class memory_keys final : public key_table {
   void list_troubled_timers(std::vector<pending_entry>& entries, std::size_t limit) const;
   [[nodiscard]] bool has_settled() const noexcept { return leaving_.empty(); }
   [[nodiscard]] bool is_stored() const noexcept override { return false; }
+  [[nodiscard]] std::size_t size() const override;
+  void for_each(const key_visitor& visit) const override;
+  [[nodiscard]] key_holder holder_of(const std::string& name) const override;
 
  private:
   struct handover_batch {
@@ -53,21 +61,24 @@ class memory_keys final : public key_table {
   void on_drop(key_entry& key) override;
 
   void review(key_entry& key);
-  void open_shards(const service_placement& placement, bool is_open);
+  /// Afterwards the key has a loan or is busy, unless this returns an error.
+  [[nodiscard]] error borrow(const entry_ptr& key, bool ignores_limit);
+  void give_back(key_entry& key);
+  void close_lender();
   void find_leaving_keys();
-  void drop_idle_keys();
   void continue_handovers();
   void add_to_batch(const std::string& name, std::vector<handover_batch>& batches);
   void hand_over(handover_batch batch);
   void announce_progress();
   void follow_into_store();
 
-  bool are_shards_open_ = false;    // to local callers
-  bool has_seen_store_ = false;     // Keys may be in the store, so none may start empty any more.
-  std::set<std::string> leaving_;   // keys that belong to other nodes
-  std::set<std::string> erased_;    // keys that stay only for their version
-  std::set<std::string> troubled_;  // keys that may have a timer that has failed
-  std::size_t handover_bytes_ = 0;  // under way
+  std::unique_ptr<key_lender> lender_;
+  bool is_open_ = false;             // to local messages
+  bool has_seen_store_ = false;      // Keys may be in the store, so none may start empty any more.
+  std::set<std::string> leaving_;    // keys that belong to other nodes
+  std::set<std::string> unsettled_;  // entries that stay until the others have settled
+  std::set<std::string> troubled_;   // keys that may have a timer that has failed
+  std::size_t handover_bytes_ = 0;   // under way
   // The keys take turns, so that one owner that fails holds up no other.
   std::string last_handover_;
   std::uint64_t placement_hash_ = 0;

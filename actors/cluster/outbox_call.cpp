@@ -8,6 +8,20 @@
 namespace troupe::cluster {
 namespace {
 
+bool takes_named_messages(const wire::Offer& offer) {
+  return offer.signature().starts_with("google.protobuf.Any -> ");
+}
+
+// The sender does not know whether its receiver has several messages.
+std::string payload_for(const wire::Offer& receiver, const wire::KeyTimers::Send& send) {
+  if (!takes_named_messages(receiver) || send.type() == "google.protobuf.Any")
+    return send.request();
+  wire::NamedMessage named;
+  named.set_type_url(concat({"type.googleapis.com/", send.type()}));
+  named.set_value(send.request());
+  return named.SerializeAsString();
+}
+
 // A later release may bring the service or the type, so the send waits for those.
 result<provider> find_receiver_of(service_directory& directory, const wire::KeyTimers::Send& send) {
   const auto* placement = directory.find(send.service());
@@ -19,7 +33,8 @@ result<provider> find_receiver_of(service_directory& directory, const wire::KeyT
     if (!candidate.offer->knows_identities())
       return error{errc::unavailable, concat({candidate.node->name(), " runs an older release"})};
     if ((owner == nullptr || owner->node == candidate.node) &&
-        candidate.offer->signature().starts_with(signature_start))
+        (candidate.offer->signature().starts_with(signature_start) ||
+         takes_named_messages(*candidate.offer)))
       receiver = &candidate;
   }
   if (receiver == nullptr)
@@ -45,7 +60,7 @@ outbox_call make_outbox_call(const cluster_parts& parts, const std::string& serv
   call.set_service(send.service());
   call.set_signature(receiver->offer->signature());
   call.set_key(send.key());
-  call.set_payload(send.request());
+  call.set_payload(payload_for(*receiver->offer, send));
   call.set_caller(service);
   call.set_request_id(parts.context.random() | 1U);
   wire::Identity& identity = *call.mutable_identity();

@@ -18,6 +18,13 @@ std::size_t max_attempts_of(const wire::Offer& offer, bool has_sequence) {
                                                                   : 1;
 }
 
+// Nobody else would repeat a send that finds its receiver full, or its breaker open.
+bool waits_for_receiver(const call_request& request, const wire::Call& call, const error& problem) {
+  return call.one_way() && !request.has_one_attempt && !problem.may_have_run &&
+         (problem.code == errc::overloaded || is_caused_by(failure_cause::limit, problem) ||
+          is_caused_by(failure_cause::breaker, problem));
+}
+
 }  // namespace
 
 // Ids begin at a random number, so that a reply to a predecessor of this node matches no call.
@@ -56,7 +63,15 @@ void outgoing_calls::start(call_request&& request) {
     if (!choose(open) || (open.may_have_run && !budget_.try_take(extra::retry, context_.now)))
       return finish(open, failure(open.request.local_rejection));
   }
-  dispatch(open);
+  if (open.request.after_send == 0) return dispatch(open);
+  held_.emplace(open.request.after_send, call.id());
+  set_due(open, open.request.deadline);
+}
+
+void outgoing_calls::resume(std::uint64_t after_send) {
+  for (auto next = held_.lower_bound({after_send, 0});
+       next != held_.end() && next->first == after_send; next = held_.lower_bound({after_send, 0}))
+    dispatch(calls_.at(held_.extract(next).value().second));
 }
 
 // If a frame is lost, the work goes on until its deadline.
@@ -194,6 +209,8 @@ void outgoing_calls::receive(const std::string& name, wire::Reply&& reply) {
     observer->end(ended->span, reply.misrouted() ? errc::cancelled : problem.code, true,
                   context_.now);
   open.may_have_run |= !reply.not_run();
+  if (open.attempts.empty() && waits_for_receiver(open.request, open.frame.call(), problem))
+    return pause(open, problem);
   if (open.sequence) {
     const bool is_lost = ended->hop != ended->target && is_caused_by(failure_cause::link, problem);
     return receive_from_stored_key(open, std::move(reply), is_lost);
@@ -329,6 +346,7 @@ void outgoing_calls::finish(open_call& open, wire::Reply&& reply) {
   const auto done = std::move(open.request.done);
   slots_.release(call_slots::slot_of(open.frame.call()));
   due_.erase({open.due, id});
+  held_.erase({open.request.after_send, id});
   calls_.erase(id);
   done(std::move(reply));
 }

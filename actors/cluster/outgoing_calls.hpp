@@ -41,6 +41,7 @@ struct call_request {
   std::stop_token cancel = {};  // It may be stopped only within `cluster_state::run`.
   std::shared_ptr<attempt_observer> observer = {};
   chunk_callback on_chunk = {};  // Its `taken` may be called only within `cluster_state::run`.
+  std::uint64_t after_send = 0;  // Unless it is 0, the call waits for `resume` with this number.
 };
 
 /// Brings each call to a member that runs its service, and gives it exactly one reply by its deadline.
@@ -65,6 +66,7 @@ class outgoing_calls {
   /// May call `done` before it returns.
   void start(call_request&& request);
   void start(const call_request& request) { start(call_request(request)); }
+  void resume(std::uint64_t after_send);
   /// Sends this order to each other member that offers its service, and logs those that do not confirm it.
   void invalidate(wire::Call order);
   void receive(const std::string& name, wire::Reply&& reply);
@@ -186,6 +188,7 @@ class outgoing_calls {
   sequence_set open_sequences_;
   std::map<std::uint64_t, open_call> calls_;
   std::set<std::pair<time_point, std::uint64_t>> due_;
+  std::set<std::pair<std::uint64_t, std::uint64_t>> held_;  // by `after_send`
   std::map<std::string, std::set<std::uint64_t>> calls_by_hop_;
   std::map<std::pair<std::string, std::string>, invalidations>
       invalidations_;  // by member and service

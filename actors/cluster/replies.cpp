@@ -37,7 +37,7 @@ failure_cause cause_in(const wire::Reply& reply, errc code) {
 
 call_source source_in(const wire::Call& call) {
   if (call.has_source()) {
-    const bool is_known = call.source() <= static_cast<std::uint32_t>(call_source::item);
+    const bool is_known = call.source() <= static_cast<std::uint32_t>(call_source::send);
     return is_known ? static_cast<call_source>(call.source()) : call_source::caller;
   }
   // In those releases only its identity shows where a call comes from.

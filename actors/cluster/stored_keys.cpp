@@ -23,6 +23,12 @@ error as_error_of_store(error reason) {
   return caused_by(failure_cause::store, std::move(reason));
 }
 
+wire::Reply unconfirmed_by_store(const error& reason) {
+  wire::Reply reply = failure(as_error_of_store(reason));
+  reply.set_commit_unknown(true);
+  return reply;
+}
+
 store_request write_without_state() {
   return {.kind = store_request::action::write_key, .keeps_state = true};
 }
@@ -34,6 +40,17 @@ bool stems_from_pending_work(const waiting_request& request) {
 }
 
 bool has_unsaved_work(const key_entry& key) { return key.claim && key.claim->outbox.has_changes(); }
+
+// A retry of the runtime may read again, but the other identities must be recorded.
+bool needs_no_commit(const key_entry& key, const key_state& after, const wire::Identity& identity) {
+  const auto is_same_timer = [](const auto& a, const auto& b) {
+    return a.first == b.first && a.second.due == b.second.due &&
+           a.second.request == b.second.request;
+  };
+  return after.was_only_read && after.is_unchanged && key.state.bytes && after.sends.empty() &&
+         identity.outbox().empty() && identity.idempotency_key().empty() &&
+         std::ranges::equal(after.timers, key.state.timers, is_same_timer);
+}
 
 void save_work_of(key_entry& key, const std::string& service, const cluster_context& context,
                   store_request& write) {
@@ -58,15 +75,13 @@ key_outbox::window_size stored_keys::outbox_window() const {
 
 void stored_keys::apply_placement(bool has_older_member) {
   if (!std::exchange(has_older_member_, has_older_member) && has_older_member) {
-    const auto all = shards().of(0);
-    for (const entry_ptr& key : all->by_use) work().review(*key);  // Their backlogs return.
+    for (const entry_ptr& key : entries().by_use) work().review(*key);  // Their backlogs return.
   }
   const auto* placement = parts().directory.find(service());
   const std::uint64_t hash = placement == nullptr ? 0 : placement->hash;
   if (std::exchange(placement_hash_, hash) == hash) return;
   search_.hurry();
-  const auto shard = shards().of(0);
-  for (const entry_ptr& key : std::vector(shard->by_use.begin(), shard->by_use.end())) {
+  for (const entry_ptr& key : entries().copy()) {
     if (!owns(key->name)) advance(key);
   }
 }
@@ -77,7 +92,7 @@ void stored_keys::tick() {
     return limits().idle_time > duration{0} && !key.is_delivering() &&
            parts().context.now - key.used >= limits().idle_time;
   };
-  const auto& by_use = shards().of(0)->by_use;
+  const auto& by_use = entries().by_use;
   while (!by_use.empty() && !by_use.front()->is_busy &&
          (kept_bytes_ > max_kept_bytes || is_idle(*by_use.front())))
     drop(by_use.front());
@@ -148,7 +163,7 @@ void stored_keys::claim(const entry_ptr& key) {
   };
   parts().context.store.execute(
       {.kind = store_request::action::claim_key, .lease = lease_of(service(), key->name)},
-      with_access(key, claimed));
+      then_deliver(claimed));
 }
 
 void stored_keys::begin_turn(const entry_ptr& key) {
@@ -205,7 +220,7 @@ void stored_keys::read_rows(const entry_ptr& key, std::vector<std::string> names
   parts().context.store.execute({.kind = store_request::action::read_rows,
                                  .lease = lease_of(service(), key->name),
                                  .names = std::move(names)},
-                                with_access(key, std::move(receive)));
+                                then_deliver(std::move(receive)));
 }
 
 void stored_keys::execute_unless_delivered(const entry_ptr& key, waiting_request request,
@@ -359,6 +374,10 @@ void stored_keys::commit(const entry_ptr& key, wire::Reply&& reply, key_state st
   if (!state.bytes && !must_write) return end_turn(key, current, std::move(reply));
   if (const error problem = check_writing(*key))
     return end_turn(key, current, uncommitted(problem.text));
+  if (needs_no_commit(*key, state, current.identity.sent)) {
+    key->state.worker = std::move(state.worker);
+    return confirm_claim(key, std::move(reply), current);
+  }
   store_request request = write_without_state();
   if (!state.bytes) return write(key, std::move(request), std::move(reply), current);
   for (detail::key_send& each : std::exchange(state.sends, {})) {
@@ -373,6 +392,21 @@ void stored_keys::commit(const entry_ptr& key, wire::Reply&& reply, key_state st
   if (request.keeps_state) state.bytes = std::move(key->state.bytes);
   key->state = state.is_erased ? key_state{} : std::move(state);
   write(key, std::move(request), std::move(reply), current);
+}
+
+// While no other node has claimed the key, the state that was read is the latest.
+void stored_keys::confirm_claim(const entry_ptr& key, wire::Reply&& reply, const turn& current) {
+  auto receive = [this, key, current, fencing = key->claim->fencing,
+                  reply = std::move(reply)](const result<store_response>& response) mutable {
+    if (!response) return end_turn(key, current, unconfirmed_by_store(response.error()));
+    if (response->fencing == fencing) return end_turn(key, current, std::move(reply));
+    end_claim(*key);
+    work().review_later(key->name);
+    end_turn(key, current, uncommitted("another node has claimed the key during the request"));
+  };
+  parts().context.store.execute(
+      {.kind = store_request::action::read_fencing, .lease = lease_of(service(), key->name)},
+      then_deliver(std::move(receive)));
 }
 
 void stored_keys::write(const entry_ptr& key, store_request request, wire::Reply&& reply,
@@ -400,11 +434,9 @@ void stored_keys::write(const entry_ptr& key, store_request request, wire::Reply
     if (response.error().code == errc::fenced)
       return end_turn(key, current,
                       uncommitted("another node has claimed the key during the request"));
-    wire::Reply unknown = failure(as_error_of_store(response.error()));
-    unknown.set_commit_unknown(true);
-    end_turn(key, current, std::move(unknown));
+    end_turn(key, current, unconfirmed_by_store(response.error()));
   };
-  context.store.execute(std::move(request), with_access(key, std::move(written)));
+  context.store.execute(std::move(request), then_deliver(std::move(written)));
 }
 
 }  // namespace troupe::cluster

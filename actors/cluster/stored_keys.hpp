@@ -40,6 +40,7 @@ class stored_keys final : public key_table {
   void on_drop(key_entry& key) override;
 
   void claim(const entry_ptr& key);
+  void confirm_claim(const entry_ptr& key, wire::Reply&& reply, const turn& current);
   [[nodiscard]] error load(key_entry& key, store_response stored, time_point start);
   void end_claim(key_entry& key);
   void count_kept_bytes(key_claim& claimed);

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "chaos/cluster/simulated_lender.hpp"
 #include "chaos/engine/network/simulated_network.hpp"
 #include "runtime/drivers/cluster/cluster_state.hpp"
 #include "runtime/drivers/store/database.hpp"
@@ -93,6 +94,10 @@ class simulated_member final : public std::enable_shared_from_this<simulated_mem
   }
   void execute(cluster::wire::Call&& call, time_point deadline, cluster::key_state key,
                cluster::call_control control, local_services::callback done) override;
+  [[nodiscard]] std::unique_ptr<cluster::key_lender> lender_of(
+      const std::string& /*service*/) override {
+    return std::make_unique<simulated_lender>();
+  }
   void set_lease(const std::string& service, std::uint64_t fencing,
                  time_point valid_until) override;
   [[nodiscard]] std::uint32_t load() const override { return open_requests_ + extra_load; }

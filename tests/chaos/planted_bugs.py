@@ -40,7 +40,7 @@ BUGS = [
     ("cluster: nobody relays", "actors/cluster/member_choice.cpp",
      "!peer.suspects(target)", "peer.suspects(target)", "cluster broken-link"),
     ("cluster: a key begins before the others have settled", "actors/cluster/memory_keys.cpp",
-     "key.state.bytes && !key.may_have_moved", "!key.may_have_moved", "cluster planned"),
+     "has_state && !key.may_have_moved", "!key.may_have_moved", "cluster planned"),
     ("cluster: a repeated handover counts as the only copy", "actors/cluster/memory_keys.cpp",
      "= moved.repeated();", "= false;", "cluster resets"),
     ("cluster: a write that failed is acknowledged", "actors/cluster/stored_keys.cpp",

@@ -7,8 +7,8 @@
 
 #include "runtime/drivers/cluster/cluster_client.hpp"
 #include "runtime/drivers/cluster/cluster_module.hpp"
-#include "runtime/drivers/cluster/direct_keys.hpp"
-#include "runtime/drivers/cluster/key_runner.hpp"
+#include "runtime/drivers/cluster/clustered_keys.hpp"
+#include "runtime/service/keys/key_client.hpp"
 #include "runtime/service/process/process_service.hpp"
 #include "runtime/service/service_module.hpp"
 
@@ -43,17 +43,27 @@ detail::service_definition as_runners(detail::service_definition definition,
   return definition;
 }
 
-auto key_runners(const cluster::key_runner_setup& setup) {
-  return [setup](worker_context&) { return cluster::make_key_runner(setup); };
+auto key_runners(const detail::key_runner_setup& setup) {
+  return [setup](worker_context&) { return detail::make_key_runner(setup); };
 }
 
 // The workers are added without codecs, so the service is not offered before its caller has completed it.
-cluster::local_service add_runners(group& root, const cluster::cluster_hub& hub,
+cluster::local_service add_runners(cluster::cluster_module& module,
                                    detail::service_definition definition,
                                    const detail::service_codecs& codecs, Offer::Kind kind) {
   const auto name = definition.name;
-  root.implementation()->add_service(as_runners(std::move(definition), codecs));
-  auto added = *hub.desired.get()->services.at(name);
+  const auto front =
+      module.services().implementation()->add_service(as_runners(std::move(definition), codecs));
+  auto added = *module.hub()->desired.get()->services.at(name);
+  using target = cluster::cluster_client::target;
+  const auto own = std::make_shared<cluster::cluster_client>(
+      std::make_shared<target>(target{.hub = module.hub(),
+                                      .service = name,
+                                      .codecs = codecs,
+                                      .calls = {.deadline = added.client->deadline()}}));
+  module.keep_own_client(name, own);
+  added.client->self()->set_client(own);
+  added.keys = detail::keys_of(*front);
   added.codecs = codecs;
   added.offer.set_kind(kind);
   added.offer.set_signature(codecs.signature());
@@ -125,34 +135,38 @@ std::shared_ptr<detail::service_client> cluster_handle::make_client(
 
 void cluster_handle::add_keyed_service(const std::string& name, const keyed_options& settings,
                                        const detail::service_codecs& codecs,
-                                       detail::keyed_factory make) {
+                                       detail::keyed_factory make, bool declares_requests) {
   if (is_worker_process()) return;
-  if (settings.max_keys == 0) throw std::invalid_argument("max_keys: at least 1");
-  if (settings.max_sends_in_row == 0U) throw std::invalid_argument("max_sends_in_row: at least 1");
-  if (settings.give_up_after && *settings.give_up_after <= duration{0})
-    throw std::invalid_argument("give_up_after: it must be above 0");
-  if (settings.max_outbox > 0 && settings.recovery != key_recovery::store)
-    throw std::invalid_argument("max_outbox: it needs recovery = store");
   auto& hub = *running_hub(module_);
-  const auto make_runner = key_runners({std::move(make), codecs.request.type, settings.max_timers});
+  constexpr std::uint32_t default_max_timers = 100;  // as on a plain node
+  const std::uint32_t max_timers =
+      declares_requests && settings.max_timers == 0 ? default_max_timers : settings.max_timers;
+  const auto shared = std::make_shared<cluster::clustered_keys>(hub.settings);
   auto added = add_runners(
-      module_.services(), hub, {name, settings.service, make_runner}, codecs,
+      module_,
+      detail::define_keys(name, codecs, {std::move(make), codecs.request.encode, max_timers},
+                          {.options = settings,
+                           .uses_all_threads = declares_requests,
+                           .cluster = shared,
+                           .max_ahead = hub.settings.max_calls / 64}),
+      codecs,
       settings.recovery == key_recovery::store ? Offer::KEYED_IN_STORE : Offer::KEYED_IN_MEMORY);
-  if (settings.recovery == key_recovery::empty)
-    added.direct = std::make_shared<cluster::direct_keys>(added.client, settings);
+  if (added.keys) added.keys_in_cluster = shared;
   const cluster::key_limits defaults;
   added.limits = {.max_keys = settings.max_keys,
                   .idle_time = settings.idle_time,
-                  .max_timers = settings.max_timers,
+                  .max_timers = max_timers,
                   .max_outbox = settings.max_outbox,
-                  .shards = added.direct,
                   .max_backlog = settings.max_backlog.value_or(defaults.max_backlog),
                   .max_sends_in_row = settings.max_sends_in_row.value_or(defaults.max_sends_in_row),
                   .give_up_after = settings.give_up_after,
                   .deadline = added.client->deadline(),
-                  .count_rejection = [weak = std::weak_ptr(added.client)] {
-                    if (const auto client = weak.lock()) client->count_rejection();
-                  }};
+                  .count_rejection =
+                      [weak = std::weak_ptr(added.client)] {
+                        if (const auto client = weak.lock()) client->count_rejection();
+                      },
+                  .count_loss = [losses = added.client->losses()](
+                                    const error& reason) { losses->count(reason); }};
   hub.offer(std::move(added));
 }
 
@@ -167,7 +181,8 @@ void cluster_handle::add_version_of_keys(const std::string& name, const std::str
   module_.services().implementation()->add_version(as_runners(
       {.name = name,
        .options = {.version = version},
-       .make_worker = key_runners({std::move(make), codecs.request.type, first->limits.max_timers}),
+       .make_worker =
+           key_runners({std::move(make), codecs.request.encode, first->limits.max_timers}),
        .inherits_options = true},
       codecs));
 }
@@ -183,7 +198,7 @@ void cluster_handle::add_singleton_service(const std::string& name, service_opti
   };
   settings.blocking = true;
   settings.breaker.enabled = false;  // It would also reject the notice that the lease has ended.
-  auto added = add_runners(module_.services(), hub,
+  auto added = add_runners(module_,
                            {.name = name,
                             .options = settings,
                             .make_worker = make_runner,

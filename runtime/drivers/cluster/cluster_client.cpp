@@ -2,11 +2,12 @@
 
 #include <troupe/support/text.hpp>
 
-#include "runtime/drivers/cluster/direct_keys.hpp"
+#include "runtime/drivers/cluster/cluster_send.hpp"
+#include "runtime/drivers/cluster/clustered_keys.hpp"
 #include "runtime/drivers/cluster/hop_spans.hpp"
-#include "runtime/drivers/cluster/key_runner.hpp"
 #include "runtime/service/chunk_sink.hpp"
 #include "runtime/service/dispatcher.hpp"
+#include "runtime/service/keys/key_client.hpp"
 
 namespace troupe::cluster {
 namespace {
@@ -135,6 +136,16 @@ void deliver_reply(const cluster_client::target& target, const wire::Reply& repl
   detail::deliver_response(std::move(done), std::move(response), target.hub->log);
 }
 
+/// If this thread sends `call` to a key for a coroutine of another key, notes that in both, and
+/// returns the request of that coroutine.
+std::weak_ptr<const detail::keyed_request> link_to_awaiting_key(wire::Call& call) {
+  const auto awaiting = detail::take_awaiting_request();
+  if (!awaiting || call.key().empty()) return {};
+  awaiting->depends_on_key = true;
+  call.set_allocated_awaited_by(key_hold_of(*awaiting).release());
+  return awaiting;
+}
+
 void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target,
                      const std::string& key, const detail::outgoing_request& request,
                      response_callback done, destination chosen,
@@ -182,10 +193,10 @@ void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target
   target->hub->call(std::move(sent));
 }
 
-/// Returns the key if the shards of this node may have it.
-const std::string* key_for_shards(const local_service* local, const cluster_client::target& target,
-                                  const std::string& own_key, const call_attributes& attributes) {
-  if (local == nullptr || !local->direct || !have_same_types(local->codecs, target.codecs) ||
+/// Returns the key if the memory of this node may have it.
+const std::string* key_in_memory(const local_service* local, const cluster_client::target& target,
+                                 const std::string& own_key, const call_attributes& attributes) {
+  if (local == nullptr || !local->keys || !have_same_types(local->codecs, target.codecs) ||
       !target.calls.member.empty() || target.calls.cancels_if_local) {
     return nullptr;
   }
@@ -230,20 +241,75 @@ void send_balanced(const std::shared_ptr<const cluster_client::target>& target,
   send_to_cluster(target, {}, request, std::move(done), chosen, spilled);
 }
 
-}  // namespace
-
 void send_to_owner(const std::shared_ptr<const cluster_client::target>& target,
                    const std::string& key, const detail::outgoing_request& request,
                    response_callback done) {
   send_to_cluster(target, key, request, std::move(done), destination::decided_by_cluster, nullptr);
 }
 
+bool has_open_messages(const cluster_client::target& target, const std::string& key) {
+  const open_messages& messages = target.hub->messages;
+  return !messages.empty() && messages.has_any(open_messages::receiver_hash(target.service, key));
+}
+
+error call_key_in_memory(const std::shared_ptr<const cluster_client::target>& target,
+                         detail::local_keys& keys, const std::string& key,
+                         detail::outgoing_request& request, response_callback& done) {
+  // A key may move at any time, so it streams on no node.
+  if (is_streamed(request)) request.attributes->stream->decline();
+  if (!has_open_messages(*target, key)) {
+    if (std::optional<error> outcome = keys.call(key, request, done)) return *std::move(outcome);
+  }
+  const std::uint64_t receiver = open_messages::receiver_hash(target->service, key);
+  target->hub->messages.add_call(receiver);
+  send_to_owner(
+      target, key, request,
+      [hub = target->hub, receiver, caller = std::move(done)](detail::any_result response) {
+        hub->messages.remove_call(receiver);
+        if (caller) caller(std::move(response));
+      });
+  return {};
+}
+
+error removed_service(const std::string& name) {
+  return {errc::unavailable, concat({"the service '", name, "' was removed"})};
+}
+
+error post_to_cluster(const cluster_client::target& target, const std::string& key,
+                      const detail::outgoing_request& request, detail::send_mode mode) {
+  if (!target.codecs.is_serializable()) return removed_service(target.service);
+  result<std::string> payload = encode(target.codecs.request, request.content);
+  if (!payload) return payload.error();
+  wire::Call call = make_call(target.service, target.codecs, request);
+  call.set_key(key);
+  call.set_target(target.calls.member);
+  call.set_payload(*std::move(payload));
+  return start_send(target.hub, std::move(call), request, mode);
+}
+
+/// Returns `nullopt` if the send must go through the cluster. Otherwise its receiver has counted an error.
+std::optional<error> post_on_this_node(const cluster_client::target& target,
+                                       const std::string& own_key,
+                                       detail::outgoing_request& request, detail::send_mode mode) {
+  const auto desired = target.hub->desired.get();
+  const local_service* local = desired->find(target.service);
+  if (const std::string* key =
+          key_in_memory(local, target, own_key, detail::or_defaults(request.attributes)))
+    return has_open_messages(target, *key) ? std::nullopt : local->keys->post(*key, request, mode);
+  const bool is_directed =
+      target.codecs.is_serializable() && !(own_key.empty() && target.calls.member.empty());
+  if (is_directed || !has_stateless_workers(local, target.codecs)) return std::nullopt;
+  return local->client->post(std::move(request.content), request.attributes, mode);
+}
+
+}  // namespace
+
 bool have_same_types(const detail::service_codecs& a, const detail::service_codecs& b) {
   return a.request.type != nullptr && b.request.type != nullptr &&
          *a.request.type == *b.request.type && *a.response.type == *b.response.type;
 }
 
-error cluster_client::try_send(detail::outgoing_request& request, response_callback& done) {
+error cluster_client::prepare(detail::outgoing_request& request) {
   if (const auto permit = request.id ? host().enter_nested() : host().enter(); !permit)
     return permit.error();
   if (auto problem = detail::check_attributes(request.attributes)) return problem;
@@ -253,19 +319,62 @@ error cluster_client::try_send(detail::outgoing_request& request, response_callb
         request.attributes,
         std::make_shared<const call_attributes>(call_attributes{.priority = priority}));
   }
+  if (is_unused_) is_unused_ = false;
+  return {};
+}
+
+error cluster_client::post(detail::any_value&& message, const detail::shared_attributes& attributes,
+                           detail::send_mode mode) {
+  detail::outgoing_request request = request_for_send(std::move(message), attributes);
+  error problem = prepare(request);
+  if (!problem) {
+    if (std::optional<error> outcome = post_on_this_node(*target_, key_, request, mode))
+      return *std::move(outcome);
+    problem = post_to_cluster(*target_, key_, request, mode);
+  }
+  if (!problem) return {};
+  if (mode != detail::send_mode::if_room || problem.code != errc::overloaded)
+    losses()->count(problem);
+  return detail::not_run(std::move(problem));
+}
+
+// A new key is one of this node, so that its parent can watch it.
+std::shared_ptr<detail::service_client> cluster_client::client_of_key(
+    std::optional<std::string>&& key) const {
+  if (key) return for_key(*std::move(key));
+  const auto desired = target_->hub->desired.get();
+  const local_service* local = desired->find(target_->service);
+  const bool may_own = local != nullptr && local->keys && !desired->draining;
+  // With equal capacities, these attempts fail once in 10^13 times.
+  std::size_t attempts = may_own ? 30 * target_->hub->view->get()->members.size() : 0;
+  std::string name = detail::new_key_name(host());
+  for (; attempts > 0 && !local->keys_in_cluster->is_own(name); --attempts)
+    name = detail::new_key_name(host());
+  std::shared_ptr<cluster_client> client = for_key(std::move(name));
+  client->is_unused_ = true;
+  return client;
+}
+
+error cluster_client::watch_key(const std::shared_ptr<detail::service_client>& watcher,
+                                const detail::any_value& notice) {
+  const auto desired = target_->hub->desired.get();
+  const local_service* local = desired->find(target_->service);
+  if (key_in_memory(local, *target_, key_, {}) == nullptr || !local->keys_in_cluster->is_own(key_))
+    return hosted_client::watch_key(watcher, notice);
+  return local->keys->watch(key_, {watcher, notice},
+                            is_unused_ || has_open_messages(*target_, key_));
+}
+
+error cluster_client::try_send(detail::outgoing_request& request, response_callback& done) {
+  if (error problem = prepare(request)) return problem;
   const auto desired = target_->hub->desired.get();
   const auto* local = desired->find(target_->service);
   if (const std::string* key =
-          key_for_shards(local, *target_, key_, detail::or_defaults(request.attributes))) {
-    // A key may move at any time, so it streams on no node.
-    if (is_streamed(request)) request.attributes->stream->decline();
-    local->direct->send(target_, *key, std::move(request), std::move(done));
-    return {};
-  }
+          key_in_memory(local, *target_, key_, detail::or_defaults(request.attributes)))
+    return call_key_in_memory(target_, *local->keys, *key, request, done);
   const bool runs_locally = has_stateless_workers(local, target_->codecs);
   if (!target_->codecs.is_serializable()) {
-    if (!runs_locally)
-      return {errc::unavailable, concat({"the service '", target_->service, "' was removed"})};
+    if (!runs_locally) return removed_service(target_->service);
     local->client->send(std::move(request), std::move(done));
     return {};
   }

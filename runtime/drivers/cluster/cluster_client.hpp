@@ -34,19 +34,27 @@ class cluster_client final : public detail::hosted_client,
   [[nodiscard]] std::shared_ptr<detail::service_client> by_routing_key() const override;
   void count_rejection() override;
   [[nodiscard]] error invalidate(const detail::any_value& request) override;
+  [[nodiscard]] error post(detail::any_value&& message, const detail::shared_attributes& attributes,
+                           detail::send_mode mode) override;
+  [[nodiscard]] std::shared_ptr<detail::lost_messages> losses() const override {
+    return target_->hub->losses_of(target_->service);
+  }
+  [[nodiscard]] std::shared_ptr<detail::service_client> client_of_key(
+      std::optional<std::string>&& key) const override;
+  [[nodiscard]] std::string_view key_name() const override { return key_; }
+  [[nodiscard]] error watch_key(const std::shared_ptr<detail::service_client>& watcher,
+                                const detail::any_value& notice) override;
 
  private:
+  /// Checks a call or a send, and completes its ids and attributes.
+  [[nodiscard]] error prepare(detail::outgoing_request& request);
   [[nodiscard]] error try_send(detail::outgoing_request& request,
                                std::function<void(detail::any_result)>& done) override;
 
   const std::shared_ptr<const target> target_;
   const std::string key_;
+  std::atomic<bool> is_unused_ = false;  // It stems from `new_key`, and has had no message.
 };
-
-/// Sends a call to a key through the cluster's actor.
-void send_to_owner(const std::shared_ptr<const cluster_client::target>& target,
-                   const std::string& key, const detail::outgoing_request& request,
-                   std::function<void(detail::any_result)> done);
 
 /// Sends an invalidation to the other members that offer the service, without waiting for them.
 [[nodiscard]] error invalidate_elsewhere(const cluster_hub& hub, const std::string& service,

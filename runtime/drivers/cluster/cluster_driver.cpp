@@ -5,6 +5,7 @@
 
 #include <utility>
 
+#include "runtime/drivers/cluster/clustered_keys.hpp"
 #include "runtime/drivers/cluster/hop_spans.hpp"
 #include "runtime/drivers/cluster/store_requests.hpp"
 #include "runtime/drivers/store/shared_state.hpp"
@@ -156,6 +157,10 @@ void cluster_driver::execute(wire::Call&& call, time_point deadline, key_state s
     service->execute(std::move(its_call), deadline, std::move(its_state), std::move(its_control),
                      std::move(done));
   });
+}
+
+std::unique_ptr<key_lender> cluster_driver::lender_of(const std::string& name) {
+  return make_key_lender(*desired_->services.at(name), actor_);
 }
 
 void cluster_driver::set_lease(const std::string& name, std::uint64_t fencing,

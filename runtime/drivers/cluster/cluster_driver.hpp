@@ -57,6 +57,7 @@ class cluster_driver final : private local_services, private lease_store {
 
   void execute(wire::Call&& call, time_point deadline, key_state state, call_control control,
                local_services::callback done) override;
+  [[nodiscard]] std::unique_ptr<key_lender> lender_of(const std::string& name) override;
   void set_lease(const std::string& name, std::uint64_t fencing, time_point valid_until) override;
   [[nodiscard]] std::uint32_t load() const override;
   [[nodiscard]] wire::ServiceLoad load_of(const std::string& name) const override;

@@ -1,5 +1,7 @@
 #include "runtime/drivers/cluster/cluster_hub.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <deque>
 #include <mutex>
 
@@ -152,11 +154,12 @@ void cluster_hub::offer(local_service service) {
 }
 
 void cluster_hub::call(call_request&& request) const {
-  // This bounds the actor's mailbox.
+  // This bounds the actor's mailbox. Sends have a bound of their own.
   const bool has_reserve =
       call_slots::slot_of(request.call).is_awaited || request.call.priority() == wire::Call::URGENT;
   const std::uint64_t factor = has_reserve ? 1 + call_slots::awaited_calls_per_slot : 1;
-  if (open_calls->value() >= factor * settings.max_calls)
+  if (!request.call.one_way() &&
+      open_calls->value() >= factor * settings.max_calls + messages.sends())
     return request.done(rejected(call_slots::full_error()));
   auto pending = std::make_shared<pending_reply>(std::move(request), open_calls);
   const auto permit = host->enter_nested();
@@ -167,10 +170,23 @@ void cluster_hub::call(call_request&& request) const {
   if (pending->request.on_chunk) pending->forward_chunks(receiver.address());
   caf::anon_send(receiver, cluster_task{[pending](cluster_state& state) {
                    pending->request.done = std::bind_front(&pending_reply::deliver, pending);
-                   state.outgoing().start(std::move(pending->request));
+                   state.sends().start(std::move(pending->request));
                    pending->request.done =
                        nullptr;  // A call that is rejected at once leaves it here.
                  }});
+}
+
+std::shared_ptr<detail::lost_messages> cluster_hub::losses_of(const std::string& service) const {
+  const auto wanted = desired.get();
+  if (const local_service* local = wanted->find(service); local != nullptr && local->client)
+    return local->client->losses();
+  if (!losses.get()->contains(service)) {
+    losses.update([&](auto& all) {
+      all.emplace(service, std::make_shared<detail::lost_messages>(
+                               host, concat({"services/", service}), log));
+    });
+  }
+  return losses.get()->at(service);
 }
 
 bool cluster_hub::wait_for_view(time_point until,

@@ -8,6 +8,7 @@
 #include "runtime/drivers/cluster/local_service.hpp"
 #include "runtime/drivers/cluster/node_addresses.hpp"
 #include "runtime/drivers/cluster/node_quarantine.hpp"
+#include "runtime/drivers/cluster/open_messages.hpp"
 #include "runtime/drivers/cluster/tls.hpp"
 #include "runtime/node/simulated_process.hpp"
 
@@ -60,6 +61,8 @@ struct cluster_hub {
   /// Calls `request.done` exactly once, and never on the thread of the links. Any thread may stop
   /// `request.cancel`, and take a chunk.
   void call(call_request&& request) const;
+  /// Counts the sends of this node to that service which have failed.
+  [[nodiscard]] std::shared_ptr<detail::lost_messages> losses_of(const std::string& service) const;
   /// Blocks until the view meets the condition. Returns false if it has not by `until`.
   bool wait_for_view(time_point until,
                      const std::function<bool(const cluster_view&)>& condition) const;
@@ -91,6 +94,9 @@ struct cluster_hub {
   const std::shared_ptr<std::atomic<bool>> is_stopping = std::make_shared<std::atomic<bool>>(false);
   const std::shared_ptr<detail::open_request_count> open_calls =
       std::make_shared<detail::open_request_count>();
+  mutable open_messages messages{8 * std::size_t{settings.message_limit_bytes}};
+  // for services that this node does not run
+  mutable published<std::map<std::string, std::shared_ptr<detail::lost_messages>>> losses;
 };
 
 }  // namespace troupe::cluster

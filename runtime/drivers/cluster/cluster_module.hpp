@@ -25,6 +25,17 @@ class cluster_module final : public node_module,
   [[nodiscard]] bool is_enabled() const noexcept { return is_enabled_; }
   [[nodiscard]] const std::shared_ptr<cluster_hub>& hub() const noexcept { return hub_; }
 
+  /// Keeps the client behind `this_actor` in the workers of a service. The hub cannot, because the client keeps the hub.
+  void keep_own_client(const std::string& name,
+                       const std::shared_ptr<detail::service_client>& client) {
+    own_clients_.update([&](auto& all) {
+      std::erase_if(all, [wanted = hub_->desired.get()](const auto& named) {
+        return wanted->find(named.first) == nullptr;
+      });
+      all[name] = client;
+    });
+  }
+
   void add_services(group& root) override;
   [[nodiscard]] std::vector<http_route> routes() override;
   void reload(const options&) override;
@@ -47,6 +58,7 @@ class cluster_module final : public node_module,
   const std::shared_ptr<cluster_hub> hub_;
   std::shared_ptr<listening_socket> socket_;
   std::shared_ptr<store_monitor> monitor_;  // null unless it is enabled
+  published<std::map<std::string, std::shared_ptr<detail::service_client>>> own_clients_;
 };
 
 }  // namespace troupe::cluster

@@ -140,13 +140,16 @@ void cluster_state::finish_run() {
   apply_records();
   const auto& self = members_.self();
   if (self.record.leaving() && !self.has_left() &&
-      ((is_drained() && outgoing_.size() == 0) || context_.now >= leave_deadline_)) {
+      ((is_drained() && outgoing_.size() == 0 && sends_.empty()) ||
+       context_.now >= leave_deadline_)) {
     members_.update_self([](wire::Member& record) { record.set_state(wire::Member::LEFT); });
   }
   outgoing_.wake();
-  for (; !own_frames_.empty(); own_frames_.pop_front()) {
-    receive(std::string(members_.self().name()), std::move(own_frames_.front()));
-  }
+  do {
+    for (; !own_frames_.empty(); own_frames_.pop_front()) {
+      receive(std::string(members_.self().name()), std::move(own_frames_.front()));
+    }
+  } while (sends_.advance());
 }
 
 void cluster_state::tick() {

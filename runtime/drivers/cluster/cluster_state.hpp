@@ -9,6 +9,7 @@
 #include "actors/cluster/incoming_calls.hpp"
 #include "actors/cluster/link_table.hpp"
 #include "runtime/drivers/cluster/member_outliers.hpp"
+#include "runtime/drivers/cluster/send_order.hpp"
 #include "runtime/drivers/cluster/served_calls.hpp"
 
 namespace troupe::cluster {
@@ -58,6 +59,7 @@ class cluster_state final : private link_listener {
   [[nodiscard]] cluster_readiness& readiness() noexcept { return readiness_; }
   [[nodiscard]] link_table& links() noexcept { return links_; }
   [[nodiscard]] outgoing_calls& outgoing() noexcept { return outgoing_; }
+  [[nodiscard]] send_order& sends() noexcept { return sends_; }
   [[nodiscard]] incoming_calls& incoming() noexcept { return incoming_; }
 
  private:
@@ -79,6 +81,7 @@ class cluster_state final : private link_listener {
   member_outliers outliers_{context_, directory_};
   cluster_readiness readiness_{members_, directory_, store_};
   outgoing_calls outgoing_;
+  send_order sends_{{context_, members_, directory_, outgoing_}};
   incoming_calls incoming_;
   served_calls served_{context_, incoming_, std::bind_front(&cluster_state::send, this)};
   std::deque<wire::Frame> own_frames_;  // calls of this node to itself, and their replies

@@ -3,9 +3,9 @@
 #include <troupe/support/text.hpp>
 
 #include "actors/cluster/key_lease.hpp"
-#include "actors/cluster/key_shards.hpp"
 #include "runtime/drivers/store/key_indexes.hpp"
 #include "runtime/node/simulated_process.hpp"
+#include "runtime/service/keys/local_keys.hpp"
 
 namespace troupe::cluster {
 namespace {
@@ -31,16 +31,17 @@ void add_stored_work(const std::string& lease, const wire::KeyTimers& stored, ti
   }
 }
 
-void add_timers_in_memory(const std::string& owner, const key_entry& key, time_point now,
+void add_timers_in_memory(const std::string& owner, const detail::key_cell& key, time_point now,
                           detail::background_work& found) {
-  for (const auto& [name, timer] : key.state.timers) {
+  if (!key.has_timers()) return;
+  for (const auto& [name, timer] : key.extras->timers) {
     if (timer.retry == time_point::max()) {
       found.dead_letters.push_back(timer.request);
     } else if (timer.due > now) {
       found.next_timer = std::min(found.next_timer, timer.due);
     } else {
       const std::string due = std::to_string(timer.due.time_since_epoch().count());
-      found.pending[concat({lease_of(owner, key.name), " ", name, " ", due})] =
+      found.pending[concat({lease_of(owner, *key.name), " ", name, " ", due})] =
           concat({"due timers of ", owner});
     }
   }
@@ -66,9 +67,10 @@ result<detail::background_work> inspect_keys(const cluster_hub& hub) {
   const time_point now = hub.host->now();
   const auto desired = hub.desired.get();
   for (const auto& named : desired->services) {
-    if (!named.second->limits.shards) continue;
-    named.second->limits.shards->for_each([&](const key_shards::access& shard) {
-      for (const auto& key : shard->by_use) add_timers_in_memory(named.first, *key, now, found);
+    if (!named.second->keys) continue;
+    named.second->keys->inspect([&](const detail::key_ledger& ledger) {
+      for (const auto& [name, key] : ledger.cells().all())
+        add_timers_in_memory(named.first, key, now, found);
     });
   }
   const auto rows = hub.store.query(R"(SELECT lease, value FROM troupe_values

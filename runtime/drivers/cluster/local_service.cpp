@@ -4,14 +4,16 @@
 #include <troupe/support/text.hpp>
 
 #include "runtime/drivers/cluster/hop_spans.hpp"
-#include "runtime/drivers/cluster/key_runner.hpp"
 #include "runtime/service/chunk_sink.hpp"
+#include "runtime/service/keys/key_runner.hpp"
 
 namespace troupe::cluster {
 namespace {
 
 using detail::any_result;
 using detail::any_value;
+using detail::keyed_request;
+using detail::keyed_response;
 
 error conversion_error(std::string_view problem, std::string_view subject) {
   return caused_by(failure_cause::conversion, {errc::bad_input, concat({problem, subject})});
@@ -156,11 +158,6 @@ bool watched_outcome::goes_elsewhere(const error& problem) const {
 void local_service::set_spill_threshold(double calls_per_worker) const {
   standing->has_relief = calls_per_worker < never_spills;
   if (spill_threshold) *spill_threshold = calls_per_worker;
-}
-
-error check_keyed_response(const keyed_response* response, const void* request) {
-  if (response != nullptr && response->request.get() == request) return {};
-  return {errc::crashed, "an interceptor cannot respond for a keyed service"};
 }
 
 void local_service::execute(wire::Call&& call, time_point deadline, key_state state,

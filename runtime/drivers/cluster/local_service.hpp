@@ -10,10 +10,13 @@
 #include "runtime/drivers/cluster/lease_slot.hpp"
 #include "runtime/service/service_client.hpp"
 
+namespace troupe::detail {
+class local_keys;
+}  // namespace troupe::detail
+
 namespace troupe::cluster {
 
-class direct_keys;
-struct keyed_response;
+class clustered_keys;
 struct local_service;
 
 /// How a stateless service of this node fares beside those of the other members.
@@ -51,8 +54,9 @@ struct local_service {
   // See `local_services::set_spill_threshold`. It is null if calls leave only beyond the concurrency.
   std::shared_ptr<std::atomic<double>> spill_threshold = {};
   key_limits limits = {};
-  std::shared_ptr<direct_keys> direct = {};  // of keys in memory
-  std::shared_ptr<lease_slot> lease = {};    // of a singleton
+  std::shared_ptr<detail::local_keys> keys = {};         // if they are in memory
+  std::shared_ptr<clustered_keys> keys_in_cluster = {};  // likewise
+  std::shared_ptr<lease_slot> lease = {};                // of a singleton
   std::shared_ptr<service_standing> standing = std::make_shared<service_standing>();
 
   /// See `failure_streak`.
@@ -71,9 +75,6 @@ struct local_service {
 /// Return the error of a conversion that the program has written, instead of its exception.
 [[nodiscard]] result<std::string> encode(const detail::codec& type, const detail::any_value& value);
 [[nodiscard]] detail::any_result decode(const detail::codec& type, const std::string& bytes);
-
-/// Returns an error unless a worker of a key has given this response, which may be null, to this request.
-[[nodiscard]] error check_keyed_response(const keyed_response* response, const void* request);
 
 /// The supervised worker behind a singleton. It has the program's worker while the node has the lease.
 [[nodiscard]] std::unique_ptr<detail::any_worker> make_singleton_runner(

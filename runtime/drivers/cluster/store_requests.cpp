@@ -40,6 +40,12 @@ void write_one_key(store::sql_connection& connection, const store_request& write
        static_cast<std::int64_t>(write.fencing)});
 }
 
+std::uint64_t latest_fencing(store::sql_connection& connection, const std::string& lease) {
+  const auto rows =
+      connection.execute("SELECT fencing FROM troupe_leases WHERE name = $1", {lease});
+  return rows.empty() ? 0 : std::stoull(rows.front().at(0));
+}
+
 // A key may have millions of other rows.
 constexpr auto rows_of_claim = std::to_array<std::string_view>(
     {"key IN ('state', 'timers', 'requests')", "key BETWEEN 'requests/0' AND 'requests/999'",
@@ -89,6 +95,7 @@ result<store_response> execute_in(store::database& pool, const store_request& re
       case action::read_rows:
         response.rows = store::read_values(connection, term.name, request.names);
         break;
+      case action::read_fencing: response.fencing = latest_fencing(connection, term.name); break;
       case action::find_due_keys:
         connection.begin_snapshot();
         response = find_due_keys(connection, request);

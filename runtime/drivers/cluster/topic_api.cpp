@@ -69,8 +69,11 @@ error check_stored_subscriber(const topic_parts& parts, const std::string& servi
   const auto desired = parts.hub->desired.get();
   const cluster::local_service* local = desired->find(service_name);
   if (local == nullptr) return rejection("subscribe on a node that runs it");
-  if (!local->codecs.is_serializable() ||
-      local->codecs.request.message_name != parts.type.message_name)
+  const detail::codec& request = local->codecs.request;
+  const bool takes_events =
+      request.message_name == parts.type.message_name ||
+      (request.has_message != nullptr && request.has_message(parts.type.message_name));
+  if (!local->codecs.is_serializable() || !takes_events)
     return rejection(
         concat({"it must take ", parts.type.message_name, " and have a serializable response"}));
   if (!cluster::is_keyed(local->offer)) return key.empty() ? error{} : rejection("it has no keys");

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <troupe/actor_ref.hpp>
 #include <troupe/cluster_view.hpp>
 #include <troupe/keyed.hpp>
 #include <troupe/node.hpp>
@@ -34,20 +35,6 @@ using singleton_factory = std::function<std::unique_ptr<any_worker>(const lease&
 
 [[nodiscard]] std::shared_ptr<service_client> client_for_key(const service_client& client,
                                                              std::string key);
-
-/// Creates a worker from the argument if it takes one, and else without.
-template <class Worker>
-struct construct {
-  template <class Argument>
-  Worker operator()([[maybe_unused]] const Argument& argument) const {
-    if constexpr (!std::is_aggregate_v<Worker> &&
-                  std::is_constructible_v<Worker, const Argument&>) {
-      return Worker(argument);
-    } else {
-      return Worker();
-    }
-  }
-};
 
 }  // namespace detail
 
@@ -84,14 +71,27 @@ class cluster_handle {
     return handle(make_client(name, detail::codecs_of<handle>(), calls));
   }
 
+  /// The same by the class of the workers, for a service of `add_keyed` and for one without keys.
+  template <detail::service_worker Worker>
+  [[nodiscard]] keyed_service<Worker> keys_of(const std::string& name,
+                                              const call_options& calls = {}) const {
+    return service_for<Worker>(name, calls);
+  }
+  template <detail::service_worker Worker>
+  [[nodiscard]] actor_ref<Worker> actor_of(const std::string& name,
+                                           const call_options& calls = {}) const {
+    return service_for<Worker>(name, calls);
+  }
+
   /// Adds a service with one worker for each key in the whole cluster. A worker is made at the first
   /// request for its key: by `make(key)`, which must be thread-safe, or by a constructor with the key or
-  /// without. It moves with its state when nodes join, drain or leave.
+  /// without. It moves with its state when nodes join, drain or leave. It returns a `cluster_service`, or a
+  /// `keyed_service` for a class with `requests`.
   template <keyed_worker Worker, class Make = detail::construct<Worker>>
   auto add_keyed(const std::string& name, const keyed_options& settings = {}, Make make = {}) {
-    add_keyed_service(name, settings, codecs_for<Worker>(), factory_for<Worker>(std::move(make)));
-    return service<typename detail::handler_of<Worker>::request,
-                   typename detail::handler_of<Worker>::response>(name);
+    add_keyed_service(name, settings, codecs_for<Worker>(), factory_for<Worker>(std::move(make)),
+                      detail::declares_requests<Worker>);
+    return added_handle<Worker, keyed_service<Worker>>(name);
   }
 
   /// Like `group::add_version`, for a service of `add_keyed`, whose options it has. Each node that has the
@@ -105,7 +105,8 @@ class cluster_handle {
   /// Adds a service with one `blocking` worker in the whole cluster, on one of the nodes that add it. The
   /// worker is made when its node gets the lease `name`: by `make(lease)`, or by a constructor with the
   /// lease or without. It is destroyed when the lease ends, so no callback may refer to it. If it
-  /// cannot be made or hangs (`service_options::hang_time`), another node gets the lease.
+  /// cannot be made or hangs (`service_options::hang_time`), another node gets the lease. It returns a
+  /// `cluster_service`, or an `actor_ref` for a class with `requests`.
   template <detail::service_worker Worker, class Make = detail::construct<Worker>>
   auto add_singleton(const std::string& name, const service_options& settings = {},
                      Make make = {}) {
@@ -113,8 +114,7 @@ class cluster_handle {
                           [make = std::move(make)](const lease& held) {
                             return std::make_unique<detail::typed_worker<Worker>>(make, held);
                           });
-    return service<typename detail::handler_of<Worker>::request,
-                   typename detail::handler_of<Worker>::response>(name);
+    return added_handle<Worker, actor_ref<Worker>>(name);
   }
 
   /// Like `every`, but on one node of the cluster, under the lease `name`. The first run begins at once.
@@ -144,6 +144,19 @@ class cluster_handle {
   friend cluster::cluster_module& module_behind(cluster_handle& handle) { return handle.module_; }
 
   template <class Worker>
+  [[nodiscard]] auto service_for(const std::string& name, const call_options& calls = {}) const {
+    using handler = detail::handler_of<Worker>;
+    return service<typename handler::request, typename handler::response>(name, calls);
+  }
+
+  template <class Worker, class HandleByClass>
+  [[nodiscard]] auto added_handle(const std::string& name) const {
+    auto added = service_for<Worker>(name);
+    return std::conditional_t<detail::declares_requests<Worker>, HandleByClass, decltype(added)>(
+        added);
+  }
+
+  template <class Worker>
   static detail::service_codecs codecs_for() {
     using handler = detail::handler_of<Worker>;
     static_assert(
@@ -162,7 +175,8 @@ class cluster_handle {
   [[nodiscard]] std::shared_ptr<detail::service_client> make_client(
       const std::string& name, detail::service_codecs codecs, const call_options& calls) const;
   void add_keyed_service(const std::string& name, const keyed_options& settings,
-                         const detail::service_codecs& codecs, detail::keyed_factory make);
+                         const detail::service_codecs& codecs, detail::keyed_factory make,
+                         bool declares_requests);
   void add_version_of_keys(const std::string& name, const std::string& version,
                            const detail::service_codecs& codecs, detail::keyed_factory make);
   void add_singleton_service(const std::string& name, service_options settings,
@@ -201,6 +215,7 @@ class cluster_node : public node, public cluster_handle {
   explicit cluster_node(options settings = options(),
                         const std::vector<module_definition>& modules = {});
 
+  /// For keys that stay on this node, call `group::add_keyed`.
   using cluster_handle::add_keyed;
 
  protected:

@@ -105,6 +105,19 @@ class cluster_simulation {
     });
   }
 
+  /// Likewise by the class of the workers. See `cluster_handle::keys_of`.
+  template <class Worker>
+  [[nodiscard]] actor_ref<Worker> actor_of(const std::string& node_name,
+                                           const std::string& name) const {
+    using handler = detail::handler_of<Worker>;
+    return service<typename handler::request, typename handler::response>(node_name, name);
+  }
+  template <class Worker>
+  [[nodiscard]] keyed_service<Worker> keys_of(const std::string& node_name,
+                                              const std::string& name) const {
+    return keyed_service<Worker>(actor_of<Worker>(node_name, name).client());
+  }
+
  private:
   using release = std::shared_ptr<const installer>;
   struct member {

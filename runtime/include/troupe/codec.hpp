@@ -96,6 +96,7 @@ struct codec {
   any_value (*decode)(const std::string&) = nullptr;     // returns null if the bytes are invalid
   std::string (*key_bytes)(const any_value&) = nullptr;  // null unless the type is `cacheable`
   bool is_copyable = true;
+  bool (*has_message)(const std::string& name) = nullptr;  // of a serializable `one_of`
 };
 
 template <class T>
@@ -117,6 +118,8 @@ template <class T>
       return value ? to_any(*std::move(value)) : nullptr;
     };
   }
+  if constexpr (serializable<T> && requires { T::is_troupe_one_of; })
+    out.has_message = &T::has_message;
   if constexpr (cacheable<T>) {
     out.key_bytes = [](const any_value& value) {
       return key_bytes_of(*static_cast<const T*>(value.get()));

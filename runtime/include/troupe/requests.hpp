@@ -64,6 +64,11 @@ class one_of {
     return std::array{&decode<Message>...}[named.index_among(names())](named);
   }
 
+  /// Whether one of the types travels as the Protobuf message of this name.
+  [[nodiscard]] static bool has_message(const std::string& name) {
+    return ((detail::codec_of<Message>().message_name == name) || ...);
+  }
+
   std::variant<Message...> value;
 
  private:

@@ -129,6 +129,20 @@ class topic : public any_topic {
         name, [keys, key_of](const Event& event) { return keys.for_key(key_of(event)); }, settings);
   }
 
+  /// The same two for a class that has the event among its messages.
+  template <class Worker>
+  void subscribe(const std::string& name, const actor_ref<Worker>& target,
+                 const subscription_options& settings = {}) const {
+    subscribe_calls(
+        name, [target](const Event& /*event*/) { return target; }, settings);
+  }
+  template <class Worker, std::invocable<const Event&> KeyOf>
+  void subscribe(const std::string& name, const keyed_service<Worker>& keys, const KeyOf& key_of,
+                 const subscription_options& settings = {}) const {
+    subscribe_calls(
+        name, [keys, key_of](const Event& event) { return keys.for_key(key_of(event)); }, settings);
+  }
+
   /// Offers each event to a pipeline, with the key that `key_of` names if that is not empty.
   void subscribe(const std::string& name, const pipeline_inlet<Event>& inlet,
                  const std::function<std::string(const Event&)>& key_of = {},
@@ -147,10 +161,27 @@ class topic : public any_topic {
     add_subscription(name, settings,
                      [target_of](const auto& value, duration deadline, const auto& done) {
                        const Event& event = *static_cast<const Event*>(value.get());
-                       target_of(event).call(event, deadline, [done](const auto& response) {
-                         done(response ? error{} : response.error());
-                       });
+                       deliver(target_of(event), event, deadline, done);
                      });
+  }
+
+  // An event is background work, so its failures open no breaker against callers.
+  template <class Request, class Response, class Done>
+  static void deliver(const service<Request, Response>& target, const Event& event,
+                      duration deadline, const Done& done) {
+    target.client()->send(
+        {.content = detail::to_any<Request>(event),
+         .deadline = detail::deadline_after(target.client()->now(), deadline),
+         .attributes = target.attributes(),
+         .origin = {.source = detail::call_origin::kind::item, .is_nested = true}},
+        [done](const detail::any_result& response) {
+          done(response ? error{} : response.error());
+        });
+  }
+  template <class Worker, class Done>
+  static void deliver(const actor_ref<Worker>& target, const Event& event, duration deadline,
+                      const Done& done) {
+    deliver(target.as_service(), event, deadline, done);
   }
 };
 

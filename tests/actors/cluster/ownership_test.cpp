@@ -81,23 +81,23 @@ TEST_F(keys, a_node_that_the_majority_has_forgotten_drops_its_keys_all_the_same)
   EXPECT_EQ(call(2, "memory", key), "2");
 }
 
-TEST_F(keys, at_the_limit_a_key_in_memory_is_rejected_and_one_in_the_store_makes_room) {
+TEST_F(keys, beyond_max_keys_a_stored_key_makes_room) {
   start_with(1, {.max_keys = 2});
-  EXPECT_EQ(call_both(0, "a"), "1 1");
-  EXPECT_EQ(call_both(0, "b"), "1 1");
-  EXPECT_EQ(call_both(0, "c"), "overloaded 1");
-  EXPECT_EQ(call_both(0, "a"), "2 2");
-  EXPECT_EQ(view(0).keys, 4U);
+  EXPECT_EQ(call(0, "store", "a"), "1");
+  EXPECT_EQ(call(0, "store", "b"), "1");
+  EXPECT_EQ(call(0, "store", "c"), "1");
+  EXPECT_EQ(call(0, "store", "a"), "2");
+  EXPECT_EQ(view(0).keys, 2U);
 }
 
-TEST_F(keys, an_idle_key_leaves_the_memory) {
+TEST_F(keys, an_idle_stored_key_leaves_the_memory) {
   start_with(1, {.idle_time = 10s});
-  EXPECT_EQ(call_both(0, "a"), "1 1");
+  EXPECT_EQ(call(0, "store", "a"), "1");
   wait(9900ms);
-  EXPECT_EQ(call_both(0, "a"), "2 2");
+  EXPECT_EQ(call(0, "store", "a"), "2");
   wait(10'100ms);
   EXPECT_EQ(view(0).keys, 0U);
-  EXPECT_EQ(call_both(0, "a"), "1 3");
+  EXPECT_EQ(call(0, "store", "a"), "3");
 }
 
 TEST_F(keys, a_request_that_fails_leaves_no_key_behind) {

@@ -82,7 +82,7 @@ TEST_F(reports, the_failures_of_100_keys_are_kept_for_ten_minutes) {
 }
 
 TEST_F(reports, a_key_that_is_used_does_not_keep_an_idle_one_in_memory) {
-  nodes.add_service("cart", wire::Offer::KEYED_IN_MEMORY, true, {.idle_time = 10s});
+  nodes.add_service("cart", wire::Offer::KEYED_IN_STORE, true, {.idle_time = 10s});
   start(1);
   for (const char* key : {"busy", "idle"}) call(0, "cart", key);
   wait(6s);

@@ -1,0 +1,49 @@
+#pragma once
+
+#include <mutex>
+#include <unordered_map>
+
+#include "runtime/service/service_client.hpp"
+
+namespace troupe::cluster {
+
+/// Counts the messages that this node has given to the cluster's actor, by the hash of their receiver. That bounds the
+/// sends, and lets later messages for a local key take the same way, so that they keep their order.
+///
+/// Thread-safe. It has a mutex because senders cannot wait for a message.
+class open_messages {
+ public:
+  static constexpr std::size_t max_sends = 100'000;  // One receiver may have half of both bounds.
+  /// From this many on, the sender of `send_when_ready` waits. More would not be faster.
+  static constexpr std::size_t enough_sends = 256;
+
+  explicit open_messages(std::size_t max_bytes) : max_bytes_(max_bytes) {}
+
+  [[nodiscard]] static std::uint64_t receiver_hash(std::string_view service, std::string_view key);
+  [[nodiscard]] bool has_any(std::uint64_t receiver) const;
+  [[nodiscard]] bool empty() const noexcept { return total_ == 0; }
+  [[nodiscard]] std::size_t sends() const noexcept { return sends_; }
+
+  void add_call(std::uint64_t receiver);
+  void remove_call(std::uint64_t receiver);
+  /// Returns `overloaded`, or adds it.
+  [[nodiscard]] error add_send(std::uint64_t receiver, std::size_t bytes, detail::send_mode mode);
+  void remove_send(std::uint64_t receiver, std::size_t bytes);
+
+ private:
+  struct amount {
+    std::size_t messages = 0;
+    std::size_t bytes = 0;
+  };
+
+  void remove(std::uint64_t receiver, std::size_t bytes);
+
+  const std::size_t max_bytes_;
+  mutable std::mutex lock_;
+  std::unordered_map<std::uint64_t, amount> by_receiver_;
+  std::size_t bytes_ = 0;
+  std::atomic<std::size_t> sends_ = 0;
+  std::atomic<std::size_t> total_ = 0;
+};
+
+}  // namespace troupe::cluster
