@@ -8,6 +8,7 @@
 
 #include <future>
 #include <latch>
+#include <thread>
 
 #include "runtime/drivers/cluster/cluster_actor.hpp"
 #include "runtime/drivers/cluster/cluster_module.hpp"
@@ -143,6 +144,28 @@ TEST_F(two_nodes, callbacks_and_destructors_of_keys_run_on_the_pool_and_not_with
       {}, patience, [&](const result<word>&) { report(callback, beta); });
   EXPECT_TRUE(callback.get_future().get());
   EXPECT_TRUE(destructor.get_future().get());
+}
+
+void send_and_read(const service<word, word>& key, std::string expected) {
+  for (int index = 1; index <= 1000; ++index) {
+    expected += static_cast<char>('a' + index % 26);
+    ASSERT_FALSE(key.send_when_ready({{expected.back()}}, patience));
+    if (index % 200 != 0) continue;
+    ASSERT_EQ(ask(key), expected);
+  }
+}
+
+TEST_F(two_nodes, the_sends_of_threads_keep_their_order_while_their_keys_move) {
+  const auto sentences = alpha.add_keyed<sentence>("sentences");
+  std::vector<std::jthread> senders;
+  for (const char* key : {"1", "2", "3", "4"}) {
+    ASSERT_EQ(ask(sentences.for_key(key)), key);
+    senders.emplace_back(send_and_read, sentences.for_key(key), key);
+  }
+  beta.add_keyed<sentence>("sentences");
+  alpha.drain();
+  EXPECT_TRUE(beta.wait_until([](const cluster_view& view) { return view.keys == 4; }, patience));
+  alpha.resume();
 }
 
 TEST(a_singleton_that_hangs, loses_its_lease_to_another_node) {
