@@ -70,6 +70,13 @@ cluster::local_service add_runners(cluster::cluster_module& module,
   return added;
 }
 
+// Until the cluster's actor has opened the keys, messages go through it, and a whole burst would follow the first of them.
+void await_open_keys(const cluster::cluster_hub& hub) {
+  const auto has_run = std::make_shared<awaited_value<bool>>();
+  if (!hub.simulated && hub.post({[has_run](cluster::cluster_state&) { has_run->set(true); }}))
+    std::ignore = has_run->wait_until(hub.host->now() + std::chrono::milliseconds(100));
+}
+
 class installing_module final : public node_module {
  public:
   installing_module(const module_context& node, cluster_simulation::installer install)
@@ -168,6 +175,7 @@ void cluster_handle::add_keyed_service(const std::string& name, const keyed_opti
                   .count_loss = [losses = added.client->losses()](
                                     const error& reason) { losses->count(reason); }};
   hub.offer(std::move(added));
+  if (settings.recovery == key_recovery::empty) await_open_keys(hub);
 }
 
 void cluster_handle::add_version_of_keys(const std::string& name, const std::string& version,
