@@ -17,7 +17,8 @@ endif()
 include(FindPackageHandleStandardArgs)
 find_package_handle_standard_args(CAF
   REQUIRED_VARS CAF_core_LIBRARY CAF_io_LIBRARY CAF_openssl_LIBRARY CAF_INCLUDE_DIR
-  VERSION_VAR CAF_VERSION)
+  VERSION_VAR CAF_VERSION
+  REASON_FAILURE_MESSAGE "Troupe needs CAF 0.17 (libcaf-dev in Debian), and does not work with 0.18 or later.")
 
 if(CAF_FOUND AND NOT TARGET CAF::core)
   find_package(Threads QUIET)

@@ -24,13 +24,15 @@ namespace troupe::detail {
 /// than most jobs. While threads are idle, one of them watches the queues of the busy ones, and takes
 /// half of a queue in which a job has waited for `patience` or longer. It also takes half of a queue
 /// whose thread it finds in one job for a 25th of that time, and looks for such a queue without a pause
-/// when it has just become idle. While no thread is idle, the busy ones take overdue jobs between their
-/// own. Jobs that other threads add go to any idle thread at once.
+/// when it has just become idle. So does every other thread before it sleeps. While no thread is idle, the busy
+/// ones take overdue jobs between their own. Jobs that other threads add go to any idle thread at once.
 template <class Job>
 class job_queues {
  public:
   explicit job_queues(std::size_t threads, duration patience = std::chrono::microseconds(100))
-      : patience_(patience), own_(threads), seen_(threads), is_watched_(threads == 1) {}
+      : patience_(patience), own_(threads), seen_(threads), is_watched_(threads == 1) {
+    for (own_queue& each : own_) each.seen_first.resize(threads);
+  }
 
   /// For threads outside of the set.
   void add(Job* job) {
@@ -49,6 +51,7 @@ class job_queues {
       const std::lock_guard hold(own.lock);
       own.jobs.push_back(job);
       ++own.added;
+      own.first.store(own.taken + 1, std::memory_order_relaxed);
     }
     if (is_watched_ || sleeping_ == 0) return;
     const std::lock_guard hold(lock_);
@@ -70,6 +73,7 @@ class job_queues {
     if (!prefers_shared || shared_size_ == 0) {
       if (auto* job = take_first(own)) return job;
     }
+    if (is_watched_) search(thread);
     std::unique_lock hold(lock_);
     while (shared_.empty()) {
       if (auto* job = take_first(own)) return job;
@@ -97,14 +101,33 @@ class job_queues {
     spin_lock lock;               // may be locked while `lock_` is held, not the other way round
     std::deque<Job*> jobs;
     std::uint64_t added = 0;  // in all
+    std::uint64_t taken = 0;
+    std::atomic<std::uint64_t> first =
+        0;  // the number of the first job, or 0; for a look without the lock
+    std::vector<std::uint64_t> seen_first;  // of each queue, at this thread's last look
     std::uint32_t turns = 0;  // calls of `next`; only the thread itself uses it, without the lock
   };
+
+  /// Requires the lock of the queue, like `take_half`.
+  static void count_taken(own_queue& queue, std::size_t jobs) {
+    queue.taken += jobs;
+    queue.first.store(queue.jobs.empty() ? 0 : queue.taken + 1, std::memory_order_relaxed);
+  }
+
+  static std::vector<Job*> take_half(own_queue& queue) {
+    const auto middle = queue.jobs.end() - std::ssize(queue.jobs) / 2;
+    std::vector<Job*> older(queue.jobs.begin(), middle);
+    queue.jobs.erase(queue.jobs.begin(), middle);
+    count_taken(queue, older.size());
+    return older;
+  }
 
   static Job* take_first(own_queue& queue) {
     const std::lock_guard hold(queue.lock);
     if (queue.jobs.empty()) return nullptr;
     auto* job = queue.jobs.front();
     queue.jobs.pop_front();
+    count_taken(queue, 1);
     return job;
   }
 
@@ -127,6 +150,39 @@ class job_queues {
   void sleep(std::unique_lock<std::mutex>& hold) {
     sleepers_.wait(hold, [this] { return woken_up_ > 0; });
     --woken_up_;
+  }
+
+  /// For an idle thread beside the watcher, which alone could not feed many. Returns at once if no thread is busy.
+  void search(std::size_t thread) {
+    constexpr int max_looks = 25;
+    ++searching_;
+    for (int look = 0; look < max_looks && shared_size_ == 0 && own_[thread].first == 0; ++look) {
+      if (sleeping_ + searching_ + (is_watched_ ? 1U : 0U) >= own_.size()) break;
+      if (look > 0) pause(patience_ / 50);
+      steal(thread);
+    }
+    --searching_;
+  }
+
+  /// Takes half of a queue whose first job is the same as at the last look. Each thread begins at its neighbour.
+  void steal(std::size_t thread) {
+    for (std::size_t step = 1; step < own_.size(); ++step) {
+      const std::size_t other = (thread + step) % own_.size();
+      own_queue& queue = own_[other];
+      const std::uint64_t first = queue.first.load(std::memory_order_relaxed);
+      if (std::exchange(own_[thread].seen_first[other], first) != first || first == 0) continue;
+      std::unique_lock hold(queue.lock);
+      if (queue.first != first) continue;
+      const std::vector<Job*> stolen = take_half(queue);
+      hold.unlock();
+      for (Job* job : stolen) add_own(thread, job);
+      return;
+    }
+  }
+
+  void pause(duration time) const {
+    const time_point end = std::chrono::steady_clock::now() + time;
+    while (shared_size_ == 0 && std::chrono::steady_clock::now() < end) std::this_thread::yield();
   }
 
   enum class activity : std::uint8_t { none, some, overdue };
@@ -165,11 +221,10 @@ class job_queues {
     for (std::size_t n = 0; n < own_.size(); ++n) {
       const std::lock_guard hold_queue(own_[n].lock);
       // Only the first job counts as seen, so a thread that begins another job loses none.
-      seen_[n] = std::min(own_[n].added, own_[n].added - own_[n].jobs.size() + 1);
+      seen_[n] = std::min(own_[n].added, own_[n].taken + 1);
     }
     hold.unlock();
-    const time_point end = std::chrono::steady_clock::now() + patience_ / 25;
-    while (shared_size_ == 0 && std::chrono::steady_clock::now() < end) std::this_thread::yield();
+    pause(patience_ / 25);
     hold.lock();
     return shared_.empty() ? check_queues(own) : activity::none;
   }
@@ -190,19 +245,15 @@ class job_queues {
       std::vector<Job*> overdue;
       {
         const std::lock_guard hold(queue.lock);
-        const auto taken = queue.added - queue.jobs.size();
-        const bool has_overdue = taken < seen_[n];  // a job from before the last check still waits
-        if (has_overdue) {
-          const auto middle = queue.jobs.end() - std::ssize(queue.jobs) / 2;
-          overdue.assign(queue.jobs.begin(), middle);
-          queue.jobs.erase(queue.jobs.begin(), middle);
-        }
+        // A job from before the last check still waits.
+        if (queue.taken < seen_[n]) overdue = take_half(queue);
         if (std::exchange(seen_[n], queue.added) != queue.added) found = activity::some;
       }
       if (overdue.empty()) continue;
       const std::lock_guard hold(own.lock);
       own.jobs.insert(own.jobs.end(), overdue.begin(), overdue.end());
       own.added += overdue.size();
+      own.first = own.taken + 1;
       return activity::overdue;
     }
     return found;
@@ -218,6 +269,7 @@ class job_queues {
   std::condition_variable watcher_;
   std::condition_variable sleepers_;
   std::atomic<std::uint32_t> sleeping_ = 0;
+  std::atomic<std::uint32_t> searching_ = 0;
   std::uint32_t woken_up_ = 0;    // threads that were notified and have not continued yet
   std::atomic<bool> is_watched_;  // always true for a single thread: nobody is there to help it
 };

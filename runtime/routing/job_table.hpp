@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <vector>
 
 namespace troupe::routing {
@@ -78,6 +79,8 @@ class job_table {
   [[nodiscard]] time_point next_deadline() const noexcept { return next_deadline_; }
 
   [[nodiscard]] std::vector<job_key> open_jobs() const;
+  /// The jobs whose primary attempt went to the same incarnation of a worker later.
+  [[nodiscard]] std::vector<job_key> sent_after(const attempt& earlier) const;
   [[nodiscard]] std::vector<job_key> waiting_jobs() const;
   [[nodiscard]] std::size_t open() const noexcept { return jobs_.size() - free_.size(); }
   [[nodiscard]] std::size_t waiting() const noexcept { return waiting_; }
@@ -91,6 +94,19 @@ class job_table {
   [[nodiscard]] std::size_t recent() const noexcept { return recent_; }
 
  private:
+  /// Bounds for neighbouring records, so that a search can skip them. An order of all jobs would cost each call more.
+  struct block {
+    time_point min_deadline = time_point::max();
+    std::uint64_t max_sequence = 0;
+  };
+  static constexpr std::size_t block_size = 256;
+
+  [[nodiscard]] std::span<const job_record> jobs_of(std::size_t block_index) const;
+  /// Returns the earliest deadline of the others.
+  time_point collect_expired(std::size_t block_index, time_point now,
+                             std::vector<job_key>& expired) const;
+
+  std::vector<block> blocks_;
   std::vector<job_record> jobs_;     // by `job_key::index`; free records have no key
   std::vector<std::uint32_t> free_;  // indexes
   std::uint64_t last_admission_ = 0;

@@ -186,12 +186,7 @@ std::optional<dispatch> routing_table::next_hedge(time_point now) {
 }
 
 std::vector<job_key> routing_table::recall(const attempt& last_kept) {
-  std::vector<job_key> recalled = jobs_.open_jobs();
-  std::erase_if(recalled, [&](job_key key) {
-    const attempt& sent = jobs_.find(key)->primary;
-    return sent.worker != last_kept.worker || sent.incarnation != last_kept.incarnation ||
-           sent.sequence <= last_kept.sequence;
-  });
+  std::vector<job_key> recalled = jobs_.sent_after(last_kept);
   for (const job_key key : recalled) {
     job_record& job = *jobs_.find(key);
     const attempt sent = job.primary;
@@ -215,8 +210,11 @@ void routing_table::cancel(job_key job, time_point now) {
   }
   end(*jobs_.find(job), now);
   ++counters_.abandoned;
-  if (!was_waiting || ++cancelled_in_queue_ <= jobs_.waiting()) return;
-  cancelled_in_queue_ = 0;
+  if (was_waiting && ++ended_in_queue_ > jobs_.waiting()) purge_queue();
+}
+
+void routing_table::purge_queue() {
+  ended_in_queue_ = 0;
   queue_.remove_if([this](job_key key) { return !is_open(key); });
 }
 
@@ -228,7 +226,9 @@ std::vector<job_key> routing_table::sweep(time_point now) {
     end(*jobs_.find(key), now);
   }
   counters_.expired += expired.size();
-  queue_.remove_if([this](job_key key) { return !is_open(key); });
+  constexpr std::size_t max_steps_per_job = 256;
+  ended_in_queue_ += expired.size();
+  if (ended_in_queue_ * max_steps_per_job > jobs_.waiting()) purge_queue();
   return expired;
 }
 

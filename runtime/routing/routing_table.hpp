@@ -219,6 +219,7 @@ class routing_table {
   [[nodiscard]] job_record* front_of(placement lane);
   [[nodiscard]] std::optional<worker_index> worker_for(const job_record& job, time_point now) const;
   [[nodiscard]] bool sheds_front(job_record& job, time_point now);
+  void purge_queue();
   void record_late_run(const job_record& job, time_point now);
   void requeue(const job_record& job) { queue_.add_ahead(job.lane, job.key, job.is_admitted); }
   [[nodiscard]] std::optional<dispatch> next_of(placement lane, time_point now);
@@ -232,7 +233,7 @@ class routing_table {
 
   routing_options settings_;
   job_table jobs_;
-  job_queue queue_;            // waiting jobs that do not pause, and cancelled ones
+  job_queue queue_;            // waiting jobs that do not pause, and some that have ended
   due_queue<job_key> pauses_;  // before retries; may hold jobs that have ended
   worker_set workers_;
   hedge_schedule hedges_;
@@ -245,7 +246,7 @@ class routing_table {
   quarantine quarantine_;
   dead_letter_log dead_letters_;
   router_counters counters_;
-  std::size_t cancelled_in_queue_ = 0;  // at most
+  std::size_t ended_in_queue_ = 0;  // at most
   std::uint32_t last_half_ = 0;
   bool stopping_ = false;
 };

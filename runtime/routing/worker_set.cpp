@@ -53,6 +53,8 @@ worker_index worker_set::up(const std::string& path, incarnation_id incarnation,
     *found = std::move(worker);
   }
   if (cordoned_->contains(path)) cordon(path);
+  recount();
+  record_progress(index);
   return index;
 }
 
@@ -62,12 +64,14 @@ void worker_set::down(const std::string& path, incarnation_id incarnation, bool 
     worker.incarnation = incarnation;
     worker.state = will_restart ? worker_state::restarting : worker_state::gone;
   }
+  recount();
 }
 
 void worker_set::supervisor_gone(std::string_view supervisor_path) {
   for (auto& worker : workers_) {
     if (is_below(worker.path, supervisor_path)) worker.state = worker_state::gone;
   }
+  recount();
 }
 
 void worker_set::cordon(const std::string& path) {
@@ -75,6 +79,7 @@ void worker_set::cordon(const std::string& path) {
   const worker_index index = index_of(path);
   if (index == no_worker) return;
   workers_[index].is_cordoned = true;
+  recount();
   if (outliers_.is_ejected(index)) monitor_->set_ejected(index, false);
   outliers_.exclude(index);
 }
@@ -85,6 +90,8 @@ void worker_set::uncordon(const std::string& path) {
   cordoned_ = with_toggled(*cordoned_, path);
   if (index == no_worker) return;
   workers_[index].is_cordoned = false;
+  recount();
+  record_progress(index);
   outliers_.reset(index);
 }
 
@@ -126,12 +133,6 @@ std::size_t worker_set::free_slots() const {
   return sum;
 }
 
-std::size_t worker_set::running() const {
-  return static_cast<std::size_t>(
-      std::count_if(workers_.begin(), workers_.end(),
-                    [](const worker_record& worker) { return worker.serves(); }));
-}
-
 bool worker_set::has_only_one() const {
   return std::ranges::count_if(workers_, [](const worker_record& worker) {
            return worker.state != worker_state::gone && !worker.is_cordoned;
@@ -166,11 +167,61 @@ bool worker_set::awaits_healthy_worker(time_point now) const {
 
 std::optional<worker_index> worker_set::least_loaded(placement lane, time_point now, bool is_urgent,
                                                      slot_claim claim) const {
-  using rank = outlier_detector::rank;
   if (preferred_ < workers_.size() && are_all_healthy() &&
       workers_[preferred_].is_ready(lane, now) && !workers_[preferred_].slots.full())
     return preferred_;
-  if (!has_workers(lane)) lane = lane == placement::pool ? placement::detached : placement::pool;
+  lane = only_lane_.value_or(lane);
+  if (workers_.size() <= max_compared || monitor_ == nullptr || !are_all_healthy())
+    return best_of_all(lane, now, is_urgent, claim);
+  const std::optional<worker_index> idle = first_idle(lane, now, claim);
+  return idle ? idle : best_of_few(lane, now, claim);
+}
+
+[[gnu::noinline]] std::optional<worker_index> worker_set::first_idle(placement lane, time_point now,
+                                                                     slot_claim claim) const {
+  for (worker_index index = idle_.next(0); index != index_set::none;
+       index = idle_.next(index + 1)) {
+    if (workers_[index].slots.taken() > 0 || !workers_[index].serves()) {
+      idle_.erase(index);
+    } else if (takes_job(index, lane, now, claim)) {
+      return index;
+    }
+  }
+  return std::nullopt;
+}
+
+// A few choices balance almost as well as all (Mitzenmacher, "The Power of Two Choices", 2001).
+[[gnu::noinline]] std::optional<worker_index> worker_set::best_of_few(placement lane,
+                                                                      time_point now,
+                                                                      slot_claim claim) const {
+  std::optional<worker_index> best;
+  std::size_t compared = 0;
+  const auto compare = [&](worker_index index) {
+    if (takes_job(index, lane, now, claim)) {
+      if (!best || workers_[index].slots.taken() < workers_[*best].slots.taken()) best = index;
+      ++compared;
+      next_compared_ = index + 1;
+    } else if (!workers_[index].serves() || monitor_->is_busy(index, now)) {
+      not_busy_.erase(index);
+    }
+  };
+  for (const auto& [begin, end] : {std::pair{next_compared_, no_worker}, {0, next_compared_}}) {
+    for (worker_index index = not_busy_.next(begin); index < end && compared < max_compared;
+         index = not_busy_.next(index + 1))
+      compare(index);
+  }
+  return best;
+}
+
+[[gnu::noinline]] void worker_set::record_progress(worker_index worker) {
+  if (worker >= workers_.size()) return;
+  not_busy_.insert(worker);
+  if (workers_[worker].slots.taken() == 0) idle_.insert(worker);
+}
+
+std::optional<worker_index> worker_set::best_of_all(placement lane, time_point now, bool is_urgent,
+                                                    slot_claim claim) const {
+  using rank = outlier_detector::rank;
   std::optional<worker_index> best;
   std::tuple<rank, std::uint32_t, rank> best_order;
   rank worst = rank::last_resort;
@@ -245,6 +296,7 @@ void worker_set::record_answer(const attempt& answered) {
   if (worker == nullptr) return;
   worker->losses = 0;
   worker->slots.release_overdue_until(answered.sequence);
+  if (workers_.size() > max_compared) record_progress(answered.worker);
 }
 
 bool worker_set::record_loss(const attempt& lost, time_point now) {
@@ -270,10 +322,16 @@ worker_index worker_set::index_of(const std::string& path) const {
   return found == workers_.end() ? no_worker : static_cast<worker_index>(found - workers_.begin());
 }
 
-bool worker_set::has_workers(placement lane) const {
-  return std::any_of(workers_.begin(), workers_.end(), [lane](const worker_record& worker) {
-    return worker.state != worker_state::gone && worker.lane == lane;
-  });
+void worker_set::recount() {
+  running_ = static_cast<std::size_t>(std::ranges::count_if(workers_, &worker_record::serves));
+  const auto has_workers = [this](placement lane) {
+    return std::ranges::any_of(workers_, [lane](const worker_record& worker) {
+      return worker.state != worker_state::gone && worker.lane == lane;
+    });
+  };
+  only_lane_.reset();
+  if (!has_workers(placement::pool)) only_lane_ = placement::detached;
+  if (!has_workers(placement::detached)) only_lane_ = placement::pool;
 }
 
 }  // namespace troupe::routing

@@ -14,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include "runtime/routing/index_set.hpp"
 #include "runtime/routing/outlier_detector.hpp"
 #include "runtime/routing/worker_slots.hpp"
 
@@ -36,6 +37,7 @@ enum class slot_claim : std::uint8_t {
 class worker_monitor : public interface {
  public:
   /// Whether a further job would wait behind another one, although the worker has a free slot.
+  /// After true, `worker_set::record_progress` must be called when that may have changed.
   [[nodiscard]] virtual bool is_busy(worker_index worker, time_point now) = 0;
   /// Whether it has a job, and only waits for a thread.
   [[nodiscard]] virtual bool is_about_to_begin(worker_index /*worker*/) { return false; }
@@ -92,7 +94,7 @@ class worker_set {
   /// How many workers are occupied. One that could begin a job counts with the fraction of its slots that are taken.
   [[nodiscard]] double occupied(time_point now) const;
 
-  [[nodiscard]] std::size_t running() const;
+  [[nodiscard]] std::size_t running() const noexcept { return running_; }
   /// One that restarts counts too.
   [[nodiscard]] bool has_only_one() const;
   /// The slots of open jobs, over all running workers.
@@ -105,6 +107,7 @@ class worker_set {
   /// Returns the worker with the fewest jobs in flight for a job of this lane. If the lane has no
   /// workers, the other lane serves it. `nullopt` means that no worker has a free slot.
   /// An urgent job may also get an outlier that is only slow.
+  /// Of many healthy workers that all have jobs, it compares only the next few that are not busy.
   [[nodiscard]] std::optional<worker_index> least_loaded(placement lane, time_point now,
                                                          bool is_urgent = false,
                                                          slot_claim claim = slot_claim::none) const;
@@ -112,6 +115,9 @@ class worker_set {
   void prefer(worker_index worker) noexcept { preferred_ = worker; }
   /// Returns another worker of the same lane that has no job in flight.
   [[nodiscard]] std::optional<worker_index> idle_besides(worker_index busy, time_point now) const;
+
+  /// See `worker_monitor::is_busy`. An index of no worker is ignored.
+  void record_progress(worker_index worker);
 
   /// Takes a slot of the worker for a new attempt.
   attempt assign(worker_index worker);
@@ -132,6 +138,8 @@ class worker_set {
   void end_pause(const attempt& lost);
 
  private:
+  static constexpr std::size_t max_compared = 4;
+
   enum class worker_state : std::uint8_t { running, restarting, gone };
 
   struct worker_record {
@@ -158,13 +166,25 @@ class worker_set {
   [[nodiscard]] worker_index index_of(const std::string& path) const;
   [[nodiscard]] bool awaits_healthy_worker(time_point now) const;
   void release_inherited(const attempt& ended);
-  [[nodiscard]] bool has_workers(placement lane) const;
+  void recount();
+  [[nodiscard]] std::optional<worker_index> best_of_all(placement lane, time_point now,
+                                                        bool is_urgent, slot_claim claim) const;
+  [[nodiscard]] std::optional<worker_index> first_idle(placement lane, time_point now,
+                                                       slot_claim claim) const;
+  [[nodiscard]] std::optional<worker_index> best_of_few(placement lane, time_point now,
+                                                        slot_claim claim) const;
   [[nodiscard]] bool takes_job(worker_index worker, placement lane, time_point now,
                                slot_claim claim = slot_claim::none) const;
 
   depths max_in_flight_;
   std::vector<worker_record> workers_;
   shared_paths cordoned_ = std::make_shared<std::set<std::string>>();
+  std::size_t running_ = 0;
+  std::optional<placement> only_lane_;  // if the other has no workers
+  // A search removes the workers that it finds to be otherwise.
+  mutable index_set idle_;
+  mutable index_set not_busy_;
+  mutable worker_index next_compared_ = 0;
   std::uint64_t last_sequence_ = 0;
   bool may_have_overdue_ = false;
   worker_index preferred_ = no_worker;

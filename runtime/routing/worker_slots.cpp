@@ -24,34 +24,37 @@ void worker_slots::release() {
 
 void worker_slots::mark_overdue(std::uint64_t sequence, time_point now) {
   if (taken_ == overdue_.size()) throw std::logic_error("an attempt without a slot is overdue");
-  overdue_.push_back({sequence, now});
+  overdue_.emplace(sequence, now);
+  overdue_by_time_.emplace(now, sequence);
+}
+
+[[gnu::noinline]] void worker_slots::release_range(overdue_map::iterator first,
+                                                   overdue_map::iterator last) {
+  for (; first != last; first = overdue_.erase(first)) {
+    overdue_by_time_.erase({first->second, first->first});
+    --taken_;
+  }
 }
 
 [[gnu::noinline]] void worker_slots::release_overdue(std::uint64_t sequence) {
-  const auto found = std::ranges::find(overdue_, sequence, &overdue_attempt::sequence);
-  if (found == overdue_.end()) return;
-  overdue_.erase(found);
-  release();
+  release_range(overdue_.lower_bound(sequence), overdue_.upper_bound(sequence));
 }
 
 void worker_slots::release_overdue_until(std::uint64_t sequence) {
-  if (overdue_.empty()) return;
-  // Deadlines differ, so attempts do not become overdue in the order in which they were sent.
-  const auto was_passed = [sequence](const auto& overdue) { return overdue.sequence <= sequence; };
-  taken_ -= static_cast<std::uint32_t>(std::erase_if(overdue_, was_passed));
+  if (!overdue_.empty()) release_range(overdue_.begin(), overdue_.upper_bound(sequence));
 }
 
 void worker_slots::release_overdue_after(std::uint64_t sequence) {
-  const auto is_skipped = [sequence](const auto& overdue) { return overdue.sequence > sequence; };
-  taken_ -= static_cast<std::uint32_t>(std::erase_if(overdue_, is_skipped));
+  release_range(overdue_.upper_bound(sequence), overdue_.end());
 }
 
 void worker_slots::reclaim_overdue(time_point now) {
   while (!overdue_.empty()) {
-    const auto due = std::max(last_reclaim_, overdue_.front().since) + reclaim_period;
+    const auto [since, sequence] = *overdue_by_time_.begin();
+    const auto due = std::max(last_reclaim_, since) + reclaim_period;
     if (now < due) return;
     last_reclaim_ = due;
-    release_overdue(overdue_.front().sequence);
+    release_overdue(sequence);
   }
 }
 

@@ -1,7 +1,8 @@
 #pragma once
 
 #include <cstdint>
-#include <vector>
+#include <map>
+#include <set>
 
 #include <troupe/ids.hpp>
 
@@ -57,15 +58,16 @@ class worker_slots {
   void reclaim_overdue(time_point now);
 
  private:
+  using overdue_map = std::map<std::uint64_t, time_point>;
+
+  void release_range(overdue_map::iterator first, overdue_map::iterator last);
+
   std::uint32_t depth_;
   std::uint32_t inherited_ = 0;
   std::uint32_t taken_ = 0;  // also by overdue attempts
-  // Overdue attempts that still have a slot, in the order in which they became overdue.
-  struct overdue_attempt {
-    std::uint64_t sequence = 0;
-    time_point since;
-  };
-  std::vector<overdue_attempt> overdue_;
+  // Overdue attempts that still have a slot, with the time at which they became overdue.
+  overdue_map overdue_;
+  std::set<std::pair<time_point, std::uint64_t>> overdue_by_time_;
   time_point last_reclaim_;
 };
 

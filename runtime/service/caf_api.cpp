@@ -7,6 +7,7 @@
 #include <stdexcept>
 
 #include "messages/respond.hpp"
+#include "runtime/service/lost_messages.hpp"
 #include "runtime/service/supervised_group.hpp"
 
 namespace troupe {
@@ -27,6 +28,35 @@ class address final : public caf::monitorable_actor {
 
  private:
   const receive_function receive_;
+};
+
+/// Counts itself as lost unless its receiver looks at it. CAF drops the mailbox of an actor that ends without a notice.
+class counted_message final : public caf::mailbox_element {
+ public:
+  counted_message(caf::mailbox_element_ptr original, std::shared_ptr<detail::lost_messages> losses)
+      : mailbox_element(std::move(original->sender), original->mid, std::move(original->stages)),
+        original_(std::move(original)),
+        losses_(std::move(losses)) {}
+  ~counted_message() override {
+    if (!was_read_) losses_->count({errc::unavailable, "the actor has ended"});
+  }
+
+  caf::type_erased_tuple& content() override { return read().content(); }
+  [[nodiscard]] const caf::type_erased_tuple& content() const override { return read().content(); }
+  caf::message move_content_to_message() override { return read().move_content_to_message(); }
+  [[nodiscard]] caf::message copy_content_to_message() const override {
+    return read().copy_content_to_message();
+  }
+
+ private:
+  [[nodiscard]] caf::mailbox_element& read() const {
+    was_read_ = true;
+    return *original_;
+  }
+
+  const caf::mailbox_element_ptr original_;
+  const std::shared_ptr<detail::lost_messages> losses_;
+  mutable bool was_read_ = false;
 };
 
 caf::strong_actor_ptr make(caf::actor_system& system, address::receive_function receive) {
@@ -79,11 +109,17 @@ caf::actor add_actor(group& parent, const std::string& name,
   members.add_actor(std::move(child), slot);
   const auto permit = members.environment().host->enter();
   if (!permit) throw std::runtime_error(permit.error().text);
-  const auto forward = [slot](caf::mailbox_element_ptr message, caf::execution_unit* context) {
+  const auto& host = members.environment().host;
+  const auto losses =
+      std::make_shared<detail::lost_messages>(host, members.path() + "/" + name, host->parts().log);
+  const auto forward = [slot, losses](caf::mailbox_element_ptr message,
+                                      caf::execution_unit* context) {
+    if (message->mid.is_async())  // The sender of a request gets an error.
+      message = caf::mailbox_element_ptr(new counted_message(std::move(message), losses));
     if (const auto current = slot->get()) return current->enqueue(std::move(message), context);
     respond_to(*message, nullptr, caf::make_error(caf::sec::request_receiver_down));
   };
-  return caf::actor_cast<caf::actor>(make(members.environment().host->system(), forward));
+  return caf::actor_cast<caf::actor>(make(host->system(), forward));
 }
 
 namespace detail {

@@ -331,9 +331,13 @@ void dispatcher::hand_in(lock& hold, worker_queue& queue) {
   end_round(hold);
 }
 
-[[gnu::noinline]] void dispatcher::send_waiting_calls() {
-  inbox_.emplace_back([this] {
-    if (transport_) transport_->router().continue_sending(transport_->router().read_clock());
+[[gnu::noinline]] void dispatcher::report_progress(routing::worker_index worker) {
+  inbox_.emplace_back([this, worker] {
+    if (!transport_) return;
+    routing::job_router& router = transport_->router();
+    const time_point now = router.read_clock();
+    router.workers_at(now).record_progress(worker);
+    router.continue_sending(now);
   });
 }
 
@@ -343,7 +347,7 @@ void dispatcher::hand_in(lock& hold, worker_queue& queue) {
   move_all(queue.assigned, queue.taken);
   if (woken_to_route_ == &queue) woken_to_route_ = nullptr;
   hand_in(hold, queue);
-  if (is_awaited) send_waiting_calls();
+  if (is_awaited) report_progress(queue.index);
   // A quick worker will be back in a moment, and then routes many calls at once.
   queue.is_awake = true;
   if (has_work && queue.is_quick && inbox_.empty()) return claim(queue, queue.next);

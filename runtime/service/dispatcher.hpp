@@ -104,7 +104,7 @@ class dispatcher final : public std::enable_shared_from_this<dispatcher> {
   void assign(worker_queue* queue, assigned_attempt&& attempt);
   void collect_reports(worker_queue& queue);
   void hand_in(lock& hold, worker_queue& queue);
-  void send_waiting_calls();
+  void report_progress(routing::worker_index worker);
   void route(lock& hold, worker_queue* queue);
   void begin_round(lock& hold, worker_queue* queue);
   void end_round(lock& hold);

@@ -40,6 +40,8 @@ class suspended_requests {
         next_due_ = std::min(next_due_, each.deadline);
       }
     });
+    if (next_due_ != time_point::max())
+      next_due_ = std::max(next_due_, now + std::chrono::milliseconds(size() / 10'000));
     std::ranges::sort(due);
     for (const auto& [sequence, key] : due) answer(key, response);
   }
@@ -48,7 +50,7 @@ class suspended_requests {
     const entry* const found = open_.find({key});
     return found == nullptr ? std::nullopt : std::optional(found->deadline);
   }
-  /// No request has an earlier deadline.
+  /// When to call `answer_due`. That looks at all requests, so it pauses for a millisecond for every 10,000.
   [[nodiscard]] time_point next_due() const noexcept { return next_due_; }
   [[nodiscard]] std::size_t size() const noexcept { return open_.size(); }
 

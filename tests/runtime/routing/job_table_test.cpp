@@ -79,5 +79,27 @@ TEST_F(job_table_test, jobs_expire_exactly_at_their_deadline) {
   EXPECT_EQ(jobs.expired(begin + 20ms), std::vector{late});
 }
 
+TEST(a_large_job_table, finds_each_job_at_its_deadline_and_by_its_attempt) {
+  constexpr std::uint64_t count = 1000;
+  const auto time_of = [](std::uint64_t rank) {
+    return time_point{} + std::chrono::seconds(rank + 1);
+  };
+  job_table jobs;
+  std::vector<job_key> by_rank(count);
+  for (std::uint64_t number = 0; number < count; ++number) {
+    const std::uint64_t rank = number * 377 % count;
+    by_rank[rank] = jobs.add({.id = {number}, .deadline = time_of(rank)}, placement::pool).key;
+  }
+  for (std::uint64_t rank = 0; rank < count; ++rank) {
+    jobs.start(*jobs.find(by_rank[rank]), {0, {1}, rank + 1}, {});
+    ASSERT_EQ(jobs.sent_after({0, {1}, rank}), std::vector{by_rank[rank]});
+  }
+  for (std::uint64_t rank = 0; rank < count; ++rank) {
+    ASSERT_EQ(jobs.next_deadline(), time_of(rank));
+    ASSERT_EQ(jobs.expired(time_of(rank)), std::vector{by_rank[rank]});
+    jobs.remove(by_rank[rank]);
+  }
+}
+
 }  // namespace
 }  // namespace troupe::routing

@@ -50,8 +50,9 @@ class outlier_ejection : public testing::Test, private worker_monitor {
   }
 };
 
-TEST_F(outlier_ejection, costs_six_failures) {
-  EXPECT_EQ(send(1000, first), 6);
+TEST_F(outlier_ejection, costs_seven_failures) {
+  EXPECT_EQ(send(1000, first), 7)
+      << "four strikes, of which the first has two failures, and two probes";
   EXPECT_EQ(ejected_, indexes{0});
 }
 
@@ -88,7 +89,7 @@ TEST_F(outlier_ejection, leaves_half_of_the_workers) {
 }
 
 TEST_F(outlier_ejection, probes_with_one_job_after_a_pause_that_doubles) {
-  send(100, first);
+  send(1000, first);
   for (const duration pause : {5s, 10s, 20s, 40s, 60s, 60s}) {
     now_ += pause - 1ns;
     EXPECT_EQ(send(10, first), 0);
@@ -102,10 +103,11 @@ TEST_F(outlier_ejection, probes_with_one_job_after_a_pause_that_doubles) {
 }
 
 TEST_F(outlier_ejection, ends_with_a_new_process_or_incarnation) {
-  send(100, first);
+  send(1000, first);
+  ASSERT_EQ(ejected_, indexes{0});
   workers_.up("a", {1}, placement::pool);
   EXPECT_EQ(ejected_, indexes{});
-  send(100, first);
+  send(1000, first);
   workers_.up("a", {2}, placement::pool);
   EXPECT_TRUE(workers_.are_all_healthy());
 }

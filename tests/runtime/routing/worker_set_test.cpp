@@ -126,5 +126,63 @@ TEST_F(worker_set_test, a_supervisor_takes_only_the_workers_below_it_and_the_roo
   EXPECT_TRUE(workers.all_gone());
 }
 
+class many_workers : public ::testing::Test, private worker_monitor {
+ protected:
+  static constexpr worker_index count = 200;
+
+  many_workers() {
+    workers_.watch_by(*this, 1);
+    for (worker_index index = 0; index < count; ++index)
+      workers_.up(std::to_string(index), {1}, placement::pool);
+    for (worker_index index = 0; index < count; ++index)
+      sent_.push_back(workers_.assign(choose().value()));
+  }
+  std::optional<worker_index> choose() {
+    questions_ = 0;
+    return workers_.least_loaded(placement::pool, begin);
+  }
+
+  worker_set workers_{{.pool = 8}};
+  std::vector<attempt> sent_;
+  bool are_busy_ = false;
+  int questions_ = 0;
+
+ private:
+  bool is_busy(worker_index /*worker*/, time_point /*now*/) override {
+    ++questions_;
+    return are_busy_;
+  }
+  void set_ejected(worker_index /*worker*/, bool /*is_ejected*/) override {}
+};
+
+TEST_F(many_workers, an_idle_one_is_found_with_one_question) {
+  workers_.release(sent_[128]);
+  workers_.record_answer(sent_[128]);
+  EXPECT_EQ(choose(), 128U);
+  EXPECT_EQ(questions_, 1);
+}
+
+TEST_F(many_workers, get_equal_loads_from_four_questions_for_each_job) {
+  std::set<worker_index> chosen;
+  for (worker_index job = 0; job < count; ++job) {
+    chosen.insert(workers_.assign(choose().value()).worker);
+    ASSERT_EQ(questions_, 4);
+  }
+  EXPECT_EQ(chosen.size(), count);
+}
+
+TEST_F(many_workers, a_busy_one_is_not_asked_again_before_its_progress_or_restart) {
+  are_busy_ = true;
+  EXPECT_FALSE(choose());
+  EXPECT_FALSE(choose());
+  EXPECT_EQ(questions_, 0);
+  are_busy_ = false;
+  workers_.record_progress(63);
+  EXPECT_EQ(choose(), 63U);
+  EXPECT_EQ(choose(), 63U) << "the search wraps around";
+  workers_.up("199", {2}, placement::pool);
+  EXPECT_EQ(choose(), 199U);
+}
+
 }  // namespace
 }  // namespace troupe::routing

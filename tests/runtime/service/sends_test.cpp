@@ -127,7 +127,7 @@ struct tally {
     if (request.left > 1) this_actor<tally>(context).send(count_down{request.left - 1});
   }
   int operator()(read /*request*/) const noexcept { return steps; }
-  void operator()(const spell& /*request*/, const reply<std::string>& respond) const {
+  void operator()(const spell& /*request*/, const troupe::reply<std::string>& respond) const {
     respond(std::to_string(steps));
   }
   task<int> operator()(const twice& /*request*/, call_context& context) const {

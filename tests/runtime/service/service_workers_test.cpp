@@ -1,5 +1,7 @@
 // How the workers of a service respond, expire and crash, in virtual time.
 
+#include <troupe/actors.hpp>
+
 #include "tests/runtime/service/virtual_node.hpp"
 
 namespace troupe::test {
@@ -253,6 +255,26 @@ TEST_F(service_workers, only_blocking_services_with_a_hedge_ratio_send_a_slow_re
   EXPECT_EQ(attempts_with("rarely", true, 0.01), 1U);
   EXPECT_EQ(attempts_with("never", true, 0), 1U);
   EXPECT_EQ(attempts_with("pool", false, 0.1), 1U);
+}
+
+using broken_lanes = virtual_node;
+
+TEST_F(broken_lanes, give_their_keys_to_the_others_with_their_state) {
+  struct adder {
+    int sum = 0;
+    int operator()(const int& value) { return sum += value; }
+  };
+  const auto keys = services_.add_keyed<adder>("a", {.service = {.workers = 2}});
+  settle();
+  const int_service key = keys.for_key("k").as_service();
+  EXPECT_EQ(*send(key, 1), "1");
+  int sum = 1;
+  for (const char* lane : {"a/workers/worker-1", "a/workers/worker-2"}) {
+    caf::anon_send_exit(actor_at(lane), caf::exit_reason::kill);
+    EXPECT_EQ(*send(key, 1), std::to_string(++sum));
+    advance(1s);
+    EXPECT_EQ(starts_of(lane), 2U);
+  }
 }
 
 }  // namespace

@@ -192,5 +192,20 @@ TEST_F(program_actors, a_service_gets_no_handle_while_the_node_stops) {
             "the node is stopping");
 }
 
+TEST_F(program_actors, messages_behind_an_exception_and_before_the_restart_are_counted_as_lost) {
+  const std::string lost =
+      R"(troupe_lost_messages_total{reason="unavailable",receiver="services/a"})";
+  const auto echo = add_actor(services_, "a", spawn_echo, {.pause = 1s});
+  for (const int value : {1, 2, -1, 3, 4, 5}) caf::anon_send(echo, value);
+  settle();
+  EXPECT_EQ(metric(lost), 3);
+  caf::anon_send(echo, 6);
+  EXPECT_TRUE(request_now<int>(echo, 7)->error);
+  advance(2s);
+  caf::anon_send(echo, 8);
+  EXPECT_EQ(call(echo, 9), "9");
+  EXPECT_EQ(metric(lost), 4);
+}
+
 }  // namespace
 }  // namespace troupe::test
