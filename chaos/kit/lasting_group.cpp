@@ -9,7 +9,14 @@ namespace troupe::chaos {
 lasting_client::lasting_client(const std::shared_ptr<lasting_host>& host, finder find)
     : hosted_client(host, dynamic_cast<const hosted_client&>(*find()).deadline(), {}),
       host_(host),
-      find_(std::move(find)) {}
+      find_(std::move(find)),
+      key_(find_()->key_name()) {}
+
+lasting_client::lasting_client(const lasting_client& all, std::string key, finder find)
+    : hosted_client(all.host_, all.deadline(), {}),
+      host_(all.host_),
+      find_(std::move(find)),
+      key_(std::move(key)) {}
 
 void lasting_client::count_rejection() {
   if (host_->exists) find_()->count_rejection();
@@ -17,6 +24,33 @@ void lasting_client::count_rejection() {
 
 error lasting_client::invalidate(const detail::any_value& request) {
   return host_->exists ? find_()->invalidate(request) : lasting_host::not_running();
+}
+
+error lasting_client::post(detail::any_value&& message, const detail::shared_attributes& attributes,
+                           detail::send_mode mode) {
+  if (!host_->exists) return lasting_host::not_running();
+  return find_()->post(std::move(message), attributes, mode);
+}
+
+// The first client of a new key knows that it is new, so it serves for as long as its start lasts.
+std::shared_ptr<detail::service_client> lasting_client::client_of_key(
+    std::optional<std::string>&& key) const {
+  std::shared_ptr<service_client> first;
+  if (!key) {
+    if (host_->exists) first = find_()->client_of_key(std::nullopt);
+    if (!first) return nullptr;
+    key = first->key_name();
+  }
+  return std::make_shared<lasting_client>(
+      *this, *key, [first, name = *key, host = host_, start = host_->current, all = find_] {
+        const auto latest = first && host->current == start ? first : all()->client_of_key(name);
+        return latest ? latest : detail::missing_service();
+      });
+}
+
+error lasting_client::watch_key(const std::shared_ptr<service_client>& watcher,
+                                const detail::any_value& notice) {
+  return host_->exists ? find_()->watch_key(watcher, notice) : lasting_host::not_running();
 }
 
 error lasting_client::try_send(detail::outgoing_request& request,

@@ -60,11 +60,21 @@ class lasting_client final : public detail::hosted_client {
 
   /// The node must exist.
   lasting_client(const std::shared_ptr<lasting_host>& host, finder find);
+  /// The client of one key of `all`. The node may be down.
+  lasting_client(const lasting_client& all, std::string key, finder find);
 
   [[nodiscard]] std::uint32_t node() const noexcept { return host_->node(); }
 
   void count_rejection() override;
   [[nodiscard]] error invalidate(const detail::any_value& request) override;
+  [[nodiscard]] error post(detail::any_value&& message, const detail::shared_attributes& attributes,
+                           detail::send_mode mode) override;
+  /// Only a node that runs can name a new key.
+  [[nodiscard]] std::shared_ptr<service_client> client_of_key(
+      std::optional<std::string>&& key) const override;
+  [[nodiscard]] std::string_view key_name() const override { return key_; }
+  [[nodiscard]] error watch_key(const std::shared_ptr<service_client>& watcher,
+                                const detail::any_value& notice) override;
 
  private:
   [[nodiscard]] error try_send(detail::outgoing_request& request,
@@ -72,6 +82,7 @@ class lasting_client final : public detail::hosted_client {
 
   const std::shared_ptr<lasting_host> host_;
   const finder find_;
+  const std::string key_;
 };
 
 /// Passes each change on to the group of the latest start, and remembers how to repeat it.

@@ -57,7 +57,9 @@ void simulated_thread::wait_as_caller(const std::function<bool()>& is_done,
   if (const auto* const other = running_thread()) {
     return other->wait_on_thread(is_done, other->now() + (until - now()));
   }
-  static_cast<void>(simulation_.wait_until(is_done, simulation_.now() + (until - now())));
+  // A wait in vain takes its whole time, or a caller that polls would never reach the next event.
+  const time_point end = simulation_.now() + (until - now());
+  if (!simulation_.wait_until(is_done, end)) simulation_.run_until(end);
 }
 
 bool simulated_thread::try_continue() {

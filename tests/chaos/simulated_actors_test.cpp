@@ -1,0 +1,105 @@
+#include <troupe/actors.hpp>
+#include <troupe/simulation_rules.hpp>
+
+#include <gtest/gtest.h>
+
+namespace troupe::test::simulated_actors {
+namespace {
+
+using namespace std::chrono_literals;
+
+struct diary {
+  struct read {};
+  struct quit {};
+  struct remind {
+    duration delay;
+  };
+  using requests = one_of<char, read, quit, remind>;
+
+  void operator()(char letter, call_context& context) {
+    context.simulated_cost(10ms);
+    text += letter;
+  }
+  std::string operator()(read /*request*/) const { return text; }
+  void operator()(quit /*request*/, call_context& context) { this_key(context).erase(); }
+  void operator()(remind request, call_context& context) {
+    this_key(context).set_timer("reminder", request.delay, '!');
+  }
+
+  std::string text;
+};
+
+class a_simulated_actor : public testing::Test {
+ protected:
+  static std::string text_of(const actor_ref<diary>& actor) {
+    const result<std::string> text = actor.call(diary::read{}, 5s);
+    return text ? *text : text.error().text;
+  }
+  void expect_in_the_end(const actor_ref<diary>& actor, const std::string& text) {
+    world_.require(text, [actor, text] { return text_of(actor) == text; });
+  }
+  void play(duration time) {
+    const simulation_report report = world_.run(time);
+    EXPECT_TRUE(report.passed()) << report;
+  }
+
+  simulation world_;
+  keyed_service<diary> diaries_ = world_.node("a").add_keyed<diary>("diaries");
+};
+
+TEST_F(a_simulated_actor, keeps_its_handles_but_not_its_state_over_a_crash_of_the_node) {
+  const std::vector actors{diaries_.for_key("ann"), diaries_.new_key(),
+                           world_.node("a").add<diary>("single")};
+  world_.inject("node_crash", "from: 2s, down: 2s");
+  for (const actor_ref<diary>& actor : actors) {
+    world_.at(1s, [actor] { EXPECT_FALSE(actor.send('a')); });
+    world_.at(3s, [actor] { EXPECT_EQ(actor.send('b').code, errc::unavailable); });
+    world_.at(8s, [actor] { EXPECT_FALSE(actor.send('c')); });
+    expect_in_the_end(actor, "c");
+  }
+  actor_ref<diary> named_while_down;
+  world_.at(3s, [&] { named_while_down = diaries_.for_key("bob"); });
+  world_.at(8s, [&] {
+    named_while_down.send('d');
+    EXPECT_NE(diaries_.new_key().key(), actors[1].key());
+  });
+  expect_in_the_end(diaries_.for_key("bob"), "d");
+  play(10s);
+}
+
+TEST_F(a_simulated_actor, notifies_its_watcher_once) {
+  const actor_ref<diary> watcher = diaries_.for_key("ann");
+  const actor_ref<diary> child = diaries_.new_key();
+  watcher.send('a');
+  EXPECT_FALSE(child.watch(watcher, 'x'));
+  EXPECT_EQ(text_of(watcher), "a");
+  child.send(diary::quit{});
+  child.send(diary::quit{});
+  expect_in_the_end(watcher, "ax");
+  play(1s);
+}
+
+TEST_F(a_simulated_actor, lets_a_sender_wait_for_room_in_virtual_time) {
+  const auto narrow =
+      world_.node("a").add_keyed<diary>("narrow", {.max_messages = 8}).for_key("ann");
+  const std::string text = "more letters than its mailbox holds";
+  for (const char letter : text) EXPECT_FALSE(narrow.send_when_ready(letter, 1s));
+  EXPECT_EQ(text_of(narrow), text);
+}
+
+TEST_F(a_simulated_actor, empties_its_mailbox_before_the_rules_are_checked) {
+  const actor_ref<diary> actor = diaries_.for_key("ann");
+  for (int count = 0; count < 1000; ++count) actor.send('a');
+  expect_in_the_end(actor, std::string(1000, 'a'));
+  play(1s);
+}
+
+TEST_F(a_simulated_actor, has_its_timers_awaited_by_the_general_rules) {
+  require_general_rules(world_);
+  diaries_.for_key("ann").send(diary::remind{30s});
+  expect_in_the_end(diaries_.for_key("ann"), "!");
+  play(1s);
+}
+
+}  // namespace
+}  // namespace troupe::test::simulated_actors
