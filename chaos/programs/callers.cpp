@@ -59,6 +59,8 @@ service<Work, Applied> drawn_callers::handle(std::uint32_t node, std::size_t ind
                                              const std::string& key) const {
   const std::string name = "n" + std::to_string(node);
   if (!detail::world_of(world_).named(name).is_up()) return {};
+  if (run_.played.services[index].kind == service_kind::local)
+    return handle_for(run_.local_keys[{name, index}], key);
   const call_options chosen = options_of(run_.played.services[index]).calls;
   return world_.find_service<cluster_handle>(name, [index, key, chosen](cluster_handle& cluster) {
     const auto found = cluster.service<Work, Applied>(service_name(index), chosen);

@@ -43,6 +43,16 @@ class program_generator {
     return std::move(drawn_);
   }
 
+  [[nodiscard]] program with_actors(program rest) {
+    drawn_ = std::move(rest);
+    for (const std::size_t index : drawn_.used_services()) {
+      if (can_be_local(index) && random_.chance(0.5))
+        drawn_.services[index].kind = service_kind::local;
+    }
+    if (random_.chance(0.4)) drawn_.actors = draw_actors();
+    return std::move(drawn_);
+  }
+
  private:
   template <class Value>
   Value any_of(std::initializer_list<Value> values) {
@@ -55,7 +65,8 @@ class program_generator {
 
   // Stored keys can do the most, so they come most often.
   void add_service() {
-    service_plan plan{static_cast<service_kind>(random_.below(service_kind_names.size()))};
+    service_plan plan{
+        static_cast<service_kind>(random_.below(static_cast<std::size_t>(service_kind::local)))};
     if (random_.chance(0.3)) plan.kind = service_kind::stored;
     if (plan.kind == service_kind::remote) drawn_.nodes = std::max(drawn_.nodes, 2U);
     if (plan.kind != service_kind::singleton && random_.chance(0.25))
@@ -222,6 +233,32 @@ class program_generator {
     drawn_.troubles.push_back(std::move(trouble));
   }
 
+  // Local keys have no name in the cluster, and no versions.
+  [[nodiscard]] bool can_be_local(std::size_t index) const {
+    const auto needs_cluster = [index](const operation& user) {
+      return user.service == index && user.via > route::await && user.via != route::timer;
+    };
+    return drawn_.services[index].kind == service_kind::keyed &&
+           drawn_.find(trouble_kind::rollout) == nullptr &&
+           std::ranges::none_of(drawn_.operations, needs_cluster);
+  }
+
+  actor_plan draw_actors() {
+    using enum service_kind;
+    const service_kind kind = any_of({local, local, local, local, keyed, stored, plain, remote});
+    actor_plan plan{.service = {kind},
+                    .saves = kind == local ? random_.chance(0.3) : has_keys(kind),
+                    .keys = has_keys(kind) ? any_of({1U, 3U, 20U}) : 1,
+                    .burst = any_of({1U, 30U, 150U})};
+    for (int left = any_of({0, 1, 2}); left > 0; --left) draw_actor_options(plan.service, random_);
+    for (std::size_t index = 0; index < action_names.size(); ++index) {
+      const auto step = static_cast<action>(index);
+      if ((has_keys(kind) || step < action::forward) && random_.chance(0.5))
+        plan.actions.push_back(step);
+    }
+    return plan;
+  }
+
   seeded_rng random_;
   program drawn_;
   std::vector<route> routes_;
@@ -229,6 +266,11 @@ class program_generator {
 
 }  // namespace
 
-program draw_program(std::uint64_t seed) { return program_generator(seed).draw(); }
+program draw_program(std::uint64_t seed) {
+  program_generator generator(seed);
+  return generator.with_actors(generator.draw());
+}
+
+program draw_program_without_actors(std::uint64_t seed) { return program_generator(seed).draw(); }
 
 }  // namespace troupe::chaos::programs

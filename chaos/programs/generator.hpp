@@ -6,5 +6,7 @@ namespace troupe::chaos::programs {
 
 /// The same seed gives the same program. A right runtime keeps all general rules with it.
 [[nodiscard]] program draw_program(std::uint64_t seed);
+/// The same without local keys and `actors`, which are drawn last.
+[[nodiscard]] program draw_program_without_actors(std::uint64_t seed);
 
 }  // namespace troupe::chaos::programs

@@ -1,5 +1,6 @@
 #include "chaos/programs/installation.hpp"
 
+#include <troupe/actors.hpp>
 #include <troupe/validate.hpp>
 
 #include "chaos/programs/option_table.hpp"
@@ -70,6 +71,11 @@ struct node_installation {
     return all;
   }
 
+  void use_local_keys(std::size_t index, const service<Work, Applied>& keys) const {
+    handlers.services[index] = cluster_service<Work, Applied>(keys.client());
+    run.local_keys[{cluster.view().self, index}] = keys;
+  }
+
   template <class Worker>
   void add_workers(std::size_t index) const {
     const service_kind kind = played.services[index].kind;
@@ -80,6 +86,8 @@ struct node_installation {
     const bool has_version = is_target(trouble_kind::rollout, index);
     if constexpr (std::is_same_v<Worker, returning_worker> ||
                   std::is_same_v<Worker, coroutine_worker>) {
+      if (kind == service_kind::local)
+        return use_local_keys(index, node.add_keyed<Worker>(name, all.keys, make).as_service());
       if (kind == service_kind::singleton) cluster.add_singleton<Worker>(name, all.service, make);
       if (has_keys(kind)) cluster.add_keyed<Worker>(name, all.keys, make);
       if (has_keys(kind) && has_version) cluster.add_keyed_version<Worker>(name, "2.0", make);

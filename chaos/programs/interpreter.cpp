@@ -4,6 +4,11 @@
 
 namespace troupe::chaos::programs {
 
+service<Work, Applied> handle_for(const service<Work, Applied>& all, const std::string& key) {
+  auto client = key.empty() ? nullptr : all.client()->client_of_key(key);
+  return client ? service<Work, Applied>(std::move(client)) : all;
+}
+
 const trouble_plan* run_state::flaw_of(const Work& work) const {
   if (work.caller() == 0) return nullptr;
   const trouble_plan& trouble = played.troubles.at(work.caller() - 1);
@@ -82,9 +87,8 @@ std::vector<std::pair<service<Work, Applied>, Work>> interpreter::calls_of(const
   for (const Work& child : children_of(work)) {
     if (operation_of(child).via != route::await) continue;
     run_.book.issue(child);
-    const cluster_service<Work, Applied>& target = services.at(operation_of(child).service);
-    const std::string key = run_.key_of(child);
-    calls.emplace_back(key.empty() ? service<Work, Applied>(target) : target.for_key(key), child);
+    calls.emplace_back(handle_for(services.at(operation_of(child).service), run_.key_of(child)),
+                       child);
   }
   return calls;
 }

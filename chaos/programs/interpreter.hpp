@@ -7,11 +7,17 @@
 
 namespace troupe::chaos::programs {
 
+/// An empty key stands for the whole service.
+[[nodiscard]] service<Work, Applied> handle_for(const service<Work, Applied>& all,
+                                                const std::string& key);
+
 /// What the nodes and the callers of a run share.
 struct run_state {
   const program& played;
   work_book book;
   std::set<const trouble_plan*> active_troubles = {};
+  // By node and service, of the latest start that had them.
+  std::map<std::pair<std::string, std::size_t>, service<Work, Applied>> local_keys = {};
 
   /// The trouble whose caller has caused the request, if the request is its target. Else null.
   [[nodiscard]] const trouble_plan* flaw_of(const Work& work) const;

@@ -94,6 +94,18 @@ const std::vector<option_group>& later_groups() {
   return groups;
 }
 
+const std::vector<option_group>& actor_groups() {
+  using enum service_kind;
+  static const std::vector<option_group> groups{
+      {{}, {DRAWN(service.stated.workers, 1)}},
+      {{plain}, {DRAWN(service.waiting_limit, 20)}},
+      {{local, keyed, stored}, {DRAWN(service.workers, 2, 4)}},
+      {{local, keyed, stored}, {DRAWN(keys.idle_time, 500, 5000)}},
+      {{local}, {DRAWN(keys.max_keys, 4, 30)}},
+      {{local, keyed}, {DRAWN(keys.max_messages, 20, 100)}}};
+  return groups;
+}
+
 #undef DRAWN
 // clang-format on
 
@@ -122,6 +134,10 @@ void draw_later_options(service_plan& plan, rng& random) {
   draw_group(later_groups(), plan, random);
 }
 
+void draw_actor_options(service_plan& plan, rng& random) {
+  draw_group(actor_groups(), plan, random);
+}
+
 all_options options_of(const service_plan& plan) {
   all_options all;
   all.service.blocking = plan.kind == service_kind::blocking;
@@ -132,6 +148,7 @@ all_options options_of(const service_plan& plan) {
   all.keys.max_timers = 100'000;
   apply_groups(option_groups(), plan, all);
   apply_groups(later_groups(), plan, all);
+  apply_groups(actor_groups(), plan, all);
   return all;
 }
 

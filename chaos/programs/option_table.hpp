@@ -22,6 +22,8 @@ struct all_options {
 void draw_options(service_plan& plan, rng& random);
 /// The same for options that came later. They are drawn last, so that a seed keeps the rest of its program.
 void draw_later_options(service_plan& plan, rng& random);
+/// For an `actor_plan`, whose burst may exceed these limits.
+void draw_actor_options(service_plan& plan, rng& random);
 
 [[nodiscard]] all_options options_of(const service_plan& plan);
 

@@ -71,6 +71,28 @@ std::string describe_trouble(const program& drawn, const trouble_plan& trouble) 
                      trouble.rolls_back ? ", and is rolled back" : "");
 }
 
+std::string describe_service(const service_plan& plan) {
+  std::string text = name_in(service_kind_names, plan.kind);
+  for (const auto& [name, value] : plan.options) text += fmt::format(", {} = {}", name, value);
+  return text;
+}
+
+std::string describe_actors(const actor_plan& plan) {
+  std::string text =
+      fmt::format("  actors: {}, {} save, {} keys, a burst of {}", describe_service(plan.service),
+                  plan.saves ? "with" : "without", plan.keys, plan.burst);
+  for (const action step : plan.actions) text += fmt::format(", {}", name_in(action_names, step));
+  return text + '\n';
+}
+
+void add_features(const actor_plan& plan, std::set<std::string>& words) {
+  const auto add = [&](std::string_view detail) { words.insert(fmt::format("actors:{}", detail)); };
+  add(name_in(service_kind_names, plan.service.kind));
+  add(plan.saves ? "saved" : "unsaved");
+  for (const action step : plan.actions) add(name_in(action_names, step));
+  for (const auto& [name, value] : plan.service.options) words.insert(name);
+}
+
 /// Whether work of this service can come back to it along these routes.
 bool has_cycle(const program& drawn, const std::set<route>& routes) {
   std::map<std::size_t, std::set<std::size_t>> reached;
@@ -153,12 +175,10 @@ const trouble_plan* program::find(trouble_kind kind) const {
 std::string describe(const program& drawn) {
   std::string text = fmt::format("  nodes: {}\n", drawn.nodes);
   for (const std::size_t index : drawn.used_services()) {
-    text += fmt::format("  service {}: {}", service_name(index),
-                        name_in(service_kind_names, drawn.services[index].kind));
-    for (const auto& [name, value] : drawn.services[index].options)
-      text += fmt::format(", {} = {}", name, value);
-    text += '\n';
+    text += fmt::format("  service {}: {}\n", service_name(index),
+                        describe_service(drawn.services[index]));
   }
+  if (drawn.actors) text += describe_actors(*drawn.actors);
   for (std::size_t number = 0; const load_plan& load : drawn.loads) {
     text += fmt::format("  load {}: {:.3g} calls a second with {} keys{}\n{}", ++number, load.rate,
                         load.keys, load.retries ? " and retries" : "",
@@ -186,6 +206,7 @@ std::set<std::string> features_of(const program& drawn) {
   if (has_cycle(drawn, {route::await})) words.insert("await_cycle");
   if (has_cycle(drawn, {route::send, route::publish})) words.insert("send_cycle");
   for (const trouble_plan& trouble : drawn.troubles) add_features(drawn, trouble, words);
+  if (drawn.actors) add_features(*drawn.actors, words);
   return words;
 }
 

@@ -2,6 +2,7 @@
 
 #include <troupe/error.hpp>
 
+#include <algorithm>
 #include <array>
 #include <map>
 #include <optional>
@@ -25,14 +26,15 @@ enum class service_kind : std::uint8_t {
   keyed,
   stored,
   singleton,
-  remote
+  remote,
+  local  // keys of one node
 };
 inline constexpr std::array service_kind_names{"plain",     "coroutine", "blocking", "isolated",
                                                "batched",   "streaming", "keyed",    "stored",
-                                               "singleton", "remote"};
+                                               "singleton", "remote",    "local"};
 
 [[nodiscard]] constexpr bool has_keys(service_kind kind) {
-  return kind == service_kind::keyed || kind == service_kind::stored;
+  return kind == service_kind::keyed || kind == service_kind::stored || kind == service_kind::local;
 }
 
 struct service_plan {
@@ -120,6 +122,39 @@ struct trouble_plan {
   }
 };
 
+/// What an actor does for one message.
+enum class action : std::uint8_t {
+  nothing,
+  sleep,
+  remind,  // It sends to its own handle.
+  refuse,  // with `bad_input`
+  crash,   // It throws.
+  // Only for keys:
+  forward,  // two messages to another key
+  ask,      // It sends to another key, and then awaits a call of it.
+  pace,     // It awaits `send_when_ready`.
+  timer,
+  erase,
+  spawn  // It watches a new key, which reports to the handle in its message and ends.
+};
+inline constexpr std::array action_names{"nothing", "sleep", "remind", "refuse", "crash", "forward",
+                                         "ask",     "pace",  "timer",  "erase",  "spawn"};
+
+/// A class with several `requests`, beside the other services. Each second, a node sends to one of its actors and reads it.
+struct actor_plan {
+  service_plan service = {};
+  bool saves = false;
+  std::uint32_t keys = 1;
+  std::uint32_t burst = 1;  // messages at once, in one of these seconds
+  std::vector<action> actions = {};
+
+  [[nodiscard]] bool has(action wanted) const { return std::ranges::count(actions, wanted) > 0; }
+  /// Whether each node has actors of its own.
+  [[nodiscard]] bool is_local() const noexcept {
+    return service.kind == service_kind::plain || service.kind == service_kind::local;
+  }
+};
+
 struct program {
   std::uint64_t seed = 0;
   std::uint32_t nodes = 1;
@@ -127,6 +162,7 @@ struct program {
   std::vector<operation> operations = {};  // Those that no load reaches have no effect.
   std::vector<load_plan> loads = {};
   std::vector<trouble_plan> troubles = {};
+  std::optional<actor_plan> actors = {};
 
   [[nodiscard]] service_kind kind_of(const operation& handled) const {
     return services.at(handled.service).kind;

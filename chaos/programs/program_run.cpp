@@ -7,6 +7,7 @@
 #include "chaos/kit/pending_work.hpp"
 #include "chaos/kit/service_world.hpp"
 #include "chaos/programs/callers.hpp"
+#include "chaos/programs/drawn_actors.hpp"
 #include "chaos/programs/installation.hpp"
 
 namespace troupe::chaos::programs {
@@ -25,6 +26,7 @@ class program_run {
   program_run& operator=(const program_run&) = delete;
 
   [[nodiscard]] simulation_report play() {
+    if (played_.actors) actors_.emplace(*world_, played_, *played_.actors);
     start_nodes();
     for (const load_plan& load : played_.loads) callers_.add_load(load);
     duration end = 10s;
@@ -41,6 +43,7 @@ class program_run {
       for (const std::string& letter : find_pending_work(detail::world_of(*world_)).dead_letters)
         run_.book.add_dead_letter(letter);
       run_.book.settle(std::bind_front(&program_run::read_state, this));
+      if (actors_) actors_->settle();
       return callers_.has_one_response_each();
     });
     return world_->run(end + measured_time);
@@ -51,6 +54,7 @@ class program_run {
     return [this, lacking](group& node, cluster_handle& cluster) {
       install_program(run_, starts_.emplace_back(run_, cluster.view().self, lacking), node,
                       cluster);
+      if (actors_) actors_->install(node, cluster);
     };
   }
 
@@ -161,6 +165,7 @@ class program_run {
   std::list<interpreter> starts_;
   cluster_simulation cluster_{*world_, 0, {}};
   drawn_callers callers_{*world_, run_};
+  std::optional<drawn_actors> actors_;
   error read_error_;
 };
 

@@ -1,8 +1,10 @@
 #include <gtest/gtest.h>
 
+#include <filesystem>
 #include <fstream>
 #include <regex>
 
+#include "chaos/programs/drawn_actors.hpp"
 #include "chaos/programs/findings.hpp"
 #include "chaos/programs/generator.hpp"
 #include "chaos/programs/program_run.hpp"
@@ -81,6 +83,9 @@ TEST(drawn_programs, have_each_kind_of_service_route_and_trouble) {
   expect_all(route_names, "");
   expect_all(trouble_kind_names, "");
   expect_all(release_change_names, "deploy:");
+  expect_all(action_names, "actors:");
+  expect_all(std::array{"plain", "remote", "local", "keyed", "stored", "saved", "unsaved"},
+             "actors:");
   expect_all(std::array{"await_cycle", "send_cycle", "erase"}, "");
 }
 
@@ -119,7 +124,7 @@ TEST(drawn_programs, still_show_each_known_failure_at_its_seed) {
   for (const known_failure& line : known_failures("programs")) {
     ASSERT_TRUE(!line.faults.empty() && line.faults.back().starts_with("seed="))
         << line.scenario_name;
-    const program played = draw_program(std::stoull(line.faults.back().substr(5)));
+    const program played = draw_program_without_actors(std::stoull(line.faults.back().substr(5)));
     const std::vector<program_finding> findings = findings_of(played, play_program(played), {line});
     EXPECT_GT(std::ranges::count(findings, line.scenario_name, &program_finding::known_name), 0)
         << line.scenario_name << " " << line.faults.back()
@@ -127,9 +132,70 @@ TEST(drawn_programs, still_show_each_known_failure_at_its_seed) {
   }
 }
 
+class the_rules_of_actors : public testing::Test {
+ protected:
+  void handle(std::size_t id) {
+    book_.begin(id, "a");
+    book_.finish(id, "a");
+  }
+
+  std::string broken_;
+  actor_book book_{
+      {}, {.service = {service_kind::local}}, [this](const std::string& text) { broken_ = text; }};
+  const std::size_t first_ = book_.issue({.sender = "s", .step = action::refuse});
+  const std::size_t second_ = book_.issue({.sender = "s", .step = action::erase});
+  const std::size_t notice_ =
+      book_.issue({.via = actor_message::kind::notice, .sender = "s", .cause = second_});
+};
+
+TEST_F(the_rules_of_actors, find_a_loss_that_is_not_counted) {
+  for (const std::size_t id : {first_, second_, notice_}) handle(id);
+  book_.settle(1);
+  EXPECT_EQ(broken_, "");
+  book_.settle(0);
+  EXPECT_EQ(broken_, "conservation: 1 to 1 messages were lost, and 0 counted");
+}
+
+TEST_F(the_rules_of_actors, find_a_message_that_passes_another) {
+  for (const std::size_t id : {second_, first_}) handle(id);
+  EXPECT_EQ(broken_, "order: at a, send 1 (erase) of s has passed send 0 (refuse) of s");
+}
+
+TEST_F(the_rules_of_actors, find_an_early_notice) {
+  handle(notice_);
+  EXPECT_TRUE(broken_.starts_with("watch: notice 2")) << broken_;
+}
+
+TEST_F(the_rules_of_actors, find_a_second_notice) {
+  for (const std::size_t id : {second_, notice_, notice_}) handle(id);
+  EXPECT_EQ(broken_, "conservation: notice 2 (nothing) of s has run twice");
+}
+
+TEST_F(the_rules_of_actors, find_a_missing_notice) {
+  for (const std::size_t id : {first_, second_}) handle(id);
+  book_.settle(2);
+  EXPECT_EQ(broken_, "conservation: notice 2 (nothing) of s was not handled. ");
+}
+
+TEST(drawn_programs, compare_the_losses_of_their_actors_with_the_metric) {
+  const actor_plan plan{.service = {service_kind::local}, .actions = {action::refuse}};
+  troupe::simulation world;
+  drawn_actors actors(world, {}, plan);
+  const cluster_simulation cluster(world, 1, std::bind_front(&drawn_actors::install, &actors));
+  const auto refuse = [](const int&) -> result<int> { return error{errc::bad_input, "no"}; };
+  world.node("n1").add_function("stranger", refuse).send(1);
+  world.require("the rules are checked", [&] {
+    actors.settle();
+    return true;
+  });
+  EXPECT_EQ(world.run(std::chrono::seconds(3)).violations,
+            std::vector<std::string>{"conservation: 8 to 8 messages were lost, and 9 counted"});
+}
+
 struct past_failure {
   const char* name;
   std::uint64_t seed;
+  program (*draw)(std::uint64_t) = draw_program_without_actors;
 
   friend std::ostream& operator<<(std::ostream& out, const past_failure& shown) {
     return out << shown.name << '_' << shown.seed;
@@ -139,7 +205,7 @@ struct past_failure {
 class a_program_that_once_failed : public testing::TestWithParam<past_failure> {};
 
 TEST_P(a_program_that_once_failed, keeps_all_rules) {
-  const program played = draw_program(GetParam().seed);
+  const program played = GetParam().draw(GetParam().seed);
   EXPECT_EQ(play_program(played).violations, std::vector<std::string>()) << describe(played);
 }
 
@@ -151,6 +217,9 @@ constexpr auto past_failures = std::to_array<past_failure>({
     {"sends_hold_key", 40231},
     {"items_hold_key", 41086},
     {"caller_fills_bulkhead", 40801},
+    {"events_open_breaker", 43546},
+    {"events_open_breaker", 43809},
+    {"caller_fills_admission", 43618},
     {"slots_deadlock", 1413},
     {"probes_deadlock", 465},
     {"validator_blocks_outbox", 10},
