@@ -6,7 +6,7 @@ project(troupe_examples LANGUAGES CXX)
 find_package(troupe REQUIRED COMPONENTS alerts cluster discovery jobs kafka pipelines program protobuf rollouts simulation tracing)
 find_package(GTest REQUIRED)
 
-foreach(example first_service nested_calls caf_actors module)
+foreach(example first_service nested_calls chat caf_actors module)
   add_executable(${example} ${example}.cpp)
   target_link_libraries(${example} PRIVATE troupe::runtime)
 endforeach()

@@ -22,6 +22,14 @@ struct cell {
       return line.scenario_name == row.name && line.invariant == column.name;
     });
   }
+  /// Local keys have no other node that could take their calls.
+  [[nodiscard]] bool applies() const {
+    return !row.is_local || !(column.name.ends_with("_node") || column.name == "drain");
+  }
+  [[nodiscard]] const char* verdict() const {
+    if (!applies()) return "-";
+    return is_known_failure() ? "**no**" : "yes";
+  }
   friend std::ostream& operator<<(std::ostream& out, const cell& shown) {
     return out << shown.row.name << '_' << shown.column.name;
   }
@@ -32,6 +40,7 @@ std::vector<cell> all_cells() {
   for (const service_kind& row : service_kinds()) {
     for (const situation& column : situations()) cells.push_back({row, column});
   }
+  std::erase_if(cells, std::not_fn(&cell::applies));
   return cells;
 }
 
@@ -41,7 +50,7 @@ std::string markdown_table() {
   for (const service_kind& row : service_kinds()) {
     table += concat({"\n| ", row.name, " |"});
     for (const situation& column : situations())
-      table += cell{row, column}.is_known_failure() ? " **no** |" : " yes |";
+      table += concat({" ", cell{row, column}.verdict(), " |"});
   }
   return table;
 }

@@ -2,6 +2,7 @@
 
 // The rows of the matrix: the same work as each kind of service, with default options.
 
+#include <troupe/actors.hpp>
 #include <troupe/cluster.hpp>
 #include <troupe/process.hpp>
 #include <troupe/request_batch.hpp>
@@ -22,11 +23,14 @@ inline constexpr duration call_time = 100ms;
 inline constexpr std::uint32_t workers = 4;  // on each node
 inline constexpr const char* service_name = "echo";
 
+struct unsaved_worker;
+
 /// The condition of one node, which all its workers share.
 struct machine {
   bool is_broken = false;
   bool is_slow = false;
   std::size_t troubled_calls = 0;
+  keyed_service<unsaved_worker> local_keys;
 
   /// Returns the time that the request needs.
   [[nodiscard]] result<duration> execute(const message& request) {
@@ -49,6 +53,14 @@ struct plain_worker {
   }
   [[nodiscard]] message save() const { return {}; }
   void restore(const message& /*saved*/) {}
+};
+
+struct unsaved_worker {
+  machine* host;
+
+  result<message> operator()(const message& request, call_context& context) const {
+    return plain_worker{host}(request, context);
+  }
 };
 
 /// It computes after a wait, as for a look-up.
@@ -105,6 +117,7 @@ struct service_kind {
   bool has_keys = false;
   bool is_streamed = false;
   bool is_remote = false;  // Its callers are on n4, and not on the nodes of the workers.
+  bool is_local = false;   // Each node has keys of its own.
 
   /// In calls a second.
   [[nodiscard]] double capacity() const { return parallel_calls * (one_second / call_time); }
@@ -125,6 +138,12 @@ template <class Worker>
         service_name, {.recovery = recovery, .service = {.workers = workers, .blocking = true}},
         [&host](const auto&) { return plain_worker{&host}; });
   };
+}
+
+inline void install_local_keys(group& node, cluster_handle& /*cluster*/, machine& host) {
+  host.local_keys =
+      node.add_keyed<unsaved_worker>(service_name, {.service = {.workers = workers}},
+                                     [&host](const auto&) { return unsaved_worker{&host}; });
 }
 
 // The first node that offers it gets the lease. That must be n2, which the situations trouble.
@@ -148,6 +167,7 @@ inline void install_singleton(group& /*node*/, cluster_handle& cluster, machine&
       {.name = "stored", .install = keyed(key_recovery::store), .has_keys = true},
       {.name = "singleton", .install = install_singleton, .parallel_calls = 1},
       {.name = "remote", .install = stateless<plain_worker>({.blocking = true}), .is_remote = true},
+      {.name = "local", .install = install_local_keys, .has_keys = true, .is_local = true},
   };
 }
 

@@ -104,13 +104,15 @@ class cell_run {
   [[nodiscard]] service<message, message> target_for(caller_role role) {
     constexpr std::size_t keys = 300;
     const std::string& node = caller_nodes_[random_.below(caller_nodes_.size())];
-    if (!handles_.contains(node))
+    if (!kind_.is_local && !handles_.contains(node))
       handles_.emplace(node, cluster_.handle(node).service<message, message>(service_name));
     const std::string caller = std::to_string(role);
-    service<message, message> target = handles_.at(node);
-    if (kind_.has_keys)
-      target =
-          handles_.at(node).for_key(concat({caller, "-", std::to_string(random_.below(keys))}));
+    service<message, message> target = handles_[node];
+    if (kind_.has_keys) {
+      const std::string key = concat({caller, "-", std::to_string(random_.below(keys))});
+      target = kind_.is_local ? machines_.at(node).local_keys.for_key(key).as_service()
+                              : handles_.at(node).for_key(key);
+    }
     return target.with_attributes(
         {.caller = caller,
          .cancel = role == cancelling ? cancellation_.get_token() : std::stop_token()});

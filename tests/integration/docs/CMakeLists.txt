@@ -24,7 +24,10 @@ troupe_executable(teashop_test SOURCES ${examples}/teashop/teashop_test.cpp ${ex
 
 add_test(NAME docs.the_code_of_the_guides_compiles COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/snippets.py
   ${CMAKE_CXX_COMPILER} -I${PROJECT_SOURCE_DIR}/runtime/include -I${CMAKE_CURRENT_BINARY_DIR})
-set_tests_properties(docs.the_code_of_the_guides_compiles PROPERTIES LABELS integration TIMEOUT 300)
+add_test(NAME docs.a_wrong_message_is_a_short_compile_error COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/wrong_messages_test.py
+  ${CMAKE_CXX_COMPILER} -I${PROJECT_SOURCE_DIR}/runtime/include)
+set_tests_properties(docs.the_code_of_the_guides_compiles docs.a_wrong_message_is_a_short_compile_error
+  PROPERTIES LABELS integration TIMEOUT 300)
 
 foreach(tutorial service analyst)
   add_test(NAME docs.tutorial_${tutorial}

@@ -65,5 +65,9 @@ class Pages(unittest.TestCase):
         self.assertTrue(snippets)
         self.assertEqual([snippet for snippet in snippets if lines_of(snippet) not in example], [])
 
+    def test_the_chat_room_of_the_guide_is_its_example(self):
+        example = re.sub(r"^//.*", "", (ROOT / "docs/examples/chat.cpp").read_text(), flags=re.M)
+        self.assertIn(lines_of(example), lines_of((ROOT / "docs/guides/actors.md").read_text("utf-8")))
+
 
 unittest.main()
