@@ -152,7 +152,7 @@ class job_queues {
     --woken_up_;
   }
 
-  /// For an idle thread beside the watcher, which alone could not feed many. Returns at once if no thread is busy.
+  /// For an idle thread beside the watcher. Returns at once if no thread is busy.
   void search(std::size_t thread) {
     constexpr int max_looks = 25;
     ++searching_;
