@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/cluster/key_lender.hpp"
+#include "runtime/drivers/cluster/cluster_state.hpp"
 
 namespace troupe::chaos {
 

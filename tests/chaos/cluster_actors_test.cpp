@@ -212,6 +212,16 @@ TEST_F(actors_in_a_cluster, a_watch_ends_when_its_key_moves_and_begins_no_watche
   EXPECT_EQ(key("a", "stored").watch(key("a"), step(1)).code, errc::bad_input);
 }
 
+TEST_F(actors_in_a_cluster, a_watch_ends_if_the_message_on_its_way_never_begins_the_key) {
+  start(1);
+  ASSERT_TRUE(key("watcher").call(step(1), 1s));
+  EXPECT_FALSE(first().keys_of<ladder>("memory", {.member = "absent"}).for_key("a").send(step(1)));
+  EXPECT_FALSE(key("a").watch(key("watcher"), step(2)));
+  EXPECT_EQ(count_of(key("watcher")), 1);
+  wait(61s);
+  EXPECT_EQ(count_of(key("watcher")), 2);
+}
+
 TEST_F(actors_in_a_cluster, circles_of_keys_in_memory_are_found_across_nodes) {
   start(2);
   for (const actor_ref<ladder>& actor : some_keys({"memory"})) {

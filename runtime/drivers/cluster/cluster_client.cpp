@@ -271,6 +271,13 @@ error call_key_in_memory(const std::shared_ptr<const cluster_client::target>& ta
   return {};
 }
 
+// A key that has only watches ends when it is advanced.
+void end_key_unless_begun(const std::shared_ptr<detail::local_keys>& keys, const std::string& key) {
+  keys->change([&](detail::key_ledger& ledger, detail::key_steps& steps) {
+    if (detail::key_cell* cell = ledger.cells().find(key)) ledger.advance(*cell, steps);
+  });
+}
+
 error removed_service(const std::string& name) {
   return {errc::unavailable, concat({"the service '", name, "' was removed"})};
 }
@@ -361,8 +368,13 @@ error cluster_client::watch_key(const std::shared_ptr<detail::service_client>& w
   const local_service* local = desired->find(target_->service);
   if (key_in_memory(local, *target_, key_, {}) == nullptr || !local->keys_in_cluster->is_own(key_))
     return hosted_client::watch_key(watcher, notice);
-  return local->keys->watch(key_, {watcher, notice},
-                            is_unused_ || has_open_messages(*target_, key_));
+  const bool may_begin = has_open_messages(*target_, key_);
+  error problem = local->keys->watch(key_, {watcher, notice}, is_unused_ || may_begin);
+  if (may_begin) {
+    target_->hub->messages.after_last(open_messages::receiver_hash(target_->service, key_),
+                                      std::bind_front(end_key_unless_begun, local->keys, key_));
+  }
+  return problem;
 }
 
 error cluster_client::try_send(detail::outgoing_request& request, response_callback& done) {

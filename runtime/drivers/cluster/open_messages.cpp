@@ -16,6 +16,13 @@ bool open_messages::has_any(std::uint64_t receiver) const {
   return by_receiver_.contains(receiver);
 }
 
+void open_messages::after_last(std::uint64_t receiver, std::function<void()> action) {
+  std::unique_lock hold(lock_);
+  if (by_receiver_.contains(receiver)) return after_last_[receiver].swap(action);
+  hold.unlock();
+  action();
+}
+
 void open_messages::add_call(std::uint64_t receiver) {
   const std::lock_guard hold(lock_);
   ++by_receiver_[receiver].messages;
@@ -43,12 +50,16 @@ error open_messages::add_send(std::uint64_t receiver, std::size_t bytes, detail:
 }
 
 void open_messages::remove(std::uint64_t receiver, std::size_t bytes) {
-  const std::lock_guard hold(lock_);
+  std::unique_lock hold(lock_);
   amount& own = by_receiver_.at(receiver);
   own.bytes -= bytes;
-  if (--own.messages == 0) by_receiver_.erase(receiver);
   bytes_ -= bytes;
   --total_;
+  if (--own.messages > 0) return;
+  by_receiver_.erase(receiver);
+  const auto action = after_last_.extract(receiver);
+  hold.unlock();
+  if (action) action.mapped()();
 }
 
 void open_messages::remove_call(std::uint64_t receiver) { remove(receiver, 0); }
