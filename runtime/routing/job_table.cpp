@@ -47,6 +47,8 @@ void job_table::drop_attempt(job_record& job, const attempt& ended) {
   if (!ended || (ended != job.primary && ended != job.hedge))
     throw std::logic_error("an attempt ended that its job does not have");
   if (ended == job.primary) job.primary = job.hedge;
+  std::uint64_t& bound = blocks_[job.key.index / block_size].max_sequence;
+  bound = std::max(bound, job.primary.sequence);
   job.hedge = {};
   job.has_ended_attempt = true;
   if (job.is_waiting()) ++waiting_;

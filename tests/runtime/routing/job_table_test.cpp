@@ -101,5 +101,14 @@ TEST(a_large_job_table, finds_each_job_at_its_deadline_and_by_its_attempt) {
   }
 }
 
+TEST(a_hedge, is_found_by_its_own_attempt_once_it_is_the_primary_one) {
+  job_table jobs;
+  job_record& job = jobs.add({}, placement::detached);
+  jobs.start(job, {0, {1}, 1}, {});
+  job.hedge = {1, {1}, 3};
+  jobs.drop_attempt(job, {0, {1}, 1});
+  EXPECT_EQ(jobs.sent_after({1, {1}, 2}), std::vector{job.key});
+}
+
 }  // namespace
 }  // namespace troupe::routing
