@@ -69,84 +69,20 @@ class waiting_calls {
   std::unordered_map<std::uint64_t, held_call> calls_;
 };
 
-/// The holder of a slot may wait for any call. One that comes back to this service takes no slot, and its note stays empty.
-class admission_interceptor final : public interceptor {
- public:
-  admission_interceptor(const interceptor_context& context, const service_admission& rules)
-      : admission_({.limit = {.initial = static_cast<double>(rules.min_running),
-                              .min = static_cast<double>(rules.min_running),
-                              .max = static_cast<double>(rules.max_running),
-                              .remeasure_rounds = 50},
-                    .waiting = rules.waiting,
-                    .target = rules.target,
-                    .interval = rules.interval}),
-        service_(context.target.name),
-        limit_(context.metrics->gauge("troupe_service_admission_limit",
-                                      "Calls that the admission of a service lets run at once",
-                                      {{"service", service_}})) {
-    limit_.Set(admission_.limit());
-  }
-
-  interception before(intercepted_call& call) override {
-    if (call.is_admitted()) return interception::pass();
-    static_assert(static_cast<int>(call_priority::urgent) ==
-                  static_cast<int>(admission::priority::urgent));
-    const auto [ticket, orders] =
-        admission_.offer(static_cast<admission::priority>(call.attributes().priority),
-                         call.deadline(), unknown_cost, call.now());
-    call.set_note(ticket);
-    execute(orders);
-    const auto rejection = std::ranges::find(orders.reject, ticket, &admission::rejection::ticket);
-    if (rejection != orders.reject.end()) return reject(*rejection);
-    if (std::ranges::count(orders.start, ticket) > 0) return interception::pass();
-    return waiting_.hold(ticket.value, call);
-  }
-
-  interception after(const intercepted_call& call, const call_response& response) override {
-    const auto ticket = call.note<admission::ticket_id>();
-    waiting_.forget(ticket.value);
-    execute(admission_.finish(ticket, call.now(), response.was_accepted()));
-    limit_.Set(admission_.limit());
-    return interception::pass();
-  }
-
-  time_point tick(time_point now) override {
-    execute(admission_.tick(now));
-    return now + std::chrono::milliseconds(2);
-  }
-
- private:
-  // The cost of a call is not known. The admission then predicts waits from what it has measured.
-  static constexpr duration unknown_cost{0};
-
-  [[nodiscard]] interception reject(const admission::rejection& rejection) const {
-    const char* reason = rejection.reason == errc::overloaded
-                             ? " has more calls than it can serve in time (admission)"
-                             : " cannot serve the call before its deadline (admission)";
-    return reject_at_limit({rejection.reason, concat({service_, reason}), rejection.retry_after});
-  }
-
-  void execute(const admission::orders& orders) {
-    for (const auto ticket : orders.start) waiting_.resume(ticket.value, interception::pass());
-    for (const auto& each : orders.reject) waiting_.resume(each.ticket.value, reject(each));
-  }
-
-  admission admission_;
-  waiting_calls waiting_;
-  std::string service_;
-  prometheus::Gauge& limit_;
-};
-
 /// When a caller has found a limit filled by others, it keeps the last quarter from those that hold half, for a while.
 class limit_reserve {
  public:
   explicit limit_reserve(std::size_t limit) : limit_(limit) {}
 
-  [[nodiscard]] bool excludes(const std::string& caller, time_point now) const {
-    return now < kept_until_ && total_ >= limit_ - limit_ / 4 && holds_half(caller);
+  void set_limit(std::size_t limit) noexcept { limit_ = limit; }
+  [[nodiscard]] bool excludes(const intercepted_call& call) const {
+    const call_attributes& attributes = call.attributes();
+    return call.now() < kept_until_ && total_ >= limit_ - limit_ / 4 &&
+           attributes.priority != call_priority::urgent && !attributes.caller.empty() &&
+           holds_half(attributes.caller);
   }
   void record_rejection(const std::string& caller, time_point now) {
-    if (!holds_half(caller)) kept_until_ = now + std::chrono::seconds(10);
+    if (2 * total_ >= limit_ && !holds_half(caller)) kept_until_ = now + std::chrono::seconds(10);
   }
   void add(const std::string& caller) {
     ++total_;
@@ -169,6 +105,90 @@ class limit_reserve {
   time_point kept_until_;
 };
 
+/// The holder of a slot may wait for any call. One that comes back to this service takes no slot, and its note stays empty.
+class admission_interceptor final : public interceptor {
+ public:
+  admission_interceptor(const interceptor_context& context, const service_admission& rules)
+      : admission_({.limit = {.initial = static_cast<double>(rules.min_running),
+                              .min = static_cast<double>(rules.min_running),
+                              .max = static_cast<double>(rules.max_running),
+                              .remeasure_rounds = 50},
+                    .waiting = rules.waiting,
+                    .target = rules.target,
+                    .interval = rules.interval}),
+        service_(context.target.name),
+        limit_(context.metrics->gauge("troupe_service_admission_limit",
+                                      "Calls that the admission of a service lets run at once",
+                                      {{"service", service_}})) {
+    limit_.Set(admission_.limit());
+  }
+
+  interception before(intercepted_call& call) override {
+    if (call.is_admitted()) return interception::pass();
+    static_assert(static_cast<int>(call_priority::urgent) ==
+                  static_cast<int>(admission::priority::urgent));
+    const call_attributes& attributes = call.attributes();
+    reserve_.set_limit(static_cast<std::size_t>(admission_.limit()) * 4 / 3 + 1);
+    if (reserve_.excludes(call))
+      return reject({{}, errc::overloaded, std::chrono::milliseconds(100)});
+    const auto [ticket, orders] =
+        admission_.offer(static_cast<admission::priority>(call.attributes().priority),
+                         call.deadline(), unknown_cost, call.now());
+    call.set_note(ticket);
+    execute(orders);
+    const auto rejection = std::ranges::find(orders.reject, ticket, &admission::rejection::ticket);
+    if (rejection != orders.reject.end()) {
+      record_rejection(call);
+      return reject(*rejection);
+    }
+    reserve_.add(attributes.caller);
+    if (std::ranges::count(orders.start, ticket) > 0) return interception::pass();
+    return waiting_.hold(ticket.value, call);
+  }
+
+  interception after(const intercepted_call& call, const call_response& response) override {
+    const auto ticket = call.note<admission::ticket_id>();
+    waiting_.forget(ticket.value);
+    if (ticket.value != 0) reserve_.remove(call.attributes().caller);
+    if (ticket.value != 0 && response.failure() && !response.was_accepted()) record_rejection(call);
+    execute(admission_.finish(ticket, call.now(), response.was_accepted()));
+    limit_.Set(admission_.limit());
+    return interception::pass();
+  }
+
+  time_point tick(time_point now) override {
+    execute(admission_.tick(now));
+    return now + std::chrono::milliseconds(2);
+  }
+
+ private:
+  // The cost of a call is not known. The admission then predicts waits from what it has measured.
+  static constexpr duration unknown_cost{0};
+
+  [[nodiscard]] interception reject(const admission::rejection& rejection) const {
+    const char* reason = rejection.reason == errc::overloaded
+                             ? " has more calls than it can serve in time (admission)"
+                             : " cannot serve the call before its deadline (admission)";
+    return reject_at_limit({rejection.reason, concat({service_, reason}), rejection.retry_after});
+  }
+
+  void record_rejection(const intercepted_call& call) {
+    if (call.attributes().priority != call_priority::background)
+      reserve_.record_rejection(call.attributes().caller, call.now());
+  }
+
+  void execute(const admission::orders& orders) {
+    for (const auto ticket : orders.start) waiting_.resume(ticket.value, interception::pass());
+    for (const auto& each : orders.reject) waiting_.resume(each.ticket.value, reject(each));
+  }
+
+  admission admission_;
+  limit_reserve reserve_{0};  // It is the queue.
+  waiting_calls waiting_;
+  std::string service_;
+  prometheus::Gauge& limit_;
+};
+
 /// Nested calls pass as they do in `admission_interceptor`.
 class bulkhead_interceptor final : public interceptor {
  public:
@@ -179,7 +199,7 @@ class bulkhead_interceptor final : public interceptor {
   interception before(intercepted_call& call) override {
     if (call.is_admitted()) return interception::pass();
     const std::string& caller = call.attributes().caller;
-    if (reserve_.excludes(caller, call.now())) return reject(call);
+    if (reserve_.excludes(call)) return reject(call);
     const auto [verdict, permit] = bulkhead_.enter(call.deadline(), call.now());
     call.set_note(permit);
     if (permit.value != 0) reserve_.add(caller);

@@ -17,6 +17,27 @@ error post_if_room(const planned_call& message) {
   return message.client->post(any_value(message.request), message.attributes, send_mode::if_room);
 }
 
+/// Suspends one in 256 times, so that a loop of awaited sends lets its receiver and others run.
+class occasional_yield : public suspension {
+ public:
+  template <class Promise>
+  bool await_suspend(std::coroutine_handle<Promise> awaiting) {
+    const call_context& context = awaiting.promise().context();
+    auto* const scope = dynamic_cast<task_scope*>(context.scope().get());
+    if (scope == nullptr || ++scope->awaited_sends != 0) return false;
+    state_ = std::make_shared<state>(awaiting.promise());
+    scope->post(context.open_request_key(), [wait = state_] {
+      task_frame* const frame = std::exchange(wait->frame, nullptr);
+      if (frame == nullptr) return;
+      if (!frame->context().expired()) return frame->resume();
+      frame->interrupt({frame->context().cancelled() ? errc::cancelled : errc::deadline_exceeded,
+                        "the request of the sender has ended"});
+    });
+    return true;
+  }
+  static void await_resume() noexcept {}
+};
+
 }  // namespace
 
 error post_when_ready(const planned_call& message, duration max_time) {
@@ -33,6 +54,7 @@ error post_when_ready(const planned_call& message, duration max_time) {
 }
 
 task<success> post_task(planned_call message) {
+  co_await occasional_yield();
   for (;;) {
     error problem = post_if_room(message);
     if (!problem) co_return success{};

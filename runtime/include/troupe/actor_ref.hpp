@@ -136,6 +136,9 @@ class actor_ref {
   }
 
  private:
+  template <class>
+  friend class keyed_service;
+
   template <class Message>
   using response = typename detail::response_to<Worker, std::decay_t<Message>>::type;
 
@@ -173,7 +176,9 @@ class keyed_service {
  private:
   [[nodiscard]] actor_ref<Worker> find(std::optional<std::string>&& key) const {
     auto client = all_.client()->client_of_key(std::move(key));
-    return client ? actor_ref<Worker>(std::move(client)) : actor_ref<Worker>();
+    actor_ref<Worker> found(client ? std::move(client) : detail::missing_service());
+    found.attributes_ = all_.attributes_;
+    return found;
   }
 
   actor_ref<Worker> all_;

@@ -25,6 +25,9 @@ namespace troupe {
 
 namespace detail {
 
+template <class Worker>
+concept returns_state = !std::is_void_v<decltype(std::declval<Worker&>().save())>;
+
 /// Throws std::invalid_argument for options that need a cluster, or cannot hold.
 [[nodiscard]] service_definition define_local_keys(const std::string& name,
                                                    const keyed_options& options,
@@ -37,6 +40,9 @@ template <class Worker, class Make>
 auto group::add_keyed(const std::string& name, const keyed_options& options, Make make) {
   static_assert(detail::service_worker<Worker>,
                 "an actor has one operator(), or lists its messages as `requests`");
+  static_assert(
+      keyed_worker<Worker> || !detail::returns_state<Worker>,
+      "`save` must return a serializable state that `restore` takes; an actor needs neither");
   auto make_worker = [make = std::move(make)](const std::string& key) {
     return std::make_shared<detail::typed_keyed_worker<Worker, false>>(make, key);
   };

@@ -82,11 +82,13 @@ void key_cells::rest(key_cell& cell, key_steps& steps) {
       cell.is_alive && left > duration{0})
     return set_alarm(cell, deadline_after(steps.now, left), steps);
   end(cell, steps);
+  latest_ = nullptr;
   if (cell.ready_in == 0) cells_.erase(cells_.find(*cell.name));
 }
 
 void key_cells::clear(key_steps& steps) {
   for (auto& [name, cell] : cells_) end(cell, steps);
+  latest_ = nullptr;
   cells_.clear();
 }
 
@@ -96,6 +98,7 @@ error key_cells::watch(const std::string& name, key_watch& added, bool is_new, k
     steps.more().notices.push_back(std::move(added));
     return {};
   }
+  ++watches_since_search_;
   const std::size_t own = found != nullptr && found->extras ? found->extras->watches.size() : 0;
   if (watches_ >= setup_.max_messages() || own >= setup_.max_messages() / 2) {
     return caused_by(failure_cause::limit,
@@ -104,6 +107,29 @@ error key_cells::watch(const std::string& name, key_watch& added, bool is_new, k
   find_or_add(name).more().watches.push_back(std::move(added));
   ++watches_;
   return {};
+}
+
+key_cells::watcher_set key_cells::watchers_to_check() {
+  watcher_set watchers;
+  if (watches_since_search_ < watches_ / 16) return watchers;
+  watches_since_search_ = 0;
+  for (const auto& [name, cell] : cells_) {
+    if (!cell.extras) continue;
+    for (const key_watch& each : cell.extras->watches) watchers.insert(each.watcher);
+  }
+  return watchers;
+}
+
+std::vector<key_watch> key_cells::forget_watchers(const watcher_set& gone) {
+  std::vector<key_watch> forgotten;
+  for (auto& [name, cell] : cells_) {
+    if (!cell.extras || !cell.is_alive)
+      continue;  // Its watches are the bound of a key that has not begun.
+    for (key_watch& each : std::exchange(cell.extras->watches, {}))
+      (gone.contains(each.watcher) ? forgotten : cell.extras->watches).push_back(std::move(each));
+  }
+  watches_ -= forgotten.size();
+  return forgotten;
 }
 
 key_timers::value_type* key_cells::due_timer(key_cell& cell, time_point now) const {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <unordered_map>
+#include <unordered_set>
 
 #include "runtime/service/keys/key_steps.hpp"
 
@@ -14,14 +15,16 @@ class key_cells {
     std::size_t operator()(const std::string& name) const { return std::hash<std::string>()(name); }
   };
   using table = std::unordered_map<std::string, key_cell, name_hash>;
+  using watcher_set = std::unordered_set<std::shared_ptr<service_client>>;
 
   key_cells(std::string service, const key_setup& setup)
       : service_(std::move(service)), setup_(setup) {}
 
   /// Null for an unknown key.
   [[nodiscard]] key_cell* find(const std::string& name) {
+    if (latest_ != nullptr && !latest_->mailbox.empty() && *latest_->name == name) return latest_;
     const auto found = cells_.find(name);
-    return found == cells_.end() ? nullptr : &found->second;
+    return latest_ = found == cells_.end() ? nullptr : &found->second;
   }
   [[nodiscard]] const key_cell* find(const std::string& name) const {
     const auto found = cells_.find(name);
@@ -50,6 +53,11 @@ class key_cells {
   [[nodiscard]] error watch(const std::string& name, key_watch& added, bool is_new,
                             key_steps& steps);
 
+  /// All watchers, or none unless there were enough calls of `watch` since the last search to pay for one.
+  [[nodiscard]] watcher_set watchers_to_check();
+  /// Returns their watches.
+  [[nodiscard]] std::vector<key_watch> forget_watchers(const watcher_set& gone);
+
   /// The earliest timer of the key if it is due, and else null.
   [[nodiscard]] key_timers::value_type* due_timer(key_cell& cell, time_point now) const;
   /// Returns whether that timer will come again.
@@ -65,9 +73,11 @@ class key_cells {
   const std::string service_;
   const key_setup& setup_;
   table cells_;
-  key_schedule schedule_;  // An alarm may be early, so that most messages leave it alone.
+  key_cell* latest_ = nullptr;  // spares a burst for one key the search
+  key_schedule schedule_;       // An alarm may be early, so that most messages leave it alone.
   std::size_t alive_ = 0;
   std::size_t watches_ = 0;
+  std::size_t watches_since_search_ = 0;
 };
 
 }  // namespace troupe::detail

@@ -6,7 +6,8 @@ namespace troupe::detail {
 namespace {
 
 [[gnu::noinline]] error unfit_key(const std::string& key) {
-  if (key.empty()) return {errc::bad_input, "the service is keyed: name a key with for_key"};
+  if (key.empty())
+    return {errc::bad_input, "the service is keyed: pass for_key a key that is not empty"};
   return {errc::too_large, "a key has at most 512 bytes"};
 }
 
@@ -25,9 +26,15 @@ class key_client final : public hosted_client, public http::routing_key_client {
         key_(std::move(key)),
         target_(kind) {}
 
-  [[nodiscard]] error post(any_value&& message, const shared_attributes& attributes,
-                           send_mode mode) override {
-    outgoing_request request = request_for_send(std::move(message), attributes);
+  [[nodiscard, gnu::flatten]] error post(any_value&& message, const shared_attributes& attributes,
+                                         send_mode mode) override {
+    const log_context ids = call_of_thread == nullptr ? log_context{} : call_of_thread->ids;
+    outgoing_request request{.content = std::move(message),
+                             .deadline = {},  // It begins with its turn.
+                             .id = ids.request,
+                             .trace = ids.trace,
+                             .attributes = attributes,
+                             .origin = {.source = call_origin::kind::send}};
     const std::string& key = key_for(request);
     if (error problem = admit(key, request)) {
       losses()->count(problem);

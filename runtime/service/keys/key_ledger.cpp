@@ -47,22 +47,29 @@ std::optional<error> key_ledger::submit(const std::string& key, key_mailbox& add
   if (closure_) return closure_;
   const key_message& message = added.front();
   key_cell* const found = cells_.find(key);
-  if (found == nullptr || !(found->is_alive || found->is_busy())) {
-    if (error problem = cells_.check_beginning(message.kind)) return problem;
-  }
   key_cell& cell = found != nullptr ? *found : cells_.find_or_add(key);
-  turn_window* const window = window_for(cell, message);
-  if (!cell.is_busy() && (window == nullptr || window->is_free())) {
-    begin_turn(cell, added, window, steps);
-    return std::optional<error>(std::in_place);
-  }
   if (setup_.cluster && is_for_cluster(cell, message, setup_.max_ahead)) return std::nullopt;
-  if (error problem = mailboxes_.make_room(cell, message, sender_waits, steps)) {
-    if (found == nullptr) cells_.rest(cell, steps);
-    return problem;
+  error problem = accept(cell, added, sender_waits, steps);
+  if (!problem) return std::optional<error>(std::in_place);
+  // A watched key whose first message fails has ended, unless that will come again.
+  if (!cell.is_busy() && (found == nullptr || !sender_waits)) cells_.rest(cell, steps);
+  return problem;
+}
+
+error key_ledger::accept(key_cell& cell, key_mailbox& added, bool sender_waits, key_steps& steps) {
+  const key_message& message = added.front();
+  if (!cell.is_busy()) {
+    if (error problem = cell.is_alive ? error() : cells_.check_beginning(message.kind))
+      return problem;
+    if (turn_window* const window = window_for(cell, message);
+        window == nullptr || window->is_free()) {
+      begin_turn(cell, added, window, steps);
+      return {};
+    }
   }
+  if (error problem = mailboxes_.make_room(cell, message, sender_waits, steps)) return problem;
   enqueue(cell, added, steps);
-  return std::optional<error>(std::in_place);
+  return {};
 }
 
 void key_ledger::enqueue(key_cell& cell, key_mailbox& added, key_steps& steps) {
@@ -167,7 +174,6 @@ void key_ledger::suspend(key_turn& turn) noexcept {
   if (turn.window != nullptr && std::exchange(turn.is_active, false)) --turn.window->active;
 }
 
-// It stays active in its window, so a service that rejects everything gets few attempts.
 bool key_ledger::pause(key_turn& turn, const error& problem, key_steps& steps) {
   using namespace std::chrono_literals;
   const failure_verdict verdict = verdict_on(problem);
@@ -177,6 +183,9 @@ bool key_ledger::pause(key_turn& turn, const error& problem, key_steps& steps) {
   const duration backoff = resilience::exponential_backoff(1ms, 1s, ++turn.rejections);
   const time_point due = steps.now + std::clamp<duration>(problem.retry_after, backoff, 1s);
   if (due >= turn.message().request.deadline) return false;
+  // Other keys go on. Further turns stay active, so that a service which rejects everything gets few attempts.
+  constexpr std::size_t max_set_aside = 1024;
+  if (turn.window->open - turn.window->active < max_set_aside) suspend(turn);
   paused_.emplace(due, &turn);
   steps.tick_by(due);
   return true;

@@ -72,6 +72,8 @@ class key_ledger {
     return !setup_.cluster || (gate_ && gate_(key));
   }
   [[nodiscard]] turn_window* window_for(const key_cell& cell, const key_message& first);
+  [[nodiscard]] error accept(key_cell& cell, key_mailbox& added, bool sender_waits,
+                             key_steps& steps);
   void begin_first(key_cell& cell, turn_window* window, key_steps& steps);
   void begin_timer(key_cell& cell, key_mailbox& taken, turn_window* window, key_steps& steps);
   key_turn& begin_turn(key_cell& cell, key_mailbox& taken, turn_window* window, key_steps& steps);

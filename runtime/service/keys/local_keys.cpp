@@ -6,6 +6,7 @@
 #include "runtime/node/scheduler.hpp"
 #include "runtime/service/caller_list.hpp"
 #include "runtime/service/keys/key_circle.hpp"
+#include "runtime/service/keys/key_client.hpp"
 #include "runtime/service/keys/running_session.hpp"
 #include "runtime/service/service_id.hpp"
 #include "runtime/service/worker_queue.hpp"
@@ -30,6 +31,14 @@ void note_waiter(key_message& call, const std::shared_ptr<const keyed_request>& 
   if (key_turn* const turn = turn_of(*waiter)) turn->has_awaited_key = true;
 }
 
+bool may_be_alive(const std::shared_ptr<service_client>& watcher) {
+  const std::shared_ptr<local_keys> keys = keys_of(*watcher);
+  const std::string key(watcher->key_name());
+  return !keys || keys->inspect([&](const key_ledger& ledger) {
+    return ledger.cells().find(key) != nullptr;
+  });
+}
+
 /// The turn that has the key, if it may wait for other keys.
 std::shared_ptr<const key_turn> waiting_holder(const key_cell* cell) {
   if (cell == nullptr || cell->turn == nullptr || !cell->turn->has_awaited_key) return nullptr;
@@ -45,15 +54,20 @@ local_keys::local_keys(dependencies deps, const service_options& options)
 
 [[gnu::flatten]] std::optional<error> local_keys::post(const std::string& key,
                                                        outgoing_request& request, send_mode mode) {
-  const time_point now = request.sent;
+  // The clock would be a large part of the cost of a send that only waits.
+  key_steps steps(latest_time_.load(std::memory_order_relaxed));
+  if (request.sent == time_point{}) request.sent = steps.now;
   const bool sender_waits = mode == send_mode::if_room;
   key_mailbox added;
   added.emplace_back(std::move(request),
                      mode == send_mode::if_alive ? message_kind::notice : message_kind::send);
-  key_steps steps(now == time_point{} ? deps_.host->now() : now);
   std::unique_lock hold(lock_);
   std::optional<error> outcome = ledger_.submit(key, added, sender_waits, steps);
   end_decision(hold, steps);
+  for (key_turn* turn = steps.first_turn; turn != nullptr; turn = turn->next) {
+    turn->start = deps_.host->now();
+    latest_time_.store(turn->start, std::memory_order_relaxed);
+  }
   execute(steps);
   if (added.empty()) return outcome;
   request = std::move(added.front().request);
@@ -117,14 +131,22 @@ void local_keys::fail_call(key_mailboxes::call_id id, const error& reason) {
 
 error local_keys::watch(const std::string& key, key_watch added, bool is_new) {
   error problem;
-  change([&](key_ledger& ledger, key_steps& steps) {
+  key_cells::watcher_set gone;
+  std::vector<key_watch> forgotten;
+  const auto add = [&](key_ledger& ledger, key_steps& steps) {
+    if (!gone.empty()) forgotten = ledger.cells().forget_watchers(gone);
     problem = ledger.cells().watch(key, added, is_new && !ledger.closure(), steps);
-  });
+    if (problem && gone.empty()) gone = ledger.cells().watchers_to_check();
+  };
+  change(add);
+  std::erase_if(gone, may_be_alive);
+  if (!gone.empty()) change(add);
   return problem;
 }
 
 void local_keys::end_decision(std::unique_lock<spin_lock>& hold, key_steps& steps) {
   ledger_.begin_ready(steps);
+  latest_time_.store(steps.now, std::memory_order_relaxed);
   if (const bool has_work = ledger_.has_work(); has_work != has_work_) {
     has_work_.store(has_work, std::memory_order_release);
     has_work ? deps_.open_in_node->add() : deps_.open_in_node->remove();

@@ -89,6 +89,7 @@ class local_keys final : public watched_calls, public std::enable_shared_from_th
   const std::shared_ptr<watchdog> watchdog_ = deps_.host->watch();  // may be null
   actor_slot alarm_;
   std::atomic<std::uint64_t> last_call_ = 0;
+  std::atomic<time_point> latest_time_ = time_point{};  // of a recent decision
   std::atomic<bool> has_work_ = false;  // It then counts as one open request of the node.
   mutable spin_lock lock_;
   key_ledger ledger_;

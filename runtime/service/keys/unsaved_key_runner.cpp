@@ -52,6 +52,7 @@ class unsaved_key_runner final : public isolating_worker {
     any_value content;  // keeps the turn
     key_turn* turn;
     std::shared_ptr<key_session> session;
+    std::shared_ptr<late_response> response;
     worker_timer expiry = {};
   };
 
@@ -59,9 +60,9 @@ class unsaved_key_runner final : public isolating_worker {
                                                  call_context& context,
                                                  const make_late_response& later) {
     if (!turn.state.worker) turn.state.worker = setup_.make(turn.key);
-    auto owned = std::make_shared<running_session>(setup_, content, turn, worker_in(turn));
-    key_session& session = *owned;
-    context.set_key(std::move(owned));
+    std::shared_ptr<running_session> owned = session_for(turn, content);
+    running_session& session = *owned;
+    context.set_key(owned);
     if (!turn.state.timers.empty()) session.timers.swap(turn.state.timers);
     const auto keep_open = [&] { return keep(turn, content, later(), context); };
     std::optional<any_result> response =
@@ -72,18 +73,33 @@ class unsaved_key_runner final : public isolating_worker {
     }
     if (!session.sends.empty()) response = check_no_outbox(session.sends);
     leave_key(turn, &session);
+    if (owned.use_count() == 2 && !session.is_erased && session.sends.empty()) {
+      session.content.reset();
+      spare_.swap(owned);
+    }
     return response;
+  }
+
+  std::shared_ptr<running_session> session_for(const key_turn& turn, const any_value& content) {
+    if (!spare_) return std::make_shared<running_session>(setup_, content, turn, worker_in(turn));
+    spare_->key.clear();
+    spare_->key.append(turn.key);
+    return std::exchange(spare_, nullptr);
   }
 
   std::shared_ptr<late_response> keep(key_turn& turn, const any_value& content,
                                       std::shared_ptr<late_response> response,
                                       const call_context& context) {
     const std::uint64_t id = context.open_request_key();
-    const auto session = std::static_pointer_cast<key_session>(context.key());
-    session->release = [] {};  // `suspend` sees `is_released`.
-    open_.emplace(id, open_handler{content, &turn, session});
+    const auto session = std::static_pointer_cast<running_session>(context.key());
+    session->content = content;  // Only a handler that responds later can await a key.
+    session->release = [] {};    // `suspend` sees `is_released`.
+    open_.emplace(id, open_handler{content, &turn, session, response});
     return std::make_shared<posted_response>(
-        context, [this, id, session, response = std::move(response)](any_result outcome) {
+        context,
+        [this, id, session, &turn, content, response = std::move(response)](any_result outcome) {
+          if (!outcome && turn.is_released && turn.message().is_send())
+            turn.keys->parts().runners->losses()->count(outcome.error());
           end(id, true);
           if (!session->sends.empty()) outcome = check_no_outbox(session->sends);
           response->deliver(std::move(outcome));
@@ -96,14 +112,22 @@ class unsaved_key_runner final : public isolating_worker {
     if (worker_in(turn).has_open_tasks()) return;
     const std::uint64_t id = context.open_request_key();
     open_handler& handler = open_.at(id);
-    if (handler.session->is_released) return end(id, true);
+    if (handler.session->is_released) return release(id);
     const std::shared_ptr<worker_scope>& scope = context.scope();
-    handler.session->release = [this, id, scope] {
-      scope->post(id, [this, id] { end(id, true); });
-    };
+    handler.session->release = [this, id, scope] { scope->post(id, [this, id] { release(id); }); };
     handler.expiry = {scope,
                       scope->start_timer({.due = context.deadline(),
                                           .call = [this, id](call_context&) { end(id, true); }})};
+  }
+
+  // Nobody waits for the reply to a send, so a stash of them holds neither slots nor the stop of the node.
+  void release(std::uint64_t id) {
+    const auto found = open_.find(id);
+    if (found == open_.end()) return;
+    const open_handler& handler = found->second;
+    handler.turn->is_released = true;
+    if (handler.turn->message().is_send()) handler.response->deliver(any_value());
+    end(id, true);
   }
 
   void end(std::uint64_t id, bool keeps_state) {
@@ -112,11 +136,11 @@ class unsaved_key_runner final : public isolating_worker {
     const open_handler& handler = ended.mapped();
     handler.expiry.cancel();
     handler.session->is_over = true;
-    handler.turn->is_released = handler.session->is_released;
     leave_key(*handler.turn, keeps_state ? handler.session.get() : nullptr);
   }
 
   const key_runner_setup setup_;
+  std::shared_ptr<running_session> spare_;  // Its handler has left it as new, and kept no context.
   std::map<std::uint64_t, open_handler> open_;  // by the keys of their open requests
 };
 

@@ -221,6 +221,15 @@ TEST_F(a_local_key, can_keep_a_reply_for_a_later_message) {
   EXPECT_EQ(*next, "56");
 }
 
+TEST_F(a_local_key, holds_nothing_open_for_stashed_sends_and_counts_those_that_it_drops) {
+  const auto key = add({.service = {.waiting_limit = 8}});
+  for (int count = 0; count < 100; ++count) key.send(puppet::stash{});
+  settle();
+  EXPECT_EQ(open_in_node(), 0U);
+  EXPECT_EQ(*begin(key, erasure()), "0");
+  EXPECT_EQ(lost("unavailable"), 100);
+}
+
 TEST_F(a_local_key, rejects_and_counts_a_sender_that_never_stops) {
   const auto key = add({.max_messages = 20});
   for (int count = 0; count < 11; ++count) EXPECT_FALSE(key.send(increment()));
@@ -340,6 +349,39 @@ TEST_F(a_local_key, has_a_bound_of_watches_and_revives_no_watcher_that_is_gone) 
   settle();
   EXPECT_EQ(alive(), 0);
   EXPECT_EQ(lost("unavailable"), 2);
+}
+
+TEST_F(a_local_key, forgets_watchers_that_are_gone_when_it_needs_their_room) {
+  const auto parent = add({.max_messages = 4});
+  parent.send(1);
+  const auto lasting = keys_.for_key("b");
+  lasting.send(1);
+  parent.watch(lasting, 2);
+  for (int count = 0; count < 10; ++count) {
+    const auto child = keys_.new_key();
+    child.send(erasure());
+    EXPECT_FALSE(parent.watch(child, 1));
+    settle();
+  }
+  EXPECT_TRUE(parent.call(erasure(), 1s));
+  EXPECT_EQ(number_of(lasting), 12);
+}
+
+TEST_F(a_local_key, that_cannot_begin_notifies_its_watcher) {
+  const auto parent = add({.max_keys = 1});
+  parent.send(1);
+  const auto child = keys_.new_key();
+  child.watch(parent, 2);
+  EXPECT_EQ(child.send(1).code, errc::overloaded);
+  EXPECT_EQ(number_of(parent), 12);
+}
+
+TEST_F(a_local_key, gets_its_sends_while_those_of_a_limited_caller_pause) {
+  const auto key = add({.service = {.rate_limit = {.per_caller = 2, .caller_burst = 2}}});
+  for (int count = 0; count < 100; ++count)
+    keys_.new_key().with_attributes({.caller = "eager"}).send(1);
+  key.send(7);
+  EXPECT_EQ(*begin(key, 1), "71");
 }
 
 TEST_F(a_local_key, survives_its_lane_unless_its_handler_is_suspended_there) {
