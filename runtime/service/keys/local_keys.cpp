@@ -243,7 +243,9 @@ void local_keys::end_handler(key_turn& turn) {
   if (!is_running) ledger_.free_key(turn, &turn.state, steps);
   end_decision(hold, steps);
   if (steps.rare) execute_rare(*std::exchange(steps.rare, {}));  // Notices go before the response.
-  if (!response || turn.message().is_call()) respond(turn, std::move(response));
+  // The runner counts the failure of a stashed send.
+  if (turn.message().is_call() || (!response && !turn.is_released))
+    respond(turn, std::move(response));
   execute(steps);
 }
 

@@ -121,12 +121,14 @@ class unsaved_key_runner final : public isolating_worker {
   }
 
   // Nobody waits for the reply to a send, so a stash of them holds neither slots nor the stop of the node.
+  // It ends as cancelled, which counts against nobody, because interceptors may read the value of a success.
   void release(std::uint64_t id) {
     const auto found = open_.find(id);
     if (found == open_.end()) return;
     const open_handler& handler = found->second;
     handler.turn->is_released = true;
-    if (handler.turn->message().is_send()) handler.response->deliver(any_value());
+    if (handler.turn->message().is_send())
+      handler.response->deliver(error{errc::cancelled, "the key keeps the send for later"});
     end(id, true);
   }
 

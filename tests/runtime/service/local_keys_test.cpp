@@ -228,6 +228,8 @@ TEST_F(a_local_key, holds_nothing_open_for_stashed_sends_and_counts_those_that_i
   EXPECT_EQ(open_in_node(), 0U);
   EXPECT_EQ(*begin(key, erasure()), "0");
   EXPECT_EQ(lost("unavailable"), 100);
+  EXPECT_EQ(lost("cancelled"), -1);
+  EXPECT_EQ(requests_total("keys", "failed"), 0);
 }
 
 TEST_F(a_local_key, rejects_and_counts_a_sender_that_never_stops) {
