@@ -17,6 +17,8 @@ error post_if_room(const planned_call& message) {
   return message.client->post(any_value(message.request), message.attributes, send_mode::if_room);
 }
 
+}  // namespace
+
 /// Suspends one in 256 times, so that a loop of awaited sends lets its receiver and others run.
 class occasional_yield : public suspension {
  public:
@@ -37,8 +39,6 @@ class occasional_yield : public suspension {
   }
   static void await_resume() noexcept {}
 };
-
-}  // namespace
 
 error post_when_ready(const planned_call& message, duration max_time) {
   auto* const hosted = dynamic_cast<hosted_client*>(message.client.get());

@@ -62,6 +62,10 @@ class missing_client final : public service_client {
     return not_run({errc::unavailable, "this handle has no service: assign it what `add` returns"});
   }
   void count_rejection() override {}
+  [[nodiscard]] error post(any_value&& /*message*/, const shared_attributes& /*attributes*/,
+                           send_mode /*mode*/) override {
+    return call({}).error();
+  }
 };
 
 /// Responses that arrive while this thread sends a request, because the request was rejected at once.
