@@ -219,7 +219,7 @@ constexpr auto past_failures = std::to_array<past_failure>({
     {"caller_fills_bulkhead", 40801},
     {"events_open_breaker", 43546},
     {"events_open_breaker", 43809},
-    {"caller_fills_admission", 43618},
+    {"caller_fills_admission", 44560},
     {"slots_deadlock", 1413},
     {"probes_deadlock", 465},
     {"validator_blocks_outbox", 10},
