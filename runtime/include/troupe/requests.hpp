@@ -134,7 +134,7 @@ struct all_handlers;
 template <class Worker, class... Message>
 struct all_handlers<Worker, one_of<Message...>> {
   static constexpr bool takes_batches = false;
-  static constexpr std::array are_const{handler_for<Worker, Message>::is_const...};
+  [[maybe_unused]] static constexpr std::array are_const{handler_for<Worker, Message>::is_const...};
   using request = one_of<Message...>;
   using response =
       typename distinct<one_of<>, typename handler_for<Worker, Message>::response...>::type;
