@@ -71,7 +71,8 @@ job_router::~job_router() {
 void job_router::accept(const job_spec& job, detail::call_content&& content, time_point now,
                         std::size_t turn) {
   const call_attributes* const attributes = content.attributes.get();
-  gets_sends_ |= content.origin.source == detail::call_origin::kind::send && !content.origin.is_nested;
+  gets_sends_ |=
+      content.origin.source == detail::call_origin::kind::send && !content.origin.is_nested;
   const job_caller caller = caller_of(content, gets_sends_);
   const auto step = calls_.open(job.id, job.deadline, std::move(content), now);
   open_job& added = add_job(step.index, attributes);

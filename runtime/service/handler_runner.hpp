@@ -16,7 +16,7 @@ class task_scope : public worker_scope {
 
   [[nodiscard]] virtual service_host& host() const = 0;
 
-  bool has_failed_task = false;  // The exception that is on its way has ended a coroutine.
+  bool has_failed_task = false;    // The exception that is on its way has ended a coroutine.
   std::uint8_t awaited_sends = 0;  // see `post_task`
   posted_functions posts;
   std::shared_ptr<const own_service> self;

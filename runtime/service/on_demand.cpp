@@ -24,7 +24,8 @@ class starting_client final : public hosted_client,
         definition_(std::move(definition)),
         yields_(yields),
         losses_(std::make_shared<lost_messages>(parent->environment().host,
-                                                concat({parent->path(), "/", definition_.name}), host().parts().log)),
+                                                concat({parent->path(), "/", definition_.name}),
+                                                host().parts().log)),
         parent_(std::move(parent)) {}
 
   void count_rejection() override {

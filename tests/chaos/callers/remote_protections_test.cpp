@@ -235,7 +235,7 @@ TEST_F(several_nodes, probe_an_ejected_one_with_backoff_until_it_has_recovered) 
   cost_ = 1ms;
   start({0, 1, 1}, {.retries = {.attempts = 1}});
   broken_ = {"n3"};
-  failures_of(80);
+  EXPECT_LE(failures_of(200), 8);
   EXPECT_EQ(ejected(), "n3");
   EXPECT_EQ(failures_of(10), 0);
   wait(5s);
@@ -274,7 +274,7 @@ TEST_F(several_nodes, leave_a_key_with_its_ejected_member) {
       cluster_.service<work_message, work_message>("n1", "work", "tea");
   const std::string owner = tea.call({}, 1s)->value();
   broken_ = {owner};
-  failures_of(80);
+  failures_of(200);
   broken_.clear();
   ASSERT_EQ(ejected(), owner);
   EXPECT_EQ(tea.call({}, 1s)->value(), owner);

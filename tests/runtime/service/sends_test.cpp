@@ -101,16 +101,18 @@ TEST_F(a_send, can_be_awaited_until_there_is_room) {
   EXPECT_EQ(received_, first_numbers(50));
 }
 
-TEST_F(a_send, that_is_awaited_in_a_loop_lets_its_receiver_run) {
-  const auto receiver =
-      services_.add_function("receiver", [this](const int& value) { received_.push_back(value); });
+TEST_F(a_send, that_is_awaited_in_a_loop_lets_other_requests_run) {
+  const auto receiver = services_.add_function("receiver", [](const int&) {});
   const auto sender =
-      services_.add_function("sender", [this, receiver](const int& count) -> task<std::size_t> {
+      services_.add_function("sender", [this, receiver](const int& count) -> task<void> {
         for (int value = 0; value < count; ++value)
           std::ignore = co_await receiver.send_when_ready(value);
-        co_return received_.size();
+        received_.push_back(count);
       });
-  EXPECT_GT(*sender.call(2000, 1s), 0U);
+  sender.send(2000);
+  sender.send(0);
+  settle();
+  EXPECT_EQ(received_, (std::vector{0, 2000}));
 }
 
 TEST_F(a_send, is_not_passed_by_a_call_of_its_sender_while_callers_take_turns) {
