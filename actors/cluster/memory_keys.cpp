@@ -238,19 +238,18 @@ void memory_keys::tick() {
 void memory_keys::apply_placement() {
   const auto* offer = parts().directory.own_offer(service());
   if (offer == nullptr) return;
-  if (offer->kind() == wire::Offer::KEYED_IN_MEMORY) {
-    const service_placement& placement = *parts().directory.find(service());
-    const bool goes_to_store =
-        !placement.owners.empty() && std::ranges::all_of(placement.owners, stores_keys);
-    const bool is_news = goes_to_store && !std::exchange(has_seen_store_, true);
-    const bool has_changed = std::exchange(placement_hash_, placement.hash) != placement.hash;
-    const bool is_open = placement.others_have_settled && !has_seen_store_;
-    if (std::exchange(is_open_, is_open) != is_open || has_changed || is_news)
-      lender_->set_ownership(has_seen_store_ ? key_ownership() : key_ownership(placement.owners),
-                             is_open);
-    if (has_changed || is_news) find_leaving_keys();
-    if (has_seen_store_ && !goes_to_store) follow_into_store();
-  }
+  if (offer->kind() != wire::Offer::KEYED_IN_MEMORY) return continue_handovers();
+  const service_placement& placement = *parts().directory.find(service());
+  const bool goes_to_store =
+      !placement.owners.empty() && std::ranges::all_of(placement.owners, stores_keys);
+  const bool is_news = goes_to_store && !std::exchange(has_seen_store_, true);
+  const bool has_changed = std::exchange(placement_hash_, placement.hash) != placement.hash;
+  const bool is_open = placement.others_have_settled && !has_seen_store_;
+  if (std::exchange(is_open_, is_open) != is_open || has_changed || is_news)
+    lender_->set_ownership(has_seen_store_ ? key_ownership() : key_ownership(placement.owners),
+                           is_open);
+  if (has_changed || is_news) find_leaving_keys();
+  if (has_seen_store_ && !goes_to_store) follow_into_store();
   continue_handovers();
 }
 

@@ -387,10 +387,13 @@ void stored_keys::commit(const entry_ptr& key, wire::Reply&& reply, key_state st
       add_send(*key->claim, send_to_wire(std::move(each)), current.identity.sent.outbox_depth());
     }
   }
-  if (state.is_erased) request.kind = store_request::action::erase_key;
   request.keeps_state = state.is_unchanged && (key->state.bytes || state.timers.empty());
   if (request.keeps_state) state.bytes = std::move(key->state.bytes);
-  key->state = state.is_erased ? key_state{} : std::move(state);
+  if (state.is_erased) {
+    request.kind = store_request::action::erase_key;
+    state = {};
+  }
+  key->state = std::move(state);
   write(key, std::move(request), std::move(reply), current);
 }
 

@@ -54,6 +54,12 @@ service_options shadow_options(const service_options& of_version) {
                         .max_message_bytes = of_version.isolation.max_message_bytes}};
 }
 
+error pass_on_invalidation(const std::weak_ptr<group_observer>& observer, const std::string& path,
+                           const any_value& request) {
+  const auto alive = observer.lock();
+  return alive && alive->invalidated ? alive->invalidated(path, request) : error{};
+}
+
 bool is_keeper(const service_definition& definition) {
   const std::type_info* request = definition.codecs.request.type;
   return request != nullptr && *request == typeid(keeper_request);
@@ -233,12 +239,8 @@ supervised_group::prepared_service supervised_group::prepare(const service_defin
       .traces = parts.traces,
       .span_name = spans.service,
       .calls = connections.calls,
-      .on_invalidation =
-          [observer = std::weak_ptr(environment_.observer),
-           path = place.service](const any_value& request) {
-            const auto alive = observer.lock();
-            return alive && alive->invalidated ? alive->invalidated(path, request) : error{};
-          },
+      .on_invalidation = std::bind_front(pass_on_invalidation, std::weak_ptr(environment_.observer),
+                                         place.service),
       .self = connections.self});
   if (!is_version) connections.self->set_client(client);
   const auto keys = place.branch == own_path ? open_keys(in_tree, connections, client) : nullptr;

@@ -74,6 +74,7 @@ class actor_ref {
   }
 
   template <class Message>
+  // NOLINTNEXTLINE(modernize-use-nodiscard): most callers can do nothing about the error
   error send(Message&& message) const {
     return client_->post(content(std::forward<Message>(message)), attributes_,
                          detail::send_mode::plain);
@@ -117,6 +118,7 @@ class actor_ref {
   /// `watcher` gets `notice` once, when this key is erased or loses its state. Returns `bad_input` unless this is a key
   /// in the memory of this node. See docs/guides/actors.md.
   template <class Watcher, class Notice>
+  // NOLINTNEXTLINE(modernize-use-nodiscard): most callers can do nothing about the error
   error watch(const actor_ref<Watcher>& watcher, Notice&& notice) const {
     return client_->watch_key(
         watcher.client(),

@@ -14,6 +14,7 @@ class key_owner {
  public:
   /// Adds their metrics, and gives the workers of the service their client.
   explicit key_owner(std::shared_ptr<local_keys> keys);
+  // NOLINTNEXTLINE(bugprone-exception-escape): it reads the error of a result only after a check
   ~key_owner() { close(); }
   key_owner(const key_owner&) = delete;
   key_owner& operator=(const key_owner&) = delete;

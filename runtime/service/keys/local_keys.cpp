@@ -249,14 +249,29 @@ void local_keys::end_handler(key_turn& turn) {
   execute(steps);
 }
 
-[[gnu::noinline]] void local_keys::finish_saved(key_turn& turn, any_result&& response) {
-  key_cluster* const cluster = deps_.setup->cluster.get();
-  const keyed_response* const keyed = response ? envelope_of<keyed_response>(*response) : nullptr;
-  error problem = response ? check_keyed_response(keyed, turn.request.get()) : response.error();
-  if (!problem && keyed->state.bytes)
+namespace {
+
+/// Sets `outcome` unless it returns an error.
+error read_saved_response(const any_result& response, const key_turn& turn, key_cluster* cluster,
+                          keyed_response& outcome) {
+  if (!response) return response.error();
+  const auto* const keyed = envelope_of<keyed_response>(*response);
+  error problem = check_keyed_response(keyed, turn.request.get());
+  if (problem || keyed == nullptr) return problem;
+  if (keyed->state.bytes)
     problem =
         cluster != nullptr ? cluster->check(keyed->state) : check_no_outbox(keyed->state.sends);
-  key_state state = problem ? key_state() : keyed->state;
+  if (!problem) outcome = *keyed;
+  return problem;
+}
+
+}  // namespace
+
+[[gnu::noinline]] void local_keys::finish_saved(key_turn& turn, any_result&& response) {
+  key_cluster* const cluster = deps_.setup->cluster.get();
+  keyed_response outcome;
+  error problem = read_saved_response(response, turn, cluster, outcome);
+  key_state& state = outcome.state;
   const bool has_new_times = state.bytes && !have_same_times(state.timers, turn.state.timers);
   key_steps steps(deps_.host->now());
   std::unique_lock hold(lock_);
@@ -268,7 +283,7 @@ void local_keys::end_handler(key_turn& turn) {
   end_decision(hold, steps);
   if (has_new_times && cluster != nullptr) cluster->report(turn.key, {});
   if (steps.rare) execute_rare(*std::exchange(steps.rare, {}));
-  if (!comes_again) respond(turn, problem ? any_result(std::move(problem)) : keyed->response);
+  if (!comes_again) respond(turn, problem ? any_result(std::move(problem)) : outcome.response);
   execute(steps);
 }
 

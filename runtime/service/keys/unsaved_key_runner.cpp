@@ -23,6 +23,7 @@ void leave_key(key_turn& turn, key_session* session) {
 class unsaved_key_runner final : public isolating_worker {
  public:
   explicit unsaved_key_runner(key_runner_setup setup) : setup_(std::move(setup)) {}
+  // NOLINTNEXTLINE(bugprone-exception-escape): it reads the error of a result only after a check
   ~unsaved_key_runner() override {
     while (!open_.empty()) discard(open_.begin()->first);
   }
