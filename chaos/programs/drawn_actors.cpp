@@ -37,8 +37,8 @@ class drawn_actors::actor {
     const std::uint64_t before = state_.errands();
     if (message.step == action::sleep) co_await context.sleep(5ms);
     if (message.step == action::ask || message.step == action::pace) {
-      const result<success> asked = co_await await_leaf(message.step, context);
-      if (!asked) co_return asked;
+      const result<success> response = co_await await_leaf(message.step, context);
+      if (!response) co_return response;
     }
     if (request.parent) run_.send(*request.parent, {.sender = sender_});
     start_further_work(message, context);
