@@ -15,7 +15,13 @@ job_record& job_table::add(const job_spec& spec, placement lane) {
   const auto index = free_.back();
   free_.pop_back();
   auto& job = jobs_[index];
-  job = {.key = {.admission = ++last_admission_, .index = index}, .spec = spec, .lane = lane};
+  // The copy of a record that was just filled would wait for its narrow stores.
+  static constexpr job_record blank{};
+  job = blank;
+  job.key.admission = ++last_admission_;
+  job.key.index = index;
+  job.spec = spec;
+  job.lane = lane;
   ++waiting_;
   if (time_point& bound = blocks_[index / block_size].min_deadline; spec.deadline < bound) {
     bound = spec.deadline;

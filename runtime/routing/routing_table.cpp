@@ -37,8 +37,8 @@ routing_table::admission_result routing_table::admit(const job_spec& spec, time_
   return {verdict, job.key};
 }
 
-[[gnu::flatten]] dispatch routing_table::start(const job_spec& spec, time_point now,
-                                               bool is_admitted) {
+[[gnu::hot, gnu::flatten]] dispatch routing_table::start(const job_spec& spec, time_point now,
+                                                         bool is_admitted) {
   if (waiting() > 0 || stopping_ || spec.hedge || spec.deadline <= now ||
       quarantine_.holds(spec.content, now) || !shedder_.may_start(open(), jobs_.recent(), now)) {
     return {};
@@ -240,7 +240,7 @@ time_point routing_table::next_check(time_point now) const {
   return std::min(std::max(due, now + min_check_delay), pauses_.next_due());
 }
 
-[[gnu::flatten]] void routing_table::succeeded(const dispatch& sent, time_point now) {
+[[gnu::hot, gnu::flatten]] void routing_table::succeeded(const dispatch& sent, time_point now) {
   job_record& job = *jobs_.find(sent.job);
   workers_.release(sent.attempt);
   workers_.record_answer(sent.attempt);

@@ -140,7 +140,7 @@ void dispatcher::post(routing_event event) {
   if (alive) wake(*alive->get());
 }
 
-[[gnu::flatten, gnu::noinline]] void dispatcher::route(lock& hold, worker_queue* queue) {
+[[gnu::hot, gnu::flatten, gnu::noinline]] void dispatcher::route(lock& hold, worker_queue* queue) {
   for (int round = 0; !is_routing_ && (round < max_rounds || !router_); ++round) {
     if (inbox_.empty() && arrivals_.empty()) return;
     if (!inbox_.empty()) round_.swap(inbox_);
@@ -341,7 +341,8 @@ void dispatcher::hand_in(lock& hold, worker_queue& queue) {
   });
 }
 
-[[gnu::flatten, gnu::noinline]] void dispatcher::exchange(worker_queue& queue, bool has_work) {
+[[gnu::hot, gnu::flatten, gnu::noinline]] void dispatcher::exchange(worker_queue& queue,
+                                                                    bool has_work) {
   const bool is_awaited = queue.pace.set_through(queue.through);
   lock hold(lock_);
   move_all(queue.assigned, queue.taken);

@@ -195,6 +195,13 @@ handler_runner::handler_runner(service_worker_actor::pointer self, worker_depend
   if (calls_) calls_->add(queue_);
 }
 
+task_scope* handler_runner::scope_of(const call_context& context) noexcept {
+  worker_scope* const base = context.scope().get();
+  if (base == nullptr || typeid(*base) != typeid(scope)) return nullptr;
+  // NOLINTNEXTLINE(cppcoreguidelines-pro-type-static-cast-downcast): a `dynamic_cast` takes 200 instructions
+  return static_cast<scope*>(base);
+}
+
 void handler_runner::start() {
   if (create_) std::exchange(create_, {})();
   has_started_ = true;

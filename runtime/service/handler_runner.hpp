@@ -31,6 +31,9 @@ class handler_runner {
   handler_runner(const handler_runner&) = delete;
   handler_runner& operator=(const handler_runner&) = delete;
 
+  /// Null if no runner has made the context, as in the process of an isolated worker.
+  [[nodiscard]] static task_scope* scope_of(const call_context& context) noexcept;
+
   /// To be called first, on the worker's thread.
   void start();
   /// `ticket` is null for a message. Returns `nullopt` if the request gets its response in another way.

@@ -5,6 +5,8 @@
 #include <mutex>
 #include <typeinfo>
 
+#include "runtime/shared/spin_lock.hpp"
+
 namespace troupe::detail {
 
 /// How the workers of all versions of a service reach it. Thread-safe, because timers may run before `add` has ended.
@@ -30,7 +32,7 @@ class own_service {
  private:
   const std::type_info* request_;
   const std::type_info* response_;
-  mutable std::mutex lock_;
+  mutable spin_lock lock_;
   std::weak_ptr<service_client> client_;
 };
 

@@ -25,7 +25,7 @@ class occasional_yield : public suspension {
   template <class Promise>
   bool await_suspend(std::coroutine_handle<Promise> awaiting) {
     const call_context& context = awaiting.promise().context();
-    auto* const scope = dynamic_cast<task_scope*>(context.scope().get());
+    task_scope* const scope = handler_runner::scope_of(context);
     if (scope == nullptr || ++scope->awaited_sends != 0) return false;
     state_ = std::make_shared<state>(awaiting.promise());
     scope->post(context.open_request_key(), [wait = state_] {
@@ -63,10 +63,11 @@ task<success> post_task(planned_call message) {
   }
 }
 
-std::shared_ptr<service_client> own_client(const call_context& context, own_handle wanted,
-                                           const std::type_info& request,
-                                           const std::type_info& response) {
-  const auto* const scope = dynamic_cast<const task_scope*>(context.scope().get());
+[[gnu::flatten]] std::shared_ptr<service_client> own_client(const call_context& context,
+                                                            own_handle wanted,
+                                                            const std::type_info& request,
+                                                            const std::type_info& response) {
+  const task_scope* const scope = handler_runner::scope_of(context);
   if (scope == nullptr || !scope->self)
     throw std::logic_error("an isolated worker has no handle of its own");
   if (!scope->self->has_types(request, response))
@@ -75,8 +76,9 @@ std::shared_ptr<service_client> own_client(const call_context& context, own_hand
     throw std::logic_error("this_service is for the workers of `add_keyed`");
   std::shared_ptr<service_client> client = scope->self->client();
   if (client && wanted == own_handle::actor && context.key())
-    client = client->client_of_key(this_key(context).name());
-  return client ? client : missing_service();
+    client = client->client_of_key(static_cast<const key_session&>(*context.key()).key);
+  if (!client) client = missing_service();
+  return client;
 }
 
 }  // namespace troupe::detail

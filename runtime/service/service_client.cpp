@@ -202,8 +202,8 @@ std::uint64_t routed_service_client::open_requests() const {
   return versions != nullptr ? versions->open_requests() : open_->awaited();
 }
 
-[[gnu::flatten]] error routed_service_client::try_send(outgoing_request& request,
-                                                       std::function<void(any_result)>& done) {
+[[gnu::hot, gnu::flatten]] error routed_service_client::try_send(
+    outgoing_request& request, std::function<void(any_result)>& done) {
   if (request.attributes) {
     if (auto problem = check_attributes(request.attributes)) return problem;
   }
@@ -294,7 +294,7 @@ class routed_service_client::open_call final : public service_call {
   open_call(const open_call&) = delete;
   open_call& operator=(const open_call&) = delete;
 
-  [[gnu::flatten]] void respond(any_result&& response) override {
+  [[gnu::hot, gnu::flatten]] void respond(any_result&& response) override {
     const std::shared_ptr<caller_list> list = std::move(list_);
     list->remove(entry_);
     if (is_sending) {
@@ -321,9 +321,8 @@ inline bool routed_service_client::has_room(bool is_admitted) const {
   return open_->size() < max_open + open_->admitted();
 }
 
-[[gnu::flatten]] error routed_service_client::send_to_router(outgoing_request& request,
-                                                             std::function<void(any_result)>& done,
-                                                             bool is_nested) {
+[[gnu::hot, gnu::flatten]] error routed_service_client::send_to_router(
+    outgoing_request& request, std::function<void(any_result)>& done, bool is_nested) {
   auto& host = *deps_.host;
   const auto permit = is_nested ? host.enter_nested() : host.enter();
   if (!permit) return permit.error();
@@ -418,7 +417,7 @@ any_result hosted_client::call(outgoing_request request) {
   return error{errc::deadline_exceeded, "no response before the deadline: the node is stuck"};
 }
 
-std::shared_ptr<service_client> missing_service() {
+[[gnu::noinline]] std::shared_ptr<service_client> missing_service() {
   static const auto client = std::make_shared<missing_client>();
   return client;
 }

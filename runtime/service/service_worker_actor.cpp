@@ -78,7 +78,7 @@ void service_worker_state::run_timers() {
   }
 }
 
-[[gnu::flatten, gnu::noinline]] bool service_worker_state::settle_all() {
+[[gnu::hot, gnu::flatten, gnu::noinline]] bool service_worker_state::settle_all() {
   if (runner_.screen().pauses_for_cost()) return false;
   if (runner_.ending().has_begun() && runner_.ending().end_if_due()) return false;
   if (!runner_.responses().has_finished()) return true;
@@ -114,7 +114,7 @@ void service_worker_state::take_turn() {
   run_requests(requests_in_turn(*queue_), std::min(elapsed, max_turn_time / 2));
 }
 
-[[gnu::flatten, gnu::noinline]] bool service_worker_state::run_posts(duration& elapsed) {
+[[gnu::hot, gnu::flatten, gnu::noinline]] bool service_worker_state::run_posts(duration& elapsed) {
   for (;;) {
     const time_point start = read_clock();
     {
@@ -128,8 +128,8 @@ void service_worker_state::take_turn() {
   }
 }
 
-[[gnu::flatten, gnu::noinline]] void service_worker_state::run_requests(int count,
-                                                                        duration elapsed) {
+[[gnu::hot, gnu::flatten, gnu::noinline]] void service_worker_state::run_requests(
+    int count, duration elapsed) {
   for (; settle() && calls_; --count) {
     exchange();
     if (batch_.empty() && queue_->taken.empty()) break;

@@ -203,7 +203,7 @@ void task_set::start(position added) {
 // After an exception the handler stays, so that nothing responds before the worker has ended.
 void task_set::finish(position ended) {
   if (ended->frame->thrown) {
-    if (auto* scope = dynamic_cast<task_scope*>(ended->context.scope().get()))
+    if (task_scope* const scope = handler_runner::scope_of(ended->context))
       scope->has_failed_task = true;
   }
   any_result response = ended->take(*ended->frame);

@@ -18,7 +18,7 @@ key_timers::iterator first_timer(key_cell& cell) {
 
 }  // namespace
 
-key_cell& key_cells::find_or_add(const std::string& name) {
+[[gnu::noinline]] key_cell& key_cells::find_or_add(const std::string& name) {
   auto& [own_name, cell] = *cells_.try_emplace(name).first;
   cell.name = &own_name;
   return cell;

@@ -11,6 +11,11 @@ namespace {
   return {errc::too_large, "a key has at most 512 bytes"};
 }
 
+// A client keeps its keys, and they keep the host. All threads would contend for a further count.
+std::shared_ptr<service_host> borrowed_host(const local_keys& keys) {
+  return {std::shared_ptr<void>(), keys.parts().host.get()};
+}
+
 class key_client final : public hosted_client, public http::routing_key_client {
  public:
   enum class target : std::uint8_t {
@@ -21,13 +26,14 @@ class key_client final : public hosted_client, public http::routing_key_client {
   };
 
   key_client(std::shared_ptr<local_keys> keys, target kind, std::string&& key = {})
-      : hosted_client(keys->parts().host, keys->parts().runners->deadline(), keys->parts().log),
+      : hosted_client(borrowed_host(*keys), keys->parts().runners->deadline(), keys->parts().log),
         keys_(std::move(keys)),
         key_(std::move(key)),
         target_(kind) {}
 
-  [[nodiscard, gnu::flatten]] error post(any_value&& message, const shared_attributes& attributes,
-                                         send_mode mode) override {
+  [[nodiscard, gnu::hot, gnu::flatten]] error post(any_value&& message,
+                                                   const shared_attributes& attributes,
+                                                   send_mode mode) override {
     const log_context ids = call_of_thread == nullptr ? log_context{} : call_of_thread->ids;
     outgoing_request request{.content = std::move(message),
                              .deadline = {},  // It begins with its turn.

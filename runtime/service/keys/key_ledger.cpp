@@ -3,6 +3,7 @@
 #include <troupe/resilience/retry_backoff.hpp>
 
 #include "messages/failure_rules.hpp"
+#include "runtime/service/keys/prefetch.hpp"
 #include "runtime/service/service_id.hpp"
 
 namespace troupe::detail {
@@ -21,6 +22,18 @@ bool is_for_cluster(const key_cell& cell, const key_message& message, std::size_
   const duration wait = cell.turn_time.mean * std::ssize(cell.mailbox);
   return message.is_awaited || cell.mailbox.size() >= max_ahead ||
          wait > (message.request.deadline - message.request.sent) / 8;
+}
+
+// A long list has left the processor's cache. A cell is loaded one step before the message that it points to.
+key_cell& take_ready(turn_window& window) {
+  key_cell& cell = *window.ready.front();
+  window.ready.pop_front();
+  cell.ready_in ^= window.bit;
+  auto next = window.ready.begin();
+  if (next == window.ready.end()) return cell;
+  if (!(*next)->mailbox.empty()) prefetch((*next)->mailbox.front());
+  if (++next != window.ready.end()) prefetch(**next);
+  return cell;
 }
 
 }  // namespace
@@ -59,8 +72,9 @@ std::optional<error> key_ledger::submit(const std::string& key, key_mailbox& add
 error key_ledger::accept(key_cell& cell, key_mailbox& added, bool sender_waits, key_steps& steps) {
   const key_message& message = added.front();
   if (!cell.is_busy()) {
-    if (error problem = cell.is_alive ? error() : cells_.check_beginning(message.kind))
-      return problem;
+    if (!cell.is_alive) {
+      if (error problem = cells_.check_beginning(message.kind)) return problem;
+    }
     if (turn_window* const window = window_for(cell, message);
         window == nullptr || window->is_free()) {
       begin_turn(cell, added, window, steps);
@@ -77,8 +91,8 @@ void key_ledger::enqueue(key_cell& cell, key_mailbox& added, key_steps& steps) {
   if (!cell.is_held()) advance(cell, steps);
 }
 
-[[gnu::flatten, gnu::noinline]] void key_ledger::advance(key_cell& cell, key_steps& steps,
-                                                         const turn_window* granted) {
+[[gnu::hot, gnu::flatten, gnu::noinline]] void key_ledger::advance(key_cell& cell, key_steps& steps,
+                                                                   const turn_window* granted) {
   while (!cell.is_held()) {
     if (cells_.due_timer(cell, steps.now) != nullptr && !std::exchange(cell.awaits_timer, true)) {
       key_mailbox added;
@@ -156,12 +170,7 @@ key_turn& key_ledger::begin_turn(key_cell& cell, key_mailbox& taken, turn_window
 
 void key_ledger::begin_ready(key_steps& steps) {
   const auto fill = [&](turn_window& window) {
-    while (!window.ready.empty() && window.has_room()) {
-      key_cell& cell = *window.ready.front();
-      window.ready.pop_front();
-      cell.ready_in ^= window.bit;
-      advance(cell, steps, &window);
-    }
+    while (!window.ready.empty() && window.has_room()) advance(take_ready(window), steps, &window);
   };
   fill(of_awaited_);
   fill(of_sends_);

@@ -1,6 +1,7 @@
 #include "runtime/service/keys/key_mailboxes.hpp"
 
 #include "messages/failure_rules.hpp"
+#include "runtime/service/keys/prefetch.hpp"
 
 namespace troupe::detail {
 namespace {
@@ -109,6 +110,9 @@ void key_mailboxes::add(key_cell& cell, key_mailbox& added, key_steps& steps) {
 void key_mailboxes::take(key_cell& cell, key_mailbox::iterator position, key_mailbox& taken) {
   taken.splice(taken.end(), cell.mailbox, position);
   --size_;
+  // The messages of a burst have left the processor's cache when their turn comes.
+  __builtin_prefetch(position->request.content.get());
+  if (!cell.mailbox.empty()) prefetch(cell.mailbox.front());
   if (!position->is_call()) return;
   count_call(cell, *position, false);
   calls_.erase({position->request.deadline, position->serial});

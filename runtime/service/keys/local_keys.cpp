@@ -52,8 +52,9 @@ local_keys::local_keys(dependencies deps, const service_options& options)
       id_(service_id(deps_.path)),
       ledger_(deps_.path, *deps_.setup, options) {}
 
-[[gnu::flatten]] std::optional<error> local_keys::post(const std::string& key,
-                                                       outgoing_request& request, send_mode mode) {
+[[gnu::hot, gnu::flatten]] std::optional<error> local_keys::post(const std::string& key,
+                                                                 outgoing_request& request,
+                                                                 send_mode mode) {
   // The clock would be a large part of the cost of a send that only waits.
   key_steps steps(latest_time_.load(std::memory_order_relaxed));
   if (request.sent == time_point{}) request.sent = steps.now;
@@ -190,7 +191,7 @@ void local_keys::execute_off_links(key_steps&& steps) {
     wake(*caf::actor_cast<caf::abstract_actor*>(actor));
 }
 
-[[gnu::flatten, gnu::noinline]] void local_keys::run(key_turn& turn) {
+[[gnu::hot, gnu::flatten, gnu::noinline]] void local_keys::run(key_turn& turn) {
   outgoing_request& request = turn.message().request;
   if (!turn.keys) {  // It has not paused.
     turn.keys = shared_from_this();
@@ -232,7 +233,8 @@ void local_keys::end_handler(key_turn& turn) {
   return is_paused;
 }
 
-[[gnu::flatten, gnu::noinline]] void local_keys::finish(key_turn& turn, any_result&& response) {
+[[gnu::hot, gnu::flatten, gnu::noinline]] void local_keys::finish(key_turn& turn,
+                                                                  any_result&& response) {
   using enum key_turn::phase;
   if (!response && pause(turn, response.error())) return;
   const bool is_running = turn.reached.exchange(responded) == running;

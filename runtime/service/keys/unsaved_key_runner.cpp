@@ -30,8 +30,8 @@ class unsaved_key_runner final : public isolating_worker {
   unsaved_key_runner(const unsaved_key_runner&) = delete;
   unsaved_key_runner& operator=(const unsaved_key_runner&) = delete;
 
-  [[nodiscard]] std::optional<any_result> handle(const any_value& content, call_context& context,
-                                                 const make_late_response& later) override {
+  [[nodiscard, gnu::hot]] std::optional<any_result> handle(
+      const any_value& content, call_context& context, const make_late_response& later) override {
     key_turn& turn = *turn_of(job_in(content));
     if (auto sent = key_turn::phase::sent;
         !turn.reached.compare_exchange_strong(sent, key_turn::phase::running))
