@@ -2,13 +2,14 @@
 
     ./dev bench cores
 
-Other programs can only make a result worse. So one that misses its limit is taken up to three times, and each is printed.
+Other programs can disturb a run. So a result that misses its limit is taken up to three times, and each is printed.
 """
 import argparse
 import os
 import subprocess
 import sys
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
@@ -28,9 +29,11 @@ def run(kind: str, threads: int, microseconds: int, calls: int, is_emulated: boo
     return Result(*map(float, output.split()))
 
 
-def gain_of_second_thread() -> float:
-    one, two = (max(run("keys", threads, 100, 8000).rate for _ in range(3)) for threads in (1, 2))
-    return two / one
+def gain_of_second_thread(best_rates: dict[int, float]) -> float:
+    """The best rates outlast a try, since a disturbed run on one thread would raise the gain."""
+    for threads in (1, 2) * 3:
+        best_rates[threads] = max(best_rates.get(threads, 0), run("keys", threads, 100, 8000).rate)
+    return best_rates[2] / best_rates[1]
 
 
 def holds(name: str, measure: Callable[[], float], limit: float, is_upper: bool = False) -> bool:
@@ -46,11 +49,11 @@ def holds(name: str, measure: Callable[[], float], limit: float, is_upper: bool 
 def main() -> int:
     argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter).parse_args()
     results = [
-        holds("keys, 100 us: rate on two threads over that on one", gain_of_second_thread, 1.7),
+        holds("keys, 100 us: rate on two threads over that on one", partial(gain_of_second_thread, {}), 1.7),
         holds("keys, 10 us: busy of 32 emulated cores", lambda: run("keys", 32, 10, 7680, True).handlers, 20),
         holds("a service, 10 us: busy of 32 emulated cores", lambda: run("service", 32, 10, 7680, True).handlers, 20),
         # With a single thread that steals, this node of 130 services takes 0.8 to 0.9.
-        holds("32 idle threads: percent of a processor", lambda: 100 * run("idle", 32, 0, 0).processors, 1.0, True),
+        holds("32 idle threads: percent of a processor", lambda: 100 * run("idle", 32, 0, 0).processors, 0.9, True),
     ]
     return 0 if all(results) else 1
 
