@@ -4,15 +4,18 @@
 
 namespace troupe::detail {
 
+prometheus::Counter& lost_message_count(telemetry::metrics& metrics, const std::string& receiver,
+                                        const std::string& reason) {
+  return metrics.counter("troupe_lost_messages_total",
+                         "Messages without a response that were rejected or have failed",
+                         {{"receiver", receiver}, {"reason", reason}});
+}
+
 void lost_messages::count(const error& reason, std::uint64_t messages) {
   if (messages == 0) return;
   const std::string code(to_string(reason.code));
   if (const auto permit = host_->enter_nested()) {  // Otherwise nobody can read the metrics.
-    host_->parts()
-        .readable_metrics
-        ->counter("troupe_lost_messages_total",
-                  "Messages without a response that were rejected or have failed",
-                  {{"receiver", receiver_}, {"reason", code}})
+    lost_message_count(*host_->parts().readable_metrics, receiver_, code)
         .Increment(static_cast<double>(messages));
   }
   tally& counted = by_code_[static_cast<std::size_t>(std::min(reason.code, errc::internal))];

@@ -4,8 +4,13 @@
 #include <atomic>
 
 #include "runtime/service/service_host.hpp"
+#include "runtime/telemetry/metrics.hpp"
 
 namespace troupe::detail {
+
+[[nodiscard]] prometheus::Counter& lost_message_count(telemetry::metrics& metrics,
+                                                      const std::string& receiver,
+                                                      const std::string& reason);
 
 /// Reports the messages of one receiver that have failed, and for which nobody waits. Thread-safe.
 class lost_messages {

@@ -55,21 +55,22 @@ void tick_in_worker(service_definition& definition, const std::weak_ptr<local_ke
   };
 }
 
-void add_key_gauges(telemetry::metrics& metrics, const std::shared_ptr<local_keys>& keys) {
+}  // namespace
+
+void add_key_gauges(telemetry::metrics& metrics, const std::string& service,
+                    const std::shared_ptr<local_keys>& keys) {
   const auto add = [&](const char* name, const char* help, auto read) {
     const auto value = [weak = std::weak_ptr(keys), read] {
       const std::shared_ptr<local_keys> alive = weak.lock();
       return static_cast<double>(alive ? alive->inspect(read) : 0);
     };
-    metrics.observable_gauge(name, help, value, {{"service", keys->parts().path}});
+    metrics.observable_gauge(name, help, value, {{"service", service}});
   };
   add("troupe_service_keys", "Keys whose state is only in the memory of this node",
       [](const key_ledger& ledger) { return ledger.cells().alive(); });
   add("troupe_service_key_messages", "Messages that wait in the mailboxes of keys",
       [](const key_ledger& ledger) { return ledger.waiting(); });
 }
-
-}  // namespace
 
 std::shared_ptr<local_keys> open_keys(service_definition& definition,
                                       const service_connections& connections,
@@ -91,7 +92,7 @@ std::shared_ptr<local_keys> open_keys(service_definition& definition,
 
 key_owner::key_owner(std::shared_ptr<local_keys> keys)
     : keys_(std::move(keys)), client_(make_key_client(keys_)) {
-  add_key_gauges(*keys_->parts().host->parts().readable_metrics, keys_);
+  add_key_gauges(*keys_->parts().host->parts().readable_metrics, keys_->parts().path, keys_);
   keys_->parts().runners->self()->set_client(client_);
 }
 

@@ -9,6 +9,10 @@ namespace troupe::detail {
                                                     const service_connections& connections,
                                                     std::shared_ptr<routed_service_client> runners);
 
+/// They show 0 when the keys are gone.
+void add_key_gauges(telemetry::metrics& metrics, const std::string& service,
+                    const std::shared_ptr<local_keys>& keys);
+
 /// Keeps the keys of a member of a group, and closes them at the end, since those with handles keep each other alive.
 class key_owner {
  public:

@@ -22,6 +22,8 @@
 #include "runtime/node/node_metrics.hpp"
 #include "runtime/node/watchdog.hpp"
 #include "runtime/service/batch_metrics.hpp"
+#include "runtime/service/keys/key_branch.hpp"
+#include "runtime/service/lost_messages.hpp"
 #include "runtime/service/periodic_task_actor.hpp"
 #include "runtime/service/service_fallback.hpp"
 #include "runtime/service/service_metrics.hpp"
@@ -58,6 +60,8 @@ namespace troupe::telemetry {
   const interceptors::shared_tier redis(*cache::make_redis_io({}), {},
                                         pricing);  // It is never started.
   const detail::fallback_path fallback(pricing, {}, nullptr, nullptr);
+  detail::add_key_gauges(metrics, "services/carts", nullptr);
+  detail::lost_message_count(metrics, "services/carts", "overloaded").Increment();
   detail::task_failures(metrics, "services/cleaning").Increment();
   detail::define_router_metrics(metrics, "grammar",
                                 std::make_shared<const routing::router_metrics>());
