@@ -7,7 +7,9 @@ namespace troupe::resilience {
 
 namespace {
 
-std::size_t index_of(admission::priority rank) noexcept { return static_cast<std::size_t>(rank); }
+std::size_t index_of(admission::priority rank) noexcept {
+  return 2 * static_cast<std::size_t>(rank) + 1;
+}
 
 }  // namespace
 
@@ -19,7 +21,17 @@ admission::admission(options settings)
             settings.waiting) {}
 
 admission::decision admission::offer(priority rank, time_point deadline, duration cost,
-                                     time_point reading) {
+                                     time_point now) {
+  return offer_at(index_of(rank), deadline, cost, now);
+}
+
+admission::decision admission::offer_above_share(priority rank, time_point deadline, duration cost,
+                                                 time_point now) {
+  return offer_at(index_of(rank) - 1, deadline, cost, now);
+}
+
+admission::decision admission::offer_at(std::size_t rank, time_point deadline, duration cost,
+                                        time_point reading) {
   const auto now = time_.at(reading);
   const auto until = time_.ahead(deadline);
   decision out;
@@ -47,7 +59,7 @@ admission::decision admission::offer(priority rank, time_point deadline, duratio
   }
   out.ticket =
       jobs_.insert({.rank = rank, .running = false, .deadline = until, .cost = cost, .since = now});
-  queues_[index_of(rank)].push_back(out.ticket);
+  queues_[rank].push_back(out.ticket);
   update_overload(now);
   start_queued(now, out.todo);
   return out;
@@ -64,7 +76,7 @@ admission::orders admission::finish(ticket_id ticket, time_point reading, bool m
     if (measured) limit_.record(now - ended.since, running_, now);
     --running_;
   } else {
-    std::erase(queues_[index_of(ended.rank)], ticket);
+    std::erase(queues_[ended.rank], ticket);
   }
   roll_interval(now);
   update_overload(now);
@@ -89,7 +101,7 @@ admission::orders admission::tick(time_point reading) {
     --running_;
   }
   for (const auto ticket : expired) {
-    std::erase(queues_[index_of(jobs_.find(ticket)->rank)], ticket);
+    std::erase(queues_[jobs_.find(ticket)->rank], ticket);
     reject(ticket, errc::deadline_exceeded, now, out);
   }
   start_queued(now, out);
@@ -129,15 +141,15 @@ duration admission::retry_after() const noexcept {
                     std::max(settings_.target, settings_.max_retry_after));
 }
 
-std::size_t admission::jobs_before(priority rank) const noexcept {
+std::size_t admission::jobs_before(std::size_t rank) const noexcept {
   std::size_t sum = 0;
-  for (auto index = index_of(rank); index < ranks; ++index) sum += queues_[index].size();
+  for (auto index = rank; index < ranks; ++index) sum += queues_[index].size();
   return sum;
 }
 
-bool admission::make_room(priority rank, time_point now, orders& out) {
+bool admission::make_room(std::size_t rank, time_point now, orders& out) {
   if (waiting() < settings_.waiting) return true;
-  for (std::size_t lowest = 0; lowest < index_of(rank); ++lowest) {
+  for (std::size_t lowest = 0; lowest < rank; ++lowest) {
     if (queues_[lowest].empty()) continue;
     const auto newest = queues_[lowest].back();
     queues_[lowest].pop_back();

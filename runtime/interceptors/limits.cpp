@@ -74,7 +74,6 @@ class limit_reserve {
  public:
   explicit limit_reserve(std::size_t limit) : limit_(limit) {}
 
-  void set_limit(std::size_t limit) noexcept { limit_ = limit; }
   [[nodiscard]] bool excludes(const intercepted_call& call) const {
     const call_attributes& attributes = call.attributes();
     return call.now() < kept_until_ && total_ >= limit_ - limit_ / 4 &&
@@ -127,21 +126,18 @@ class admission_interceptor final : public interceptor {
     if (call.is_admitted()) return interception::pass();
     static_assert(static_cast<int>(call_priority::urgent) ==
                   static_cast<int>(admission::priority::urgent));
-    const call_attributes& attributes = call.attributes();
-    reserve_.set_limit(static_cast<std::size_t>(admission_.limit()) * 4 / 3 + 1);
-    if (reserve_.excludes(call))
-      return reject({{}, errc::overloaded, std::chrono::milliseconds(100)});
+    const auto priority = static_cast<admission::priority>(call.attributes().priority);
     const auto [ticket, orders] =
-        admission_.offer(static_cast<admission::priority>(call.attributes().priority),
-                         call.deadline(), unknown_cost, call.now());
+        add_call_of(call.attributes().caller)
+            ? admission_.offer_above_share(priority, call.deadline(), unknown_cost, call.now())
+            : admission_.offer(priority, call.deadline(), unknown_cost, call.now());
     call.set_note(ticket);
     execute(orders);
     const auto rejection = std::ranges::find(orders.reject, ticket, &admission::rejection::ticket);
     if (rejection != orders.reject.end()) {
-      record_rejection(call);
+      remove_call_of(call.attributes().caller);
       return reject(*rejection);
     }
-    reserve_.add(attributes.caller);
     if (std::ranges::count(orders.start, ticket) > 0) return interception::pass();
     return waiting_.hold(ticket.value, call);
   }
@@ -149,8 +145,7 @@ class admission_interceptor final : public interceptor {
   interception after(const intercepted_call& call, const call_response& response) override {
     const auto ticket = call.note<admission::ticket_id>();
     waiting_.forget(ticket.value);
-    if (ticket.value != 0) reserve_.remove(call.attributes().caller);
-    if (ticket.value != 0 && response.failure() && !response.was_accepted()) record_rejection(call);
+    if (ticket.value != 0) remove_call_of(call.attributes().caller);
     execute(admission_.finish(ticket, call.now(), response.was_accepted()));
     limit_.Set(admission_.limit());
     return interception::pass();
@@ -162,6 +157,11 @@ class admission_interceptor final : public interceptor {
   }
 
  private:
+  struct share {
+    std::size_t calls = 0;
+    bool is_above = false;
+  };
+
   // The cost of a call is not known. The admission then predicts waits from what it has measured.
   static constexpr duration unknown_cost{0};
 
@@ -172,9 +172,14 @@ class admission_interceptor final : public interceptor {
     return reject_at_limit({rejection.reason, concat({service_, reason}), rejection.retry_after});
   }
 
-  void record_rejection(const intercepted_call& call) {
-    if (call.attributes().priority != call_priority::background)
-      reserve_.record_rejection(call.attributes().caller, call.now());
+  // Returns whether the caller is above its share. It stays so while calls wait, so that its own keep their order.
+  [[nodiscard]] bool add_call_of(const std::string& caller) {
+    auto& [calls, is_above] = shares_[caller];
+    is_above = 2 * calls++ >= admission_.limit() || (is_above && admission_.waiting() > 0);
+    return is_above;
+  }
+  void remove_call_of(const std::string& caller) {
+    if (--shares_.at(caller).calls == 0) shares_.erase(caller);
   }
 
   void execute(const admission::orders& orders) {
@@ -183,7 +188,7 @@ class admission_interceptor final : public interceptor {
   }
 
   admission admission_;
-  limit_reserve reserve_{0};  // It is the queue.
+  std::unordered_map<std::string, share> shares_;  // of the callers with open calls
   waiting_calls waiting_;
   std::string service_;
   prometheus::Gauge& limit_;

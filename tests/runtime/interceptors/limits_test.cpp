@@ -70,6 +70,19 @@ TEST_F(limited_service, admission_serves_urgent_calls_first_and_sheds_background
   EXPECT_TRUE(normal->starts_with("overloaded")) << *normal;
 }
 
+TEST_F(limited_service, admission_ranks_a_caller_above_its_share_last_within_its_priority) {
+  const auto target =
+      add_holding("a", {.admission = {.enabled = true, .min_running = 1, .max_running = 1}});
+  const auto greedy = target.with_attributes({.caller = "greedy"});
+  send(greedy, 1);
+  send(target.with_attributes({.priority = call_priority::background}), 5);
+  send(greedy, 3);
+  send(greedy, 4);
+  send(target.with_attributes({.caller = "modest"}), 2);
+  for (std::size_t index = 0; index < 4; ++index) respond(index, 1);
+  EXPECT_EQ(handled_, (std::vector{1, 2, 3, 4, 5}));
+}
+
 // The worker serves one call each millisecond, and gets ten.
 TEST_F(limited_service, at_tenfold_overload_admission_keeps_the_goodput_and_wastes_no_work) {
   const auto target = add_holding("a", {.admission = {.enabled = true, .max_running = 20}});

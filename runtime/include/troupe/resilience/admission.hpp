@@ -56,7 +56,7 @@ class admission {
 
  private:
   struct job_record {
-    priority rank = priority::normal;
+    std::size_t rank = 0;  // the index of its queue
     bool running = false;
     time_point deadline;
     duration cost{0};
@@ -90,6 +90,9 @@ class admission {
 
   /// Offers a new request. `cost` is the predicted duration of its work.
   [[nodiscard]] decision offer(priority rank, time_point deadline, duration cost, time_point now);
+  /// Like `offer`, for a caller above its share. The request ranks just below the others of its priority.
+  [[nodiscard]] decision offer_above_share(priority rank, time_point deadline, duration cost,
+                                           time_point now);
   /// Reports that a request has ended, or that a waiting one was withdrawn. `measured` is false if
   /// the duration says nothing about the load, for example because the request was cancelled.
   [[nodiscard]] orders finish(ticket_id ticket, time_point now, bool measured = true);
@@ -105,15 +108,17 @@ class admission {
   [[nodiscard]] bool is_shedding(time_point now) noexcept { return is_shedding_at(time_.at(now)); }
 
  private:
-  static constexpr std::size_t ranks = 3;
+  static constexpr std::size_t ranks = 6;  // two for each priority
 
+  [[nodiscard]] decision offer_at(std::size_t rank, time_point deadline, duration cost,
+                                  time_point reading);
   [[nodiscard]] bool is_shedding_at(time_point now) const noexcept;
   [[nodiscard]] duration wait_limit() const noexcept;
   [[nodiscard]] duration max_queue_wait(time_point now) noexcept;
   [[nodiscard]] duration wait_behind(std::size_t jobs, duration cost) const noexcept;
   [[nodiscard]] duration retry_after() const noexcept;
-  [[nodiscard]] std::size_t jobs_before(priority rank) const noexcept;
-  [[nodiscard]] bool make_room(priority rank, time_point now, orders& out);
+  [[nodiscard]] std::size_t jobs_before(std::size_t rank) const noexcept;
+  [[nodiscard]] bool make_room(std::size_t rank, time_point now, orders& out);
 
   void start(ticket_id ticket, job_record& job, time_point now, orders& out);
   void reject(ticket_id ticket, errc reason, time_point now, orders& out);
