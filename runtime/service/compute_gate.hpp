@@ -10,9 +10,11 @@ namespace troupe::detail {
 
 /// Keeps the number of a worker's requests from growing while it computes for suspended ones nearly all the time. More could
 /// not end sooner, and would wait where callers take no turns. It opens when the worker is idle for a sixth of its time.
+/// If it has held requests back, it opens in steps. Otherwise one short pause would let the whole queue in.
 class compute_gate {
  public:
   static constexpr duration min_busy_time = std::chrono::milliseconds(50);
+  static constexpr duration opening_time = 4 * min_busy_time;
 
   /// For the worker, after each long run.
   void record(time_point start, time_point end) noexcept {
@@ -34,6 +36,8 @@ class compute_gate {
   std::atomic<time_point> closed_until_ = time_point{};
   std::uint32_t max_open_ = UINT32_MAX;
   time_point last_room_;
+  time_point opening_until_;
+  time_point next_step_;
 };
 
 }  // namespace troupe::detail

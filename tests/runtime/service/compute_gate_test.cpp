@@ -26,11 +26,17 @@ TEST_F(a_computing_worker, takes_any_number_of_requests_for_49_ms) {
   EXPECT_TRUE(gate_.admits(1000, false, now_));
 }
 
-TEST_F(a_computing_worker, takes_four_more_after_50_ms_and_all_after_a_pause) {
+TEST_F(a_computing_worker, takes_four_more_after_50_ms_and_the_others_in_steps_after_a_pause) {
   compute(50ms);
   EXPECT_TRUE(gate_.admits(11, false, now_));
   EXPECT_FALSE(gate_.admits(12, false, now_ + 9ms));
-  EXPECT_TRUE(gate_.admits(1000, false, now_ + 10ms));
+  EXPECT_TRUE(gate_.admits(12, false, now_ + 10ms));
+  EXPECT_TRUE(gate_.admits(21, false, now_ + 10ms));
+  EXPECT_FALSE(gate_.admits(22, false, now_ + 59ms));
+  EXPECT_TRUE(gate_.admits(22, false, now_ + 60ms));
+  EXPECT_TRUE(gate_.admits(37, false, now_ + 208ms));
+  EXPECT_FALSE(gate_.admits(1000, false, now_ + 208ms));
+  EXPECT_TRUE(gate_.admits(1000, false, now_ + 209ms));
 }
 
 TEST_F(a_computing_worker, takes_half_as_many_again_for_each_50_ms_in_which_none_ends) {
