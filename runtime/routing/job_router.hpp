@@ -61,6 +61,7 @@ class job_router {
   [[nodiscard]] std::optional<std::uint32_t> call_of(const dispatch& sent) const {
     return table_.is_open(sent.job) ? std::optional(call_of_[sent.job.index]) : std::nullopt;
   }
+  [[nodiscard]] duration wait_for_turn(job_key job) const { return table_.wait_for_turn(job); }
   void answered(const dispatch& sent, detail::any_value&& value, time_point now);
   /// `spares_worker` means that a crash of this job does not end its worker.
   void failed(const dispatch& sent, const caf::error& error, bool spares_worker = false,

@@ -108,6 +108,11 @@ class routing_table {
   /// Why a job has ended. It is known until the next job is admitted.
   [[nodiscard]] job_end end_of(job_key job) const { return jobs_.end_of(job); }
   [[nodiscard]] bool was_sent(job_key job) const { return jobs_.was_sent(job); }
+  /// How long an open job has waited for its only attempt, if several callers take turns. Otherwise 0.
+  [[nodiscard]] duration wait_for_turn(job_key job) const {
+    const job_record* const found = queue_.is_shared() ? jobs_.find(job) : nullptr;
+    return found == nullptr || found->attempts != 1 ? duration{0} : found->start_time - found->arrival;
+  }
   [[nodiscard]] duration queue_time() const {
     return shedder_.queue_time(waiting(), open() - waiting());
   }

@@ -130,12 +130,12 @@ interception breaker_gate::after(const intercepted_call& call, const call_respon
     const std::lock_guard hold(lock_);
     note.permit = permits_.extract(note.question).mapped();
   }
-  const bool counts = response.was_accepted() &&
-
-                      !has_missed_short_deadline(call, response, promised_latency_);
+  const bool counts =
+      response.was_accepted() && !has_missed_short_deadline(call, response, promised_latency_);
+  const duration excused = counts && !response.failure() ? excused_wait_ : duration{0};
   count(note.permit, call.origin(), call.shared_request(),
-        counts ? evidence_in(response.failure()) : call_outcome::ignored, call.now() - note.entered,
-        call.now());
+        counts ? evidence_in(response.failure()) : call_outcome::ignored,
+        call.now() - note.entered - excused, call.now());
   return interception::pass();
 }
 

@@ -24,7 +24,7 @@ namespace troupe::detail {
 ///
 /// A key has at most one failed or slow call in the window, so that it cannot open the breaker for the others.
 /// Neither can background work open it for callers, and an admitted call needs no permit.
-/// Thread-safe, but only the thread that routes calls `before`, `after` and `count`.
+/// Thread-safe, but only the thread that routes calls `before`, `after`, `excuse_wait` and `count`.
 class breaker_gate final : public interceptor, public std::enable_shared_from_this<breaker_gate> {
  public:
   /// Is set to whether the actor has responded.
@@ -39,6 +39,8 @@ class breaker_gate final : public interceptor, public std::enable_shared_from_th
   [[nodiscard]] breaker_permit closed_permit() const noexcept { return {closed_generation_}; }
   /// In place of `before`, for a call that has passed with such a permit.
   static void note_permit(intercepted_call& call, const breaker_permit& permit);
+  /// Precedes `after` for each success of a worker. A caller above its share would open the breaker for all by its own wait.
+  void excuse_wait(duration wait) noexcept { excused_wait_ = wait; }
   void count(const breaker_permit& permit, const call_origin& origin, const any_value& request,
              call_outcome outcome, duration elapsed, time_point now);
 
@@ -93,6 +95,7 @@ class breaker_gate final : public interceptor, public std::enable_shared_from_th
   std::atomic<bool> is_flawless_ = false;  // The window is full of good calls; more change nothing.
 
   // Only the thread that routes uses these.
+  duration excused_wait_{0};
   time_point next_report_;
   time_point serves_callers_until_;
   time_point last_asking_caller_ = time_point::min();

@@ -113,13 +113,15 @@ void dispatcher::transport::answered(const routing::dispatch& sent, any_value&& 
   const auto index = router_.call_of(sent);
   if (!index || !calls_[*index]->has_bypassed || !value || now > calls_[*index]->job.deadline) {
     expire_if_late(sent, now);
+    if (owner_.breaker_) owner_.breaker_->excuse_wait(router_.wait_for_turn(sent.job));
     return router_.answered(sent, std::move(value), now);
   }
   const service_call& record = *calls_[*index];
   if (owner_.breaker_)
     owner_.breaker_->count(record.permit, record.job.origin, record.job.request,
                            call_outcome::succeeded, now - record.routed, now);
-  owner_.metrics_->count(errc::none, now - std::min(record.job.sent, record.routed));
+  owner_.metrics_->count(errc::none, now - std::min(record.job.sent, record.routed),
+                         record.job.origin.is_admitted);
   router_.succeed(sent, now);
   std::exchange(calls_[*index], {})->respond(std::move(value));
   if (router_.waiting() > 0) router_.continue_sending(now);

@@ -9,6 +9,8 @@ namespace troupe::detail {
 
 namespace {
 
+constexpr duration long_call = std::chrono::seconds(1);
+
 prometheus::Counter& requests_of(telemetry::metrics& metrics, const std::string& service,
                                  const char* outcome) {
   return metrics.counter("troupe_service_requests_total",
@@ -22,7 +24,7 @@ bool counts_as_failed(const error& failure) {
 
 // Callers with a timeout of their own leave a stuck service before its deadline. Readers leave a stream at any time.
 bool has_caller_given_up(const intercepted_call& call) {
-  return call.now() - call.arrival() >= std::chrono::seconds(1) && !call.attributes().stream;
+  return call.now() - call.arrival() >= long_call && !call.attributes().stream;
 }
 
 }  // namespace
@@ -31,6 +33,8 @@ service_metrics::service_metrics(const std::string& service, duration promised_l
                                  telemetry::metrics& metrics, std::function<time_point()> now)
     : registry_(metrics),
       promised_latency_(promised_latency),
+      max_quick_time_(promised_latency == duration{0} ? long_call
+                                                      : std::min(promised_latency, long_call)),
       seconds_(metrics.latency("troupe_service_seconds",
                                "Time from the arrival of a request at its service to the response",
                                {{"service", service}})),
@@ -44,31 +48,40 @@ interception service_metrics::after(const intercepted_call& call, const call_res
   const errc code = response.failure().code;
   if (code == errc::cancelled && has_caller_given_up(call)) count_for_health(code);
   if (code != errc::none && !counts_as_failed(response.failure())) return interception::pass();
+  if (is_caused_by(failure_cause::too_little_time, response.failure())) {
+    const time_point now = now_();
+    const std::lock_guard hold(backlog_->lock);
+    starved_.add(now - (call.now() - call.arrival()), successes(), now);
+  }
   if (code == errc::none || response.was_accepted()) {
-    count(code, call.now() - call.arrival());
+    count(code, call.now() - call.arrival(), call.is_admitted());
   } else {
     count_failure(code);
   }
   return interception::pass();
 }
 
-void service_metrics::count(errc code, duration elapsed) {
-  if (code == errc::none && (promised_latency_ == duration{0} || elapsed <= promised_latency_)) {
+void service_metrics::count(errc code, duration elapsed, bool is_admitted) {
+  if (code == errc::none && elapsed <= max_quick_time_) {
     std::unique_lock hold(backlog_->lock);
     backlog_->times.observe(elapsed);
+    if (is_admitted) starved_.add_nested_success();
     if (++backlog_->calls > 1) return;
     hold.unlock();
     return hand_over_later();
   }
-  count_late_or_failed(code, elapsed);
+  count_slow_or_failed(code, elapsed, is_admitted);
 }
 
-[[gnu::noinline]] void service_metrics::count_late_or_failed(errc code, duration elapsed) {
+[[gnu::noinline]] void service_metrics::count_slow_or_failed(errc code, duration elapsed,
+                                                             bool is_admitted) {
   if (code != errc::none && !counts_as_failed({code, {}})) return;
   seconds_.Observe(std::chrono::duration<double>(elapsed).count());
   if (code != errc::none) return count_failure(code);
-  late_.Increment();
+  (promised_latency_ > duration{0} && elapsed > promised_latency_ ? late_ : good_).Increment();
+  const time_point arrival = now_() - elapsed;
   const std::lock_guard hold(backlog_->lock);
+  is_admitted ? starved_.add_nested_success() : starved_.add_success(arrival);
   ++backlog_->other_successes;
 }
 
@@ -86,7 +99,8 @@ void service_metrics::count_for_health(errc code) {
 std::optional<recent_failures::summary> service_metrics::failing_majority() const {
   const time_point now = now_();
   const std::lock_guard hold(backlog_->lock);
-  return recent_.majority(successes(), now);
+  const auto majority = recent_.majority(successes(), now);
+  return majority ? majority : starved_.summary(successes(), now);
 }
 
 [[gnu::noinline]] void service_metrics::hand_over_later() {

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "runtime/service/recent_failures.hpp"
+#include "runtime/service/starved_calls.hpp"
 #include "runtime/shared/spin_lock.hpp"
 #include "runtime/telemetry/metrics.hpp"
 
@@ -13,18 +13,18 @@ namespace troupe::detail {
 /// Counts the calls of a service, and measures their response times. Thread-safe.
 class service_metrics final : public interceptor {
  public:
-  /// `promised_latency` is 0 if the service has no objective. Only failures read the clock.
+  /// `promised_latency` is 0 if the service has no objective. Only failures and long calls read the clock.
   service_metrics(const std::string& service, duration promised_latency,
                   telemetry::metrics& metrics,
                   std::function<time_point()> now = std::chrono::steady_clock::now);
 
   interception after(const intercepted_call& call, const call_response& response) override;
 
-  void count(errc code, duration elapsed);
+  void count(errc code, duration elapsed, bool is_admitted = false);
   /// Counts a request that was rejected before any work, so that its time says nothing.
   void count_failure(errc code = errc::none);
 
-  /// See `recent_failures`. A late response is a success here.
+  /// See `recent_failures` and `starved_calls`. A late response is a success here.
   [[nodiscard]] std::optional<recent_failures::summary> failing_majority() const;
 
  private:
@@ -33,10 +33,10 @@ class service_metrics final : public interceptor {
     spin_lock lock;
     latency_histogram times;
     std::uint64_t calls = 0;
-    std::uint64_t other_successes = 0;  // late, or handed over
+    std::uint64_t other_successes = 0;  // slow, or handed over
   };
 
-  void count_late_or_failed(errc code, duration elapsed);
+  void count_slow_or_failed(errc code, duration elapsed, bool is_admitted);
   void count_for_health(errc code);
   void hand_over_later();
   /// Needs the lock of the backlog.
@@ -47,12 +47,14 @@ class service_metrics final : public interceptor {
   telemetry::metrics& registry_;
   const std::shared_ptr<backlog> backlog_ = std::make_shared<backlog>();
   const duration promised_latency_;
+  const duration max_quick_time_;
   prometheus::Histogram& seconds_;
   prometheus::Counter& good_;
   prometheus::Counter& late_;
   prometheus::Counter& failed_;
   const std::function<time_point()> now_;
-  recent_failures recent_;  // under the lock of the backlog
+  recent_failures recent_;  // These two are under the lock of the backlog.
+  starved_calls starved_;
 };
 
 }  // namespace troupe::detail

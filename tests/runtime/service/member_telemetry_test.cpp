@@ -1,6 +1,7 @@
 // What the health of a node says about its members, and what is left of removed ones.
 
 #include "runtime/service/process/process_service.hpp"
+#include "runtime/service/starved_calls.hpp"
 #include "tests/runtime/service/virtual_node.hpp"
 
 namespace troupe::test {
@@ -103,6 +104,21 @@ TEST_F(member_health, is_degraded_for_ten_seconds_by_five_failures_and_the_node_
   EXPECT_FALSE(roster_.check_readiness());
   advance(1ns);
   EXPECT_EQ(complaints(), texts{});
+}
+
+TEST(starved_calls, arrive_over_five_seconds_in_which_only_older_calls_succeed) {
+  detail::starved_calls starved;
+  const time_point start = time_point{} + 1h;
+  for (int count = 0; count < 5; ++count) starved.add(start, 0, start + 6s);
+  starved.add(start + 5s - 1ns, 0, start + 6s);
+  EXPECT_FALSE(starved.summary(0, start + 6s));
+  starved.add_success(start - 1ns);
+  starved.add_nested_success();
+  starved.add(start + 5s, 2, start + 6s);
+  EXPECT_TRUE(starved.summary(2, start + 16s - 1ns));
+  EXPECT_FALSE(starved.summary(2, start + 16s));
+  starved.add_success(start);
+  EXPECT_FALSE(starved.summary(3, start + 6s));
 }
 
 TEST_F(member_health, is_degraded_by_callers_that_leave_after_a_second) {
