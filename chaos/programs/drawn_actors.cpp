@@ -24,7 +24,7 @@ struct drawn_actors::errand {
 
 class drawn_actors::actor {
  public:
-  using requests = one_of<errand, Notice, Tally>;
+  using requests = one_of<errand, Stash, Notice, Tally>;
 
   actor(drawn_actors& run, const std::string& start_name, const std::string& key)
       : run_(run),
@@ -34,6 +34,7 @@ class drawn_actors::actor {
   // Two handlers of one key at once would lose an increment.
   task<success> operator()(const errand& request, call_context& context) {
     const actor_message& message = begin(request.id);
+    if (kept_) std::exchange(kept_, nullptr)();
     const std::uint64_t before = state_.errands();
     if (message.step == action::sleep) co_await context.sleep(5ms);
     if (message.step == action::ask || message.step == action::pace) {
@@ -47,6 +48,11 @@ class drawn_actors::actor {
     if (message.step == action::crash) throw std::runtime_error("the message is fatal");
     state_.set_errands(before + 1);
     co_return success{};
+  }
+  void operator()(const Stash& request, call_context& context, const reply<Tally>& respond) {
+    begin(request.id());
+    kept_ = std::bind_front(respond, state_);
+    this_key(context).release();
   }
   void operator()(const Notice& notice) {
     begin(notice.id());
@@ -89,6 +95,7 @@ class drawn_actors::actor {
     if (message.step == action::remind) run_.send(this_actor<actor>(context), next());
     if (message.step == action::erase) this_key(context).erase();
     if (message.step == action::spawn) spawn(context);
+    if (message.step == action::stash && !run_.plan_.saves) stash(context);
     if (message.step == action::forward) {
       const actor_ref<actor> other = this_service<actor>(context).for_key(run_.draw_key());
       run_.send(other, next());
@@ -98,6 +105,18 @@ class drawn_actors::actor {
       const errand later{run_.book_.issue({.via = actor_message::kind::timer, .sender = sender_})};
       this_key(context).set_timer(std::to_string(later.id), 300ms, later);
     }
+  }
+
+  // The call counts as handled when its caller has the response.
+  void stash(const call_context& context) {
+    const actor_ref<actor> child = this_service<actor>(context).new_key();
+    Stash request;
+    request.set_id(run_.book_.issue({.via = actor_message::kind::call, .sender = sender_}));
+    child.call(request, 10s,
+               [&book = run_.book_, id = request.id()](const result<Tally>& response) {
+                 response ? book.finish(id, {}) : book.record_outcome(id, response.error());
+               });
+    run_.send(child, {.sender = sender_, .step = action::erase});
   }
 
   void spawn(const call_context& context) {
@@ -117,6 +136,7 @@ class drawn_actors::actor {
   std::string sender_;  // In a cluster, the order holds for the sends of one node.
   std::string name_;
   Tally state_;
+  std::function<void()> kept_;
   mutable bool has_only_read_ = false;
 };
 
@@ -167,7 +187,11 @@ std::shared_ptr<detail::service_client> drawn_actors::add_actors(group& node,
     return node.add_keyed<saved_actor>("actors", all.keys, saved).as_service().client();
   if (has_keys(kind))
     return cluster.add_keyed<saved_actor>("actors", all.keys, saved).as_service().client();
-  if (kind == service_kind::remote && cluster.view().self != "n1")
+  if (kind == service_kind::singleton)
+    cluster.add_singleton<actor>("actors", all.service,
+                                 [unsaved](const lease&) { return unsaved(""); });
+  if (kind == service_kind::singleton ||
+      (kind == service_kind::remote && cluster.view().self != "n1"))
     return cluster.actor_of<actor>("actors").client();
   return node
       .add_workers(

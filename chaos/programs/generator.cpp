@@ -245,7 +245,8 @@ class program_generator {
 
   actor_plan draw_actors() {
     using enum service_kind;
-    const service_kind kind = any_of({local, local, local, local, keyed, stored, plain, remote});
+    const service_kind kind =
+        any_of({local, local, local, local, keyed, stored, plain, remote, singleton});
     actor_plan plan{.service = {kind},
                     .saves = kind == local ? random_.chance(0.3) : has_keys(kind),
                     .keys = has_keys(kind) ? any_of({1U, 3U, 20U}) : 1,

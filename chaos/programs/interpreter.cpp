@@ -103,12 +103,14 @@ error interpreter::start(const Work& child, bool is_stored, const call_context& 
                    : topics.at(false).publish(child);
 }
 
-error interpreter::finish(const Work& work, const call_context& context) const {
+error interpreter::finish(const Work& work, const call_context& context,
+                          std::size_t batch_size) const {
   const operation& handled = operation_of(work);
   const service_kind kind = run_.played.kind_of(handled);
   const trouble_plan* slowness = active(trouble_kind::slow, work);
-  context.simulated_cost(handled.cost +
-                         std::chrono::milliseconds(slowness == nullptr ? 0 : slowness->amount));
+  context.simulated_cost(
+      handled.cost +
+      std::chrono::milliseconds(slowness == nullptr ? 0 : slowness->amount / batch_size));
   const std::vector<Work> children = children_of(work);
   std::map<std::size_t, std::vector<Work>> items;
   for (const Work& child : children) {

@@ -49,7 +49,9 @@ class interpreter {
   /// The calls to wait for.
   [[nodiscard]] std::vector<std::pair<service<Work, Applied>, Work>> calls_of(
       const Work& work) const;
-  [[nodiscard]] error finish(const Work& work, const call_context& context) const;
+  /// The trouble `slow` delays a batch once. Once for each member, it would last far beyond its stated end.
+  [[nodiscard]] error finish(const Work& work, const call_context& context,
+                             std::size_t batch_size) const;
 
  private:
   [[nodiscard]] std::vector<Work> children_of(const Work& work) const;

@@ -135,10 +135,11 @@ enum class action : std::uint8_t {
   pace,     // It awaits `send_when_ready`.
   timer,
   erase,
-  spawn  // It watches a new key, which reports to the handle in its message and ends.
+  spawn,  // It watches a new key, which reports to the handle in its message and ends.
+  stash   // Without `save`, a new key keeps the reply to a call until its next message.
 };
 inline constexpr std::array action_names{"nothing", "sleep", "remind", "refuse", "crash", "forward",
-                                         "ask",     "pace",  "timer",  "erase",  "spawn"};
+                                         "ask",     "pace",  "timer",  "erase",  "spawn", "stash"};
 
 /// A class with several `requests`, beside the other services. Each second, a node sends to one of its actors and reads it.
 struct actor_plan {

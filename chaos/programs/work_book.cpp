@@ -18,6 +18,13 @@ std::string item_name(const program& played, const Work& work) {
                      service_name(handled.service), work.operation(), work.id());
 }
 
+bool awaits(const program& played, std::size_t parent, std::size_t wanted) {
+  return parent == wanted ||
+         std::ranges::any_of(played.operations[parent].children, [&](std::size_t child) {
+           return played.operations[child].via == route::await && awaits(played, child, wanted);
+         });
+}
+
 }  // namespace
 
 std::uint64_t hash_of(const Work& work) { return supervision::seed_for(0, work.id()); }
@@ -57,8 +64,9 @@ std::uint32_t work_book::free_runs_of(entry& request) const {
   if (kind != service_kind::plain && kind != service_kind::remote) return 0;
   if (!request.earlier_exceptions) request.earlier_exceptions = exceptions_.size();
   const auto is_of_neighbour = [&](const Work& thrown) {
-    return program_.operations.at(thrown.operation()).service == handled.service &&
-           !(thrown.id() + '.').starts_with(request.work.id() + '.');
+    const bool is_own = (thrown.id() + '.').starts_with(request.work.id() + '.') &&
+                        awaits(program_, request.work.operation(), thrown.operation());
+    return program_.operations.at(thrown.operation()).service == handled.service && !is_own;
   };
   return static_cast<std::uint32_t>(std::ranges::count_if(
       std::span(exceptions_).subspan(*request.earlier_exceptions), is_of_neighbour));

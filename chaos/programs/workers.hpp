@@ -26,8 +26,9 @@ struct drawn_worker {
     return std::nullopt;
   }
 
-  [[nodiscard]] result<Applied> finish(const Work& work, const call_context& context) {
-    if (error problem = node->finish(work, context)) return problem;
+  [[nodiscard]] result<Applied> finish(const Work& work, const call_context& context,
+                                       std::size_t batch_size = 1) {
+    if (error problem = node->finish(work, context, batch_size)) return problem;
     if (keeps_state) state.add_ids(hash_of(work));
     return Applied();
   }
@@ -45,7 +46,7 @@ struct batch_worker : drawn_worker {
     std::vector<result<Applied>> responses;
     for (const Work& work : batch) {
       auto response = early_response(work);
-      responses.push_back(response ? *std::move(response) : finish(work, context));
+      responses.push_back(response ? *std::move(response) : finish(work, context, batch.size()));
     }
     return responses;
   }

@@ -84,8 +84,9 @@ TEST(drawn_programs, have_each_kind_of_service_route_and_trouble) {
   expect_all(trouble_kind_names, "");
   expect_all(release_change_names, "deploy:");
   expect_all(action_names, "actors:");
-  expect_all(std::array{"plain", "remote", "local", "keyed", "stored", "saved", "unsaved"},
-             "actors:");
+  expect_all(
+      std::array{"plain", "remote", "singleton", "local", "keyed", "stored", "saved", "unsaved"},
+      "actors:");
   expect_all(std::array{"await_cycle", "send_cycle", "erase"}, "");
 }
 
@@ -211,7 +212,12 @@ TEST_P(a_program_that_once_failed, keeps_all_rules) {
 
 constexpr auto past_failures = std::to_array<past_failure>({
     {"ejection_costs_calls", 10578},
-
+    {"slow_batch", 43297},
+    {"pause_opens_gate", 61009},
+    {"own_item_ends_worker", 61284},
+    {"overload_counts_as_slow", 40742},
+    {"backlog_hides_failures", 43020},
+    {"admission_shares_late", 43618},
     {"cancellations_open_gate", 10057},
     {"own_calls_pass_gate", 30310},
     {"sends_hold_key", 40231},
