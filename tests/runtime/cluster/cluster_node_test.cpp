@@ -146,8 +146,8 @@ TEST_F(two_nodes, callbacks_and_destructors_of_keys_run_on_the_pool_and_not_with
   EXPECT_TRUE(destructor.get_future().get());
 }
 
-void send_and_read(const service<word, word>& key, std::string expected) {
-  for (int index = 1; index <= 1000; ++index) {
+void send_and_read(const std::stop_token& stop, const service<word, word>& key, std::string expected) {
+  for (int index = 1; index <= 1000 || (!stop.stop_requested() && index <= 20'000); ++index) {
     expected += static_cast<char>('a' + index % 26);
     ASSERT_FALSE(key.send_when_ready({{expected.back()}}, patience));
     if (index % 200 != 0) continue;
