@@ -1,18 +1,34 @@
 #include "runtime/service/compute_gate.hpp"
 
+#include <utility>
+
 namespace troupe::detail {
 
-// Requests whose callers leave look like a stall too. But they make room, and a real stall does not.
+// A few such runs may be pauses of the machine.
+[[gnu::noinline]] void compute_gate::record_costly_run(time_point end) noexcept {
+  constexpr duration memory = std::chrono::seconds(2);
+  constexpr std::uint64_t min_runs = 8;
+  if (end - std::exchange(last_costly_run_, end) > memory) costly_runs_ = 0;
+  if (++costly_runs_ >= min_runs) paced_until_ = end + memory;
+}
+
+// Requests whose callers leave look like a stall too. But they make room, and a real stall does not. Requests that go
+// through their steps together end in waves, so the gap after an ending must be longer.
 bool compute_gate::admits(std::uint32_t open, bool is_stalled, time_point now) noexcept {
   constexpr std::uint32_t spare = 4;
+  constexpr std::uint32_t min_paced = 32;
   const std::uint32_t widened = open + open / 2 + spare;
+  if (open < std::exchange(last_open_, open)) last_ending_ = now;
   if (now < closed_until_.load(std::memory_order_relaxed)) {
     if (open >= max_open_) {
       opening_until_ = now + opening_time;
-      if (!is_stalled || now - last_room_ <= min_busy_time) return false;
+      if (!is_stalled || now - last_room_ <= min_busy_time || now - last_ending_ <= opening_time)
+        return false;
       max_open_ = widened;
     }
-  } else if (now >= opening_until_) {
+  } else if (now >= opening_until_ &&
+             (open < min_paced || now >= paced_until_.load(std::memory_order_relaxed))) {
+    next_step_ = now + min_busy_time;
     max_open_ = open + spare;
   } else if (now >= next_step_) {
     max_open_ = widened;

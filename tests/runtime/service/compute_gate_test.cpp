@@ -48,5 +48,25 @@ TEST_F(a_computing_worker, takes_half_as_many_again_for_each_50_ms_in_which_none
   EXPECT_FALSE(gate_.admits(22, true, now_));
 }
 
+TEST_F(a_computing_worker, has_not_stalled_within_200_ms_after_a_request_has_ended) {
+  compute(50ms);
+  EXPECT_FALSE(gate_.admits(13, false, now_));
+  EXPECT_FALSE(gate_.admits(12, false, now_));
+  compute(200ms);
+  EXPECT_FALSE(gate_.admits(12, true, now_));
+  EXPECT_TRUE(gate_.admits(12, true, now_ + 1ns));
+}
+
+TEST_F(a_computing_worker, takes_a_burst_in_steps_for_two_seconds_after_eight_costly_runs) {
+  for (int run = 0; run < 7; ++run) compute(2ms);
+  EXPECT_TRUE(gate_.admits(1000, false, now_));
+  compute(2ms);
+  EXPECT_TRUE(gate_.admits(31, false, now_));
+  EXPECT_FALSE(gate_.admits(35, false, now_ + 49ms));
+  EXPECT_TRUE(gate_.admits(35, false, now_ + 1999ms));
+  EXPECT_FALSE(gate_.admits(56, false, now_ + 1999ms));
+  EXPECT_TRUE(gate_.admits(1000, false, now_ + 2s));
+}
+
 }  // namespace
 }  // namespace troupe::detail
