@@ -33,10 +33,10 @@ class fault_planner {
 
   standard_fault overload() { return plan_overload("", 1.5 * deadline_); }
 
-  // An ejection takes about 15 failures, and a suspect gets at most a quarter of the calls of its node.
+  // An ejection takes about 150 calls, and a suspect gets at most a quarter of the calls of its node.
   standard_fault sick_worker() {
     need_workers(2);
-    const double calls = 25.0 * std::max(4U, profile_.options.workers) * profile_.nodes;
+    const double calls = 25.0 * std::max(6U, profile_.options.workers) * profile_.nodes;
     return plan_sickness("One worker", std::clamp(calls / rate_, 5.0, 300.0));
   }
 

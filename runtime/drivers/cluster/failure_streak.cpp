@@ -14,10 +14,10 @@ bool failure_streak::has_lately_rested(time_point now) const {
   return is_failing() && now < rest_end_ + rest_;
 }
 
-void failure_streak::record_start(time_point now) {
+void failure_streak::record_start(time_point now, bool is_repeatable) {
   const std::lock_guard hold(lock_);
   if (!is_failing() || now < rest_end_) return;
-  rest_ = std::min(2 * rest_, max_rest);
+  rest_ = std::min((is_repeatable ? 2 : 8) * rest_, max_rest);
   rest_end_ = now + rest_;
 }
 

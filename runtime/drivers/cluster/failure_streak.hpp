@@ -30,7 +30,8 @@ class failure_streak {
   /// Also while a probe is due, for as long as the rest before it.
   [[nodiscard]] bool has_lately_rested(time_point now) const;
 
-  void record_start(time_point now);
+  /// If a failed probe is not repeated on another node, it costs a call, and the rest grows eightfold.
+  void record_start(time_point now, bool is_repeatable);
   void record_failure(time_point now);
   void record_success() noexcept {
     if (failures_.load(std::memory_order_relaxed) != 0) failures_ = 0;

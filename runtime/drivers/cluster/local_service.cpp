@@ -134,13 +134,18 @@ watched_outcome::watched_outcome(const local_service& service,
     return;
   standing_ = service.standing;
   clock_ = service.client;
-  if (standing_->failures.is_failing()) standing_->failures.record_start(clock_->now());
+  if (standing_->failures.is_failing())
+    standing_->failures.record_start(clock_->now(), service.offer.repeatable());
 }
 
 void watched_outcome::record(const any_result& response) const {
   if (!standing_) return;
   if (response) return standing_->failures.record_success();
-  if (!is_repeated_ && evidence_in(response.error()) == call_outcome::failed)
+  const error& problem = response.error();
+  // Calls that the handler turns away would otherwise use up the budget of retries.
+  const bool is_turned_away =
+      is_caused_by(failure_cause::handler, problem) && verdict_on(problem).goes_elsewhere;
+  if (!is_repeated_ && (is_turned_away || evidence_in(problem) == call_outcome::failed))
     standing_->failures.record_failure(clock_->now());
 }
 
