@@ -37,6 +37,7 @@ class program_generator {
     for (int left = any_of({1, 1, 2}); left > 0; --left) add_load();
     set_rates();
     for (int left = any_of({1, 1, 1, 2}); left > 0; --left) add_trouble();
+    limit_slowness();
     for (service_plan& plan : drawn_.services) {
       if (random_.chance(0.15)) draw_later_options(plan, random_);
     }
@@ -231,6 +232,15 @@ class program_generator {
     if ((trouble.is_caller() && trouble.amount == 0) || (trouble.kind == rollout && !has_versions))
       return add_trouble();
     drawn_.troubles.push_back(std::move(trouble));
+  }
+
+  // A spike multiplies the delay. A single run of a handler would outlast both troubles by more than a minute.
+  void limit_slowness() {
+    const trouble_plan* fault = drawn_.find(trouble_kind::fault);
+    if (fault == nullptr || std::string_view(fault->fault.family->name) != "cpu_spike") return;
+    for (trouble_plan& trouble : drawn_.troubles) {
+      if (trouble.kind == trouble_kind::slow) trouble.amount = 200;
+    }
   }
 
   // Local keys have no name in the cluster, and no versions.

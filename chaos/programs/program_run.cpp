@@ -32,8 +32,8 @@ class program_run {
     duration end = 10s;
     for (std::size_t index = 0; index < played_.troubles.size(); ++index) {
       const trouble_plan& trouble = played_.troubles[index];
+      add_event(trouble);  // It must have begun when its first call comes.
       if (trouble.is_caller()) callers_.add_trouble(index);
-      add_event(trouble);
       const duration restarts =
           trouble.kind >= trouble_kind::fault ? played_.nodes * restart_time : 0s;
       end = std::max(

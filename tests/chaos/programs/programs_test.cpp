@@ -213,6 +213,12 @@ TEST_P(a_program_that_once_failed, keeps_all_rules) {
 constexpr auto past_failures = std::to_array<past_failure>({
     {"ejection_costs_calls", 10578},
     {"slow_batch", 43297},
+    {"burst_passes_gate", 72477, draw_program},
+    {"probes_cost_calls", 70850},
+    {"waves_open_gate", 71963},
+    {"ejection_costs_calls", 43006},
+    {"busy_sibling_costs_calls", 70033},
+    {"bad_node_spends_retries", 70048},
     {"pause_opens_gate", 61009},
     {"own_item_ends_worker", 61284},
     {"overload_counts_as_slow", 40742},
