@@ -14,7 +14,8 @@ namespace troupe::detail {
 
 // Requests whose callers leave look like a stall too. But they make room, and a real stall does not. Requests that go
 // through their steps together end in waves, so the gap after an ending must be longer.
-bool compute_gate::admits(std::uint32_t open, bool is_stalled, time_point now) noexcept {
+bool compute_gate::admits(std::uint32_t open, bool is_stalled, time_point now,
+                          bool may_pace) noexcept {
   constexpr std::uint32_t spare = 4;
   constexpr std::uint32_t min_paced = 32;
   const std::uint32_t widened = open + open / 2 + spare;
@@ -26,8 +27,8 @@ bool compute_gate::admits(std::uint32_t open, bool is_stalled, time_point now) n
         return false;
       max_open_ = widened;
     }
-  } else if (now >= opening_until_ &&
-             (open < min_paced || now >= paced_until_.load(std::memory_order_relaxed))) {
+  } else if (now >= opening_until_ && (open < min_paced || !may_pace ||
+                                       now >= paced_until_.load(std::memory_order_relaxed))) {
     next_step_ = now + min_busy_time;
     max_open_ = open + spare;
   } else if (now >= next_step_) {

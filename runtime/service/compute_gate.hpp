@@ -28,7 +28,9 @@ class compute_gate {
   }
 
   /// For the thread that routes. `is_stalled` says that the `open` requests do not end, as with long streams.
-  [[nodiscard]] bool admits(std::uint32_t open, bool is_stalled, time_point now) noexcept;
+  /// Without `may_pace`, the cost of earlier requests holds none back.
+  [[nodiscard]] bool admits(std::uint32_t open, bool is_stalled, time_point now,
+                            bool may_pace = true) noexcept;
 
  private:
   static constexpr int pause_weight = 5;

@@ -191,7 +191,10 @@ bool dispatcher::transport::has_room(routing::worker_index index,
   worker_queue* const queue = queue_of(index);
   if (queue == nullptr) return !slots.full();
   const bool is_new = claim != routing::slot_claim::admitted;
-  if (is_new && !queue->gate.admits(slots.in_use(), claim == routing::slot_claim::stalled, now))
+  const bool may_pace =
+      protection_.frees_slots && (slots.full() || claim != routing::slot_claim::urgent);
+  if (is_new &&
+      !queue->gate.admits(slots.in_use(), claim == routing::slot_claim::stalled, now, may_pace))
     return false;
   if (!slots.full()) return true;
   if (is_new && !protection_.frees_slots) return false;

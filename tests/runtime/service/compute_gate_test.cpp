@@ -61,6 +61,7 @@ TEST_F(a_computing_worker, takes_a_burst_in_steps_for_two_seconds_after_eight_co
   for (int run = 0; run < 7; ++run) compute(2ms);
   EXPECT_TRUE(gate_.admits(1000, false, now_));
   compute(2ms);
+  EXPECT_TRUE(gate_.admits(2000, false, now_, false));
   EXPECT_TRUE(gate_.admits(31, false, now_));
   EXPECT_FALSE(gate_.admits(35, false, now_ + 49ms));
   EXPECT_TRUE(gate_.admits(35, false, now_ + 1999ms));
