@@ -19,9 +19,8 @@ constexpr int slow_factor = 5;
 constexpr duration min_slow_time = std::chrono::milliseconds(20);
 constexpr std::size_t min_lots = 4;  // With half of the jobs, a suspect could open the breaker.
 
-constexpr std::uint64_t awaited_strikes = 2;
 constexpr std::uint64_t successes_between_trials = 64;
-constexpr duration max_time_between_trials = std::chrono::seconds(10);
+constexpr duration max_time_between_trials = std::chrono::seconds(3);
 
 double log_likelihood(double bad, double good) {
   const auto term = [&](double part) {
@@ -53,11 +52,8 @@ outlier_detector::rank outlier_detector::rank_of(worker_index worker, time_point
   const worker_record& record = workers_[worker];
   if (record.state == health::healthy) return rank::healthy;
   if (record.state == health::suspect) {
-    const bool awaits = awaits_evidence(record, now);
-    if (worker == on_trial_ && !awaits) return rank::on_trial;
-    const bool rests = now < record.rest_end || (awaits && record.own.strikes == awaited_strikes &&
-                                                 now < last_start_ + max_rest);
-    return rests && has_healthy_worker() ? rank::last_resort : rank::resting;
+    if (worker == on_trial_ && !awaits_evidence(record, now)) return rank::on_trial;
+    return now < record.rest_end && has_healthy_worker() ? rank::last_resort : rank::resting;
   }
   // The siblings of an accused worker may all hang.
   const duration patience = record.state == health::accused ? first_ejection : duration{0};
@@ -68,7 +64,7 @@ outlier_detector::rank outlier_detector::rank_of(worker_index worker, time_point
 // If only the suspect fails, each success of a sibling adds to the evidence, and costs no call.
 bool outlier_detector::awaits_evidence(const worker_record& suspect, time_point now) const {
   const auto [strikes, successes] = suspect.own;
-  return successes == 0 && strikes > 0 && strikes <= awaited_strikes && suspect.has_failed &&
+  return successes == 0 && strikes > 1 && strikes < min_outcomes && suspect.has_failed &&
          all_.strikes - suspect.all_before.strikes == strikes &&
          all_.successes < suspect.next_strike + successes_between_trials &&
          now < suspect.last_end + max_time_between_trials;
@@ -76,7 +72,6 @@ bool outlier_detector::awaits_evidence(const worker_record& suspect, time_point 
 
 // Callers that wait for each response tend to keep their workers. So an accused one changes places with a sibling.
 void outlier_detector::record_start(const attempt& sent, time_point now) {
-  last_start_ = now;
   on_trial_ = random_() % std::max(workers_.size(), min_lots);
   worker_record& worker = workers_[sent.worker];
   if (worker.state == health::healthy) {

@@ -204,14 +204,14 @@ TEST_F(several_nodes, take_the_calls_of_one_whose_own_workers_fail_until_its_pro
   start({1, 1}, {.breaker = {.enabled = false}, .retries = {.attempts = 1}});
   broken_ = {"n1"};
   EXPECT_EQ(failures_of(10), 3);
-  for (const duration rest : {100ms, 200ms, 400ms}) {
+  for (const duration rest : {100ms, 800ms}) {
     wait(rest);
     EXPECT_EQ(failures_of(5), 1);
   }
   EXPECT_EQ(ejected(), "n1");
   broken_.clear();
   EXPECT_EQ(burst(1), (counts{{"n2", 1}}));
-  wait(800ms);
+  wait(6400ms);
   EXPECT_EQ(burst(1), (counts{{"n1", 1}}));
   EXPECT_EQ(ejected(), "");
 }

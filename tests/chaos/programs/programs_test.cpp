@@ -215,8 +215,6 @@ constexpr auto past_failures = std::to_array<past_failure>({
     {"burst_passes_gate", 72477, draw_program},
     {"probes_cost_calls", 70850},
     {"waves_open_gate", 71963},
-    {"ejection_costs_calls", 43006},
-    {"busy_sibling_costs_calls", 70033},
     {"bad_node_spends_retries", 70048},
     {"pause_opens_gate", 61009},
     {"own_item_ends_worker", 61284},

@@ -50,18 +50,10 @@ class outlier_ejection : public testing::Test, private worker_monitor {
   }
 };
 
-TEST_F(outlier_ejection, costs_six_failures) {
-  EXPECT_EQ(send(1000, first), 6) << "four strikes and two probes";
+TEST_F(outlier_ejection, costs_seven_failures) {
+  EXPECT_EQ(send(1000, first), 7)
+      << "four strikes, of which the first has two failures, and two probes";
   EXPECT_EQ(ejected_, indexes{0});
-}
-
-TEST_F(outlier_ejection, waits_64_ms_for_busy_siblings_after_the_second_strike) {
-  EXPECT_EQ(send(65, first), 1);
-  EXPECT_EQ(send(40, first), 1);
-  for (worker_index sibling = 1; sibling < 4; ++sibling)
-    static_cast<void>(workers_.assign(sibling));
-  EXPECT_EQ(workers_.least_loaded(placement::pool, now_ + 64ms - 1ns), std::nullopt);
-  EXPECT_EQ(workers_.least_loaded(placement::pool, now_ + 64ms), 0U);
 }
 
 TEST_F(outlier_ejection, finds_a_worker_that_fails_half_of_its_jobs) {
