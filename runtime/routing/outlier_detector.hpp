@@ -79,7 +79,6 @@ class outlier_detector {
   std::vector<worker_record> workers_;
   std::size_t unhealthy_ = 0;
   tally all_;
-  time_point last_start_;
   // It is drawn for each job, so that no rhythm of bad requests keeps meeting one suspect.
   std::size_t on_trial_ = 0;
   duration median_run_time_{0};
