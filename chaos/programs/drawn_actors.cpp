@@ -1,6 +1,7 @@
 #include "chaos/programs/drawn_actors.hpp"
 
 #include <fmt/format.h>
+#include <troupe/caf.hpp>
 
 #include "chaos/kit/service_world.hpp"
 #include "chaos/programs/option_table.hpp"
@@ -165,7 +166,28 @@ drawn_actors::drawn_actors(troupe::simulation& world, const program& played, con
 void drawn_actors::install(group& node, cluster_handle& cluster) {
   const std::string name = fmt::format("{} (start {})", cluster.view().self, ++starts_);
   node_start started{name, add_actors(node, cluster, name)};
+  if (plan_.has_caf_actor) started.send_to_caf_actor = add_caf_actor(node);
   nodes_[cluster.view().self] = std::move(started);
+}
+
+// Its own exit, unlike an exception, raises no alarm.
+std::function<void(bool)> drawn_actors::add_caf_actor(group& node) {
+  const auto behavior = [this](caf::event_based_actor* self) -> caf::behavior {
+    return {[this, self](bool is_fatal) {
+      --unread_by_caf_actors_;
+      if (is_fatal) self->quit();
+    }};
+  };
+  const auto handle = std::make_shared<caf::actor>();  // It must end with its node.
+  *handle = add_actor(node, "caf", [behavior, handle](actor_context& context) {
+    return context.system.spawn(behavior);
+  });
+  return [this, weak = std::weak_ptr(handle)](bool is_fatal) {
+    const auto alive = weak.lock();
+    if (!alive) return;
+    ++unread_by_caf_actors_;
+    caf::anon_send(*alive, is_fatal);
+  };
 }
 
 std::shared_ptr<detail::service_client> drawn_actors::add_actors(group& node,
@@ -218,6 +240,8 @@ void drawn_actors::send_from_outside(std::uint32_t count) {
   const actor_ref<actor> receiver = has_keys(plan_.service.kind)
                                         ? keyed_service<actor>(start.actors).for_key(draw_key())
                                         : actor_ref<actor>(start.actors);
+  for (std::uint32_t index = 0; plan_.has_caf_actor && index < count; ++index)
+    start.send_to_caf_actor(count == plan_.burst && index == count / 2);
   for (; count > 0; --count)
     send(receiver, {.sender = start.name, .step = draw_action(), .hops = 1});
   const std::size_t id = book_.issue({.via = actor_message::kind::call, .sender = start.name});
@@ -240,7 +264,10 @@ void drawn_actors::settle() {
       for (const auto& series : family.metric) counted += series.counter.value;
     }
   }
-  book_.settle(static_cast<std::uint64_t>(counted));
+  const auto all = static_cast<std::uint64_t>(counted);
+  if (all < unread_by_caf_actors_)
+    return book_.violate("conservation: a CAF actor has lost messages that were not counted");
+  book_.settle(all - unread_by_caf_actors_);
 }
 
 }  // namespace troupe::chaos::programs

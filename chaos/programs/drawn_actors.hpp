@@ -26,11 +26,13 @@ class drawn_actors {
   struct node_start {
     std::string name;
     std::shared_ptr<detail::service_client> actors;
+    std::function<void(bool is_fatal)> send_to_caf_actor = {};
   };
 
   [[nodiscard]] std::shared_ptr<detail::service_client> add_actors(group& node,
                                                                    cluster_handle& cluster,
                                                                    const std::string& start_name);
+  [[nodiscard]] std::function<void(bool)> add_caf_actor(group& node);
   void send_from_outside(std::uint32_t count);
   [[nodiscard]] action draw_action();
   [[nodiscard]] std::string draw_key() { return std::to_string(random_.below(plan_.keys)); }
@@ -42,6 +44,7 @@ class drawn_actors {
   seeded_rng random_;
   std::map<std::string, node_start> nodes_;  // their latest starts
   std::size_t starts_ = 0;
+  std::uint64_t unread_by_caf_actors_ = 0;
 };
 
 }  // namespace troupe::chaos::programs

@@ -41,6 +41,7 @@ std::vector<std::optional<actor_plan>> smaller_actors(const std::optional<actor_
   next().service.options.clear();
   next().burst = 1;
   next().keys = 1;
+  next().has_caf_actor = false;
   for (std::size_t index = 0; index < plan->actions.size(); ++index)
     erase_at(next().actions, index);
   return variants;

@@ -267,6 +267,7 @@ class program_generator {
       if ((has_keys(kind) || step < action::forward) && random_.chance(0.5))
         plan.actions.push_back(step);
     }
+    plan.has_caf_actor = random_.chance(0.25);
     return plan;
   }
 

@@ -82,13 +82,14 @@ std::string describe_actors(const actor_plan& plan) {
       fmt::format("  actors: {}, {} save, {} keys, a burst of {}", describe_service(plan.service),
                   plan.saves ? "with" : "without", plan.keys, plan.burst);
   for (const action step : plan.actions) text += fmt::format(", {}", name_in(action_names, step));
-  return text + '\n';
+  return text + (plan.has_caf_actor ? ", and a CAF actor\n" : "\n");
 }
 
 void add_features(const actor_plan& plan, std::set<std::string>& words) {
   const auto add = [&](std::string_view detail) { words.insert(fmt::format("actors:{}", detail)); };
   add(name_in(service_kind_names, plan.service.kind));
   add(plan.saves ? "saved" : "unsaved");
+  if (plan.has_caf_actor) add("caf");
   for (const action step : plan.actions) add(name_in(action_names, step));
   for (const auto& [name, value] : plan.service.options) words.insert(name);
 }

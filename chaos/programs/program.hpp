@@ -148,6 +148,7 @@ struct actor_plan {
   std::uint32_t keys = 1;
   std::uint32_t burst = 1;  // messages at once, in one of these seconds
   std::vector<action> actions = {};
+  bool has_caf_actor = false;  // of `add_actor`, on each node. It gets as many messages.
 
   [[nodiscard]] bool has(action wanted) const { return std::ranges::count(actions, wanted) > 0; }
   /// Whether each node has actors of its own.
