@@ -19,8 +19,8 @@ constexpr int slow_factor = 5;
 constexpr duration min_slow_time = std::chrono::milliseconds(20);
 constexpr std::size_t min_lots = 4;  // With half of the jobs, a suspect could open the breaker.
 
-constexpr std::uint64_t successes_between_trials = 64;
-constexpr duration max_time_between_trials = std::chrono::seconds(3);
+constexpr std::uint64_t successes_between_trials = 42;
+constexpr duration max_time_between_trials = std::chrono::seconds(10);
 
 double log_likelihood(double bad, double good) {
   const auto term = [&](double part) {
@@ -64,7 +64,7 @@ outlier_detector::rank outlier_detector::rank_of(worker_index worker, time_point
 // If only the suspect fails, each success of a sibling adds to the evidence, and costs no call.
 bool outlier_detector::awaits_evidence(const worker_record& suspect, time_point now) const {
   const auto [strikes, successes] = suspect.own;
-  return successes == 0 && strikes > 1 && strikes < min_outcomes && suspect.has_failed &&
+  return successes == 0 && strikes > 0 && strikes < min_outcomes && suspect.has_failed &&
          all_.strikes - suspect.all_before.strikes == strikes &&
          all_.successes < suspect.next_strike + successes_between_trials &&
          now < suspect.last_end + max_time_between_trials;

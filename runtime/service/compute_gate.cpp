@@ -12,6 +12,17 @@ namespace troupe::detail {
   if (++costly_runs_ >= min_runs) paced_until_ = end + memory;
 }
 
+// Each step of a request waits for those of all others, and a key is held for as long. So a worker that does not pause has too many.
+void compute_gate::record_ending(time_point now) noexcept {
+  constexpr std::uint32_t min_open = 8;
+  last_ending_ = now;
+  const bool is_saturated =
+      now + 2 * min_busy_time / pause_weight < closed_until_.load(std::memory_order_relaxed);
+  if (!is_saturated || now < next_step_ || max_open_ <= std::max(min_open, last_open_)) return;
+  max_open_ = std::max(min_open, max_open_ - max_open_ / 4);
+  next_step_ = now + min_busy_time;
+}
+
 // Requests whose callers leave look like a stall too. But they make room, and a real stall does not. Requests that go
 // through their steps together end in waves, so the gap after an ending must be longer.
 bool compute_gate::admits(std::uint32_t open, bool is_stalled, time_point now,
@@ -19,7 +30,7 @@ bool compute_gate::admits(std::uint32_t open, bool is_stalled, time_point now,
   constexpr std::uint32_t spare = 4;
   constexpr std::uint32_t min_paced = 32;
   const std::uint32_t widened = open + open / 2 + spare;
-  if (open < std::exchange(last_open_, open)) last_ending_ = now;
+  if (open < std::exchange(last_open_, open)) record_ending(now);
   if (now < closed_until_.load(std::memory_order_relaxed)) {
     if (open >= max_open_) {
       opening_until_ = now + opening_time;

@@ -37,6 +37,7 @@ class compute_gate {
   static constexpr duration costly_run = std::chrono::milliseconds(2);
 
   void record_costly_run(time_point end) noexcept;
+  void record_ending(time_point now) noexcept;
 
   time_point last_end_;
   duration busy_time_{0};  // less the weighted pauses

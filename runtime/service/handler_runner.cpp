@@ -289,6 +289,13 @@ handler_runner::~handler_runner() {
     set_timer();
 }
 
+// Another kept reply may wait for a request that only the successor gets.
+[[gnu::noinline]] bool handler_runner::only_awaits_calls(std::uint64_t failed_key) {
+  const std::size_t others =
+      responses_.open().size() - (responses_.open().deadline_of(failed_key) ? 1 : 0);
+  return others > 0 && queue_->awaited_calls >= others;
+}
+
 std::optional<any_result> handler_runner::handle_request(const service_job& job,
                                                          const attempt_ticket* ticket,
                                                          time_point now) {
@@ -322,7 +329,11 @@ std::optional<any_result> handler_runner::handle_request(const service_job& job,
   } catch (...) {
     const bool is_of_request = !screen_.take_seam_failure();
     // If the request that waits for this one ran again, it would cause the exception again.
-    scope_->has_failed_task |= job.origin.is_admitted && is_of_request;
+    // So may those that wait for their own calls, if these lead to background work.
+    const bool may_recur =
+        job.origin.is_admitted ||
+        (job.origin.source != call_origin::kind::caller && only_awaits_calls(key));
+    scope_->has_failed_task |= may_recur && is_of_request;
     fail(key != 0 ? key : responses_.open().add(responses_.target_of(job, ticket), job.deadline),
          job.id, is_of_request);
     return std::nullopt;

@@ -60,6 +60,7 @@ class handler_runner {
   class running_handler;
 
   void watch(worker_dependencies& deps);
+  [[nodiscard]] bool only_awaits_calls(std::uint64_t failed_key);
   void fail(std::uint64_t key, request_id request, bool is_of_request);
 
   service_worker_actor::pointer self_;

@@ -63,7 +63,7 @@ struct worker_queue {
   std::atomic<bool> is_woken = false;          // The worker resets it before that turn.
   std::atomic<bool> calls_came_first = false;  // It was woken for them, before any posted function.
   std::atomic<bool> is_replaced = false;       // see `worker_overlap`
-  std::atomic<std::uint32_t> awaited_calls = 0;  // of its coroutines
+  std::atomic<std::uint32_t> awaited_calls = 0;  // of its open requests
   worker_pace pace;
   compute_gate gate;
 

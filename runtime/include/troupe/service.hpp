@@ -224,12 +224,15 @@ class service {
   /// worker's members. If the worker has ended, `done` is destroyed without a call.
   void call(Request request, const call_context& context,
             std::function<void(result<Response>)> done) const {
+    auto* const open = context.open_request_key() != 0 ? context.scope()->awaited_calls : nullptr;
+    if (open != nullptr) open->fetch_add(1, std::memory_order_relaxed);
     client_->send(
         part_of(std::move(request), context, context.open_request_key() != 0),
-        [scope = context.scope(), key = context.open_request_key(), keyed = context.key(),
+        [scope = context.scope(), open, key = context.open_request_key(), keyed = context.key(),
          call = context.as_running(), done = std::move(done)](detail::any_result response) mutable {
           scope->post(
-              key, [keyed, call, done = std::move(done), response = std::move(response)]() mutable {
+              key, [open, keyed, call, done = std::move(done), response = std::move(response)]() mutable {
+                if (open != nullptr) open->fetch_sub(1, std::memory_order_relaxed);
                 const detail::call_scope running(call);
                 if (!keyed || !keyed->is_over) done(detail::typed<Response>(response));
               });

@@ -143,7 +143,7 @@ class worker_scope : public interface {
   std::shared_ptr<tracer> traces = {};
   std::uint32_t service_id = 0;  // the same on all nodes, and for all versions
   std::atomic<std::uint32_t>* awaited_calls =
-      nullptr;  // of its coroutines, if the worker counts them
+      nullptr;  // of its open requests, if the worker counts them
 };
 
 /// Delivers the response to one request, at any time and from any thread.

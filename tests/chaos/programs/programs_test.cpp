@@ -84,6 +84,7 @@ TEST(drawn_programs, have_each_kind_of_service_route_and_trouble) {
   expect_all(trouble_kind_names, "");
   expect_all(release_change_names, "deploy:");
   expect_all(action_names, "actors:");
+  expect_all(std::array{"caf"}, "actors:");
   expect_all(
       std::array{"plain", "remote", "singleton", "local", "keyed", "stored", "saved", "unsaved"},
       "actors:");
@@ -215,6 +216,10 @@ constexpr auto past_failures = std::to_array<past_failure>({
     {"burst_passes_gate", 72477, draw_program},
     {"probes_cost_calls", 70850},
     {"waves_open_gate", 71963},
+    {"ejection_costs_calls", 43006},
+    {"ejection_costs_calls", 70033},
+    {"overload_slows_awaiting_key", 70982},
+    {"fatal_items_multiply", 71209},
     {"bad_node_spends_retries", 70048},
     {"pause_opens_gate", 61009},
     {"own_item_ends_worker", 61284},

@@ -50,9 +50,8 @@ class outlier_ejection : public testing::Test, private worker_monitor {
   }
 };
 
-TEST_F(outlier_ejection, costs_seven_failures) {
-  EXPECT_EQ(send(1000, first), 7)
-      << "four strikes, of which the first has two failures, and two probes";
+TEST_F(outlier_ejection, costs_six_failures) {
+  EXPECT_EQ(send(1000, first), 6) << "four strikes and two probes";
   EXPECT_EQ(ejected_, indexes{0});
 }
 

@@ -72,6 +72,28 @@ TEST_F(a_limited_service, runs_nested_calls_on_the_slot_of_their_request) {
   EXPECT_EQ(burst(countdown_, 11, 3, 1s), 10);
 }
 
+TEST_F(a_limited_service, finishes_a_kept_reply_that_awaits_a_call_when_a_send_throws) {
+  const int_service front = services_.add_function(
+      "front", [sleeper = add_sleeper()](const int& value, call_context& context,
+                                         const reply<int>& respond) {
+        if (value < 0) throw std::runtime_error("negative");
+        sleeper.call(value, context, [respond](const result<int>& response) { respond(response); });
+      });
+  const auto response = send(front, 50);
+  EXPECT_FALSE(front.send(-1));
+  pass(1s);
+  EXPECT_EQ(*response, "50");
+  EXPECT_EQ(handled_, std::vector{50});
+}
+
+TEST_F(a_limited_service, tries_another_kept_reply_again_at_once_when_a_send_throws) {
+  const int_service room = add_holding("room", {.retries = {.attempts = 3}});
+  const auto response = send(room, 1);
+  EXPECT_FALSE(room.send(-1));
+  pass(100ms);
+  EXPECT_GT(std::ranges::count(handled_, 1), 1);
+}
+
 TEST_F(a_limited_service, runs_nested_calls_on_the_probe_of_their_request) {
   add_countdown({.breaker = {.probes = 1}});
   burst(countdown_, 30, 100, 1ms);

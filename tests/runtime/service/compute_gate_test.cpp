@@ -57,6 +57,16 @@ TEST_F(a_computing_worker, has_not_stalled_within_200_ms_after_a_request_has_end
   EXPECT_TRUE(gate_.admits(12, true, now_ + 1ns));
 }
 
+TEST_F(a_computing_worker, takes_a_quarter_fewer_once_it_has_not_paused_for_over_100_ms) {
+  EXPECT_TRUE(gate_.admits(16, false, now_));
+  compute(100ms);
+  EXPECT_TRUE(gate_.admits(15, false, now_));
+  EXPECT_TRUE(gate_.admits(19, false, now_));
+  compute(1ms);
+  EXPECT_FALSE(gate_.admits(15, false, now_));
+  EXPECT_TRUE(gate_.admits(14, false, now_));
+}
+
 TEST_F(a_computing_worker, takes_a_burst_in_steps_for_two_seconds_after_eight_costly_runs) {
   for (int run = 0; run < 7; ++run) compute(2ms);
   EXPECT_TRUE(gate_.admits(1000, false, now_));
