@@ -336,9 +336,11 @@ routing_table::fate routing_table::send_again(const job_record& job, loss cause,
       ++counters_.not_retried;
       return fate::not_retried;
     }
-    pauses_.add(now + *pause, job.key);
-    if (monitor_ != nullptr && workers_.has_only_one())
-      held_until_ = std::max(held_until_, now + *pause);
+    // All jobs of a sole worker wait for the retry, so its first one does not pause.
+    const bool holds_others = monitor_ != nullptr && workers_.has_only_one();
+    const time_point due = holds_others && job.kills == 1 ? now : now + *pause;
+    pauses_.add(due, job.key);
+    if (holds_others) held_until_ = std::max(held_until_, due);
     ++counters_.retried;
   }
   ++counters_.reissued;

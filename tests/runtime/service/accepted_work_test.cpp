@@ -141,8 +141,8 @@ TEST_F(a_limited_service, keeps_the_order_of_calls_across_a_retry) {
   });
   for (const int value : {1, 2, 3, 4})
     log.call(value, 1s, [](const result<int>& response) { EXPECT_TRUE(response); });
-  pass(1s);
-  EXPECT_EQ(handled_, (std::vector{1, 2, 2, 3, 4}));
+  settle();
+  EXPECT_EQ(handled_, (std::vector{1, 2, 2, 3, 4})) << "without any time passing";
 }
 
 TEST_F(a_limited_service, goes_on_while_a_worker_that_has_thrown_finishes_its_requests) {
