@@ -6,6 +6,7 @@ foreach(package IN LISTS troupe_packages)
 endforeach()
 troupe_missing_text(missing Troupe ${troupe_packages})
 if(missing AND PROJECT_IS_TOP_LEVEL)
+  string(REPLACE " apt-get" "\n apt-get" missing "${missing}")  # CMake does not wrap an indented line.
   message(FATAL_ERROR "${missing}")
 endif()
 

@@ -58,6 +58,11 @@ add_custom_command(OUTPUT ${troupe_manual}/troupe DEPENDS troupe
 add_custom_target(troupe_manual ALL DEPENDS ${troupe_manual}/troupe)
 install(DIRECTORY ${troupe_manual}/man1 DESTINATION ${CMAKE_INSTALL_MANDIR} COMPONENT programs)
 install(FILES ${troupe_manual}/troupe DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions COMPONENT programs)
+if(SKBUILD)  # pip builds a wheel, see pyproject.toml.
+  install(FILES cmake/bundle/launcher.py DESTINATION . RENAME __init__.py COMPONENT programs)
+  return()
+endif()
+
 # These name /usr/bin and /etc, so they are only in the package. A plain installation has them in share/troupe/config.
 install(FILES config/systemd/troupe.service DESTINATION lib/systemd/system COMPONENT programs EXCLUDE_FROM_ALL)
 install(FILES config/systemd/troupe.yaml DESTINATION /etc/troupe COMPONENT programs EXCLUDE_FROM_ALL)

@@ -24,6 +24,12 @@ This folder has the licence of each, and common-licenses has the texts to which 
 
 package\tsource\tfiles
 """
+# For each manylinux_2_N, the newest symbols of libstdc++ and libgcc that all of its systems have.
+COMPILER_SYMBOLS = {
+    34: {"GLIBCXX": (3, 4, 29), "CXXABI": (1, 3, 13), "GCC": (7, 0, 0)},
+    35: {"GLIBCXX": (3, 4, 30), "CXXABI": (1, 3, 13), "GCC": (12, 0, 0)},
+    39: {"GLIBCXX": (3, 4, 33), "CXXABI": (1, 3, 15), "GCC": (14, 0, 0)},
+}
 COMPILED_IN = ["libcli11-dev", "libeigen3-dev", "libsqlitecpp-dev", "nlohmann-json3-dev"]
 
 
@@ -61,7 +67,8 @@ def add_libraries(prefix: Path) -> dict[Path, str]:
         shutil.copy(library, prefix / "lib/troupe")
     for program in programs:
         # Unlike RUNPATH, RPATH also holds for the libraries of libraries, and outranks a user's LD_LIBRARY_PATH.
-        output_of("patchelf", "--force-rpath", "--set-rpath", "$ORIGIN/../lib/troupe", program)
+        # So lib/override is there for libraries that a user does want in their place.
+        output_of("patchelf", "--force-rpath", "--set-rpath", "$ORIGIN/../lib/override:$ORIGIN/../lib/troupe", program)
     if outside := libraries_of(programs) & copied.keys():
         sys.exit(f"the programs still load {min(outside)}, and not its copy")
     return copied
@@ -90,12 +97,23 @@ def write_tarball(prefix: Path, version: str, output: Path) -> None:
         archive.add(prefix, f"troupe-{version}", filter=without_owner)
 
 
+def min_glibc(headers: str, of_this_system: int) -> int:
+    """The lowest N of manylinux_2_N for the files of which `objdump -p` has printed these headers."""
+    needed = [(family, tuple(map(int, number.split("."))))
+              for family, number in re.findall(r" (GLIBC|GLIBCXX|CXXABI|GCC)_([\d.]+)$", headers, re.MULTILINE)]
+    for_compiler = min((minor for minor, newest in COMPILER_SYMBOLS.items()
+                        if all(number <= newest[family] for family, number in needed if family in newest)), default=of_this_system)
+    for_relocations = 36 if "GLIBC_ABI_DT_RELR" in headers else 0
+    return max(for_compiler, for_relocations, *(number[1] for family, number in needed if family == "GLIBC"))
+
+
 def write_wheel(prefix: Path, version: str, output: Path) -> None:
     """Packs the parent of `prefix`. The wheel is a later version of the pure package, so that pip replaces that one."""
-    project = tomllib.loads((PYTHON_PACKAGE / "pyproject.toml").read_text())["project"]
-    version += "+server"
+    project = tomllib.loads((HERE.parents[1] / "pyproject.toml").read_text())["project"]
+    version += ".post1"
     name = f"{project['name'].replace('-', '_')}-{version}"
-    tag = f"py3-none-manylinux_{platform.libc_ver()[1].replace('.', '_')}_{platform.machine()}"
+    headers = output_of("objdump", "-p", *prefix.glob("bin/*"), *prefix.glob("lib/troupe/*"))
+    tag = f"py3-none-manylinux_2_{min_glibc(headers, int(platform.libc_ver()[1].split('.')[1]))}_{platform.machine()}"
     shutil.copy(HERE / "launcher.py", prefix / "__init__.py")
     shutil.copytree(PYTHON_PACKAGE / "troupe", prefix.parent / "troupe", ignore=shutil.ignore_patterns("__pycache__"))
     info = prefix.parent / f"{name}.dist-info"
@@ -103,11 +121,11 @@ def write_wheel(prefix: Path, version: str, output: Path) -> None:
     shutil.copy(prefix / "share/doc/troupe/LICENSE", info)
     (info / "METADATA").write_text(
         f"Metadata-Version: 2.1\nName: {project['name']}\nVersion: {version}\n"
-        f"Summary: The Troupe server, with its workers and client\nRequires-Python: {project['requires-python']}\n"
+        f"Summary: {project['description']}\nRequires-Python: {project['requires-python']}\n"
         f"License: Apache-2.0, and for the libraries see {prefix.name}/share/doc/troupe/third-party\n")
     (info / "WHEEL").write_text(f"Wheel-Version: 1.0\nGenerator: troupe\nRoot-Is-Purelib: false\nTag: {tag}\n")
     (info / "entry_points.txt").write_text(
-        f"[console_scripts]\ntroupe = {prefix.name}:troupe\ntroupe-chaos = {prefix.name}:chaos\n")
+        "[console_scripts]\n" + "".join(f"{command} = {function}\n" for command, function in project["scripts"].items()))
     with importlib.import_module("wheel.wheelfile").WheelFile(str(output / f"{name}-{tag}.whl"), "w") as archive:
         archive.write_files(str(prefix.parent))
 

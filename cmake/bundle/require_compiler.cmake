@@ -1,0 +1,10 @@
+# For pip. Without a compiler CMake cannot look for libraries, so this names all packages in one line.
+find_program(troupe_compiler NAMES $ENV{CXX} c++ g++ clang++ NO_CACHE)
+if(NOT troupe_compiler AND NOT CMAKE_CXX_COMPILER)
+  include(${CMAKE_CURRENT_LIST_DIR}/../dependencies.cmake)
+  set(line "apt-get install g++")
+  foreach(package IN LISTS troupe_packages)
+    string(APPEND line " ${troupe_${package}_DEBIAN}")
+  endforeach()
+  message(FATAL_ERROR "Troupe needs a C++20 compiler and its libraries. On Debian:\n ${line}")
+endif()
