@@ -6,6 +6,7 @@
 #include "runtime/cli/command_line.hpp"
 #include "runtime/cli/exit_deadline.hpp"
 #include "runtime/cli/node_access.hpp"
+#include "runtime/cli/service_manager.hpp"
 #include "runtime/node/call_drain.hpp"
 #include "runtime/node/node_core.hpp"
 
@@ -80,7 +81,11 @@ exit_code serve(const extension_list& extensions, invocation& call, console& io)
   std::optional<exit_deadline> deadline;  // It also covers the destructor of the node.
   node running(settings->values, io.modules);
   const auto name = announce(running, settings->values, extensions, io);
-  const auto is_live = [&] { return running.live() && !reason_to_stop(running, extensions); };
+  const service_manager manager(io);
+  const auto is_live = [&] {
+    if (manager.is_present()) manager.report(detail::core_of(running).check_readiness());
+    return running.live() && !reason_to_stop(running, extensions);
+  };
   auto signal = io.wait_for_signal(is_live);
   for (; signal == "SIGHUP"; signal = io.wait_for_signal(is_live)) {
     // The node logs what has changed, or why nothing has.
@@ -88,6 +93,7 @@ exit_code serve(const extension_list& extensions, invocation& call, console& io)
     static_cast<void>(wanted ? running.reload(wanted->values)
                              : detail::core_of(running).reload(wanted.error()));
   }
+  manager.report_stop();
   const auto reason = signal ? result<std::string>(*signal) : reason_to_stop(running, extensions);
   deadline.emplace(max_drain_time(settings->values.node) + settings->values.node.stop_time +
                        std::chrono::seconds(5),

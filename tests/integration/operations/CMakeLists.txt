@@ -14,6 +14,8 @@ if(NOT TROUPE_SANITIZE)
   set_tests_properties(operations.demo PROPERTIES FIXTURES_REQUIRED "operations_packages;installed_copy" LABELS integration
     ENVIRONMENT TROUPE_PROGRAM=${PROJECT_BINARY_DIR}/user_builds/prefix/bin/troupe TIMEOUT 300 SKIP_RETURN_CODE 77)
 endif()
+add_test(NAME operations.systemd COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/systemd_test.py)
+set_tests_properties(operations.systemd PROPERTIES ENVIRONMENT TROUPE=$<TARGET_FILE:troupe> LABELS integration TIMEOUT 300)
 add_test(NAME operations.route_access COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/route_access_test.py)
 set_tests_properties(operations.route_access PROPERTIES ENVIRONMENT TROUPE=$<TARGET_FILE:troupe> LABELS integration TIMEOUT 300)
 
