@@ -57,18 +57,25 @@ std::uint64_t operand_bytes(char opcode, std::string_view rest) {
 
 struct pickle_stack {
   /// Whether the file is a pickle, if this opcode decides that.
-  std::optional<bool> follow(char opcode, bool is_last) {
+  std::optional<bool> follow(char opcode, std::string_view operand, bool is_last) {
     if (opcode == '.' && (has_import || values == 0 || is_last)) return values > 0;
     if (is_one_of(opcode, "io")) return has_mark;
     const bool calls = is_one_of(opcode, "Rb\x81\x92");
-    if (calls && has_import && values >= 2) return true;
-    if (values == 0 && !has_mark && is_one_of(opcode, "012Rabdelstu")) return false;
+    // The lines "cat", "dog", "cow", "horse" and "bird" read as two imports and BUILD. One BUILD after
+    // nothing but plain words has no text or tuple of its own to pass.
+    const bool is_word = opcode == 'b' && has_only_names;
+    has_only_names = has_only_names && is_one_of(opcode, "cgp") &&
+                     operand.find_first_of("._") == std::string_view::npos;
+    if (calls && has_import && values >= 2 && !is_word) return true;
+    if (!has_mark && is_one_of(opcode, "deltu")) return false;  // Python stops there.
+    if (values == 0 && !has_mark && is_one_of(opcode, "012Rabs")) return false;
     has_import = has_import || is_one_of(opcode, "c\x82\x83\x84\x93");
     has_mark = has_mark || opcode == '(';
     if (!calls && !is_one_of(opcode, "(.01aepqrsu\x80\x90\x94")) ++values;
     return std::nullopt;
   }
 
+  bool has_only_names = true;
   bool has_import = false;
   bool has_mark = false;
   std::size_t values = 0;
@@ -83,8 +90,10 @@ bool is_pickle(std::string_view rest) {
     if (size >= rest.size()) return false;
     // Python may skip the end of a frame, and would then see other opcodes than this loop.
     if (opcode == '\x95') return number_from(rest, 1, 8) < rest.size();
+    const std::string_view operand = rest.substr(1, size);
     rest.remove_prefix(1 + size);
-    if (const std::optional<bool> verdict = stack.follow(opcode, rest.empty())) return *verdict;
+    if (const std::optional<bool> verdict = stack.follow(opcode, operand, rest.empty()))
+      return *verdict;
   }
   return false;
 }

@@ -128,17 +128,34 @@ std::string array_with(const std::string& type) {
 
 // tests/integration/operations/serve_test.py tries what Python itself writes.
 TEST(the_data_of_a_model, is_no_pickle_no_program_and_no_archive_whatever_its_name) {
-  for (const std::string& code :
-       {"cmath\nsqrt\n(I4\ntR"s, "(I4\nimath\nsqrt\n"s, "\x80\x04K\x01."s,
-        "\x80\x02K\x01.\x80\2cmath\npi\n.data"s, "\177ELF\2"s, "#!/bin/sh\n"s, "x\x9c\3"s,
-        "PK\3\4"s, "\x89HDF\r\n"s, array_with("|O"), array_with("object"), array_with("<f4,O"),
-        array_with("<f4', 'descr': 'O"), "PK\5\6 and a ZIP behind it"s,
-        "\x80\4\x95\1\0\0\0\0\0\0\0K\xff\xff"s, "]\0\x10\0\0"s, "\x1f\x8b\x08\0\0\0\0\0{\""s,
-        std::string(1024, '\0') + "\x89HDF\r\n"})
+  for (const std::string& code : {"cmath\nsqrt\n(I4\ntR"s,
+                                  "ca\nb\ncc\nd\nbVtext\nb"s,
+                                  "ca\nb\ncc\nd\nR"s,
+                                  "ca\nb\ncc\n__dict__\nbird"s,
+                                  "ca\nb\ncc\nd\nbce\nf\nb"s,
+                                  "ca\nb\ncc\nd\nb."s,
+                                  "(I4\nimath\nsqrt\n"s,
+                                  "\x80\x04K\x01."s,
+                                  "\x80\x02K\x01.\x80\2cmath\npi\n.data"s,
+                                  "\177ELF\2"s,
+                                  "#!/bin/sh\n"s,
+                                  "x\x9c\3"s,
+                                  "PK\3\4"s,
+                                  "\x89HDF\r\n"s,
+                                  array_with("|O"),
+                                  array_with("object"),
+                                  array_with("<f4,O"),
+                                  array_with("<f4', 'descr': 'O"),
+                                  "PK\5\6 and a ZIP behind it"s,
+                                  "\x80\4\x95\1\0\0\0\0\0\0\0K\xff\xff"s,
+                                  "]\0\x10\0\0"s,
+                                  "\x1f\x8b\x08\0\0\0\0\0{\""s,
+                                  std::string(1024, '\0') + "\x89HDF\r\n"})
     EXPECT_TRUE(check_is_data("weights.bin", code)) << code;
   EXPECT_TRUE(check_is_data("Model.PY", "x = 1\n"));
   for (const std::string& data :
-       {""s, "0.5"s, "1."s, "cat\ndog\nbird\n"s, "idle\nbusy\n"s, R"({"w": [1]})"s, small_model(),
+       {""s, "0.5"s, "1."s, "cat\ndog\nbird\n"s, "cat\ndog\ncow\nhorse\nbird\n"s,
+        "cup\nfork\nchair\nsofa\ntable\n"s, "idle\nbusy\n"s, R"({"w": [1]})"s, small_model(),
         array_with("<f4"), array_with("<M8[ns]"), "\x08\x09\x12\x04onnx"s, "x\1\0\0\0\0\0\0{\"w\""s,
         "\x80\2\0\0\0\0\0\0{\"w\""s})
     EXPECT_FALSE(check_is_data("weights", data)) << data;
