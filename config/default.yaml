@@ -40,7 +40,7 @@ http:
   body_limit_bytes: 64MiB
   # memory for all requests and responses; beyond it, the largest unfinished transfer ends
   buffer_bytes: 512MiB
-  # time to receive a request, and again to send the response
+  # time to receive a request or 4 KiB more of its body, and again to send the response
   request_time: 10s
   # how long a connection stays open without a request
   idle_time: 75s
@@ -80,6 +80,8 @@ http:
   handover_time: 1s
   # whether a client of one request is gone when it closes its sending side; for nginx
   half_close_cancels: false
+  # web sites whose pages may call services, with commas: https://shop.example.org
+  allowed_origins: ""
 
 retry:
   # additional attempts, as a fraction of the first attempts of the last 10 s

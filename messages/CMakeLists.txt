@@ -8,6 +8,7 @@ troupe_library(troupe_spans SOURCES span.cpp LIBRARIES troupe_messages)
 
 # Base64, percent-encoding, deflate and the tokens of JSON. Their headers are not installed.
 troupe_library(troupe_codecs SOURCES codecs/base64.cpp codecs/deflate.cpp codecs/json_scanner.cpp codecs/percent.cpp
+  codecs/content_encoding.cpp
   LIBRARIES troupe_messages ZLIB::ZLIB)
 
 # The reader of the tables and small files that people save.

@@ -5,8 +5,6 @@
 #include <algorithm>
 #include <array>
 
-#include "messages/codecs/deflate.hpp"
-
 namespace troupe::inference {
 namespace {
 
@@ -24,24 +22,6 @@ void configure_tensors(const Tensors& tensors, List& out) {
 }
 
 }  // namespace
-
-result<std::string> inflate_body(std::string_view encoding, std::string_view body,
-                                 std::uint64_t max_bytes) {
-  const bool is_gzip = equal_ignoring_case(encoding, "gzip");
-  if (!is_gzip && !equal_ignoring_case(encoding, "deflate"))
-    return error{errc::bad_input, "Content-Encoding: expected gzip, deflate or identity"};
-  codecs::inflated plain = codecs::inflate(
-      body, is_gzip ? codecs::deflate_format::gzip : codecs::deflate_format::zlib, max_bytes);
-  if (plain.status == codecs::inflate_status::too_large) {
-    return error{errc::too_large,
-                 concat({"the body inflates to more than ", std::to_string(max_bytes),
-                         " bytes (http.body_limit_bytes)"})};
-  }
-  if (plain.status == codecs::inflate_status::complete && plain.consumed_bytes == body.size())
-    return std::move(plain.bytes);
-  return error{errc::bad_input,
-               concat({"the body is not one intact stream of ", is_gzip ? "gzip" : "zlib"})};
-}
 
 result<inference_request> read_raw_request(tensor input, std::string_view body) {
   if (std::ranges::count(input.shape, -1) > 1)

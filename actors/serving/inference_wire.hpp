@@ -1,15 +1,10 @@
 #pragma once
 
-// What only one transport of the Open Inference Protocol needs: compressed and raw bodies, and messages for gRPC.
+// What only one transport of the Open Inference Protocol needs: raw bodies, and messages for gRPC.
 
 #include "actors/serving/inference_request.hpp"
 
 namespace troupe::inference {
-
-/// Undoes the Content-Encoding gzip or deflate. Returns `too_large` as soon as the result has more than
-/// `max_bytes`, and `bad_input` for another encoding, or unless the body is exactly one intact stream.
-[[nodiscard]] result<std::string> inflate_body(std::string_view encoding, std::string_view body,
-                                               std::uint64_t max_bytes);
 
 /// Triton's raw binary request: the body is the data of `input`, and gives the one size that may be -1 in its
 /// shape. For BYTES it is a single element, without its length. All outputs are binary.

@@ -112,6 +112,7 @@ using values_by_key = std::map<std::string_view, std::vector<std::string>>;
           {"http.allowed_hosts", {"", "node.example"}},
           {"http.client_header", {"", "X-Client"}},
           {"http.writes_need_operator", {"true", "false"}},
+          {"http.allowed_origins", {"", "https://shop.example"}},
           {"http.ofrep_origins", {"", "https://shop.example"}},
           {"http.body_limit_bytes", {"1KiB", "512KiB"}},
           {"http.buffer_bytes", {"1MiB", "2MiB"}},

@@ -49,7 +49,7 @@ std::vector<config_key> make_keys() {
           "http.buffer_bytes", slot_of<&o::http, &http_section::buffer_bytes>, mib, 1024 * gib,
           "memory for all requests and responses; beyond it, the largest unfinished transfer ends"),
       time("http.request_time", slot_of<&o::http, &http_section::request_time>, 100 * ms, hour,
-           "time to receive a request, and again to send the response"),
+           "time to receive a request or 4 KiB more of its body, and again to send the response"),
       time("http.idle_time", slot_of<&o::http, &http_section::idle_time>, 100 * ms, hour,
            "how long a connection stays open without a request"),
       number("http.max_connections", slot_of<&o::http, &http_section::max_connections>, 16, 1e6,
@@ -90,6 +90,8 @@ std::vector<config_key> make_keys() {
            "how long a busy node that stops still serves its connections, with its port closed"),
       flag("http.half_close_cancels", slot_of<&o::http, &http_section::half_close_cancels>,
            "whether a client of one request is gone when it closes its sending side; for nginx"),
+      text("http.allowed_origins", slot_of<&o::http, &http_section::allowed_origins>,
+           "web sites whose pages may call services, with commas: https://shop.example.org"),
 
       number("retry.share", slot_of<&o::retry, &retry_section::share>, 0, 1,
              "additional attempts, as a fraction of the first attempts of the last 10 s"),

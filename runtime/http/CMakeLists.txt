@@ -5,7 +5,7 @@ troupe_library(troupe_http_rules
   SOURCES http_api.cpp http_rules.cpp tokens.cpp access_policy.cpp request_reader.cpp responses.cpp route_table.cpp
           path_pattern.cpp openapi.cpp connection.cpp connection_table.cpp loop_group.cpp server_state.cpp idempotency_key.cpp
           ../grpc/server/http2_connection.cpp ../grpc/server/grpc_stream.cpp ../grpc/server/grpc_channel.cpp
-          route_request.cpp ../grpc/server/route_stream.cpp ../grpc/server/http2_head.cpp
+          route_request.cpp ../grpc/server/route_stream.cpp ../grpc/server/http2_head.cpp decompression.cpp stream_heartbeat.cpp
   LIBRARIES troupe_grpc_wire troupe_telemetry troupe_codecs OpenSSL::Crypto nlohmann_json::nlohmann_json
             $<BUILD_INTERFACE:Boost::headers>)
 troupe_library(troupe_http

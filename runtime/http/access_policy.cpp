@@ -40,11 +40,12 @@ http_response unauthorized(std::string text) {
 }
 
 // A browser asks without the token whether it may send the request (Fetch, "CORS-preflight fetch").
-http_response preflight(const http_request& request) {
+http_response preflight(const http_request& request, const http_route* route) {
+  const std::string method = route != nullptr ? route->method : "POST";
   const std::string names(request.header("Access-Control-Request-Headers").value_or(""));
   http_response out{
       .status = 204,
-      .headers = {{"Access-Control-Allow-Methods", "POST"}, {"Access-Control-Max-Age", "600"}}};
+      .headers = {{"Access-Control-Allow-Methods", method}, {"Access-Control-Max-Age", "600"}}};
   if (!names.empty()) out.headers.emplace_back("Access-Control-Allow-Headers", names);
   return out;
 }
@@ -77,11 +78,11 @@ bool is_origin(std::string_view text) {
 
 }  // namespace
 
-error check_origins(const std::string& list) {
+error check_origins(std::string_view key, const std::string& list) {
   for (const std::string& origin : origins_in(list)) {
     if (is_origin(origin)) continue;
     return {errc::bad_config,
-            concat({"http.ofrep_origins: '", origin,
+            concat({key, ": '", origin,
                     "' is no origin as a browser sends it; write https://shop.example.org or "
                     "http://localhost:3000, without a path, a * or the default port"})};
   }
@@ -105,6 +106,7 @@ access_policy::access_policy(const http_section& settings, token_set tokens)
     : tokens_(std::move(tokens)),
       allowed_hosts_{"localhost"},
       ofrep_origins_(origins_in(settings.ofrep_origins)),
+      allowed_origins_(origins_in(settings.allowed_origins)),
       trusts_loopback_(settings.trust_loopback && is_loopback_host(settings.address)),
       writes_need_operator_(settings.writes_need_operator) {
   std::istringstream list(settings.allowed_hosts);
@@ -128,9 +130,11 @@ bool access_policy::is_local(const http_request& request) const {
 
 std::string access_policy::shared_origin_of(const http_request& request,
                                             const http_route* route) const {
-  if (!(route != nullptr ? route->path : request.path).starts_with("/ofrep/")) return {};
+  const bool is_ofrep = (route != nullptr ? route->path : request.path).starts_with("/ofrep/");
+  const std::vector<std::string>& origins = is_ofrep ? ofrep_origins_ : allowed_origins_;
+  if (origins.empty() || !(is_ofrep || (route != nullptr && route->admits_origins))) return {};
   const std::string_view origin = request.header("Origin").value_or("");
-  const bool is_listed = std::ranges::any_of(ofrep_origins_, [&](const std::string& listed) {
+  const bool is_listed = std::ranges::any_of(origins, [&](const std::string& listed) {
     return equal_ignoring_case(listed, origin);
   });
   return std::string(is_listed ? origin : "");
@@ -187,10 +191,11 @@ access_policy::decision access_policy::check(const http_request& request,
   if (origin.empty() && is_from_foreign_page(request)) {
     return {rejection(403,
                       "pages of other origins may not send requests to this node, except those in "
-                      "http.ofrep_origins to /ofrep")};
+                      "http.ofrep_origins to /ofrep, and those in http.allowed_origins to services")};
   }
-  decision out = !origin.empty() && request.method == "OPTIONS" ? decision{preflight(request)}
-                                                                : check_token(request, route);
+  const bool is_options = request.method == std::string_view("OPTIONS");
+  decision out = !origin.empty() && is_options ? decision{preflight(request, route)}
+                                               : check_token(request, is_options ? nullptr : route);
   out.shared_origin = std::move(origin);
   return out;
 }

@@ -16,7 +16,7 @@ namespace troupe::http {
 /// - `Host` must be an IP address, localhost or one of `http.allowed_hosts`. Otherwise a web site could
 ///   let its own name point to this node, and its scripts could read the responses (DNS rebinding).
 /// - `Origin`, which browsers send, must be the node itself. Otherwise every site could send requests.
-///   The paths of OFREP are also open to `http.ofrep_origins`.
+///   The paths of OFREP are also open to `http.ofrep_origins`, and routes that admit them to `http.allowed_origins`.
 /// - The token must have the role that the route needs. If it is limited to projects, the route must
 ///   admit that.
 class access_policy {
@@ -33,7 +33,7 @@ class access_policy {
 
   access_policy(const http_section& settings, token_set tokens);
 
-  /// `route` is null if there is none for the request.
+  /// `route` is null if there is none for the request. That of a preflight is the one that it asks about.
   [[nodiscard]] decision check(const http_request& request, const http_route* route) const;
 
  private:
@@ -47,12 +47,13 @@ class access_policy {
   token_set tokens_;
   std::vector<std::string> allowed_hosts_;
   std::vector<std::string> ofrep_origins_;
+  std::vector<std::string> allowed_origins_;
   bool trusts_loopback_;
   bool writes_need_operator_;
 };
 
-/// Returns an error unless each entry of `http.ofrep_origins` is written as a browser sends it.
-[[nodiscard]] error check_origins(const std::string& list);
+/// Returns an error unless each entry in the value of `key` is written as a browser sends it.
+[[nodiscard]] error check_origins(std::string_view key, const std::string& list);
 
 /// The name or address in a Host header, without the port and the brackets of IPv6.
 [[nodiscard]] std::string host_name_of(std::string_view header);

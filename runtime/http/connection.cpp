@@ -6,6 +6,8 @@
 #include <new>
 #include <utility>
 
+#include "runtime/http/request_intake.hpp"
+
 namespace troupe::http {
 namespace {
 
@@ -48,9 +50,12 @@ std::optional<std::string> connection::start_of_http2(std::string_view bytes) {
 
 void connection::received(std::string_view bytes, time_point now) {
   if (phase_ == phase::lingering) return server_.io.receive(id_);
+  const std::size_t known_bytes = reader_.body_bytes();
   reader_.add(bytes);
   // In the other phases the bytes wait for their turn, and no more are asked for until then.
   if (phase_ == phase::idle || phase_ == phase::reading) read(now);
+  if (phase_ == phase::reading && is_upload_progress(known_bytes, reader_.body_bytes()))
+    enter(phase::reading, now);
 }
 
 void connection::read(time_point now) {
@@ -97,13 +102,12 @@ route_request& connection::identified_request() {
 void connection::dispatch(time_point now) {
   keeps_alive_ = reader_.keeps_alive();
   knows_chunks_ = reader_.knows_chunks();
-  const route_ptr& route = request_->route();
-  const bool is_work = route->executor == http_executor::work;
+  const bool is_work = request_->route()->executor == http_executor::work;
   http_request& request = reader_.request();
   if (const auto rejected = request_->admit(request, is_kept_, now)) return respond(*rejected, now);
   held_bytes_ = request.body.size();
   enter(phase::handling, now);
-  server_.io.execute(id_, route, std::move(request));
+  server_.io.execute(id_, request_->handling_route(), std::move(request));
   reader_.finish();
   if (is_work) watch_for_disconnect();
 }
@@ -154,6 +158,8 @@ void connection::responded(const http_response& response, time_point now) {
 void connection::streamed(response_piece&& piece, time_point now) {
   using step = response_piece::step;
   if (phase_ != phase::handling) return;
+  request_->heartbeat().observe(piece, now);
+  if (piece.kind == step::reminder) return;
   if (piece.kind == step::head) return begin_stream(piece.content, now);
   if (request_->is_cancelled()) {
     if (piece.kind != step::bytes) cut_stream(errc::cancelled, now);
@@ -248,6 +254,10 @@ void connection::sent(time_point now) {
 }
 
 void connection::expire(time_point now) {
+  if (is_handling() && request_->heartbeat().due() <= now) {
+    if (auto comment = request_->heartbeat().beat()) streamed(*std::move(comment), now);
+    return;
+  }
   if (phase_ == phase::handling) {
     if (!stream_ || request_->deadline() <= now) return interrupt(handler_timeout(), now);
     server_.metrics.timeouts.Increment();
@@ -282,7 +292,7 @@ time_point connection::deadline() const {
     case phase::idle: return phase_began_ + server_.settings.idle_time;
     case phase::reading:
     case phase::writing: return phase_began_ + server_.settings.request_time;
-    case phase::handling: return request_->deadline();
+    case phase::handling: return request_->next_time();
     case phase::lingering:
     case phase::closed: break;
   }

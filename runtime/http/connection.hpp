@@ -21,8 +21,8 @@ namespace troupe::http {
 ///    └──────────── keep-alive ───────────┘
 ///
 /// Each phase has a time limit that counts from its beginning, so a client cannot extend it by moving
-/// a byte now and then. Each request that has begun is counted and logged exactly once. A streamed
-/// response leaves during `handling`.
+/// a byte now and then. Only `reading` begins anew, with each 4 KiB of a body. Each request that has begun
+/// is counted and logged exactly once. A streamed response leaves during `handling`.
 class connection {
  public:
   /// Closing a socket with unread bytes resets it, and the client may lose the last response. So the

@@ -217,6 +217,10 @@ class handler_runner::exchange final : public detail::http_exchange,
     });
   }
 
+  void when_quiet(const std::function<void()>& work) override {
+    if (!is_grpc_ && report_.streamed) post(stream_writer::reminder(weak_from_this(), work));
+  }
+
   void expire_at(time_point deadline) override {
     thread_pool::task report = [weak = weak_from_this(), deadline] {
       const auto self = weak.lock();
@@ -240,7 +244,9 @@ class handler_runner::exchange final : public detail::http_exchange,
   // After the last piece, the id of the request may be that of the next one.
   void report_piece(response_piece&& piece) {
     is_streaming_ = is_streaming_ || piece.kind == response_piece::step::head;
-    if (!is_streaming_ || is_complete_) return;
+    const bool is_reminder = piece.kind == response_piece::step::reminder;
+    if (is_reminder && !is_delivered_) return report_.streamed(std::move(piece));
+    if (is_reminder || !is_streaming_ || is_complete_) return;
     is_complete_ = piece.kind >= response_piece::step::end;
     report_.streamed(std::move(piece));
   }

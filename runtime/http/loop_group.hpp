@@ -74,6 +74,7 @@ class loop_group {
   [[nodiscard]] std::optional<location> largest(std::optional<location> spared);
 
   flood_counts floods;
+  std::atomic<std::uint64_t> inflated_bytes = 0;  // of compressed bodies at handlers
 
  private:
   struct member {

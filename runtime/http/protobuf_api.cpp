@@ -213,7 +213,9 @@ http_route detail::protobuf_route(const std::string& name, const protobuf_servic
           .handler = std::bind_front(call_service, target, max_time),
           .on_overload = [client = target.client] { client->count_rejection(); },
           .awaits_services = target.is_missing,
-          .cancels_calls = true};
+          .cancels_calls = true,
+          .admits_origins = true,
+          .decompresses = [](const http_request&) { return true; }};
 }
 
 }  // namespace troupe

@@ -21,6 +21,12 @@ namespace troupe::http {
   return {settings.client_requests, settings.max_requests, settings.buffer_bytes / 4 * 3};
 }
 
+/// Whether a body that has grown so gets `http.request_time` anew. A byte now and then must not be enough.
+[[nodiscard]] constexpr bool is_upload_progress(std::uint64_t old_bytes, std::uint64_t new_bytes) {
+  constexpr std::uint64_t step_bytes = 4096;
+  return new_bytes / step_bytes > old_bytes / step_bytes;
+}
+
 /// Of two parents neither counts, since a proxy may have added either.
 [[nodiscard]] inline trace_id parent_trace_of(const http_request& head) {
   const auto parent = head.header("traceparent");

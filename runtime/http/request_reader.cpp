@@ -220,6 +220,10 @@ void request_reader::clear() {
   finish();
 }
 
+std::size_t request_reader::body_bytes() const noexcept {
+  return parser_ ? parser_->request.body.size() : 0;
+}
+
 std::size_t request_reader::buffered_bytes() const noexcept {
   return unread_.size() + (parser_ ? parser_->head_bytes + parser_->request.body.size() : 0);
 }

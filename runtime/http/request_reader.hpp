@@ -59,6 +59,7 @@ class request_reader {
   void clear();
 
   [[nodiscard]] std::size_t unread_bytes() const noexcept { return unread_.size(); }
+  [[nodiscard]] std::size_t body_bytes() const noexcept;
   /// The bytes of the request so far, and the unread ones.
   [[nodiscard]] std::size_t buffered_bytes() const noexcept;
 

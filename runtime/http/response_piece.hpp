@@ -12,8 +12,9 @@ namespace troupe::http {
 using sent_flag = std::shared_ptr<bool>;
 
 /// One step of a streamed response: first the head, then any number of bytes, and last the end or an abort.
+/// A reminder may come before the head. It sends nothing, and its flag is set if the head is late.
 struct response_piece {
-  enum class step : std::uint8_t { head, bytes, end, abort };
+  enum class step : std::uint8_t { reminder, head, bytes, end, abort };
 
   step kind = step::bytes;
   http_response content = {};  // of `head` all but the body, and of `bytes` only that

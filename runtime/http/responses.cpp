@@ -42,6 +42,16 @@ bool has_header(const http_response& response, std::string_view name) {
   });
 }
 
+// A response may have its own value for each.
+void append_security_headers(std::string& head, const http_response& response) {
+  if (response.headers.empty()) return static_cast<void>(head.append(security_headers));
+  for (std::string_view rest = security_headers; !rest.empty();) {
+    const std::string_view line = rest.substr(0, rest.find('\n') + 1);
+    if (!has_header(response, line.substr(0, line.find(':')))) head.append(line);
+    rest.remove_prefix(line.size());
+  }
+}
+
 // RFC 9110, section 5.6.7. The names of strftime would depend on the locale of the program.
 // The text is kept for the other responses of its second, and is valid until the thread's next call.
 std::string_view date_text(std::chrono::system_clock::time_point date) {
@@ -80,7 +90,7 @@ error handler_timeout() {
 }
 
 http_response request_timeout() {
-  return rejection(408, "the request was not complete within http.request_time");
+  return rejection(408, stalled_request);
 }
 
 http_response body_too_large(std::uint64_t bytes, std::uint64_t max_bytes) {
@@ -94,7 +104,8 @@ std::string response_head(const http_response& response, const response_context&
   std::string head;
   head.reserve(usual_response_bytes);
   head.append("HTTP/1.1 ").append(std::to_string(response.status)).append(" ");
-  head.append(reason.data(), reason.size()).append("\r\n").append(security_headers);
+  head.append(reason.data(), reason.size()).append("\r\n");
+  append_security_headers(head, response);
   const auto add = [&head](std::string_view name, std::string_view value) {
     head += name;
     head += ':';
@@ -116,8 +127,10 @@ std::string response_head(const http_response& response, const response_context&
   if (!context.trace_state.empty()) add("tracestate", context.trace_state);
   if (!context.shared_origin.empty()) {
     add("Access-Control-Allow-Origin", context.shared_origin);
-    add("Access-Control-Expose-Headers", "ETag, Retry-After");
+    add("Access-Control-Expose-Headers", context.shares_all_headers ? "*" : "ETag, Retry-After");
     add("Vary", "Origin");
+  } else if (context.shares_all_headers && has_header(response, "Cache-Control")) {
+    add("Vary", "Origin");  // A cache must not give this copy to a page of an allowed origin.
   }
   if (response.status == 429 || response.status == 503) {
     const auto seconds = std::chrono::ceil<std::chrono::seconds>(response.retry_after).count();

@@ -14,6 +14,9 @@ namespace troupe::http {
 /// The response to a request that the client has to change, with a status that says in which way.
 [[nodiscard]] http_response rejection(int status, std::string text, http_fields headers = {});
 
+inline constexpr const char* stalled_request =
+    "the request was not complete within http.request_time, which each 4 KiB of a body renew";
+
 // The reasons for which the server responds in place of a handler.
 [[nodiscard]] error out_of_memory();
 [[nodiscard]] error handler_timeout();
@@ -32,6 +35,7 @@ struct response_context {
   std::chrono::system_clock::time_point date = std::chrono::system_clock::now();
   std::string_view trace_state = {};
   std::string_view shared_origin = {};  // whose pages may read the response (CORS)
+  bool shares_all_headers = false;
 };
 
 /// Returns the status line and the headers, with the empty line after them.

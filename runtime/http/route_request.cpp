@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "runtime/http/decompression.hpp"
 #include "runtime/http/path_pattern.hpp"
 #include "runtime/http/request_intake.hpp"
 #include "runtime/telemetry/tracer.hpp"
@@ -42,7 +43,12 @@ void route_request::identify(const http_request& head, const std::string& addres
 // These checks come before the body is read, so that a stranger cannot make the node buffer one.
 std::optional<http_response> route_request::check_head(const http_request& head, bool has_body) {
   route_ = server_.routes.find(head.method, head.path);
-  access_ = server_.access.check(head, route_.get());
+  const route_ptr announced =
+      !route_ && head.method == "OPTIONS"
+          ? server_.routes.find(head.header("Access-Control-Request-Method").value_or(""),
+                                head.path)
+          : nullptr;
+  access_ = server_.access.check(head, route_ ? route_.get() : announced.get());
   summary_->user = std::move(access_.user);
   if (access_.rejection) return std::move(access_.rejection);
   if (!route_) return server_.routes.explain_missing(head.path);
@@ -116,6 +122,8 @@ std::optional<http_response> route_request::admit(http_request& request, bool is
   if (route_->cancels_calls) request.attributes.cancel = request.stop;
   if (route_->path.find('{') != std::string::npos)
     request.path_parameters = match_path(route_->path, request.path).value();
+  if (route_->decompresses && is_compressed(request))
+    decompressing_ = with_decompression(route_, server_);
   return std::nullopt;
 }
 
@@ -128,6 +136,7 @@ void route_request::record(int status, time_point now) {
   server_.metrics.count_response(route_.get(), status, elapsed);
   server_.log.write(*summary_, status, elapsed, server_.settings.access_log_rate, now);
   if (span_) end_span(status, now);
+  decompressing_.reset();
 }
 
 std::optional<http_response> route_request::reworded(const http_response& response) const {
@@ -143,7 +152,8 @@ response_context route_request::context(bool keeps_alive, body_framing framing) 
           .keep_alive = keeps_alive,
           .framing = framing,
           .trace_state = trace_state_,
-          .shared_origin = access_.shared_origin};
+          .shared_origin = access_.shared_origin,
+          .shares_all_headers = route_ && route_->admits_origins};
 }
 
 }  // namespace troupe::http

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <stop_token>
@@ -8,6 +9,7 @@
 #include "messages/span.hpp"
 #include "runtime/http/responses.hpp"
 #include "runtime/http/server_context.hpp"
+#include "runtime/http/stream_heartbeat.hpp"
 
 namespace troupe::http {
 
@@ -46,6 +48,13 @@ class route_request {
   [[nodiscard]] bool is_cancelled() const noexcept { return stop_.stop_requested(); }
   [[nodiscard]] bool wants_body() const { return summary_->method != "HEAD"; }
   [[nodiscard]] const route_ptr& route() const noexcept { return route_; }
+  /// The route to execute after `admit`.
+  [[nodiscard]] const route_ptr& handling_route() const noexcept {
+    return decompressing_ ? decompressing_ : route_;
+  }
+  [[nodiscard]] stream_heartbeat& heartbeat() noexcept { return heartbeat_; }
+  /// When the server has to act for a request that is at its handler.
+  [[nodiscard]] time_point next_time() const { return std::min(deadline_, heartbeat_.due()); }
   /// Of its handler.
   [[nodiscard]] time_point deadline() const noexcept { return deadline_; }
 
@@ -57,6 +66,8 @@ class route_request {
   time_point began_;
   std::optional<request_summary> summary_;
   route_ptr route_;
+  route_ptr decompressing_;  // null unless the body is compressed
+  stream_heartbeat heartbeat_;
   client_id client_ = {};
   call_attributes attributes_;
   time_point deadline_;

@@ -118,7 +118,8 @@ result<server_config> load_server_config(const http_section& settings) {
     return error{errc::bad_config,
                  "http.buffer_bytes must be at least twice http.body_limit_bytes"};
   }
-  if (auto problem = check_origins(settings.ofrep_origins)) return problem;
+  if (auto problem = check_origins("http.ofrep_origins", settings.ofrep_origins)) return problem;
+  if (auto problem = check_origins("http.allowed_origins", settings.allowed_origins)) return problem;
   auto tokens = load_tokens(settings.token_file);
   if (!tokens) return tokens.error();
   server_config config{fit_limits(settings, max_open_files()), *std::move(tokens)};

@@ -28,6 +28,15 @@ struct stream_writer::report final : interface {
   bool is_sent = false;
 };
 
+response_piece stream_writer::reminder(const std::weak_ptr<outlet>& target,
+                                       const std::function<void()>& work) {
+  const auto is_late = std::make_shared<bool>();
+  const auto on_release = [target, work, is_late](const bool* /*flag*/) {
+    if (const auto open = *is_late ? target.lock() : nullptr) open->run_guarded(work);
+  };
+  return {.kind = response_piece::step::reminder, .is_sent = sent_flag(is_late.get(), on_release)};
+}
+
 stream_writer::~stream_writer() {
   if (!is_over_) outlet_->run_guarded([this] { outlet_->post({response_piece::step::abort}); });
 }

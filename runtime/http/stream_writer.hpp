@@ -24,6 +24,10 @@ class stream_writer final : public http_stream {
     virtual void run_guarded(const std::function<void()>& work) = 0;
   };
 
+  /// Returns the piece that runs `work` if the head of a stream is late. It does not keep `target` alive.
+  [[nodiscard]] static response_piece reminder(const std::weak_ptr<outlet>& target,
+                                               const std::function<void()>& work);
+
   explicit stream_writer(std::shared_ptr<outlet> target) : outlet_(std::move(target)) {}
   ~stream_writer() override;
 

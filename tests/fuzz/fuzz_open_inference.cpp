@@ -3,6 +3,7 @@
 #include <troupe/support/text.hpp>
 
 #include "actors/serving/inference_wire.hpp"
+#include "messages/codecs/content_encoding.hpp"
 #include "tests/fuzz/must.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -21,7 +22,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::size_t end = std::min(bytes.find('\n'), size);
   echo(read_request(bytes.substr(0, end), bytes.substr(std::min(end + 1, size))));
   for (const char* encoding : {"gzip", "deflate"}) {
-    const auto body = inflate_body(encoding, bytes, 20000);
+    const auto body = troupe::codecs::inflate_body(encoding, bytes, 20000);
     troupe::fuzz::must(!body || body->size() <= 20000);
   }
   const google::protobuf::LogSilencer quiet;

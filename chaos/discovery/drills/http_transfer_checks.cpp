@@ -46,14 +46,14 @@ class transfer_checks {
     return reply;
   }
 
-  /// No progress of a request gives it more time: not its line, its head, status 100 or a chunk.
+  /// Only 4 KiB of a body give a request more time: not its line, its head, status 100 or a chunk.
   void check_slow_requests() {
     const std::string chunked = "Transfer-Encoding: chunked\r\n\r\n";
     const std::string expectation = "Expect: 100-continue\r\n";
     const std::vector<std::pair<std::string, std::string>> cases{
         {"", ""},
         {"Content-Length: 9\r\n\r\n", ""},
-        {"Content-Length: 900000\r\n\r\n" + std::string(200 * kibibyte, 'a'), ""},
+        {"Content-Length: 900000\r\n\r\n" + std::string(4 * kibibyte - 1, 'a'), ""},
         {chunked + "1\r\na\r\n1\r\nb\r\n", ""},
         {chunked + "1\r\na\r\n0\r\nA: b\r\n", ""},
         {expectation + "Content-Length: 9\r\n\r\n", "100 "},

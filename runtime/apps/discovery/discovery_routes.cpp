@@ -97,6 +97,12 @@ std::vector<http_parameter> discover_parameters() {
   };
 }
 
+// The reader of captures undoes their compression itself, also beyond http.body_limit_bytes.
+bool has_message_body(const http_request& request) {
+  const std::string_view type = request.header("Content-Type").value_or("");
+  return type.starts_with("application/json") || type.starts_with("application/x-protobuf");
+}
+
 }  // namespace
 
 std::vector<http_route> discovery_routes(discovery_backend backend) {
@@ -136,7 +142,8 @@ std::vector<http_route> discovery_routes(discovery_backend backend) {
        .handler = std::bind_front(handle_discover, node),
        .on_overload = node->count_rejection,
        .admits_readers = true,
-       .admits_limited_tokens = true},
+       .admits_limited_tokens = true,
+       .decompresses = has_message_body},
       {.method = "POST",
        .path = "/v1/cache/invalidate",
        .name = "cache",
@@ -173,7 +180,8 @@ std::vector<http_route> discovery_routes(discovery_backend backend) {
        .handler = std::bind_front(handle_batch, node),
        .on_overload = node->count_rejection,
        .admits_readers = true,
-       .admits_limited_tokens = true},
+       .admits_limited_tokens = true,
+       .decompresses = [](const http_request&) { return true; }},
   };
 }
 

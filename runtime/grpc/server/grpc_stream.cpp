@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "runtime/http/request_intake.hpp"
+#include "runtime/http/responses.hpp"
 #include "runtime/telemetry/tracer.hpp"
 
 namespace troupe::http {
@@ -128,6 +129,8 @@ void grpc_stream::begin_span() {
 
 void grpc_stream::data_received(std::string_view bytes) {
   if (ended_ || !route_) return;
+  if (is_upload_progress(input_.unread_bytes(), input_.unread_bytes() + bytes.size()))
+    upload_progress_ = around_.now;
   input_.add(bytes);
   unconsumed_bytes_ += bytes.size();
   terms_.streams_requests ? read_streamed() : read_single();
@@ -358,7 +361,7 @@ time_point grpc_stream::stall_deadline() const {
 time_point grpc_stream::deadline() const {
   const duration request_time = around_.server.settings.request_time;
   if (ended_) return std::min(stall_deadline(), slot_ ? *ended_ + request_time : time_point::max());
-  return std::min(terms_.deadline, slot_ ? stall_deadline() : began_ + request_time);
+  return std::min(terms_.deadline, slot_ ? stall_deadline() : upload_progress_ + request_time);
 }
 
 void grpc_stream::expire() {
@@ -371,7 +374,7 @@ void grpc_stream::expire() {
   } else if (terms_.deadline <= now) {
     abort({grpc_code::deadline_exceeded, "the call has not ended by its deadline"});
   } else {
-    abort({grpc_code::deadline_exceeded, "the request was not complete within http.request_time"});
+    abort({grpc_code::deadline_exceeded, stalled_request});
   }
 }
 

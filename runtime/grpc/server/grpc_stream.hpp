@@ -113,6 +113,7 @@ class grpc_stream {
   stream_id id_;
   surroundings& around_;
   time_point began_;
+  time_point upload_progress_ = began_;
   time_point progress_;  // since when the client has taken nothing of what waits for it
   std::optional<time_point> ended_;
 

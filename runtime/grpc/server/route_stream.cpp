@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "runtime/http/connection.hpp"
+#include "runtime/http/request_intake.hpp"
 
 namespace troupe::http {
 
@@ -51,6 +52,7 @@ std::optional<http_response> route_stream::add_to_body(std::string_view bytes) t
   if (auto rejected = request_.check_body()) return rejected;
   const std::uint64_t max_bytes = around_.server.settings.body_limit_bytes;
   if (body_bytes_ > max_bytes) return body_too_large(body_bytes_, max_bytes);
+  if (is_upload_progress(content_.body.size(), body_bytes_)) phase_began_ = around_.now;
   content_.body += bytes;
   return std::nullopt;
 } catch (const std::bad_alloc&) {
@@ -73,7 +75,7 @@ void route_stream::request_ended() {
   phase_ = phase::handling;
   call_ = around_.directory.next_call++;
   around_.directory.calls[call_] = {around_.connection, id_};
-  around_.server.io.execute(call_, request_.route(), std::exchange(content_, {}));
+  around_.server.io.execute(call_, request_.handling_route(), std::exchange(content_, {}));
 }
 
 void route_stream::responded(const http_response& response) {
@@ -102,7 +104,9 @@ void route_stream::streamed(response_piece&& piece) {
     if (piece.kind >= step::end) record(http_status_of(errc::cancelled));
     return;
   }
+  request_.heartbeat().observe(piece, around_.now);
   switch (piece.kind) {
+    case step::reminder: return;
     case step::head:
       streamed_status_ = piece.content.status;
       around_.session.respond(
@@ -181,7 +185,7 @@ time_point route_stream::deadline() const {
   switch (phase_) {
     case phase::reading: return phase_began_ + around_.server.settings.request_time;
     case phase::rejecting: return phase_began_ + connection::linger_time;
-    case phase::handling: return std::min(request_.deadline(), stall_deadline());
+    case phase::handling: return std::min(request_.next_time(), stall_deadline());
     case phase::writing: break;
   }
   return stall_deadline();
@@ -192,6 +196,10 @@ void route_stream::expire() {
   if (is_handling() && request_.deadline() <= around_.now) {
     request_.cancel();
     return respond(error_response(handler_timeout()));
+  }
+  if (is_handling() && request_.heartbeat().due() <= around_.now) {
+    if (auto comment = request_.heartbeat().beat()) streamed(*std::move(comment));
+    return;
   }
   around_.server.metrics.timeouts.Increment();
   if (phase_ == phase::reading) return respond(request_timeout());

@@ -4,6 +4,7 @@
 #include <troupe/error.hpp>
 #include <troupe/ids.hpp>
 #include <troupe/interface.hpp>
+#include <troupe/support/bindings.hpp>
 
 #include <chrono>
 #include <cstdint>
@@ -101,6 +102,7 @@ struct http_response {
 ///
 /// The server cuts it off and signals the request's `stop` if the client leaves, if a piece has waited for
 /// `http.request_time`, or at the request's deadline (`http_route::max_time`, `http_responder::expire_at`).
+/// Between two events of the type text/event-stream, it sends a comment after each 15 s without a piece.
 class http_stream : public interface {
  public:
   /// A `write` aborts the stream if more than this still waits for the client.
@@ -124,6 +126,7 @@ class http_exchange : public interface {
   virtual void expire_at(time_point deadline) = 0;
   /// Returns null if it cannot stream.
   virtual std::shared_ptr<http_stream> stream(const http_response& /*head*/) { return nullptr; }
+  virtual void when_quiet(const std::function<void()>& /*work*/) {}
 };
 
 }  // namespace detail
@@ -150,6 +153,10 @@ class http_responder {
   /// The client gets status 504 if there is no response by this time. It replaces the `max_time` of
   /// the route, for requests that bring a deadline of their own.
   void expire_at(time_point deadline) const { exchange_->expire_at(deadline); }
+
+  /// Runs `work` once if neither a response nor a stream has begun 15 s from now, so that it can begin a stream
+  /// before a proxy gives up. It runs on an event loop, and must not block. A later call replaces it.
+  void when_quiet(const std::function<void()>& work) const { exchange_->when_quiet(work); }
 
  private:
   std::shared_ptr<detail::http_exchange> exchange_;
@@ -224,6 +231,16 @@ struct http_route {
   // For schemas that are known only later. It completes a copy of the route whenever the OpenAPI document is
   // written, and must be thread-safe. May be empty.
   std::function<void(http_route&)> describe = {};
+  // Whether pages of `http.allowed_origins` may use it. `service_route` sets it.
+  bool admits_origins = false;
+  // Is asked on a thread of `executor` if a request has a Content-Encoding. With true, the handler gets the body
+  // without gzip or deflate, and without that header. If it is empty, the handler gets what was sent.
+  std::function<bool(const http_request&)> decompresses = {};
+
+  TROUPE_BINDS(http_route, method, path, name, description, access, executor, parameters,
+               request_body, response_body, schemas, max_time, handler, on_overload, is_traced,
+               awaits_services, cancels_calls, admits_readers, admits_limited_tokens,
+               inline_below_bytes, describe)
 };
 
 }  // namespace troupe

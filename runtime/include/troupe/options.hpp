@@ -68,7 +68,7 @@ struct http_section {
   std::uint32_t threads = 4;                      // for handlers; connections need none
   std::uint64_t body_limit_bytes = 64ULL << 20U;  // larger bodies are rejected with status 413
   std::uint64_t buffer_bytes = 512ULL << 20U;     // of all requests and responses in memory
-  // Time to receive a request, and again to send its answer.
+  // Time to receive a request or the next 4 KiB of its body, and again to send its answer.
   std::chrono::nanoseconds request_time = std::chrono::seconds(10);
   // Time between two requests. It is longer than the minute after which load balancers close.
   std::chrono::nanoseconds idle_time = std::chrono::seconds(75);
@@ -97,6 +97,8 @@ struct http_section {
   std::chrono::nanoseconds handover_time = std::chrono::seconds(1);
   // Whether a client that closes its sending side counts as gone even after `Connection: close`. Set it behind nginx.
   bool half_close_cancels = false;
+  // Web sites whose pages may use the routes that have `admits_origins`, with commas between them.
+  std::string allowed_origins = {};
 
   TROUPE_BINDS(http_section, enabled, address, port, threads, body_limit_bytes, buffer_bytes,
                request_time, idle_time, max_connections, client_connections, max_requests,

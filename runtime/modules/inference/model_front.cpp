@@ -57,6 +57,14 @@ class inference_server final : public node_module {
   model_front front_;
 };
 
+// This protocol has no place for the status of a reply, and a refusal must not pass for a result.
+error refusal_in(const payload& answer) {
+  const auto status = answer.headers.find(":status");
+  if (status == answer.headers.end() || status->second.starts_with('2')) return {};
+  return {status->second == "429" ? errc::rate_limited : errc::bad_input,
+          concat({"the handler has answered with the status ", status->second})};
+}
+
 }  // namespace
 
 http_access model_front::shared_access() const {
@@ -119,23 +127,6 @@ std::string model_front::text_for_client(const error& reason, const http_request
   return nlohmann::json::parse(response.body).at("error").at("what");
 }
 
-result<model_front::plain_body> model_front::inflate(std::string_view encoding,
-                                                     std::string_view body) const {
-  const auto& limits = node_.parts.settings.http;
-  result<std::string> bytes = inflate_body(encoding, body, limits.body_limit_bytes);
-  if (!bytes) return bytes.error();
-  const std::uint64_t size = bytes->size();
-  const std::uint64_t others = inflated_bytes_->fetch_add(size);
-  const std::shared_ptr<void> reservation(
-      nullptr, [total = inflated_bytes_, size](void* /*nothing*/) { *total -= size; });
-  if (others > 0 && others + size > limits.buffer_bytes / 4) {
-    return error{
-        errc::overloaded,
-        "compressed requests take as much memory as they may (a quarter of http.buffer_bytes)"};
-  }
-  return plain_body{*std::move(bytes), reservation};
-}
-
 // To list the versions costs a walk through the tree, so what a number stands for is kept for a second.
 std::string model_front::version_for(const served_model& model, std::string_view version) {
   if (!is_number(version)) return std::string(version);
@@ -162,7 +153,9 @@ void model_front::infer(const served_model& model, std::string_view version,
                          form = std::move(content.form)](
                             const detail::any_result& outcome) -> result<inference_response> {
     if (!outcome) return outcome.error();
-    auto outputs = outputs_of(*static_cast<const payload*>(outcome->get()), form, unnamed);
+    const auto& answer = *static_cast<const payload*>(outcome->get());
+    if (const error refusal = refusal_in(answer)) return refusal;
+    auto outputs = outputs_of(answer, form, unnamed);
     if (!outputs) return outputs.error();
     return inference_response{name, receipt->version, *std::move(outputs)};
   };

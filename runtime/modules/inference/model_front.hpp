@@ -28,14 +28,6 @@ class model_front {
   /// What a client may learn of an error. The rest goes to the log.
   [[nodiscard]] std::string text_for_client(const error& reason, const http_request& request) const;
 
-  /// A body without its Content-Encoding. The server has counted only the compressed bytes, so these count
-  /// against a limit of their own while `reservation` lives.
-  struct plain_body {
-    std::string bytes;
-    std::shared_ptr<void> reservation;
-  };
-  [[nodiscard]] result<plain_body> inflate(std::string_view encoding, std::string_view body) const;
-
   void stop() { is_stopping_ = true; }
 
   // These block. An empty version stands for any, and "1" also for "1.0" and "1.0.0".
@@ -65,8 +57,6 @@ class model_front {
   // Anybody may ask, and each model costs a walk through the tree.
   std::atomic<bool> was_ready_ = false;
   std::atomic<time_point> next_check_ = time_point::min();
-  const std::shared_ptr<std::atomic<std::uint64_t>> inflated_bytes_ =
-      std::make_shared<std::atomic<std::uint64_t>>(0);
   std::mutex lock_;  // because the threads of the server share the map below
   std::map<std::pair<const served_model*, std::string>, known_number> numbers_;
 };

@@ -31,8 +31,8 @@ std::string_view part_of(const http_request& request, const char* name) {
   return request.path_parameter(name).value_or("");
 }
 
-result<inference_request> read_body(const served_model& model, const http_request& request,
-                                    std::string_view body) {
+result<inference_request> read_body(const served_model& model, const http_request& request) {
+  const std::string_view body = request.body;
   const auto length = request.header(length_header);
   const auto json_bytes = length ? parse_number<std::size_t>(*length) : body.size();
   if (!json_bytes || *json_bytes > body.size())
@@ -60,19 +60,12 @@ http_response encoded(const result<inference_response>& response, const response
 
 void infer_by_http(model_front& front, const served_model& model, const http_request& request,
                    const http_responder& respond) {
-  const std::string_view encoding = request.header("Content-Encoding").value_or("identity");
-  const bool is_plain = equal_ignoring_case(encoding, "identity");
-  const result<model_front::plain_body> inflated =
-      is_plain ? model_front::plain_body{} : front.inflate(encoding, request.body);
-  if (!inflated) return respond(failure(inflated.error()));
-  result<inference_request> content =
-      read_body(model, request, is_plain ? request.body : inflated->bytes);
+  result<inference_request> content = read_body(model, request);
   if (!content) return respond(failure(content.error()));
   const time_point deadline = request.received + model.deadline;
   // The service responds by its deadline. The server steps in only if the node is stuck.
   respond.expire_at(deadline + std::chrono::milliseconds(500));
-  const auto done = [respond, form = content->form,
-                     reservation = inflated->reservation](const auto& complete) {
+  const auto done = [respond, form = content->form](const auto& complete) {
     respond.resume([=] { respond(encoded(complete(), form)); });
   };
   front.infer(model, part_of(request, "version"), *std::move(content), request,
@@ -156,7 +149,9 @@ http_route infer_route(const std::string& path, std::string name, http_access ac
           .response_body = forms,
           .handler = std::move(handler),
           .cancels_calls = true,
-          .admits_readers = true};
+          .admits_readers = true,
+          .admits_origins = true,
+          .decompresses = [](const http_request&) { return true; }};
 }
 
 }  // namespace

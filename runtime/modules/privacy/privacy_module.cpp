@@ -151,6 +151,7 @@ class privacy_node final : public node_module, public personal_data_holder, publ
     route.method = "POST";
     route.description += concat({" The body is ", operation.argument, "."});
     route.request_body = {{.type = "text/plain"}};
+    route.decompresses = [](const http_request&) { return true; };
     if (operation.is_audited())
       route.parameters = {{.name = "reason", .description = "For the audit log."}};
     return route;

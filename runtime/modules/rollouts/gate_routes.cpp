@@ -167,7 +167,8 @@ http_route flag_route(const gate_table& gates, const char* path, const char* des
           .handler = [&gates, answer](
                          const http_request& request,
                          const http_responder& respond) { respond(answer(gates, request)); },
-          .admits_readers = true};
+          .admits_readers = true,
+          .decompresses = [](const http_request&) { return true; }};
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <array>
 
 #include "actors/serving/inference_wire.hpp"
+#include "messages/codecs/content_encoding.hpp"
 #include "runtime/grpc/grpc_wire.hpp"
 #include "tests/support/contains.hpp"
 
@@ -10,6 +11,7 @@ namespace troupe::inference {
 namespace {
 
 using namespace std::string_literals;
+using codecs::inflate_body;
 
 result<inference_request> with_input(const std::string& members, std::string_view binary = {}) {
   return read_request(R"({"inputs": [{"name": "x", )" + members + "}]}", binary);

@@ -133,10 +133,10 @@ TEST_F(http_access_rules, a_listed_origin_reaches_ofrep_and_nothing_else) {
     EXPECT_EQ(call(request).status, 403) << request;
     EXPECT_EQ(call(request).header("Access-Control-Allow-Origin"), "") << request;
   }
-  EXPECT_FALSE(check_origins("http://[::1]:443, capacitor://localhost,"));
+  EXPECT_FALSE(check_origins("key", "http://[::1]:443, capacitor://localhost,"));
   for (const auto* wrong :
        {"*", "null", "a.test", "https://a.test/", "https://*.a.test", "https://a.test:443"})
-    EXPECT_TRUE(contains(check_origins(wrong).text, wrong));
+    EXPECT_TRUE(contains(check_origins("key", wrong).text, wrong));
 }
 
 TEST_F(http_access_rules, on_request_only_a_route_that_admits_readers_takes_their_posts) {

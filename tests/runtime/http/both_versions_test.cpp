@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "messages/codecs/deflate.hpp"
 #include "runtime/http/openapi.hpp"
 #include "tests/runtime/http/http2_frames.hpp"
 #include "tests/runtime/http/simulated_grpc.hpp"
@@ -25,9 +26,13 @@ class both_versions : public testing::Test, protected simulated_grpc {
                        respond_ = respond;
                      }};
     ASSERT_FALSE(routes.add(route));
+    route.method = "PUT";
+    route.request_body = {{}};
+    route.admits_origins = true;
+    route.decompresses = [](const http_request& request) { return !request.header("raw"); };
+    ASSERT_FALSE(routes.add(route));
     route.method = "POST";
     route.path = "/echo";
-    route.request_body = {{}};
     route.inline_below_bytes = 4;
     route.describe = [this](http_route& copy) { copy.schemas["Late"] = late_schema_; };
     route.handler = [this](const http_request& request, const http_responder& respond) {
@@ -76,6 +81,14 @@ class both_versions : public testing::Test, protected simulated_grpc {
     EXPECT_EQ(second.fields["content-length"], first.header("Content-Length"));
     EXPECT_EQ(second.fields["content-security-policy"], first.header("Content-Security-Policy"));
     EXPECT_TRUE(second.has_ended && !second.fields.contains("connection") && has_logged(status));
+  }
+  std::string output_of(connection_id id, bool is_http2) {
+    return is_http2 ? seen(id).plain_body : plain(id).body;
+  }
+  static std::string zipped(const std::string& text) {
+    std::string bytes;
+    codecs::append_gzip(bytes, text);
+    return bytes;
   }
   bool has_logged(int status) {
     return contains(log->lines().back(), "status=" + std::to_string(status));
@@ -161,6 +174,123 @@ TEST_F(both_versions, each_phase_of_http_2_has_its_time_limit) {
   EXPECT_EQ(seen(rejected).reset, NGHTTP2_CANCEL);
   EXPECT_EQ(seen(waiting).fields[":status"], "504");
   EXPECT_TRUE(request_.stop.stop_requested());
+}
+
+TEST_F(both_versions, each_4_kib_of_an_upload_renew_its_time_and_fewer_do_not) {
+  const auto first = connect(head("POST /echo", "Content-Length: 50000\r\n"));
+  const auto second = connect(frames::start() + frames::request(1, "POST", "/echo"));
+  const auto call = connect(frames::start() + frames::open(1, "t/Hold"));
+  std::string rest = grpc_pack(std::string(50000, 'a'));
+  for (const std::size_t size : {4096U, 4096U, 4096U, 4095U}) {
+    advance(settings.request_time - 1ns);
+    write(first, rest.substr(0, size));
+    for (const auto id : {second, call}) write(id, frames::data(1, rest.substr(0, size)));
+    rest.erase(0, size);
+  }
+  EXPECT_EQ(peers.at(first).output + seen(second).fields[":status"] + seen(call).status(), "");
+  advance(1ns);
+  EXPECT_EQ(plain(first).status, 408);
+  EXPECT_EQ(seen(second).fields[":status"], "408");
+  EXPECT_EQ(seen(call).status(), "DEADLINE_EXCEEDED");
+}
+
+TEST_F(both_versions, a_compressed_body_is_inflated_within_the_limit_if_its_route_asks_for_that) {
+  settings.body_limit_bytes = 1000;
+  configure();
+  const std::string text(1000, 'a');
+  const http_fields gzip{{"content-encoding", "gzip"}};
+  expect_same(200, "POST /echo", zipped(text), gzip);
+  expect_same(413, "POST /echo", zipped(text + "a"), gzip);
+  expect_same(400, "POST /echo", zipped(text).substr(0, 15), gzip);
+  expect_same(415, "POST /echo", "a", {{"content-encoding", "br"}});
+  expect_same(415, "POST /echo", zipped(text), {{"content-encoding", "gzip, gzip"}});
+  expect_same(200, "POST /echo", "a", {{"content-encoding", "utf-8"}});
+  connect(as_http1("PUT /hold", zipped(text), gzip));
+  EXPECT_EQ(request_.body, text);
+  EXPECT_EQ(request_.header("Content-Encoding"), std::nullopt);
+  connect(as_http1("PUT /hold", zipped(text), {gzip.front(), {"raw", "1"}}));
+  EXPECT_EQ(request_.body, zipped(text));
+}
+
+TEST_F(both_versions, inflated_bodies_share_a_quarter_of_the_buffers_until_they_are_answered) {
+  settings.buffer_bytes = 400'000;
+  configure();
+  const http_fields gzip{{"content-encoding", "gzip"}};
+  connect(as_http1("PUT /hold", zipped(std::string(99'999, 'a')), gzip));
+  expect_same(200, "POST /echo", zipped("a"), gzip);
+  expect_same(503, "POST /echo", zipped("ab"), gzip);
+  respond_.reset();
+  settle();
+  expect_same(200, "POST /echo", zipped("ab"), gzip);
+}
+
+TEST_F(both_versions, a_quiet_stream_of_events_gets_comments_but_none_within_an_event) {
+  for (const bool is_http2 : {false, true}) {
+    const auto id = connect(is_http2 ? hold2_ : "GET /hold HTTP/1.0\r\n\r\n");
+    respond_->expire_at(now + 1h);
+    body_ = respond_->stream({.content_type = "text/event-stream; charset=utf-8"});
+    put("data: 1\n");
+    advance(20s);
+    put("\n");
+    advance(15s - 1ns);
+    EXPECT_EQ(output_of(id, is_http2), "data: 1\n\n");
+    advance(1ns);
+    advance(15s);
+    EXPECT_EQ(output_of(id, is_http2), "data: 1\n\n: keep-alive\n\n: keep-alive\n\n");
+  }
+  const auto other = streaming(hold2_);
+  put("\n\n");
+  advance(20s);
+  EXPECT_EQ(seen(other).plain_body, "a\n\n");
+}
+
+TEST_F(both_versions, a_handler_is_reminded_once_unless_its_response_has_begun) {
+  for (const std::string& request : {hold1_, hold2_}) {
+    int reminders = 0;
+    connect(request);
+    respond_->when_quiet([&reminders] { ++reminders; });
+    settle();
+    advance(15s - 1ns);
+    EXPECT_EQ(reminders, 0);
+    advance(1ns);
+    EXPECT_EQ(reminders, 1);
+    advance(15s);
+    respond_->when_quiet([&reminders] { ++reminders; });
+    settle();
+    body_ = respond_->stream({});
+    settle();
+    advance(15s);
+    EXPECT_EQ(reminders, 1);
+  }
+}
+
+TEST_F(both_versions, an_allowed_origin_reaches_only_the_routes_that_admit_it) {
+  settings.allowed_origins = "https://app.test";
+  configure();
+  const http_fields::value_type origin{"origin", "https://app.test"};
+  const auto preflight = [&](const char* method) {
+    return plain(connect(
+        as_http1("OPTIONS /hold", "", {origin, {"access-control-request-method", method}})));
+  };
+  EXPECT_EQ(preflight("PUT").header("Access-Control-Allow-Methods"), "PUT");
+  http_route for_options = *routes.find("PUT", "/hold");
+  for_options.method = "OPTIONS";
+  EXPECT_TRUE(routes.add(for_options)) << "a preflight has no token, so it must reach no handler";
+  EXPECT_EQ(preflight("GET").status, 403);
+  expect_same(403, "GET /live", "", {origin});
+  expect_same(403, "POST /echo", "a", {{"origin", "https://other.test"}});
+  expect_same(401, "POST /echo", "a", {origin, {"x-forwarded-for", "proxy"}});
+  const raw_response served = plain(connect(as_http1("POST /echo", "a", {origin})));
+  EXPECT_EQ(served.header("Access-Control-Allow-Origin"), origin.second);
+  EXPECT_EQ(served.header("Access-Control-Expose-Headers"), "*");
+}
+
+TEST_F(both_versions, a_header_of_a_response_replaces_the_default_of_that_name) {
+  const auto id = connect(as_http1("PUT /hold"));
+  respond_.value()({.headers = {{"cache-control", "max-age=60"}}});
+  EXPECT_EQ(plain(id).header("X-Content-Type-Options"), "nosniff");
+  EXPECT_EQ(plain(id).header("Vary"), "Origin");
+  EXPECT_FALSE(contains(peers.at(id).output, "no-store"));
 }
 
 TEST_F(both_versions, a_stream_arrives_piece_by_piece_and_its_connection_serves_the_next_request) {
