@@ -23,6 +23,10 @@ bool accepts_event_stream(const http_request& request) {
   return types.find(event_stream_type) != std::string::npos;
 }
 
+bool leaves_format_open(const http_response& head) {
+  return head.content_type.empty() && head.status < 300 && head.status != 204;
+}
+
 /// Gives the server one piece at a time, since the large chunks of a process could exceed what it keeps. It lives
 /// until the last one has left. The lock is between a worker and an event loop.
 class paced_http_body : public std::enable_shared_from_this<paced_http_body> {
@@ -85,27 +89,48 @@ class chunk_bridge {
 
   [[nodiscard]] std::stop_token client_gone() const { return client_gone_.get_token(); }
 
+  /// Sends the head of events now, unless the call has answered. Any thread may call it, so it leaves the receipt alone.
+  void open_early() {
+    std::call_once(early_head_, [this] { send_head({.content_type = event_stream_type}); });
+  }
+
   [[nodiscard]] error send(const any_value& chunk, const chunk_taken& taken) {
-    const result<std::string> json = format_.to_json(chunk);
-    if (!json) return json.error();
-    if (json->empty()) {
+    if (const error problem = has_chunks_ ? error{} : begin(chunk)) return problem;
+    result<std::string> text = is_raw_ ? format_.to_bytes(chunk) : format_.to_json(chunk);
+    if (!text) return text.error();
+    if (text->empty()) {
       taken();
       return {};
     }
-    body().add({framed("", *json), taken});
+    body().add({is_raw_ ? *std::move(text) : framed("", *std::move(text)), taken});
     return {};
   }
 
   void finish(const any_result& response) {
+    std::call_once(early_head_, [] {});
+    if (is_raw_) return finish_bytes(response);
+    const std::optional<http_response> head = response ? own_head(*response) : std::nullopt;
+    if (const error problem = check_after_early_head(head)) return fail(problem);
     const result<std::string> json = response ? format_.to_json(*response) : response.error();
-    if (!body_ && format_.whole && (!json || !json->empty()))
-      return respond_(format_.whole(response));
+    const bool is_stream = json && json->empty() && (!head || leaves_format_open(*head));
+    if (!body_ && format_.whole && !is_stream) return respond_(format_.whole(response));
+    if (!body_ && head) open(*head);
+    finish_frames(json);
+  }
+
+ private:
+  void finish_frames(const result<std::string>& json) {
     if (!json) return body_ ? fail(json.error()) : respond_(call_error_response(json.error()));
     if (!sends_events_ && json->empty()) return body().add({"", {}, true});
     body().add({framed("event: end\n", json->empty() ? "null" : *json), {}, true});
   }
 
- private:
+  // Bytes have no way to name an error, so the body is then cut off.
+  void finish_bytes(const any_result& response) {
+    if (response) body_->add({format_.to_bytes(*response), {}, true});
+    body_.reset();
+  }
+
   // A line could be taken for a chunk, so there the body is also cut off.
   void fail(const error& reason) {
     const std::string json =
@@ -113,14 +138,47 @@ class chunk_bridge {
     body_->add({framed("event: error\n", json), {}, sends_events_});
   }
 
+  [[nodiscard]] std::optional<http_response> own_head(const any_value& value) const {
+    return format_.own_head ? format_.own_head(value) : std::nullopt;
+  }
+
+  [[nodiscard]] error begin(const any_value& chunk) {
+    std::call_once(early_head_, [] {});
+    has_chunks_ = true;
+    std::optional<http_response> head = own_head(chunk);
+    if (!head) return {};
+    if (const error problem = check_after_early_head(head)) return problem;
+    is_raw_ = !head->content_type.empty();
+    if (!body_) open(*std::move(head));
+    return {};
+  }
+
+  // Status 200 and the type of events have left by then, and a refusal must not pass for a result.
+  [[nodiscard]] error check_after_early_head(const std::optional<http_response>& head) const {
+    if (!body_ || !head) return {};
+    const std::string& type = head->content_type;
+    if (head->status < 300 && (type.empty() || type.starts_with(event_stream_type))) return {};
+    return {head->status == 429 ? errc::rate_limited : errc::bad_input,
+            concat({"the client accepts only events, but the handler has answered with the status ",
+                    std::to_string(head->status), type.empty() ? "" : " and ", type})};
+  }
+
   paced_http_body& body() {
-    if (body_) return *body_;
-    http_response head{.content_type = sends_events_ ? event_stream_type : "application/x-ndjson",
-                       .headers = {{"X-Accel-Buffering", "no"}}};  // for nginx
+    if (!body_) open({.content_type = {}});
+    return *body_;
+  }
+
+  void open(http_response head) {
+    if (head.content_type.empty())
+      head.content_type = sends_events_ ? event_stream_type : "application/x-ndjson";
     if (receipt_ && !receipt_->version.empty())
       head.headers.emplace_back("Troupe-Version", receipt_->version);
+    send_head(std::move(head));
+  }
+
+  void send_head(http_response head) {
+    head.headers.emplace_back("X-Accel-Buffering", "no");  // for nginx
     body_ = std::make_shared<paced_http_body>(respond_.stream(head), client_gone_);
-    return *body_;
   }
 
   // JSON has line breaks only where they mean nothing.
@@ -136,6 +194,9 @@ class chunk_bridge {
   std::stop_source client_gone_;
   const std::stop_callback<linked_attributes::forward> on_disconnect_;
   const bool sends_events_;
+  std::once_flag early_head_;  // The first chunk or response uses it up, or waits for that head.
+  bool has_chunks_ = false;
+  bool is_raw_ = false;
 };
 
 }  // namespace
@@ -147,6 +208,12 @@ void respond_with_chunks(service_client& client, outgoing_request call, const ht
   const std::type_info& type = *format.type;
   const auto bridge = std::make_shared<chunk_bridge>(request, respond, std::move(format),
                                                      or_defaults(call.attributes).receipt);
+  // An early head forfeits the status and the type, so it is only for a client that takes nothing but events.
+  if (equal_ignoring_case(request.header("Accept").value_or(""), event_stream_type)) {
+    respond.when_quiet([weak = std::weak_ptr(bridge)] {
+      if (const auto alive = weak.lock()) alive->open_early();
+    });
+  }
   call.attributes = merged(
       std::make_shared<const call_attributes>(call_attributes{.cancel = bridge->client_gone()}),
       call.attributes);

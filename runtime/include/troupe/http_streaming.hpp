@@ -17,6 +17,10 @@ struct chunk_format {
   std::function<result<std::string>(const any_value&)> to_json = {};  // An empty text is not sent.
   // For a call without chunks, unless its response is such an empty text. May be empty.
   std::function<http_response(const any_result&)> whole = {};
+  // The status and headers that the first chunk brings, if any. If they have a content type, the chunks are not
+  // framed, but sent as `to_bytes` gives them. Both may be empty.
+  std::function<std::optional<http_response>(const any_value&)> own_head = {};
+  std::function<std::string(const any_value&)> to_bytes = {};
 };
 
 void respond_with_chunks(service_client& client, outgoing_request call, const http_request& request,

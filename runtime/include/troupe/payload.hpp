@@ -37,7 +37,8 @@ struct payload {
   std::string body = {};             // unless the kind is `tensors`
   std::vector<tensor> tensors = {};  // otherwise; none stands for Python's None
 
-  // Only requests have these. Being part of the content, they also tell requests apart in a cache.
+  // Being part of the content, these also tell requests apart in a cache. Those of a response are
+  // sent by HTTP if it has the header ":status".
   std::map<std::string, std::string> headers = {};  // by their names in lower case
   std::string content_type = {};                    // of bytes that were uploaded
 

@@ -18,6 +18,8 @@ struct handler_options {
   bool is_typed = false;
   bool is_concurrent = false;
   bool hides_exceptions = false;
+  bool decompresses = false;  // also bytes and uploaded files
+  http_fields paths = {};     // the method and the path of each further route
 };
 
 /// Connects the route of a model with its workers. They get the options, and their hellos say what only the code

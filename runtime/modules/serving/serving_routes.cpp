@@ -8,22 +8,31 @@
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <array>
 
 #include "runtime/modules/serving/handler_traits.hpp"
+#include "runtime/modules/serving/model_responses.hpp"
 
 namespace troupe::serving {
 namespace {
 
-constexpr const char* json_type = "application/json";
-constexpr const char* bytes_type = "application/octet-stream";
-constexpr const char* message_type = "application/x-protobuf";
+constexpr const char* query_type = "application/x-www-form-urlencoded";
 constexpr std::size_t small_body_bytes = 16U << 10U;
 
-enum class body_form : std::uint8_t { json, bytes, message, upload, unsupported };
+enum class body_form : std::uint8_t { json, bytes, message, upload, query, unsupported };
+
+bool takes_body(std::string_view method) {
+  return method == "POST" || method == "PUT" || method == "PATCH";
+}
+
+std::string_view media_type_of(const http_request& request) {
+  const std::string_view content_type = request.header("Content-Type").value_or("");
+  return trimmed(content_type.substr(0, content_type.find(';')));
+}
 
 body_form body_form_of(const http_request& request, const handler_options& declared) {
-  const std::string_view content_type = request.header("Content-Type").value_or("");
-  const std::string_view type = trimmed(content_type.substr(0, content_type.find(';')));
+  if (!takes_body(request.method)) return body_form::query;
+  const std::string_view type = media_type_of(request);
   if (equal_ignoring_case(type, json_type)) return body_form::json;
   if (equal_ignoring_case(type, message_type)) return body_form::message;
   if (equal_ignoring_case(type, bytes_type)) return body_form::bytes;
@@ -33,6 +42,15 @@ body_form body_form_of(const http_request& request, const handler_options& decla
   };
   return std::ranges::any_of(declared.upload_types, matches) ? body_form::upload
                                                              : body_form::unsupported;
+}
+
+// A handler of bytes may decode them itself, so it has to ask.
+bool needs_decompression(const served_model& model, const http_request& request) {
+  const std::string_view type = media_type_of(request);
+  return model.handler->declared().decompresses ||
+         std::ranges::any_of(
+             std::array{json_type, message_type, query_type, "multipart/form-data"},
+             [type](const char* parsed) { return equal_ignoring_case(type, parsed); });
 }
 
 http_response unsupported_type(const served_model& model) {
@@ -60,9 +78,42 @@ std::map<std::string, std::string> chosen_headers(const http_request& request,
   return out;
 }
 
+// The server has decoded the query. As a form again, it gets the types of the handler.
+std::string query_as_form(const http_request& request) {
+  std::string out;
+  const auto append = [&out](std::string_view text, char end) {
+    for (const char letter : text) {
+      switch (letter) {
+        case '%': out += "%25"; break;
+        case '&': out += "%26"; break;
+        case '+': out += "%2B"; break;
+        case ';': out += "%3B"; break;
+        case '=': out += "%3D"; break;
+        default: out += letter;
+      }
+    }
+    out += end;
+  };
+  for (const auto& [name, value] : request.parameters) {
+    if (name == "deadline_ms") continue;
+    append(name, '=');
+    append(value, '&');
+  }
+  return out;
+}
+
+// No header of HTTP has such a name.
+void add_own_path(payload& content, const std::string& path, const http_request& request) {
+  content.headers.emplace(":method", request.method == "HEAD" ? "GET" : request.method);
+  content.headers.emplace(":path", path);
+  for (const auto& [name, value] : request.path_parameters)
+    content.headers.emplace(concat({"/", name}), value);
+}
+
 // The worker parses JSON and forms, so the node need not.
 result<payload> take_payload(http_request& request, body_form form,
                              const handler_options& declared) {
+  if (form == body_form::query) request.body = query_as_form(request);
   const payload::form kind = form == body_form::json ? payload::form::json : payload::form::bytes;
   result<payload> out = form == body_form::message ? payload::parse(request.body)
                                                    : payload{kind, std::move(request.body)};
@@ -75,6 +126,7 @@ result<payload> take_payload(http_request& request, body_form form,
   // Those in a message are replaced, since a proxy in front may vouch for a header.
   out->headers = chosen_headers(request, declared.headers);
   out->content_type = form == body_form::upload ? request.header("Content-Type").value_or("") : "";
+  if (form == body_form::query) out->content_type = query_type;
   return out;
 }
 
@@ -87,23 +139,6 @@ result<duration> time_for(const http_request& request, duration max_time) {
   return std::min<duration>(std::chrono::milliseconds(milliseconds), max_time);
 }
 
-http_response response_of(const detail::any_result& outcome, bool as_message,
-                          const call_receipt& receipt) {
-  const auto* value = outcome ? static_cast<const payload*>(outcome->get()) : nullptr;
-  http_response out;
-  if (value == nullptr) {
-    out = call_error_response(outcome.error());
-  } else if (as_message || !value->tensors.empty()) {
-    out = {.content_type = message_type, .body = value->SerializeAsString()};
-  } else if (value->kind == payload::form::bytes) {
-    out = {.content_type = bytes_type, .body = value->body};
-  } else {
-    out = {.body = value->kind == payload::form::json ? value->body : "null"};
-  }
-  if (!receipt.version.empty()) out.headers.emplace_back("Troupe-Version", receipt.version);
-  return out;
-}
-
 // A small response is not worth a change of threads.
 bool is_small(const detail::any_result& outcome) {
   if (!outcome) return true;
@@ -113,14 +148,9 @@ bool is_small(const detail::any_result& outcome) {
   return bytes <= small_body_bytes;
 }
 
-result<std::string> chunk_as_json(const detail::any_value& chunk) {
-  const auto& value = *static_cast<const payload*>(chunk.get());
-  if (value.kind == payload::form::bytes || !value.tensors.empty())
-    return error{errc::internal, "the chunks of a stream must be JSON"};
-  return value.body;
-}
-
-void call_model(const served_model& model, http_request request, const http_responder& respond) {
+// `own_path` is empty for the route below /v1/services.
+void call_model(const served_model& model, const std::string& own_path, http_request request,
+                const http_responder& respond) {
   const body_form form = body_form_of(request, model.handler->declared());
   if (form == body_form::unsupported) return respond(unsupported_type(model));
   const bool is_message = form == body_form::message;
@@ -128,6 +158,7 @@ void call_model(const served_model& model, http_request request, const http_resp
   if (!time) return respond(error_response(time.error()));
   result<payload> content = take_payload(request, form, model.handler->declared());
   if (!content) return respond(error_response(content.error()));
+  if (!own_path.empty()) add_own_path(*content, own_path, request);
   const time_point deadline = request.received + *time;
   // The service responds by its deadline. The server steps in only if the node is stuck.
   respond.expire_at(deadline + std::chrono::milliseconds(500));
@@ -139,12 +170,8 @@ void call_model(const served_model& model, http_request request, const http_resp
                                 .trace = request.trace,
                                 .attributes = attributes};
   if (model.handler->streams()) {
-    const auto whole = [is_message,
-                        receipt = attributes->receipt](const detail::any_result& outcome) {
-      return response_of(outcome, is_message, *receipt);
-    };
     return detail::respond_with_chunks(*model.calls.client(), std::move(call), request, respond,
-                                       {&typeid(payload), chunk_as_json, whole});
+                                       chunk_format_of(is_message, attributes->receipt));
   }
   model.calls.client()->send(std::move(call), [respond, is_message, receipt = attributes->receipt](
                                                   const detail::any_result& outcome) {
@@ -196,13 +223,27 @@ http_route route_of(const serving_handle& served, const served_model& model) {
                           .type = "integer"}},
           .request_body = request_forms,
           .response_body = forms,
-          .handler = std::bind_front(call_model, std::cref(model)),
+          .handler = std::bind_front(call_model, std::cref(model), std::string()),
           .on_overload = [client = model.calls.client()] { client->count_rejection(); },
           .awaits_services = true,
           .cancels_calls = true,
           .admits_readers = true,
           .inline_below_bytes = small_body_bytes,
-          .describe = add_schemas};
+          .describe = add_schemas,
+          .admits_origins = true,
+          .decompresses = std::bind_front(needs_decompression, std::cref(model))};
+}
+
+void add_routes(std::vector<http_route>& routes, const serving_handle& served,
+                const served_model& model) {
+  routes.push_back(route_of(served, model));
+  for (const auto& [method, path] : model.handler->declared().paths) {
+    http_route& own = routes.emplace_back(route_of(served, model));
+    own.method = method;
+    own.path = path;
+    own.handler = std::bind_front(call_model, std::cref(model), path);
+    if (!takes_body(method)) own.request_body.clear();
+  }
 }
 
 }  // namespace
@@ -217,7 +258,7 @@ std::vector<http_route> serving_routes(const serving_handle& served) {
        .handler = [&served](const http_request&, const http_responder& respond) {
          respond(list_models(served));
        }}};
-  for (const served_model& model : served.models()) routes.push_back(route_of(served, model));
+  for (const served_model& model : served.models()) add_routes(routes, served, model);
   return routes;
 }
 

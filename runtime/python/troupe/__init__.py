@@ -2,10 +2,11 @@
 from .calls import Call, Context, context, worker_number
 from .client import Client, Response
 from .errors import Error
-from .loading import batched, typed
+from .loading import batched, setup, typed
 from .metrics import Counter, Gauge, Histogram
+from .replies import Reply
 from .spans import Span
 from .uploads import Upload
 
-__all__ = ["Call", "Client", "Context", "Counter", "Error", "Gauge", "Histogram", "Response", "Span", "Upload", "batched",
-           "context", "typed", "worker_number"]
+__all__ = ["Call", "Client", "Context", "Counter", "Error", "Gauge", "Histogram", "Reply", "Response", "Span", "Upload",
+           "batched", "context", "setup", "typed", "worker_number"]

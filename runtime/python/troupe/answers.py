@@ -7,7 +7,7 @@ import struct
 from time import monotonic_ns
 from typing import Any
 
-from . import payload
+from . import payload, replies
 from .calls import TEXTS, running
 from .channel import ERROR, RESPONSE, U32, U64, Channel, frame, sized, text
 from .errors import CODES, Error, code_of
@@ -31,7 +31,7 @@ def response(channel: Channel, identifier: int, result: Any, as_tensors: bool) -
     if isinstance(result, Exception):
         raise result
     try:
-        content = payload.encode(result, as_tensors)
+        content = (replies.encode if isinstance(result, replies.Reply) else payload.encode)(result, as_tensors)
     except (TypeError, ValueError) as error:
         raise ValueError(f"the result of the handler cannot be sent: {error}") from error
     if len(content) > channel.max_message_bytes:

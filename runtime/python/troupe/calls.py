@@ -9,7 +9,7 @@ import threading
 import time
 from typing import Any, Awaitable, Callable, Generator, Sequence
 
-from . import payload
+from . import payload, replies
 from .channel import CALL, CANCEL, ERROR, U32, U64, Channel, frame, read_sized, sized, text
 from .errors import Error
 from .spans import RANDOM, SAMPLED, Span, Trace
@@ -84,13 +84,22 @@ class Context:
 
     def header(self, name: str, default: str | None = None) -> str | None:
         """A header of the request, if the model lists it in `headers`. In a batch, ask the `members`."""
-        if len(self._requests) > 1:
-            raise RuntimeError("each request of a batch has its own headers; read them from context().members")
-        if len(self._body) == self._end:
-            return default
-        start = self._end + 5
-        content = memoryview(self._body)[start:start + U32.unpack_from(self._body, start - 4)[0]]
-        return payload.headers_of(content).get(name.lower(), default)
+        return self._headers().get(name.lower(), default)
+
+    @property
+    def method(self) -> str:
+        return self._headers().get(":method", "POST")
+
+    @property
+    def path(self) -> str:
+        """The entry of `paths` by which the request came, such as "/users/{id}". It is empty for any other way."""
+        return self._headers().get(":path", "")
+
+    @property
+    def path_parameters(self) -> dict[str, str]:
+        """The values of the parts such as {id}."""
+        return {name[1:]: value.encode("latin-1").decode(errors="replace")
+                for name, value in self._headers().items() if name.startswith("/")}
 
     @property
     def members(self) -> list[Context]:
@@ -154,11 +163,19 @@ class Context:
         if idempotency_key:  # It follows an empty version.
             identity = text("") + sized(idempotency_key.encode(errors="surrogateescape")) + b"\0"
         call = Call(self, response_type)
+        channel.open_calls[call._id] = call._complete
         channel.send(frame(CALL, call._id, b"".join((
             text(service), *map(text, types), U64.pack(deadline_ns), self._body[_REQUEST_ID:_TRACE],
             self._trace.pack(self._trace.span), self._body[_PRIORITY:self._end], sized(content), identity))))
-        channel.open_calls[call._id] = call._complete
         return call
+
+    def _headers(self) -> dict[str, str]:
+        if len(self._requests) > 1:
+            raise RuntimeError("each request of a batch has its own headers and path; read them from context().members")
+        if len(self._body) == self._end:
+            return {}
+        start = self._end + 5
+        return payload.headers_of(memoryview(self._body)[start:start + U32.unpack_from(self._body, start - 4)[0]])
 
     def _first_credit(self) -> int | None:
         """`None` means that the caller reads no stream."""
@@ -191,14 +208,12 @@ class Call:
                 self.cancel()
             channel.receive(0)
         kind, body = self._answer
-        content, offset = read_sized(body, 0)
         if kind == ERROR:
-            reason, offset = read_sized(body, offset)
-            error = Error(content.decode(), reason.decode(errors="replace"), U64.unpack_from(body, offset)[0] / 1e9)
-            error.may_have_run = body[offset + 8:offset + 9] != b"\0"
-            error._cause = body[offset + 9:offset + 10]
-            raise error
-        return payload.decode(content)[0] if self._response_type is None else self._response_type.FromString(content)
+            raise read_error(body)
+        content = read_sized(body, 0)[0]
+        if self._response_type is not None:
+            return self._response_type.FromString(content)
+        return replies.value_of(replies.decode(content))
 
     def __await__(self) -> Generator[Any, None, Any]:
         """Like `result`, but a concurrent worker runs its other requests meanwhile."""
@@ -220,6 +235,15 @@ class Call:
 
     def _complete(self, kind: int, body: bytes) -> None:
         self._answer = kind, body
+
+
+def read_error(body: bytes) -> Error:
+    code, offset = read_sized(body, 0)
+    reason, offset = read_sized(body, offset)
+    error = Error(code.decode(), reason.decode(errors="replace"), U64.unpack_from(body, offset)[0] / 1e9)
+    error.may_have_run = body[offset + 8:offset + 9] != b"\0"
+    error._cause = body[offset + 9:offset + 10]
+    return error
 
 
 def _require_handler_thread(channel: Channel) -> None:

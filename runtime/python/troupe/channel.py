@@ -58,6 +58,7 @@ class Channel:
         self.open_calls: dict[int, Callable[[int, bytes], None]] = {}  # each takes the kind and body of its answer
         self.credits: dict[int, int] = {}  # the chunks that each open stream may send
         self.received_ns = 0
+        self.on_frames: Callable[[], None] | None = None
         self.thread = threading.get_ident()
         self.is_forked = False
         self._socket = socket.socket(fileno=_SOCKET)
@@ -137,6 +138,8 @@ class Channel:
                 self._sort(kind, identifier, body)
         self._unread = data[offset:]
         self.received_ns = time.monotonic_ns()
+        if self.on_frames is not None:
+            self.on_frames()
 
     def _sort(self, kind: int, identifier: int, body: bytes) -> None:
         if kind == CANCEL:

@@ -8,7 +8,7 @@ import socket
 import urllib.parse
 from typing import TYPE_CHECKING, Any, Generator, Iterator, Mapping, NamedTuple
 
-from . import payload
+from . import payload, replies
 from .errors import Error
 from .uploads import Upload
 
@@ -17,6 +17,7 @@ if TYPE_CHECKING:
 
 _JSON, _BYTES, _PROTOBUF = "application/json", "application/octet-stream", "application/x-protobuf"
 _EVENTS = "text/event-stream"
+_REPLY = "Troupe-Reply"  # "head" if the handler has chosen the status, and "body" if also the format
 _GRACE_SECONDS = 1  # The node itself reports a deadline that has passed, and its answer needs time to arrive.
 
 
@@ -57,8 +58,7 @@ class Client:
         `headers` are such as Troupe-Version, X-Routing-Key, Troupe-Priority and traceparent.
         """
         with self._exchange(service, request, timeout, headers) as response:
-            content_type = response.headers.get_content_type()
-            value = list(_chunks(response)) if content_type == _EVENTS else _decode(content_type, response.read())
+            value = list(_chunks(response)) if _has_events(response) else _read_value(response)
         return Response(value, response.getheader("Troupe-Version", ""), response.getheader("X-Request-Id", ""))
 
     def stream(self, service: str, request: Any, *, timeout: float | None = None,
@@ -68,13 +68,15 @@ class Client:
         The request is sent at the first `next`. A stream that breaks off raises Error, and `close` cancels it.
         """
         with self._exchange(service, request, timeout, headers) as response:
-            content_type = response.headers.get_content_type()
-            yield from _chunks(response) if content_type == _EVENTS else [_decode(content_type, response.read())]
+            if _has_own_bytes(response) and response.length is None:
+                yield from iter(response.read1, b"")
+            else:
+                yield from _chunks(response) if _has_events(response) else [_read_value(response)]
 
     @contextlib.contextmanager
     def _exchange(self, service: str, request: Any, timeout: float | None,
                   headers: Mapping[str, str] | None) -> Iterator[http.client.HTTPResponse]:
-        """Gives a response with the status 200, which the block reads to its end."""
+        """Gives a response that is a success, which the block reads to its end."""
         import http.client  # It loads TLS, which a worker without a client can do without.
         path = f"{self._url.path.rstrip('/')}/v1/services/{urllib.parse.quote(service)}"
         if timeout is not None:
@@ -86,8 +88,9 @@ class Client:
         try:
             connection.request("POST", path, body, {"Content-Type": content_type, **self._headers, **(headers or {})})
             response = connection.getresponse()
+            is_success = response.status == 200 or (response.status < 300 and _REPLY in response.headers)
             with response:
-                if response.status == 200:
+                if is_success:
                     yield response
                 content = response.read()
         except BaseException as error:
@@ -97,7 +100,7 @@ class Client:
                 raise Error(code, f"there is no response from {self._url.netloc}: {error}") from error
             raise
         self._idle.append(connection)
-        if response.status != 200:
+        if not is_success:
             raise _error(response, content)
 
     def close(self) -> None:
@@ -143,10 +146,24 @@ def _encode(request: Any) -> tuple[str, bytes]:
     return _JSON, payload.to_json(request)
 
 
+def _has_own_bytes(response: http.client.HTTPResponse) -> bool:
+    return response.getheader(_REPLY) == "body" and response.headers.get_content_type() != _JSON
+
+
+def _has_events(response: http.client.HTTPResponse) -> bool:
+    return response.headers.get_content_type() == _EVENTS and not _has_own_bytes(response)
+
+
+def _read_value(response: http.client.HTTPResponse) -> Any:
+    if response.status == 204:
+        return None
+    return _decode(_BYTES if _has_own_bytes(response) else response.headers.get_content_type(), response.read())
+
+
 def _decode(content_type: str, content: bytes) -> Any:
     try:
         if content_type == _PROTOBUF:
-            return payload.decode(content)[0]
+            return payload.decode(content, False)[0]
         if content_type == _JSON:
             return payload.from_json(content)
         if content_type == _BYTES:
@@ -177,6 +194,8 @@ def _chunks(response: http.client.HTTPResponse) -> Iterator[Any]:
 def _error(response: http.client.HTTPResponse, content: bytes) -> Error:
     retry_after = response.getheader("Retry-After", "")
     seconds = float(retry_after) if retry_after.isdecimal() else 0
+    if _REPLY in response.headers:
+        return replies.refusal(response.status, content.decode(errors="replace"), seconds)
     try:
         fields = payload.from_json(content)["error"]
         error = Error(str(fields["code"]), fields["what"], seconds)

@@ -10,24 +10,7 @@ from .answers import decode_request, failure, require_caller, response
 from .calls import Context, running, task_context
 from .channel import BEGUN, REQUEST, RUNNING, TURNS, U64, Channel
 from .errors import Error
-
-
-class _Loop(asyncio.SelectorEventLoop):
-    """Each step of a task passes `call_soon`, also that of a task which the handler has made."""
-
-    run_step: Callable[..., None] | None = None
-
-    def call_soon(self, callback: Any, *arguments: Any, context: Any = None) -> asyncio.Handle:
-        if self.run_step is None:
-            return super().call_soon(callback, *arguments, context=context)
-        return super().call_soon(self.run_step, callback, *arguments, context=context)
-
-
-@functools.lru_cache(maxsize=None)
-def event_loop() -> _Loop:
-    loop = _Loop()
-    asyncio.set_event_loop(loop)
-    return loop
+from .event_loop import watch
 
 
 class ConcurrentWorker:
@@ -36,10 +19,10 @@ class ConcurrentWorker:
     The status page names a request only while its code runs, so that a hang or a crash is blamed on the right one.
     """
 
-    def __init__(self, channel: Channel, function: Callable[[Any], Any]) -> None:
+    def __init__(self, channel: Channel, function: Callable[[Any], Any], loop: asyncio.AbstractEventLoop) -> None:
         self._channel = channel
         self._function = function
-        self._loop = event_loop()
+        self._loop = loop
         self._variables = contextvars.copy_context()  # No request may inherit those of another.
         self._tasks: dict[int, asyncio.Task[None]] = {}
         self._interruptions: dict[int, Error] = {}
@@ -50,8 +33,9 @@ class ConcurrentWorker:
     def serve(self) -> None:
         """Ends with Closed."""
         running.until = self._until
-        self._loop.run_step = self._run_step
-        self._loop.add_reader(self._channel.fileno(), self._receive)
+        # Each step of a task passes `call_soon`, also that of a task which the handler has made.
+        setattr(self._loop, "call_soon", functools.partial(self._loop.call_soon, self._run_step))
+        watch(self._loop, self._channel, self._receive)
         self._loop.call_soon(self._receive)
         self._loop.run_forever()
         self._channel.status[RUNNING], error = self._crash or (0, RuntimeError("the handler has stopped the event loop"))

@@ -14,6 +14,10 @@ from typing import Any, Callable, NamedTuple, Sequence, TypeVar
 from .streams import send_all, send_all_async
 
 Function = TypeVar("Function", bound=Callable[..., Any])
+# From 3.14 on, `signature` evaluates annotations, whose names may exist only for a type checker.
+_UNEVALUATED: dict[str, Any] = {}
+if sys.version_info >= (3, 14):
+    _UNEVALUATED["annotation_format"] = importlib.import_module("annotationlib").Format.STRING
 
 
 class LoadError(Exception):
@@ -29,6 +33,16 @@ class Handler(NamedTuple):
     schemas: dict[str, Any]
     streams: bool
     is_concurrent: bool  # `single` then returns a coroutine.
+    loop: Any  # the event loop, or `None` if nothing of the handler needs one
+
+
+class Found(NamedTuple):
+    """What a target names."""
+
+    name: str
+    function: Any  # or an object with `batch`
+    keywords: dict[str, str]  # for each call; empty if a constructor has got them
+    setup_steps: list[Callable[[], Any]]
 
 
 def typed(function: Function) -> Function:
@@ -43,22 +57,43 @@ def batched(function: Function) -> Function:
     return function
 
 
+def setup(function: Function) -> Function:
+    """Marks a method of the handler, or a function of its module, that runs once in its event loop before any request."""
+    setattr(function, "_troupe_setup", True)
+    return function
+
+
 def load(target: str, arguments: Sequence[str], is_typed: bool = False, is_concurrent: bool = False) -> Handler:
-    """`target` is FILE.py:NAME or MODULE:NAME, where NAME may be CLASS.METHOD. Each argument is KEY=VALUE."""
+    """Each argument is KEY=VALUE."""
+    if not all("=" in argument for argument in arguments):
+        raise LoadError("each argument must have the form KEY=VALUE")
+    return adapt(find(target, dict(argument.split("=", 1) for argument in arguments)), is_typed, is_concurrent)
+
+
+def find(target: Any, keywords: dict[str, str]) -> Found:
+    """`target` is FILE.py:NAME or MODULE:NAME, where NAME may be CLASS.METHOD. A test may pass the thing itself."""
+    if not isinstance(target, str):
+        steps = _setup_steps(sys.modules.get(getattr(target, "__module__", "")))
+        if isinstance(target, type):
+            target, keywords = _construct(target, "__call__", keywords), {}
+        return Found("the handler", target, keywords, steps + _setup_steps(target))
     source, _, name = target.rpartition(":")
     if not source or not name:
         raise LoadError("name a class or a function, as in model.py:Scorer or package.module:score")
-    if not all("=" in argument for argument in arguments):
-        raise LoadError("each argument must have the form KEY=VALUE")
-    keywords = dict(argument.split("=", 1) for argument in arguments)
     found: Any = _import_file(source) if source.endswith(".py") else importlib.import_module(source)
-    owner = source
+    owner, steps = source, _setup_steps(found)
     for part in name.split("."):
         if not hasattr(found, part):
             raise LoadError(f"{owner} has no {part}; it defines {_members(found) or 'no class and no function'}")
         found, owner = getattr(found, part), part
         if isinstance(found, type):
             found, keywords = _construct(found, name.rpartition(".")[2], keywords), {}
+    return Found(name, found, keywords, steps + _setup_steps(found))
+
+
+def adapt(target: Found, is_typed: bool, is_concurrent: bool) -> Handler:
+    """Checks the form of the handler, and runs its setup steps."""
+    name, found, keywords, setup_steps = target
     single, batch = found if callable(found) else None, getattr(found, "batch", None)
     if single is not None and any(hasattr(function, "_troupe_batched") for function in (single, single.__call__)):
         single, batch = None, single
@@ -66,10 +101,16 @@ def load(target: str, arguments: Sequence[str], is_typed: bool = False, is_concu
         advice = f"; or name one of its methods ({_members(found)}) as {name}.METHOD" if _members(found) else ""
         raise LoadError(f"{name} must be a function, or a class with __call__(self, request) or batch(self, requests)"
                         + advice)
-    if is_concurrent and not (_is(inspect.iscoroutinefunction, single) or _is(inspect.isasyncgenfunction, single)):
+    if is_concurrent and not _is_async(single):
         raise LoadError(f"with `concurrency`, {name} must be an `async def` that takes one request; or else add workers")
     is_typed = is_typed or any(_is(_has_typed_mark, each) for each in (single, batch))
-    return _adapt(single, batch if callable(batch) else None, keywords, is_typed, is_concurrent)
+    loop = None
+    if setup_steps or _is_async(single) or _is_async(batch):
+        from .event_loop import event_loop, run_inside  # asyncio costs memory and time, and few workers need it.
+        for step in setup_steps:
+            run_inside(step)
+        loop = event_loop()
+    return _wrap(single, batch if callable(batch) else None, keywords, is_typed, is_concurrent, loop)
 
 
 def describe(error: BaseException) -> str:
@@ -96,10 +137,26 @@ def describe(error: BaseException) -> str:
 
 
 def _construct(kind: type, method: str, keywords: dict[str, str]) -> Any:
-    if inspect.isasyncgenfunction(getattr(kind, method, kind.__call__)):
-        from .concurrent_worker import event_loop
-        event_loop()  # The constructor may start tasks in it.
+    if _setup_names(kind.__mro__) or any(_is_async(getattr(kind, name, None)) for name in (method, "__call__", "batch")):
+        from .event_loop import construct
+        return construct(functools.partial(kind, **keywords))
     return kind(**keywords)
+
+
+def _setup_names(scopes: Sequence[Any]) -> list[str]:
+    """In the order of their definitions, base classes first. It touches no property and no lazy proxy."""
+    return list({name: None for scope in reversed(scopes) for name, value in vars(scope).items() if _is_setup_step(value)})
+
+
+def _is_setup_step(value: Any) -> bool:
+    if type(value) in (staticmethod, classmethod):
+        return hasattr(value, "_troupe_setup") or _is_setup_step(value.__func__)
+    return inspect.getattr_static(value, "_troupe_setup", False) is True
+
+
+def _setup_steps(owner: Any) -> list[Callable[[], Any]]:
+    owner = owner.__self__ if inspect.ismethod(owner) else owner
+    return [getattr(owner, name) for name in _setup_names([owner] if isinstance(owner, ModuleType) else type(owner).__mro__)]
 
 
 def _members(owner: Any) -> str:
@@ -128,11 +185,15 @@ def _is(test: Callable[[Any], bool], function: Any) -> bool:
     return callable(function) and (test(function) or test(function.__call__))
 
 
+def _is_async(function: Any) -> bool:
+    return _is(inspect.iscoroutinefunction, function) or _is(inspect.isasyncgenfunction, function)
+
+
 def _has_typed_mark(function: Any) -> bool:
     return any(getattr(owner, "_troupe_typed", False) is True for owner in (function, getattr(function, "__self__", None)))
 
 
-def _adapt(single: Any, batch: Any, keywords: dict[str, str], is_typed: bool, is_concurrent: bool) -> Handler:
+def _wrap(single: Any, batch: Any, keywords: dict[str, str], is_typed: bool, is_concurrent: bool, loop: Any) -> Handler:
     """A plain function stays as it is, so it pays for nothing of this."""
     is_async_stream = _is(inspect.isasyncgenfunction, single)
     streams = is_async_stream or _is(inspect.isgeneratorfunction, single)
@@ -140,37 +201,31 @@ def _adapt(single: Any, batch: Any, keywords: dict[str, str], is_typed: bool, is
     run_single = run_batch = convert_member = None
     schemas: dict[str, Any] = {}
     if batch is not None and not is_concurrent:
-        run_batch = _bind(batch, keywords, False)
+        run_batch = _bind(batch, keywords, loop)
     if single is not None:
-        run_single = _bind(single, keywords, is_concurrent)
+        run_single = _bind(single, keywords, None if is_concurrent else loop)
     if is_typed:
         from .validation import read_annotations
         convert_member, schemas = read_annotations(single, batch, streams)
         run_single = None if run_single is None else _chain(convert_member, run_single)
     if streams:
         run_single = _chain(run_single, send_all_async if is_async_stream else send_all)
-    return Handler(run_single, run_batch, convert_member, schemas, streams, is_concurrent)
+    return Handler(run_single, run_batch, convert_member, schemas, streams, is_concurrent, loop)
 
 
 def _chain(first: Any, second: Any) -> Callable[[Any], Any]:
     return lambda request: second(first(request))
 
 
-def _bind(function: Any, keywords: dict[str, str], is_concurrent: bool) -> Callable[[Any], Any]:
-    """Returns a function of one argument, which is a plain one unless `is_concurrent`."""
+def _bind(function: Any, keywords: dict[str, str], loop: Any) -> Callable[[Any], Any]:
+    """Returns a function of one argument, which is a plain one if there is a `loop` to run it."""
     try:
-        inspect.signature(function, follow_wrapped=False).bind(None, **keywords)
+        inspect.signature(function, follow_wrapped=False, **_UNEVALUATED).bind(None, **keywords)
     except TypeError as error:
         raise LoadError(f"the handler must take one request{''.join(f', {key}' for key in keywords)}: {error}") from None
     except ValueError:
         pass  # Some functions of extension modules have no signature.
     bound: Callable[[Any], Any] = functools.partial(function, **keywords) if keywords else function
-    if is_concurrent or not _is(inspect.iscoroutinefunction, function):
+    if loop is None or not _is(inspect.iscoroutinefunction, function):
         return bound
-    return lambda request: _event_loop().run_until_complete(bound(request))
-
-
-@functools.lru_cache(maxsize=None)
-def _event_loop() -> Any:
-    import asyncio  # It costs memory and time, and few workers need it.
-    return asyncio.new_event_loop()
+    return lambda request: loop.run_until_complete(bound(request))

@@ -86,7 +86,7 @@ def to_json(value: Any) -> bytes:
     return _format(value).encode()
 
 
-def decode(payload: bytes) -> tuple[Any, bool]:
+def decode(payload: bytes, is_request: bool = True) -> tuple[Any, bool]:
     """Returns the value, and whether it came as tensors. Raises ValueError if the payload is invalid."""
     if payload and payload[0] == JSON:
         size, offset = _read_varint(payload, 1)
@@ -104,7 +104,7 @@ def decode(payload: bytes) -> tuple[Any, bool]:
     if len(fields) > 1:
         raise ValueError("a payload has one of JSON, bytes and tensors, but this one has several")
     tag, content = fields[0]
-    if len(all_fields) > 1 and tag == DATA and (content_type := dict(all_fields).get(_CONTENT_TYPE)):
+    if is_request and tag == DATA and (content_type := dict(all_fields).get(_CONTENT_TYPE)):
         return read_upload(bytes(content), str(content_type, "latin-1")), False
     return from_json(bytes(content)) if tag == JSON else bytes(content), False
 
@@ -112,6 +112,17 @@ def decode(payload: bytes) -> tuple[Any, bool]:
 def headers_of(payload: memoryview) -> dict[str, str]:
     headers = [dict(_fields(content)) for tag, content in _fields(payload) if tag == _HEADER]
     return {str(each.get(_NAME, b""), "latin-1"): str(each.get(_HEADER_VALUE, b""), "latin-1") for each in headers}
+
+
+def content_type_of(payload: memoryview) -> str:
+    return str(dict(_fields(payload)).get(_CONTENT_TYPE, b""), "latin-1")
+
+
+def encode_head(headers: dict[str, str], content_type: str) -> bytes:
+    """The fields to append to an encoded value."""
+    fields = [_field(_HEADER, _field(_NAME, name.encode()) + _field(_HEADER_VALUE, str(value).encode("latin-1")))
+              for name, value in headers.items()]
+    return b"".join(fields) + (_field(_CONTENT_TYPE, content_type.encode()) if content_type else b"")
 
 
 def encode(value: Any, as_tensors: bool) -> bytes:

@@ -29,9 +29,10 @@ _SCALARS: dict[Any, tuple[str, str]] = {
     type(None): ("null", "null"), bool: ("boolean", "true or false"), int: ("integer", "a whole number"),
     float: ("number", "a number"), str: ("string", "a text")}
 _FORMATS: dict[Any, tuple[str, Callable[[str], Any]]] = {
-    datetime.datetime: ("date-time", lambda value: datetime.datetime.fromisoformat(value.replace("Z", "+00:00"))),
+    datetime.datetime: ("date-time", lambda value: datetime.datetime.fromisoformat(_as_iso_time(value))),
     datetime.date: ("date", datetime.date.fromisoformat), uuid.UUID: ("uuid", uuid.UUID)}
 _UNIONS = typing.Union, getattr(types, "UnionType", typing.Union)
+_TRUTHS = {**dict.fromkeys(("true", "on", "yes", "1"), True), **dict.fromkeys(("false", "off", "no", "0"), False)}
 
 
 class Mismatch(Exception):
@@ -135,7 +136,8 @@ class _Rules:
             name += "_"
         # A field may have the type of its own class, so the rule exists before those of the fields.
         schema = self._definitions[name] = {"title": kind.__name__, "type": "object", "required": required}
-        self._classes[kind] = Rule(lambda value: _construct(kind, rules, required, value), {"$ref": f"#/$defs/{name}"})
+        convert = _with_blank_fields(functools.partial(_construct, kind, rules, required), required)
+        self._classes[kind] = Rule(convert, {"$ref": f"#/$defs/{name}"})
         hints = typing.get_type_hints(kind)
         rules.update({field.name: self._rule(hints[field.name]) for field in fields})
         schema["properties"] = {key: rule.schema for key, rule in rules.items()}
@@ -153,7 +155,7 @@ class _Rules:
 
         def convert(value: Any) -> Any:
             if isinstance(value, Form):
-                value = Form({name: [item] if name in lists and not isinstance(item, list) else item
+                value = Form({name: [item] if name in lists and isinstance(item, (str, bytes)) else item
                               for name, item in value.items()})
             try:
                 return validate(value)
@@ -161,7 +163,7 @@ class _Rules:
                 first = getattr(error, "errors")()[0]
                 raise Mismatch(first["msg"], *first["loc"]) from None
 
-        return Rule(convert, schema)
+        return Rule(_with_blank_fields(convert, self._resolved(schema).get("required", [])), schema)
 
     def _resolved(self, schema: dict[str, Any]) -> Any:
         return self._definitions.get(schema.get("$ref", "").rpartition("/")[2], schema)
@@ -200,18 +202,61 @@ def _member(key: object, rule: Rule, value: Any) -> Any:
 
 def _form_member(key: str, rule: Rule, value: Any) -> Any:
     """A form has texts for numbers and truth values, and one field for a list of one."""
-    for candidate in value, [value]:
-        with contextlib.suppress(Mismatch):
-            return rule.convert(candidate)
-        with contextlib.suppress(Mismatch, ValueError):
-            return rule.convert(_literals_in(candidate))
+    for spellings in (str, _as_literal), (_as_number, _as_truth):
+        for candidate, read in itertools.product((value, [value]), spellings):
+            with contextlib.suppress(Mismatch, ValueError):
+                return rule.convert(_read_texts(candidate, read))
     return _member(key, rule, value)
 
 
-def _literals_in(value: Any) -> Any:
+def _read_texts(value: Any, read: Callable[[str], Any]) -> Any:
     if isinstance(value, list):
-        return [_literals_in(item) for item in value]
-    return payload.from_json(value.encode()) if isinstance(value, str) and len(value) <= 100 else value
+        return [_read_texts(item, read) for item in value]
+    return read(value) if isinstance(value, str) and len(value) <= 100 else value
+
+
+def _as_literal(text: str) -> Any:
+    return payload.from_json(text.encode())
+
+
+def _as_number(text: str) -> Any:
+    if "_" in text:  # Only Python writes that.
+        return text
+    return int(text) if text.strip().lstrip("+-").isdecimal() else float(text)
+
+
+def _as_truth(text: str) -> Any:
+    return _TRUTHS.get(text.lower(), text)
+
+
+def _with_blank_fields(convert: Callable[[Any], Any], required: list[str]) -> Callable[[Any], Any]:
+    """A browser also sends what was left blank. Such a field gets its default, or else `None`, unless it is a text."""
+    def without(form: Form, blanks: list[Any]) -> Form:
+        return Form({name: None if name in blanks else item for name, item in form.items()
+                     if name in required or name not in blanks})
+
+    def convert_form(form: Form) -> Any:
+        unchosen = {name: item for name, item in form.items() if isinstance(item, Upload) and not item and not item.filename}
+        form = without(form, list(unchosen))
+        while True:
+            try:
+                return convert(form)
+            except Mismatch as mismatch:
+                name = str(mismatch.path[0]) if mismatch.path else ""
+                if name in unchosen:  # It cannot be None, so it stays an empty file.
+                    form[name] = unchosen.pop(name)
+                elif form.get(name) == "":
+                    form = without(form, [name])
+                else:
+                    raise
+
+    return lambda value: convert_form(value) if isinstance(value, Form) else convert(value)
+
+
+def _as_iso_time(text: str) -> str:
+    """Before 3.11, Python reads only 3 or 6 decimals, and only offsets such as +01:00."""
+    text = re.sub(r"(?<=:\d\d)[.,](\d+)", lambda match: f".{match[1][:6]:0<6}", text.upper().replace("Z", "+00:00"))
+    return re.sub(r"(:\d\d(?:\.\d+)?[+-]\d\d)(\d\d)?$", lambda match: f"{match[1]}:{match[2] or '00'}", text)
 
 
 def _construct(kind: Any, rules: dict[str, Rule], required: list[str], value: Any) -> Any:
@@ -301,6 +346,7 @@ def _tuple(rules: list[Rule]) -> Rule:
 def _mapping(rule: Rule) -> Rule:
     def convert(value: Any) -> Any:
         _require(isinstance(value, dict), "an object")
-        return {key: _member(key, rule, item) for key, item in value.items()}
+        read = _form_member if isinstance(value, Form) else _member
+        return {key: read(key, rule, item) for key, item in value.items()}
 
     return Rule(convert, {"type": "object", "additionalProperties": rule.schema})

@@ -47,11 +47,15 @@ class Worker:
     def serve(self) -> None:
         """Ends with Closed."""
         channel = self._channel
-        single, batch = self._handler.single, self._handler.batch
+        loop = self._handler.loop
+        if loop is not None:
+            from .event_loop import run_until_frames
         turns = 0
         while True:
             if channel.waiting and monotonic_ns() - channel.received_ns > _POLL_PERIOD_NS:
                 channel.poll()
+            while loop is not None and not channel.waiting:
+                run_until_frames(loop, channel)
             kind, identifier, body = channel.next()
             if kind == REQUEST:
                 requests = [(identifier, body)]
@@ -64,15 +68,19 @@ class Worker:
             status[TURNS] = turns = turns + 1
             status[RUNNING] = identifier
             status[BEGUN] = last_id
-            if single is not None and (kind == REQUEST or batch is None):
-                for request in requests:
-                    channel.send(self._run(single, request))
-            else:
-                self._run_batch(requests)
+            self.run(requests, kind == BATCH)
             channel.status[RUNNING] = 0
             running.requests = ()
             if channel.cancelled:
                 channel.cancelled = {later for later in channel.cancelled if later > last_id}
+
+    def run(self, requests: list[tuple[int, bytes]], is_batch: bool) -> None:
+        """Sends an answer for each id and body."""
+        single = self._handler.single
+        if single is None or (is_batch and self._handler.batch is not None):
+            return self._run_batch(requests)
+        for request in requests:
+            self._channel.send(self._run(single, request))
 
     def _run(self, function: Any, request: tuple[int, bytes]) -> bytes:
         running.requests = (request,)
@@ -186,15 +194,15 @@ def _hello(channel: Channel, handler: Handler) -> bytes:
 
 
 def _prepare(channel: Channel, arguments: Sequence[str], options: Sequence[str]) -> Callable[[], None]:
-    """Loads the handler and says hello. Returns the function that serves. Only a concurrent worker pays for asyncio."""
+    """Loads the handler and says hello. Returns the function that serves."""
     if "concurrent" in options:
-        from .concurrent_worker import event_loop
-        event_loop()  # A constructor may ask for it.
+        from .event_loop import event_loop
+        event_loop()  # The module may ask for it.
     handler = load(arguments[0], arguments[1:], "typed" in options, "concurrent" in options)
     serve = Worker(channel, handler).serve
     if handler.is_concurrent and handler.single is not None:
         from .concurrent_worker import ConcurrentWorker
-        serve = ConcurrentWorker(channel, handler.single).serve
+        serve = ConcurrentWorker(channel, handler.single, handler.loop).serve
     channel.send(_hello(channel, handler))
     return serve
 

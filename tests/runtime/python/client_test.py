@@ -8,21 +8,25 @@ import shutil
 import socket
 import tempfile
 import threading
-import tomllib
 import unittest
 
 import numpy
 
 import troupe
-from played_node import as_json, field
+from played_node import TestCase, as_json, field
 from troupe import payload
+
+try:
+    import tomllib
+except ModuleNotFoundError:  # before Python 3.11
+    import tomli as tomllib
 
 
 def tensor(name, datatype, shape, elements):
     return field(3, field(1, name) + field(2, datatype) + field(3, bytes(shape)) + field(4, elements))
 
 
-class Payloads(unittest.TestCase):
+class Payloads(TestCase):
     def test_a_tensor_is_little_endian_and_row_major_whatever_the_array_is(self):
         array = numpy.array([[1, 3], [2, 4]], ">i2").T
         self.assertEqual(payload.encode({"x": array}, True), tensor(b"x", b"INT16", [2, 2], b"\1\0\2\0\3\0\4\0"))
@@ -104,7 +108,7 @@ class Echo(http.server.BaseHTTPRequestHandler):
         pass
 
 
-class Client(unittest.TestCase):
+class Client(TestCase):
     def setUp(self):
         self.server = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Echo))
         self.requests = self.server.requests = []
@@ -147,7 +151,7 @@ class Client(unittest.TestCase):
         self.assertRaisesRegex(ValueError, "above 0", self.client.call, "echo", 1, timeout=0)
 
 
-class Package(unittest.TestCase):
+class Package(TestCase):
     folder = pathlib.Path(troupe.__file__).parents[1]
 
     def version_in(self, folder):

@@ -10,15 +10,16 @@ import random
 import signal
 import socket
 import struct
+import sys
 import time
 import unittest
-from typing import Any, Literal, Optional
+from typing import Any, Literal, Optional, Union
 
 import troupe
-from played_node import (CALL, CANCEL, CHUNK, CRASH, CREDIT, HELLO, RESPONSE, PlayedNode, as_json, batch, frame, request,
-                         sized)
+from played_node import (CALL, CANCEL, CHUNK, CRASH, CREDIT, HELLO, RESPONSE, PlayedNode, TestCase, as_json, batch, frame,
+                         request, sized)
 from troupe import payload
-from troupe.uploads import read_upload
+from troupe.uploads import Form, read_upload
 from troupe.validation import read_annotations
 
 try:
@@ -38,8 +39,8 @@ class Order:
     quantity: int
     parts: list[Order] = dataclasses.field(default_factory=list)
     prices: Optional[dict[str, float]] = None
-    size: Size | Literal[1] = 1
-    due: tuple[datetime.date, bool] | None = None
+    size: Union[Size, Literal[1]] = 1
+    due: Optional[tuple[datetime.date, bool]] = None
 
     def __post_init__(self):
         if self.quantity < 0:
@@ -57,7 +58,7 @@ def form(*parts):
     return b"".join(b"--b\r\nContent-Disposition: form-data; %b\r\n\r\n%b\r\n" % part for part in parts) + b"--b--\r\n"
 
 
-class Types(unittest.TestCase):
+class Types(TestCase):
     def test_a_request_becomes_its_dataclass_and_that_becomes_json_again(self):
         convert, schemas = rules_of(Order)
         order = convert({"quantity": 2.0, "parts": [{"quantity": 1}], "prices": {"a": 3}, "size": "s", "unknown": 0,
@@ -90,6 +91,39 @@ class Types(unittest.TestCase):
         scan = dataclasses.make_dataclass("Scan", [("pages", list[troupe.Upload]), ("dpi", int), ("title", str)])
         fields = read_upload(form((b"name=pages; filename=a", b"1"), (b"name=dpi", b"2"), (b"name=title", b"3")), MULTIPART)
         self.assertEqual(rules_of(scan)[0](fields), scan([b"1"], 2, "3"))
+
+    def test_a_form_may_spell_and_leave_blank_its_fields_as_browsers_and_requests_do(self):
+        fields = {"sharp": (bool, False), "dpi": (int, 300), "zoom": (float, 1.0), "title": (Optional[str], None),
+                  "cover": (Optional[troupe.Upload], None), "sides": (Optional[list[bool]], None)}
+        kinds = [dataclasses.make_dataclass("Scan", [(name, *rest) for name, rest in fields.items()])]
+        for kind in kinds + ([pydantic.create_model("Scan", **fields)] if pydantic else []):
+            def read(name, text, suffix=b""):
+                content = form((b"name=" + name.encode() + suffix, text))
+                return getattr(rules_of(kind)[0](read_upload(content, MULTIPART)), name)
+
+            self.assertEqual([read("sharp", text) for text in b"True on 1 False off 0".split()], [True] * 3 + [False] * 3)
+            self.assertEqual([read("dpi", b"096"), read("zoom", b"-.25"), read("sides", b"on")], [96, -0.25, [True]])
+            self.assertEqual([read(name, b"") for name in fields], [False, 300, 1.0, "", None, None])
+            self.assertEqual([read("cover", b"", b'; filename="%b"' % name) for name in (b"", b"a")], [None, b""])
+            for wrong in ("sharp", b"maybe"), ("dpi", b"on"), ("dpi", b"1.5"):
+                self.assertRaisesRegex(troupe.Error, f'field "{wrong[0]}"', read, *wrong)
+
+    def test_a_blank_field_without_a_default_is_none_if_its_type_allows_that(self):
+        convert, _ = rules_of(dataclasses.make_dataclass("Range", [("low", float), ("high", Optional[int])]))
+        self.assertIsNone(convert(Form(low="1", high="")).high)
+        for low in "", "nan", "inf":
+            self.assertRaisesRegex(troupe.Error, 'field "low": expected a number', convert, Form(low=low, high="1"))
+
+    def test_a_file_that_was_not_chosen_stays_empty_if_it_cannot_be_none(self):
+        convert, _ = rules_of(dataclasses.make_dataclass("Card", [("front", bytes), ("back", Optional[bytes])]))
+        card = convert(Form(front=troupe.Upload(b""), back=troupe.Upload(b"")))
+        self.assertEqual((card.front, card.back), (b"", None))
+
+    def test_a_time_may_have_any_decimals_and_any_form_of_offset(self):
+        convert, _ = rules_of(datetime.datetime)
+        for text in "T08:00:00.500000999Z", "t08:00:00.5z", "T10:00:00.50+0200", " 07:00:00,5-01":
+            self.assertEqual(convert("2024-05-06" + text),
+                             datetime.datetime(2024, 5, 6, 8, 0, 0, 500000, datetime.timezone.utc))
 
     @unittest.skipUnless(pydantic, "pydantic is optional")
     def test_a_model_of_pydantic_checks_and_describes_itself(self):
@@ -124,7 +158,7 @@ class Types(unittest.TestCase):
         self.assertRaisesRegex(troupe.Error, 'field "count"', convert, {"at": "2024-01-01T00:00:00Z", "count": "2"})
 
 
-class Uploads(unittest.TestCase):
+class Uploads(TestCase):
     def test_a_form_keeps_the_bytes_of_its_files_and_lists_repeated_names(self):
         content = b"\r\n\r\n\xff--b\n--b\r\n"
         fields = read_upload(form(('name="f"; filename="é;.png"\r\ncontent-type: image/png'.encode(), content),
@@ -155,7 +189,7 @@ class Uploads(unittest.TestCase):
         self.assertGreater(rejected, 100)
 
 
-class Workers(unittest.TestCase):
+class Workers(TestCase):
     def start(self, source, expected_flags, **settings):
         node = self.enterContext(PlayedNode(source, **settings))
         _, hello = node.expect(HELLO)
@@ -196,6 +230,58 @@ class Workers(unittest.TestCase):
                 async def __call__(self, request): yield await self.engine
             """, 6)
         self.assertEqual(node.call(0), as_json(["ready"]))
+
+    def test_a_constructor_may_keep_the_loop_of_its_calls_or_run_a_loop_itself(self):
+        source = """
+            import asyncio
+            runs = []
+            class handle:
+                def __init__(self): runs.append(1); self.loop = asyncio.%s
+                async def __call__(self, request): return [self.loop is asyncio.get_running_loop(), len(runs)]
+            """
+        for code, expected in (("get_event_loop(); asyncio.run(asyncio.sleep(0))", [True, 1]),
+                               ("get_event_loop(); self.loop.run_until_complete(asyncio.sleep(0))", [True, 1]),
+                               ("get_event_loop(); self.loop.close()", [False, 1]), ("get_running_loop()", [True, 2])):
+            for options, flags in ("", 0), ("concurrent", 4):
+                self.assertEqual(self.start(source % code, flags, options=options).call(0), as_json(expected), code)
+
+    def test_only_marked_setup_steps_run_in_their_order_and_a_failure_stops_the_start(self):
+        source = """
+            import asyncio, troupe
+            loops = {}
+            @troupe.setup
+            async def first(): loops["module"] = asyncio.get_running_loop()
+            class Base:
+                @troupe.setup
+                def second(self): loops["base"] = asyncio.get_running_loop()
+            class handle(Base):
+                def setup(self): raise KeyError
+                @troupe.setup
+                async def last(self): loops["own"] = %s
+                async def __call__(self, request): return [key for key in loops if loops[key] is asyncio.get_running_loop()]
+            """
+        self.assertEqual(self.start(source % "asyncio.get_running_loop()", 0).call(0), as_json(["module", "base", "own"]))
+        self.assertIn("loaded: ZeroDivisionError", self.enterContext(PlayedNode(source % "1 / 0")).expect(CRASH)[1].text())
+
+    def test_a_background_task_goes_on_between_requests_and_its_call_swallows_none(self):
+        node = self.start("""
+            import asyncio, troupe
+            seen = []
+            async def refresh():
+                for _ in range(9): await asyncio.sleep(0)
+                seen.append(troupe.context().call("prices", 0))
+            @troupe.setup
+            def start(): seen.append(asyncio.create_task(refresh()))
+            async def handle(request): return seen[1:]
+            """, 0)
+        node.send(request(1, 0), frame(RESPONSE, node.expect(CALL)[0], sized(as_json(7))))
+        self.assertEqual(node.answers(1), {1: as_json([7])})
+        node.socket.shutdown(socket.SHUT_WR)
+        self.assertEqual((node.wait(), node.output.read_text()), (0, ""))
+
+    def test_an_annotation_may_name_what_only_a_type_checker_knows(self):
+        prefix = "" if sys.version_info >= (3, 14) else "from __future__ import annotations\n"
+        self.assertEqual(self.start(prefix + "def handle(request: Frame) -> Frame: return 1", 0).call(0), as_json(1))
 
     def test_an_endless_generator_fails_a_caller_that_reads_no_stream(self):
         node = self.start("def handle(request):\n  while True: yield 1", 2, max_bytes=1024)
@@ -244,7 +330,7 @@ class Workers(unittest.TestCase):
         self.assertIn("secret", node.output.read_text())
 
 
-class Metrics(unittest.TestCase):
+class Metrics(TestCase):
     def test_they_check_their_arguments_also_outside_of_a_worker(self):
         counter = troupe.Counter("rows_total")
         counter.inc(2, table="a")

@@ -8,6 +8,7 @@ import struct
 import sys
 import tempfile
 import textwrap
+import unittest
 
 START, HELLO, REQUEST, BATCH, RESPONSE, ERROR, CANCEL, LOG, SPAN, CALL, CRASH, CHUNK, CREDIT, METRIC = range(1, 15)
 FAR = 1 << 62
@@ -45,6 +46,13 @@ def request(identifier, value, fault=0, credit=None, **settings):
 
 def batch(*values):
     return frame(BATCH, 1, struct.pack("<I", len(values))) + b"".join(request(*pair) for pair in enumerate(values, 1))
+
+
+class TestCase(unittest.TestCase):
+    def enterContext(self, manager):  # Python has it from 3.11 on.
+        stack = contextlib.ExitStack()
+        self.addCleanup(stack.close)
+        return stack.enter_context(manager)
 
 
 class Body:

@@ -4,8 +4,8 @@ import socket
 import struct
 import unittest
 
-from played_node import (BATCH, CALL, CANCEL, CRASH, ERROR, FAR, HELLO, REQUEST, RESPONSE, SPAN, PlayedNode, as_json, batch,
-                         context, field, frame, request, sized)
+from played_node import (BATCH, CALL, CANCEL, CRASH, ERROR, FAR, HELLO, REQUEST, RESPONSE, SPAN, PlayedNode, TestCase,
+                         as_json, batch, context, field, frame, request, sized)
 
 # The request is the code, so that one process shows many cases.
 EVALUATOR = """
@@ -29,7 +29,7 @@ DOUBLER = """
 """
 
 
-class WorkerTest(unittest.TestCase):
+class WorkerTest(TestCase):
     def start(self, *arguments, **settings):
         node = self.enterContext(PlayedNode(*arguments, **settings))
         _, hello = node.expect(HELLO)

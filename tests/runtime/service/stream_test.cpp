@@ -45,7 +45,11 @@ struct recorded_exchange final : detail::http_exchange {
     body->text = head.content_type + "|";
     return body;
   }
+  void when_quiet(const std::function<void()>& work) override {
+    if (is_quiet) work();
+  }
 
+  bool is_quiet = false;
   std::shared_ptr<recorded_body> body = std::make_shared<recorded_body>();
 };
 
@@ -77,6 +81,7 @@ class a_streamed_call : public virtual_node {
                       bool is_connected = true) {
     const auto exchange = std::make_shared<recorded_exchange>();
     exchange->body->is_connected = is_connected;
+    exchange->is_quiet = is_quiet_;
     settle();
     respond_streamed(
         {.headers = {{"Accept", accept}}}, http_responder(exchange), target, request, 1min,
@@ -91,6 +96,7 @@ class a_streamed_call : public virtual_node {
 
   texts events_;
   bool holds_ = false;
+  bool is_quiet_ = false;
 };
 
 TEST_F(a_streamed_call, goes_on_only_when_the_reader_has_taken_a_chunk) {
@@ -117,6 +123,14 @@ TEST_F(a_streamed_call, whose_reader_stalls_is_cancelled_and_does_not_count_agai
   }
   EXPECT_EQ(events_, (texts{"run", "cancelled", "run", "cancelled"}));
   EXPECT_EQ(requests_total("counter", "failed"), 0);
+}
+
+TEST_F(a_streamed_call, that_is_quiet_sends_its_head_early_to_a_client_that_takes_only_events) {
+  is_quiet_ = true;
+  EXPECT_EQ(by_http(add_counter(), 1, "text/event-stream"),
+            "text/event-stream|data: 1\n\nevent: end\ndata: null\n\n<finished>");
+  EXPECT_TRUE(by_http({}, 1, "text/event-stream").starts_with("text/event-stream|event: error\n"));
+  EXPECT_EQ(by_http({}, 1, "application/json, text/event-stream"), "503");
 }
 
 TEST_F(a_streamed_call, that_its_reader_cancels_ends_after_that_chunk) {

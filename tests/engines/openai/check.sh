@@ -1,0 +1,13 @@
+# shellcheck shell=bash
+# Serves docs/examples/openai_api to OpenAI's own client, on loopback. It downloads 360 MB from Hugging Face once.
+
+check_openai() {
+  local tools=${root:?}/build/serving
+  local -x HF_HUB_DISABLE_TELEMETRY=1 HF_HOME=$tools/hub
+  need_packages python3-venv
+  [[ -x $tools/bin/pip ]] || python3 -m venv "$tools"
+  "$tools/bin/pip" install -q -r "$root/docs/examples/openai_api/requirements.txt" || fail "pip could not install the libraries"
+  configure release
+  build release troupe
+  PATH=$tools/bin:$PATH TROUPE=$root/build/release/bin/troupe timeout 900 python3 -B "$root/tests/engines/openai/openai_test.py"
+}
