@@ -276,7 +276,7 @@ std::vector<const tensor*> compared_tensors(const payload& answer, const answer_
 
 }  // namespace
 
-answer_profile profile_of(const payload& answer, std::uint64_t seed) {
+answer_profile profile_of(const payload& answer, std::uint64_t seed, std::uint64_t chunks) {
   const std::optional<answer_json> document = json_in_answer(answer, max_profiled_json_bytes);
   answer_profiler reader(seed);
   if (document) {
@@ -286,11 +286,21 @@ answer_profile profile_of(const payload& answer, std::uint64_t seed) {
   } else {
     reader.read_bytes(answer.body);
   }
-  return reader.profile();
+  answer_profile out = reader.profile();
+  if (chunks == 0) return out;
+  field_counts& stream = out["(stream)"] = {.present = 1};
+  stream.measures[items_measure].add(static_cast<double>(chunks));
+  return out;
 }
 
 bool are_answers_close(const payload& first, const payload& second, const answer_tolerance& rules) {
-  if (first.kind != second.kind) return false;
+  const auto status_of = [](const payload& answer) {
+    const auto found = answer.headers.find(":status");
+    return found == answer.headers.end() ? std::string("200") : found->second;
+  };
+  if (first.kind != second.kind || first.content_type != second.content_type ||
+      status_of(first) != status_of(second))
+    return false;
   if (first.kind == payload::form::tensors) {
     return std::ranges::equal(compared_tensors(first, rules), compared_tensors(second, rules),
                               [&](const tensor* left, const tensor* right) {

@@ -14,8 +14,10 @@ inline constexpr std::size_t max_profiled_json_bytes = 256U
 inline constexpr std::size_t max_profiled_elements = 16'384;       // of each tensor
 inline constexpr std::size_t max_compared_json_bytes = 4U << 20U;  // Longer texts must be equal.
 
-/// A tensor is read like nested lists. `seed` chooses the value that stands for a list.
-[[nodiscard]] answer_profile profile_of(const payload& answer, std::uint64_t seed);
+/// A tensor is read like nested lists. `seed` chooses the value that stands for a list. If the answer is one of
+/// `chunks` of a stream, their number is the length of the field "(stream)".
+[[nodiscard]] answer_profile profile_of(const payload& answer, std::uint64_t seed,
+                                        std::uint64_t chunks = 0);
 
 /// See `rollout_options`.
 struct answer_tolerance {

@@ -15,6 +15,8 @@ using namespace std::chrono_literals;
 constexpr std::size_t max_course_points = 120;
 // Each copy that hangs costs a thread, and 32 of those make a node report itself as dead.
 constexpr std::uint64_t max_unanswered_copies = 8;
+constexpr store_time max_report_age = 10s;  // of a node that lives
+constexpr store_time max_absence = 5min;  // of a node, before a person must decide about the canary
 
 /// Calls `visit(node, report)` for each node that has the service.
 template <class Visit>
@@ -55,7 +57,8 @@ void note_course(rollout& running, const assessment& current, store_time now, bo
     for (std::size_t index = 1; index < course.size(); ++index)
       course.erase(course.begin() + static_cast<std::ptrdiff_t>(index));
   }
-  course.push_back({now, running.total_percent(), current.fail, current.pass});
+  course.push_back(
+      {now, running.is_paused ? 0 : running.total_percent(), current.fail, current.pass});
 }
 
 change enter(rollout& running, rollout_phase phase, std::string reason) {
@@ -82,9 +85,19 @@ error check_watchers(const node_reports& nodes, const rollout_options& options) 
                   " cannot watch objectives and alerts for a rollout; upgrade it first"})};
 }
 
+error check_shadow_judges(const node_reports& nodes, const rollout& started) {
+  const auto older = std::ranges::find(
+      nodes, false, [](const auto& node) { return node.second.reports_survival; });
+  if (older == nodes.end() || !started.is_judged_shadow()) return {};
+  return {errc::bad_input,
+          concat({older->second.name, " cannot give a shadow a verdict; upgrade it first"})};
+}
+
 // An older node would also drop these options from the plan when it is the judge.
 error check_answer_readers(const node_reports& nodes, const std::string& service,
-                           const rollout_options& options) {
+                           rollout_options options) {
+  // Each service that has a shadow compares pairs of responses.
+  if (options.kind == rollout_kind::shadow) options.criteria.values.reset();
   error problem;
   for_each_report(nodes, service, [&](const node_report& node, const service_report& report) {
     if (report.compares_answers || !has_answer_options(options)) return;
@@ -132,29 +145,82 @@ change win(plan& target, const std::string& version, const std::string& reason, 
   return enter(target.latest, rollout_phase::waiting, concat({"it needs approval, ", reason}));
 }
 
-change wait_for_person(rollout& running, const assessment& current) {
-  return enter(running, rollout_phase::waiting,
-               concat({current.lost_values, "; abort it, or promote it if that is intended"}));
+change wait_for_person(rollout& running, const std::string& finding) {
+  running.is_paused = true;
+  running.phase = rollout_phase::waiting;
+  running.reason = concat({finding, "; abort it, or promote it if that is intended"});
+  return {"waiting", concat({join(running.versions, ", "), ": ", running.reason})};
 }
 
-change advance_canary(plan& target, const assessment& current, store_time now) {
+// An earlier start of a node stays listed for some seconds.
+participant_map first_participants(const node_reports& nodes, const std::string& service,
+                                   store_time now) {
+  std::map<std::string, store_time> newest;
+  for (const auto& [id, node] : nodes)
+    newest[node.name] = std::max(newest[node.name], node.started);
+  participant_map out;
+  for (const auto& [id, node] : nodes) {
+    if (node.reports_survival && node.services.contains(service) &&
+        node.started == newest[node.name])
+      out[id] = {node.name, node.started, now};
+  }
+  return out;
+}
+
+node_losses losses_in(const rollout& running, const step_tally& tally, store_time since) {
+  participant_map all = running.participants;
+  merge_participants(all, tally.participants);
+  return losses_among(all, since);
+}
+
+// A node that has restarted must survive the time of a step, since a kill or a lack of memory leaves no note.
+change finish_canary(plan& target, const step_tally& tally, store_time now) {
   rollout& running = target.latest;
-  if (!current.lost_values.empty()) return wait_for_person(running, current);
+  if (running.passed == 0ms) running.passed = now;
+  const node_losses losses = losses_in(running, tally, running.passed);
+  if (!losses.twice_lost.empty() ||
+      (!losses.unresponsive.empty() && now - running.passed >= max_absence)) {
+    return wait_for_person(
+        running, concat({losses.twice_lost.empty() ? losses.unresponsive : losses.twice_lost,
+                         " has died during the canary"}));
+  }
+  if (!losses.unresponsive.empty()) {
+    running.reason = concat({"it has passed, and waits for a report of ", losses.unresponsive});
+    return {};
+  }
+  if (now - losses.last_restart < running.options.steps[running.step].min_time) {
+    running.reason = "it has passed, and repeats the step for a node that has died and restarted";
+    return {};
+  }
+  return win(target, running.versions.front(), "as it has passed all steps", now);
+}
+
+change advance_canary(plan& target, const assessment& current, const step_tally& tally,
+                      store_time now) {
+  rollout& running = target.latest;
+  if (!current.lost_values.empty()) return wait_for_person(running, current.lost_values);
+  if (const std::string node = losses_in(running, tally, now - max_report_age).twice_lost;
+      !node.empty())
+    return wait_for_person(running, concat({node, " has died twice during the canary"}));
+  if (running.phase == rollout_phase::waiting) return {};
   const std::vector<rollout_step>& steps = running.options.steps;
   if (current.verdict != rollout_verdict::pass || running.step + 1 == steps.size() ||
       now - running.since < steps[running.step].min_time) {
+    running.passed = {};
+    running.reason.clear();
     return {};
   }
-  if (steps[running.step + 1].percent == 100)
-    return win(target, running.versions.front(), "as it has passed all steps", now);
+  if (steps[running.step + 1].percent == 100) return finish_canary(target, tally, now);
   ++running.step;
   return begin_step(running, now);
 }
 
 change advance_experiment(plan& target, const assessment& current, const step_tally& tally,
                           store_time now) {
-  if (now - target.latest.since < target.latest.options.lasts) return {};
-  if (!current.lost_values.empty()) return wait_for_person(target.latest, current);
+  if (target.latest.phase == rollout_phase::waiting ||
+      now - target.latest.since < target.latest.options.lasts)
+    return {};
+  if (!current.lost_values.empty()) return wait_for_person(target.latest, current.lost_values);
   if (!current.winner.empty() && current.winner != target.primary)
     return win(target, current.winner, concat({"as ", current.winner, " has the highest rewards"}),
                now);
@@ -172,10 +238,24 @@ change advance_trial(plan& target, const assessment& current, const step_tally& 
   rollout& running = target.latest;
   if (running.phase == rollout_phase::held) return {};
   if (current.verdict == rollout_verdict::fail) return fail(target, current.reason, now);
-  if (running.phase == rollout_phase::waiting) return {};
+  if (running.is_paused) return {};
   return running.options.kind == rollout_kind::canary
-             ? advance_canary(target, current, now)
+             ? advance_canary(target, current, tally, now)
              : advance_experiment(target, current, tally, now);
+}
+
+change advance_shadow(plan& target, const assessment& current, store_time now) {
+  rollout& running = target.latest;
+  const bool is_judged = running.is_judged_shadow();
+  if (is_judged &&
+      (current.verdict == rollout_verdict::fail || running.phase == rollout_phase::held))
+    return fail(target, current.reason, now);
+  const bool has_passed = is_judged && current.verdict == rollout_verdict::pass;
+  const bool is_over =
+      running.options.lasts > 0s ? now - running.since >= running.options.lasts : has_passed;
+  if (!is_over) return {};
+  if (has_passed) running.passed = now;
+  return conclude(target, rollout_phase::ended, current.reason, now);
 }
 
 }  // namespace
@@ -232,10 +312,12 @@ error fit_to_nodes(const node_reports& nodes, const std::string& service, rollou
                                      "shadow; see service_options::shadow"})};
   }
   if (auto problem = check_watchers(nodes, started.options)) return problem;
+  if (auto problem = check_shadow_judges(nodes, started)) return problem;
   const readiness ready = readiness_of(nodes, service, started);
   if (!ready.failure.empty() && !(started.is_rollback && ready.is_anywhere))
     return {errc::bad_input, ready.failure};
   if (has_unequal_times) only_report_latency(started.options);
+  started.participants = first_participants(nodes, service, started.started);
   return check_answer_readers(nodes, service, started.options);
 }
 
@@ -255,10 +337,7 @@ change advance(plan& target, const readiness& nodes, const step_tally& tally, st
   if (!nodes.is_anywhere && now - running.missing_since >= ready_time)
     return fail(target, "no node runs it any more", now);
   const assessment current = assess(running, target.primary, tally);
-  if (running.options.kind == rollout_kind::shadow) {
-    const bool is_over = running.options.lasts > 0s && now - running.since >= running.options.lasts;
-    return is_over ? conclude(target, rollout_phase::ended, current.reason, now) : change{};
-  }
+  if (running.options.kind == rollout_kind::shadow) return advance_shadow(target, current, now);
   const double percent = running.total_percent();
   change outcome = advance_trial(target, current, tally, now);
   note_course(running, current, now, !outcome.action.empty());
@@ -303,7 +382,9 @@ result<change> promote(plan& target, std::string version, const step_tally& tall
   const rollout& running = target.latest;
   if (!running.is_open()) return error{errc::bad_input, "no rollout runs"};
   const assessment current = assess(running, target.primary, tally);
-  if (running.phase == rollout_phase::held || current.verdict == rollout_verdict::fail) {
+  const bool is_judged = running.options.kind != rollout_kind::shadow || running.is_judged_shadow();
+  if (running.phase == rollout_phase::held ||
+      (is_judged && current.verdict == rollout_verdict::fail)) {
     return error{
         errc::bad_input,
         concat({"it has failed: ", running.reason.empty() ? current.reason : running.reason,

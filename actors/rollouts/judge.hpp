@@ -54,6 +54,7 @@ struct node_report {
   std::map<std::string, std::string> objections = {};
   bool can_object =
       false;  // A node of 0.3.0 cannot, and as the judge it would drop what a rollout is bound to.
+  bool reports_survival = false;  // Its tallies have `participants`, and it judges shadows.
 
   friend bool operator==(const node_report&, const node_report&) = default;
 };

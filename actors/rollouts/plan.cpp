@@ -66,8 +66,8 @@ error check_answer_options(const rollout_options& options) {
   const bool has_copies = options.kind == rollout_kind::shadow;
   if (options.tolerance && !(has_copies && *options.tolerance >= 0 && *options.tolerance <= 1))
     return rejection("only a shadow has a tolerance, from 0 to 1");
-  if (has_copies && has_answer_criterion(options.criteria))
-    return rejection("a shadow gets no verdict, so it takes no criteria for its answers");
+  if (has_copies && has_answer_criterion(options.criteria) && !has_valid_margins(options.criteria))
+    return rejection("a margin is above 0 and below 1");
   const auto is_path = [](const std::string& path) { return !path.empty() && path.size() <= 200; };
   if (options.ignored_fields.size() > 16 || !std::ranges::all_of(options.ignored_fields, is_path))
     return rejection("a rollout ignores up to 16 fields, each with a name of 1 to 200 bytes");
@@ -186,6 +186,14 @@ void replace_latest(plan& target, rollout next) {
 bool rollout::splits() const noexcept {
   return phase == rollout_phase::running || phase == rollout_phase::waiting ||
          phase == rollout_phase::held;
+}
+
+bool rollout::is_judged_shadow() const {
+  return is_shadow(*this) &&
+         std::ranges::any_of(answer_aspects, [this](const answer_aspect& aspect) {
+           const std::optional<rollout_criterion>& rule = options.criteria.*aspect.criterion;
+           return rule && !rule->only_reports;
+         });
 }
 
 bool rollout::is_activation() const noexcept {

@@ -14,9 +14,6 @@
 
 namespace troupe::rollouts {
 
-/// Since 1970, by the clock of the store.
-using store_time = std::chrono::milliseconds;
-
 /// How near the verdict was to a failure and to a pass: each is reached at 1.
 struct course_point {
   store_time time{0};
@@ -44,13 +41,18 @@ struct rollout {
   store_time missing_since{0};  // No node has had its versions ready since. 0 if one has.
   std::string reason = {};      // why it is held or has ended
   std::vector<course_point> course = {};
-  std::string failed_trace = {};  // as in `step_tally`
+  std::string failed_trace = {};      // as in `step_tally`
+  participant_map participants = {};  // at its start, since one may die before it has reported
+  store_time passed{0};    // when a shadow, or the last step of a canary, has passed; otherwise 0
+  bool is_paused = false;  // While it waits, its versions get no calls.
 
   [[nodiscard]] bool is_open() const noexcept {
     return phase == rollout_phase::loading || splits();
   }
   /// Whether its versions get calls or copies.
   [[nodiscard]] bool splits() const noexcept;
+  /// Whether it is a shadow that its verdict ends.
+  [[nodiscard]] bool is_judged_shadow() const;
   /// It has no trial: its version becomes the active one when it is loaded.
   [[nodiscard]] bool is_activation() const noexcept;
   /// The share of each version in the present step.

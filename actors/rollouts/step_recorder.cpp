@@ -74,9 +74,9 @@ std::uint32_t step_recorder::arm_of(std::uint64_t unit) const noexcept {
   return static_cast<std::uint32_t>(end == bucket_ends_.end() ? 0 : end - bucket_ends_.begin() + 1);
 }
 
-// A key that several nodes counted would be taken for several independent units.
+// A key that several nodes counted would be taken for several independent units. Only keys are odd.
 bool step_recorder::owns(std::uint64_t unit) const noexcept {
-  return unit == 0 || mix(unit, 2) % nodes_ == rank_;
+  return unit % 2 == 0 || mix(unit, 2) % nodes_ == rank_;
 }
 
 bool step_recorder::is_new(std::uint64_t content) {
@@ -86,15 +86,16 @@ bool step_recorder::is_new(std::uint64_t content) {
 
 namespace {
 
-std::uint64_t unit_or_none(std::string_view routing_key, std::uint64_t salt) {
-  return routing_key.empty() ? 0 : unit_of(routing_key, salt);
+std::uint64_t unit_or_none(const step_recorder::call& incoming, std::uint64_t salt) {
+  if (!incoming.routing_key.empty()) return unit_of(incoming.routing_key, salt);
+  return incoming.is_nested ? mix(salt, incoming.id.value) << 1U : 0;
 }
 
 }  // namespace
 
 step_recorder::assignment step_recorder::assign(const call& incoming, time_point now) {
   if (!tally_.alarm.empty() && !options_.holds) return {};
-  const auto unit = unit_or_none(incoming.routing_key, salt_);
+  const auto unit = unit_or_none(incoming, salt_);
   std::uint32_t arm = arm_of(unit != 0 ? unit : random_());
   const bool is_checked =
       arm != 0 && cross_check_ && cross_check_->is_due(unit) && tally_.alarm.empty();
@@ -111,8 +112,8 @@ step_recorder::assignment step_recorder::assign(const call& incoming, time_point
 }
 
 // Both sides of a shadow get the same calls, so its keys do not matter.
-bool step_recorder::samples_answer(std::string_view routing_key, std::uint32_t arm) {
-  const auto unit = options_.kind == rollout_kind::shadow ? 0 : unit_or_none(routing_key, salt_);
+bool step_recorder::samples_answer(const call& incoming, std::uint32_t arm) {
+  const auto unit = options_.kind == rollout_kind::shadow ? 0 : unit_or_none(incoming, salt_);
   return owns(unit) && sampler_.takes(unit, arm);
 }
 

@@ -32,6 +32,7 @@ class step_recorder {
     std::string_view routing_key = {};
     request_id id = {};
     std::uint64_t content = 0;  // see `version_query`
+    bool is_nested = false;     // Without a key, all such calls with one id are one unit.
   };
   struct assignment {
     std::uint32_t arm = 0;     // 0 is the active version
@@ -56,7 +57,7 @@ class step_recorder {
 
   [[nodiscard]] assignment assign(const call& incoming, time_point now);
   /// Whether the answer of the call that was just assigned belongs into the tally.
-  [[nodiscard]] bool samples_answer(std::string_view routing_key, std::uint32_t arm);
+  [[nodiscard]] bool samples_answer(const call& incoming, std::uint32_t arm);
   /// To be called once for each assignment that has a serial.
   void finish(std::uint64_t serial, const outcome& result);
   /// `value` is within the range. Returns false if the call does not wait for a reward here.

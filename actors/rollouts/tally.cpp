@@ -36,6 +36,7 @@ void shadow_tally::keep(shadow_example example) {
 }
 
 void step_tally::add(const step_tally& other) {
+  if (other.rollout == rollout) merge_participants(participants, other.participants);
   if (other.rollout != rollout || other.step != step || other.arms.size() != arms.size()) return;
   for (std::size_t index = 0; index < arms.size(); ++index) {
     arm_tally& total = arms[index];

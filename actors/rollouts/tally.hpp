@@ -6,6 +6,7 @@
 
 #include "actors/rollouts/answer_tally.hpp"
 #include "actors/rollouts/betting_test.hpp"
+#include "actors/rollouts/participants.hpp"
 
 // What nodes count during one step of a rollout. All numbers only grow, so a repeated report does no harm.
 
@@ -89,8 +90,9 @@ struct step_tally {
   std::string failed_trace = {};  // of a call that a new version has failed
   std::vector<passed_key> passed_keys = {};
   answer_tally answers = {};
+  participant_map participants = {};
 
-  /// Ignores the tally of another step.
+  /// Of another step of the same rollout it takes only the participants.
   void add(const step_tally& other);
 
   friend bool operator==(const step_tally&, const step_tally&) = default;

@@ -243,6 +243,65 @@ void note_lost_values(assessment& out, const rollout& running, const std::string
   }
 }
 
+double log_factorial(double count) {
+  int sign = 0;  // std::lgamma writes a global.
+  return ::lgamma_r(count + 1, &sign);
+}
+
+// The likelihood ratio of a uniform mixture of all fractions against the margin. It may be read after every copy.
+criterion_result criterion_of_copies(const shadow_tally& copies, const std::string& version,
+                                     double margin) {
+  const std::uint64_t units = copies.same + copies.different + copies.failed;
+  const double same = as_real(copies.same);
+  const double others = as_real(units) - same;
+  const double evidence = log_factorial(same) + log_factorial(others) -
+                          log_factorial(same + others + 1) - others * std::log(margin) -
+                          same * std::log1p(-margin);
+  criterion_result out{.name = "values",
+                       .version = version,
+                       .units = units,
+                       .value = others / std::max(1.0, as_real(units))};
+  (out.value > margin ? out.fail : out.pass) = std::clamp(evidence / -std::log(alpha), 0.0, 1.0);
+  if (out.pass == 1) out.verdict = rollout_verdict::pass;
+  if (out.fail == 1) out.verdict = rollout_verdict::fail;
+  out.finding =
+      concat({std::to_string(copies.same), " responses were the same, ",
+              std::to_string(copies.different), " different, ", std::to_string(copies.failed),
+              " errors; ", std::to_string(copies.dropped), " copies were dropped"});
+  return out;
+}
+
+// Both versions answer the same requests, so values are compared in pairs. Their distributions can be alike
+// although each answer differs, as with normalized embeddings.
+assessment assess_shadow(const rollout& running, const std::string& primary,
+                         const step_tally& tally) {
+  constexpr double default_margin = 0.01;
+  rollout_criteria rules = running.criteria();
+  const rollout_criterion values = rules.values.value_or(rollout_criterion{.only_reports = true});
+  const criterion_result pairs = criterion_of_copies(
+      tally.shadow, running.versions.front(), values.only_reports ? default_margin : values.margin);
+  assessment out{.reason = pairs.finding, .answers = answers_of(running, tally)};
+  if (!running.is_judged_shadow()) {
+    out.verdict = pairs.verdict;
+    return out;
+  }
+  if (values.only_reports) {  // The other criteria see only the copies that have succeeded.
+    const shadow_tally& copies = tally.shadow;
+    criterion_result& errors = out.criteria.emplace_back(
+        criterion_of_copies({.same = copies.same + copies.different, .failed = copies.failed},
+                            pairs.version, rules.errors.margin));
+    errors.name = "errors";
+    errors.only_reports = rules.errors.only_reports;
+    errors.finding = pairs.finding;
+  } else {
+    out.criteria.push_back(pairs);
+  }
+  rules.values.reset();
+  add_answer_criteria(out, rules, primary);
+  decide(out, primary, tally);
+  return out;
+}
+
 }  // namespace
 
 bool is_ratio_mismatch(const std::vector<double>& percents, const step_tally& tally) {
@@ -262,14 +321,7 @@ bool is_ratio_mismatch(const std::vector<double>& percents, const step_tally& ta
 
 assessment assess(const rollout& running, const std::string& primary, const step_tally& tally) {
   if (running.phase == rollout_phase::none || running.is_activation()) return {};
-  if (running.options.kind == rollout_kind::shadow) {
-    const shadow_tally& copies = tally.shadow;
-    return {.reason = concat({std::to_string(copies.same), " responses were the same, ",
-                              std::to_string(copies.different), " different, ",
-                              std::to_string(copies.failed), " errors; ",
-                              std::to_string(copies.dropped), " copies were dropped"}),
-            .answers = answers_of(running, tally)};
-  }
+  if (running.options.kind == rollout_kind::shadow) return assess_shadow(running, primary, tally);
   assessment out{.has_ratio_mismatch = is_ratio_mismatch(running.percents(), tally),
                  .criteria = criteria_of(running, tally),
                  .variants = variants_of(running, primary, tally),

@@ -53,7 +53,7 @@ struct assessment {
 ///
 /// A version that is never worse fails the first step with a probability of 1 % at most, and each further
 /// step with half that of the step before, so 2 % in all. One that is worse by a margin passes a step with 1 %
-/// at most. Shadows get no verdict.
+/// at most. A shadow is judged by its answers alone.
 [[nodiscard]] assessment assess(const rollout& running, const std::string& primary,
                                 const step_tally& tally);
 

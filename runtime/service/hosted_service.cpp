@@ -97,6 +97,17 @@ class service_in_group final : public hosted_service {
     return root_->end_branch(parts.member, parts.client.get());
   }
 
+  void reset_breaker(const service_version& version) override {
+    const std::string& member = reachable_version::parts_of(version).member;
+    const std::string path = concat({"services/", member.empty() ? name() : member});
+    root_->visit_breakers([&](const std::string& service, breaker_gate& gate) {
+      if (service != path) return;
+      const breaker_state state = gate.status().view.state;
+      if (state == breaker_state::open || state == breaker_state::half_open)
+        gate.apply(breaker_order::reset);
+    });
+  }
+
   // Other nodes reach a version as the service "pricing@2.0".
   [[nodiscard]] bool offer(const service_version& version) override {
     const reachable_version::contents& parts = reachable_version::parts_of(version);

@@ -105,6 +105,7 @@ file_sets::file_paths code_folders::files_of(const code_entry& entry) const {
 std::uint64_t code_folders::stamp_of(const code_entry& entry) const try {
   std::uint64_t stamp = 1;
   for (const auto& [name, file] : files_of(entry)) {
+    if (file_sets::is_litter(name)) continue;
     const std::uint64_t own = file_sets::stamp_of_file(file);
     if (own == 0) return 0;
     stamp = mix(mix(stamp, fs::hash_value(name)), own);
@@ -122,6 +123,10 @@ result<std::shared_ptr<const fixed_code>> code_folders::fix(const code_entry& en
   fixed->is_sealed = entry.is_folder && files.contains(file_sets::listing_name);
   if (fixed->is_sealed)
     fixed->listing = file_listing::read(files.extract(file_sets::listing_name).mapped());
+  std::erase_if(files, [&](const auto& file) {
+    return entry.is_folder && file_sets::is_litter(file.first) &&
+           !fixed->listing.files.contains(file.first);
+  });
   const std::uint64_t bytes = file_sets::total_bytes_of(files);
   const bool stays = entry.is_folder ? fixed->is_sealed && bytes > file_sets::max_copied_bytes
                                      : is_binary(entry.path);

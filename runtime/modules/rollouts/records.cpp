@@ -31,10 +31,12 @@ void members(is<rollout_options> auto& r, auto visit) {
         "objectives", r.objectives, "alerts", r.alerts, "tolerance", r.tolerance, "ignored_fields", r.ignored_fields);
 }
 void members(is<course_point> auto& r, auto visit) { visit("time_ms", r.time, "percent", r.percent, "fail", r.fail, "pass", r.pass); }
+void members(is<participant> auto& r, auto visit) { visit("name", r.name, "started_ms", r.started, "seen_ms", r.seen, "has_left", r.has_left); }
 void members(is<rollout> auto& r, auto visit) {
   visit("id", r.id, "salt", r.salt, "versions", r.versions, "options", r.options, "is_rollback", r.is_rollback,
         "phase", r.phase, "step", r.step, "started_ms", r.started, "since_ms", r.since,
-        "missing_since_ms", r.missing_since, "reason", r.reason, "course", r.course, "failed_trace", r.failed_trace);
+        "missing_since_ms", r.missing_since, "reason", r.reason, "course", r.course, "failed_trace", r.failed_trace,
+        "participants", r.participants, "passed_ms", r.passed, "is_paused", r.is_paused);
 }
 void members(is<plan> auto& r, auto visit) {
   visit("primary", r.primary, "previous", r.previous, "primary_since_ms", r.primary_since, "latest", r.latest,
@@ -50,7 +52,7 @@ void members(is<service_report> auto& r, auto visit) {
 }
 void members(is<node_report> auto& r, auto visit) {
   visit("name", r.name, "started_ms", r.started, "services", r.services, "objections", r.objections,
-        "can_object", r.can_object);
+        "can_object", r.can_object, "reports_survival", r.reports_survival);
 }
 void members(is<loss_counts> auto& r, auto visit) { visit("units", r.units, "losses", r.losses, "later_losses", r.later_losses); }
 void members(is<sample_sums> auto& r, auto visit) { visit("count", r.count, "sum", r.sum, "squares", r.squares); }
@@ -73,7 +75,8 @@ void members(is<field_counts> auto& r, auto visit) {
 void members(is<answer_tally> auto& r, auto visit) { visit("fields", r.fields, "has_more_fields", r.has_more_fields); }
 void members(is<step_tally> auto& r, auto visit) {
   visit("rollout", r.rollout, "step", r.step, "arms", r.arms, "reward_bets", r.reward_bets, "shadow", r.shadow,
-        "alarm", r.alarm, "failed_trace", r.failed_trace, "passed_keys", r.passed_keys, "answers", r.answers);
+        "alarm", r.alarm, "failed_trace", r.failed_trace, "passed_keys", r.passed_keys, "answers", r.answers,
+        "participants", r.participants);
 }
 void members(is<gate_rule> auto& r, auto visit) {
   visit("is_off", r.is_off, "percent", r.percent, "allowed", r.allowed, "denied", r.denied, "reason", r.reason,

@@ -89,6 +89,13 @@ error rollout_keeper::read_passed_rewards() {
 
 std::map<std::string, step_tally> rollout_keeper::own_tallies() const {
   std::map<std::string, step_tally> tallies = deps_.versions.own_tallies();
+  for (auto& [name, tally] : tallies) {
+    for (auto& [id, own] : tally.participants) {
+      // So an idle node writes once a second.
+      own.seen = std::chrono::floor<std::chrono::seconds>(own.seen);
+      own.has_left = follower_.has_left_;
+    }
+  }
   for (auto& [name, seen] : deps_.gates.openings())
     tallies.emplace(tally_name_of_gate(name), std::move(seen.tally));
   return tallies;

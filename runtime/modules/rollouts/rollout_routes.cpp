@@ -140,8 +140,14 @@ void add_orders(rollouts_module& module, std::vector<http_route>& routes) {
         return target.abort(service, note_of(request));
       });
   add("rollback",
-      "Ends the running canary or experiment, or else goes back to the previous version.", {},
+      "Ends the running canary or experiment, or else goes back to the previous version.",
+      {{.name = "local",
+        .description = "Only on this node, and without the store.",
+        .type = "boolean",
+        .choices = {"true", "false"}}},
       [](rollouts_module& target, const std::string& service, const http_request& request) {
+        if (request.parameter("local").value_or("false") != "false")
+          return target.roll_back_locally(service, note_of(request));
         return target.roll_back(service, note_of(request));
       });
 }

@@ -170,13 +170,19 @@ std::vector<component_health> rollouts_module::health_report() const {
     if (latest.phase == rollout_phase::held)
       problems.push_back(
           concat({"the rollout of ", name, " has failed and is held: ", latest.reason}));
-    if (latest.phase == rollout_phase::waiting && !latest.options.needs_approval)
+    if (latest.phase == rollout_phase::waiting &&
+        (latest.is_paused || !latest.options.needs_approval))
       problems.push_back(
-          concat({"the rollout of ", name, " waits, because its answers have turned null"}));
+          concat({"the rollout of ", name, " waits for a person; see `rollout status`"}));
   }
   std::erase(problems, "");
   return {
       {"rollouts", problems.empty() ? health::healthy : health::degraded, join(problems, "; ")}};
+}
+
+error rollouts_module::check_readiness() const {
+  if (!has_started_ || !versions_->is_joining()) return {};
+  return {errc::unavailable, "the node does not know or reach the active versions yet"};
 }
 
 void rollouts_module::prepare_stop(time_point /*until*/) {
@@ -283,9 +289,23 @@ error rollouts_module::abort(const std::string& service, const order_note& note)
 }
 
 error rollouts_module::roll_back(const std::string& service, const order_note& note) {
-  return change_plan(service, note, [](plan& target, const step_tally&, order_moment moment) {
-    return rollouts::roll_back(target, moment);
-  });
+  error problem =
+      change_plan(service, note, [](plan& target, const step_tally&, order_moment moment) {
+        return rollouts::roll_back(target, moment);
+      });
+  if (problem.code == errc::unavailable) problem.text += "; `rollback --local` needs no store";
+  return problem;
+}
+
+error rollouts_module::roll_back_locally(const std::string& service, const order_note& note) {
+  if (auto problem = check_note(note)) return problem;
+  const result<std::string> text = versions_->roll_back_locally(service);
+  if (!text) return text.error();
+  report_change(
+      "rollout", service,
+      {"rollback",
+       concat({*text, note.reason.empty() ? "" : "; reason: ", clean_text(note.reason)})});
+  return {};
 }
 
 error rollouts_module::change_gate(const std::string& name, const gate_order& order,
@@ -318,17 +338,18 @@ result<rollout_status> rollouts_module::status(const std::string& service) const
   const node_view view = versions_->view();
   const auto found = view.services.find(service);
   if (found == view.services.end()) return unknown_service(service, view.nodes);
-  const auto& [current, tally, problem] = found->second;
+  const auto& [current, tally, problem, serving] = found->second;
   const rollout& latest = current.latest;
   const assessment result = assess(latest, current.primary, tally);
-  return rollout_status{.active = current.primary,
-                        .previous = current.previous,
-                        .phase = latest.phase,
-                        .versions = latest.versions,
-                        .percent = latest.splits() ? latest.total_percent() : 0,
-                        .verdict = result.verdict,
-                        .reason = latest.reason.empty() ? result.reason : latest.reason,
-                        .problem = problem.empty() ? follower_->problem() : problem};
+  return rollout_status{
+      .active = current.primary,
+      .previous = current.previous,
+      .phase = latest.phase,
+      .versions = latest.versions,
+      .percent = latest.splits() && !latest.is_paused ? latest.total_percent() : 0,
+      .verdict = result.verdict,
+      .reason = latest.reason.empty() ? result.reason : latest.reason,
+      .problem = problem.empty() ? follower_->problem() : problem};
 }
 
 error rollouts_module::reward(const std::string& service, request_id call, double value) {

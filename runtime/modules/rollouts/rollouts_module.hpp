@@ -32,6 +32,7 @@ class rollouts_module final : public node_module,
                                       const order_note& note);
   [[nodiscard]] error abort(const std::string& service, const order_note& note) override;
   [[nodiscard]] error roll_back(const std::string& service, const order_note& note) override;
+  [[nodiscard]] error roll_back_locally(const std::string& service, const order_note& note);
   [[nodiscard]] error change_gate(const std::string& name, const gate_order& order,
                                   const order_note& note) override;
   [[nodiscard]] result<rollout_status> status(const std::string& service) const override;
@@ -66,6 +67,7 @@ class rollouts_module final : public node_module,
       const std::string& service, const std::string& version) const override;
   void describe_version(const std::string& service, const std::string& version,
                         const file_sets::version_contents& contents) override;
+  [[nodiscard]] std::string serving_version(const std::string& service) const override;
   void watch_first_version(const std::string& service,
                            const std::function<std::string()>& warning) override;
   [[nodiscard]] error defer_first_version(const service_definition& first,
@@ -76,6 +78,7 @@ class rollouts_module final : public node_module,
   void add_services(group& services) override;
   void reload(const options& settings) override;
   [[nodiscard]] std::vector<component_health> health_report() const override;
+  [[nodiscard]] error check_readiness() const override;
   void prepare_stop(time_point until) override;
   void release() override;
 

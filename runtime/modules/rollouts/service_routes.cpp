@@ -24,6 +24,18 @@ std::vector<slot_ptr> choices_for_best(const version_routes& routes, const plan&
   return out;
 }
 
+std::vector<slot_ptr> lasting_slots(const version_routes& routes, const plan& current) {
+  std::vector<slot_ptr> out;
+  if (current.latest.splits() && current.latest.options.kind != rollout_kind::shadow)
+    out = routes.candidates;
+  out.push_back(routes.primary);
+  const auto previous = routes.ready.find(current.previous);
+  if (previous != routes.ready.end() &&
+      std::ranges::count(current.withdrawn, current.previous) == 0)
+    out.push_back(previous->second);
+  return out;
+}
+
 }  // namespace
 
 slot_ptr versioned_service::with_series(version_slot slot) const {
@@ -41,6 +53,16 @@ void versioned_service::offer(const std::string& version, entry& target, time_po
   target.is_offered = is_due && deps_.service->offer(*target.main.workers);
   target.called_until = is_due ? time_point() : now + offer_echo;
   if (!is_due) deps_.service->withdraw(version);
+}
+
+// Its breaker would stay open for ever, and raise alerts. The pause lets its last outcomes arrive.
+void versioned_service::reset_idle_breaker(entry& target, bool gets_calls, time_point now) const {
+  if (!target.main.workers) return;
+  if (gets_calls || (target.last_busy && target.main.workers->open_requests() > 0))
+    target.last_busy = now;
+  if (!target.last_busy || now - *target.last_busy < offer_echo) return;
+  target.last_busy.reset();
+  deps_.service->reset_breaker(*target.main.workers);
 }
 
 void versioned_service::add_remote_versions(version_routes& routes) {
@@ -76,10 +98,11 @@ version_routes versioned_service::routes_for(const plan& current) {
     const bool needs_shadow = latest.options.kind == rollout_kind::shadow && own != versions_.end();
     routes.candidates.push_back(needs_shadow ? own->second.shadow.slot : find(version));
   }
-  if (routes.primary->version != current.primary ||
+  if (routes.primary->version != current.primary || latest.is_paused ||
       std::ranges::count(routes.candidates, nullptr) > 0)
     routes.candidates.clear();
   routes.choices = choices_for_best(routes, current);
+  routes.lasting = lasting_slots(routes, current);
   return routes;
 }
 

@@ -37,6 +37,15 @@ const payload& answer_in(const any_value& response) {
   return *static_cast<const payload*>(response.get());
 }
 
+// A handler may also fail a call by the HTTP status of its answer.
+errc code_in_answer(const any_result& response) {
+  if (!response) return response.error().code;
+  const auto& headers = answer_in(*response).headers;
+  const auto status = headers.find(":status");
+  if (status == headers.end() || status->second < "400") return errc::none;
+  return status->second < "500" ? errc::bad_input : errc::unavailable;
+}
+
 }  // namespace
 
 /// A response, and what was streamed before it.
@@ -60,9 +69,12 @@ struct split_router::whole_answer {
 
 result<version_route> split_router::route(const routed_call& call) {
   const outgoing_request& request = call.request;
+  // The version of a keyed service belongs to the key, whichever request calls it.
+  const bool is_nested =
+      request.origin.is_nested && call.routing_key == call.attributes.routing_key;
   auto chosen = split_.choose(
       {call.attributes.version, call.routing_key, request.id, request.deadline - call.now},
-      call.now);
+      call.now, is_nested);
   if (!chosen) return chosen.error();
   chosen->trace = request.trace;
   version_route out{.version = chosen->slot->workers};
@@ -74,10 +86,12 @@ result<version_route> split_router::route(const routed_call& call) {
     out.standby = split_.active_workers();
   out.before_caller = [self = shared_from_this(), ticket = *std::move(chosen), sink](
                           const any_result& response, bool is_imposed) {
-    self->finish(ticket, code_in(response), is_imposed);
-    if (ticket.sampled_arm && !ticket.shadow && response) {
+    const errc code = self->split_.reads_answers() ? code_in_answer(response) : code_in(response);
+    self->finish(ticket, code, is_imposed);
+    if (ticket.sampled_arm && !ticket.shadow && code == errc::none) {
       const whole_answer answer{response, detail::sampled_chunk(sink.get())};
-      self->split_.count_answer(ticket, *ticket.sampled_arm, answer.content());
+      self->split_.count_answer(ticket, *ticket.sampled_arm, answer.content(),
+                                answer.streamed.count);
     }
   };
   if (out.standby) watch_deadline(out, request.id);
@@ -144,8 +158,8 @@ void split_router::send_copy(const traffic_split::ticket& chosen, outgoing_reque
                         self->clock_->now());
     const whole_answer shadow{response, detail::sampled_chunk(sink.get())};
     if (of_copy.sampled_arm && primary.response && response) {
-      self->split_.count_answer(of_copy, 0, primary.content());
-      self->split_.count_answer(of_copy, 1, shadow.content());
+      self->split_.count_answer(of_copy, 0, primary.content(), primary.streamed.count);
+      self->split_.count_answer(of_copy, 1, shadow.content(), shadow.streamed.count);
     }
     self->compare(of_copy, request, primary, shadow);
   };

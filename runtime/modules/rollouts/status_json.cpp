@@ -100,7 +100,7 @@ json rollout_json(const service_view& service) {
                                              : to_string(latest.options.kind)},
            {"versions", latest.versions},
            {"phase", to_string(latest.phase)},
-           {"share", latest.total_percent()},
+           {"share", latest.is_paused ? 0 : latest.total_percent()},
            {"step", latest.step + 1},
            {"steps", json::array()},
            {"started_ms", latest.started.count()},
@@ -122,6 +122,7 @@ json rollout_json(const service_view& service) {
   add_figures(out, result);
   out["answers"] = answers_json(result, service.tally.answers);
   if (latest.options.kind != rollout_kind::shadow) return out;
+  out["has_passed"] = latest.passed != store_time{0};
   const shadow_tally& copies = service.tally.shadow;
   out["copies"] = {{"same", copies.same},
                    {"different", copies.different},
@@ -141,11 +142,13 @@ json versions_json(const std::string& service, const node_view& view) {
     for (const auto& [version, part] : found->second.versions) totals[version].add(node.name, part);
   }
   json out{{"name", service}, {"versions", json::array()}, {"problem", seen.problem}};
+  // With a problem, this node does not split its calls as the plan says.
+  const plan routed = seen.problem.empty() ? seen.current : plan{seen.serving};
   for (const auto& [version, total] : totals) {
     const bool is_missing = total.sum.state == version_state::remote;
     out["versions"].push_back({{"version", version},
                                {"role", role_of(seen.current, version)},
-                               {"share", percent_of(seen.current, version)},
+                               {"share", percent_of(routed, version)},
                                {"requests", total.sum.requests},
                                {"errors", total.sum.errors},
                                {"state", is_missing ? "missing" : to_string(total.sum.state)},

@@ -7,12 +7,14 @@
 #include <algorithm>
 #include <cmath>
 
+#include "actors/rollouts/buckets.hpp"
 #include "messages/versions.hpp"
 
 namespace troupe::rollouts {
 namespace {
 
 constexpr std::size_t max_overdue_items = 10'000;
+constexpr std::size_t max_first_choices = 4096;
 
 // Rejections of bad requests count too: they hit all versions alike, unless one rejects good requests.
 bool counts_as_error(errc code) {
@@ -63,18 +65,51 @@ slot_ptr traffic_split::best_for(const version_query& query, time_point now) con
   return fitting != routes_.choices.end() ? *fitting : std::ranges::min(routes_.choices, {}, cost);
 }
 
-void traffic_split::assign(const version_query& query, ticket& out) {
-  const auto [arm, serial] =
-      recorder_->assign({query.routing_key, query.id, query.content}, out.start);
+// Within a step, the id of the request decides. The table is for a request that outlasts its step.
+void traffic_split::choose_for_request(const version_query& query, bool is_nested, ticket& out) {
+  const bool splits = recorder_ && !routes_.candidates.empty();
+  out.slot = routes_.primary;
+  if (first_choices_.empty() && !is_nested && !splits) return;
+  if (splits && overdue_items_.contains(query.id.value)) return;
+  first_choices_.resize(max_first_choices);
+  const bool has_key = !query.routing_key.empty();
+  const std::uint64_t request = query.id.value + (has_key ? unit_of(query.routing_key, 0) : 0);
+  first_choice& first = first_choices_[request % max_first_choices];
+  const bool is_known = is_nested && first.request == request && out.start < first.until;
+  if (is_known && !(first.is_repeatable && first.generation == generation_)) {
+    const auto kept = std::ranges::find(routes_.lasting, first.version, &version_slot::figures);
+    if (kept != routes_.lasting.end()) {
+      out.slot = *kept;
+      return;
+    }
+  }
+  if (splits) assign(query, is_nested, out);
+  // It expires, since a client may send one id with all its requests.
+  const auto time =
+      std::clamp<duration>(query.time_left, std::chrono::seconds(10), std::chrono::minutes(10));
+  first = {.request = request,
+           .version = out.slot->figures,
+           .until = out.start + time,
+           .generation = generation_,
+           .is_repeatable = splits && (is_nested || has_key)};
+}
+
+void traffic_split::assign(const version_query& query, bool is_nested, ticket& out) {
+  const step_recorder::call incoming{.routing_key = query.routing_key,
+                                     .id = query.id,
+                                     .content = query.content,
+                                     .is_nested = is_nested};
+  const auto [arm, serial] = recorder_->assign(incoming, out.start);
   out.serial = serial;
   out.slot = arm == 0 || is_shadow_ ? routes_.primary : routes_.candidates[arm - 1];
   if (arm != 0 && is_shadow_) out.shadow = routes_.candidates[0];
   if (!is_shadow_) ++out.slot->figures->fresh.as_variant;
-  if (reads_answers_ && recorder_->samples_answer(query.routing_key, arm))
+  if (reads_answers_ && recorder_->samples_answer(incoming, arm))
     out.sampled_arm = static_cast<std::uint8_t>(arm);
 }
 
-result<traffic_split::ticket> traffic_split::choose(const version_query& query, time_point now) {
+result<traffic_split::ticket> traffic_split::choose(const version_query& query, time_point now,
+                                                    bool is_nested) {
   const std::lock_guard hold(lock_);
   ticket out{.slot = {}, .start = now, .generation = generation_, .mode = query.mode};
   if (query.pinned == best_version) {
@@ -88,10 +123,8 @@ result<traffic_split::ticket> traffic_split::choose(const version_query& query, 
                            join(routes_.ready, ", ", name_of)})};
     }
     out.slot = found->second;
-  } else if (recorder_ && !routes_.candidates.empty() && !overdue_items_.contains(query.id.value)) {
-    assign(query, out);
   } else {
-    out.slot = routes_.primary;
+    choose_for_request(query, is_nested, out);
   }
   out.is_active = out.slot == routes_.primary;
   return out;
@@ -130,17 +163,19 @@ void traffic_split::count_copy(const ticket& chosen,
 }
 
 // The two answers of a copy have one seed, so equal ones count alike.
-void traffic_split::count_answer(const ticket& chosen, std::size_t arm, const payload& answer) {
+void traffic_split::count_answer(const ticket& chosen, std::size_t arm, const payload& answer,
+                                 std::uint64_t chunks) {
   const auto time = static_cast<std::uint64_t>(chosen.start.time_since_epoch().count());
-  const answer_profile profile = profile_of(answer, mix(time, chosen.serial));
+  const answer_profile profile = profile_of(answer, mix(time, chosen.serial), chunks);
   const std::lock_guard hold(lock_);
   if (chosen.generation == generation_) recorder_->tally().answers.add(arm, profile);
 }
 
 std::optional<answer_tolerance> traffic_split::chosen_tolerance() const {
   const std::lock_guard hold(lock_);
-  if (!recorder_ || !has_answer_options(recorder_->options())) return std::nullopt;
+  if (!recorder_) return std::nullopt;
   const rollout_options& chosen = recorder_->options();
+  if (!chosen.tolerance && chosen.ignored_fields.empty()) return std::nullopt;
   return answer_tolerance{chosen.tolerance.value_or(answer_tolerance{}.tolerance),
                           chosen.ignored_fields};
 }

@@ -61,6 +61,7 @@ struct version_routes {
   std::vector<slot_ptr> candidates = {};  // of a rollout; empty unless this node can reach them all
   std::map<std::string, slot_ptr, std::less<>> ready = {};
   std::vector<slot_ptr> choices = {};  // for "best", the highest quality first
+  std::vector<slot_ptr> lasting = {};  // A request that has met one of these stays with it.
 };
 
 /// The nodes that count the calls of a service. See `step_recorder::set_rank`.
@@ -92,7 +93,8 @@ class traffic_split {
   [[nodiscard]] bool reads_answers() const noexcept { return reads_answers_; }
 
   /// Returns `bad_input` if the call names a version that is not ready.
-  [[nodiscard]] result<ticket> choose(const version_query& query, time_point now);
+  [[nodiscard]] result<ticket> choose(const version_query& query, time_point now,
+                                      bool is_nested = false);
   void finish(const ticket& chosen, const call_figures& figures, time_point now);
   /// Null for the own version of a module.
   [[nodiscard]] std::shared_ptr<const service_version> active_workers() const;
@@ -101,7 +103,8 @@ class traffic_split {
   /// Calls `count` under the lock, unless the shadow of this ticket has ended.
   void count_copy(const ticket& chosen, const std::function<void(shadow_tally&)>& count);
   /// Reads the answer outside of the lock, and counts it unless the step of this ticket has ended.
-  void count_answer(const ticket& chosen, std::size_t arm, const payload& answer);
+  void count_answer(const ticket& chosen, std::size_t arm, const payload& answer,
+                    std::uint64_t chunks);
   /// `nullopt` unless the options of the running rollout name a tolerance or fields to ignore.
   [[nodiscard]] std::optional<answer_tolerance> chosen_tolerance() const;
   /// See `step_recorder::add_reward`.
@@ -122,7 +125,17 @@ class traffic_split {
   void visit_figures(const std::function<void(const std::string&, version_figures&)>& visit);
 
  private:
-  void assign(const version_query& query, ticket& out);
+  /// The version that a request has met first.
+  struct first_choice {
+    std::uint64_t request = 0;  // its id, plus the hash of a routing key
+    const version_figures* version = nullptr;
+    time_point until = {};
+    std::uint32_t generation = 0;
+    bool is_repeatable = false;  // The recorder of that generation would choose it again.
+  };
+
+  void choose_for_request(const version_query& query, bool is_nested, ticket& out);
+  void assign(const version_query& query, bool is_nested, ticket& out);
   [[nodiscard]] slot_ptr best_for(const version_query& query, time_point now) const;
 
   const std::string name_;
@@ -135,6 +148,7 @@ class traffic_split {
   bool is_shadow_ = false;
   const bool reads_answers_;
   std::unordered_set<std::uint64_t> overdue_items_;  // the ids of their calls
+  std::vector<first_choice> first_choices_;          // empty until a nested call or a rollout comes
   step_tally last_tally_;
   std::map<std::string, version_figures> figures_;
 };

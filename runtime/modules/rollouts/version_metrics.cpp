@@ -41,6 +41,7 @@ std::string_view role_of(const plan& current, const std::string& version) {
 
 double percent_of(const plan& current, const std::string& version) {
   const rollout& latest = current.latest;
+  if (latest.is_paused) return version == current.primary ? 100 : 0;
   if (const std::ptrdiff_t index = trial_index_of(current, version); index >= 0)
     return latest.percents().at(static_cast<std::size_t>(index));
   if (version != current.primary) return 0;
@@ -106,9 +107,11 @@ void version_metrics::publish(const versioned_service& versions, const plan& cur
   });
   for (const auto& [version, figures] : taken) count(version, figures);
   std::map<series, double> values;
+  const plan stand_in{versions.serving()};
+  const plan& routed = versions.problem().empty() ? current : stand_in;
   for (const slot_ptr& slot : split.ready_slots()) {
     prometheus::Labels labels{{"service", service_}, {"version", slot->version}};
-    values[{share_metric, labels}] = percent_of(current, slot->version) / 100;
+    values[{share_metric, labels}] = percent_of(routed, slot->version) / 100;
     labels.emplace("role", role_of(current, slot->version));
     values[{role_metric, labels}] = 1;
   }

@@ -124,6 +124,13 @@ void rollouts_module::describe_version(const std::string& service, const std::st
                        [&](versioned_service& target) { target.describe(version, contents); });
 }
 
+std::string rollouts_module::serving_version(const std::string& service) const {
+  std::string version;
+  versions_->if_in_use(service,
+                       [&](const versioned_service& target) { version = target.serving(); });
+  return version;
+}
+
 void rollouts_module::watch_first_version(const std::string& service,
                                           const std::function<std::string()>& warning) {
   versions_->if_in_use(service, [&](versioned_service& target) { target.watch_first(warning); });

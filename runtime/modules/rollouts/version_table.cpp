@@ -18,6 +18,9 @@ using namespace std::chrono_literals;
 constexpr duration start_time =
     10s;  // for the workers, and again for the requests that warm them up
 
+// Members with another store, or without this module, never report.
+constexpr duration max_wait_for_members = 5s;
+
 counting_nodes rank_among(const node_reports& nodes, const std::string& own,
                           const std::string& service, const known_state& state) {
   counting_nodes out{.count = 0};
@@ -66,6 +69,7 @@ void version_table::add_row(std::shared_ptr<hosted_service> service,
                                .seed = mix(node_.seed, services_.size() + 1),
                                .series = &series_}),
             version_metrics(context_.parts.node_metrics, name, std::move(modes))};
+  if (added.versions.hosted()->first_version()) added.joining_since = clock_->now();
   if (services_.try_emplace(name, std::move(added)).second) return;
   context_.parts.log.warn("service_without_versions",
                           {{"service", name}, {"reason", "a model of a module has this name"}});
@@ -215,17 +219,71 @@ void version_table::apply_locked() {
   const duration keep_previous = settings_().keep_previous;
   for (auto& [name, each] : services_) {
     if (!each.versions.is_in_use()) continue;
-    const plan current = plan_of(name, nodes);
-    each.versions.apply(without_objected(name, current),
-                        {clock_->now(), state_.now - current.primary_since < keep_previous,
-                         rank_among(nodes, node_.id, name, state_)});
+    plan current = plan_of(name, nodes);
+    if (each.rollback && !each.rollback->is_needed(current)) each.rollback.reset();
+    if (each.rollback) current = each.rollback->apply(std::move(current));
+    each.versions.apply(
+        without_objected(name, current),
+        {clock_->now(), each.rollback || state_.now - current.primary_since < keep_previous,
+         rank_among(nodes, node_.id, name, state_)});
     each.metrics.publish(each.versions, current);
     note_change(name, each, current.latest);
   }
+  follow_joining(nodes);
   for (versioned_service& each : retired_) each.apply({}, {clock_->now()});
   std::erase_if(retired_, std::not_fn(&versioned_service::has_branches));
   empty_caches_if_due();
   series_.sweep(*context_.parts.node_metrics, clock_->now());
+}
+
+void version_table::follow_joining(const node_reports& nodes) {
+  bool is_any_joining = false;
+  for (auto& [name, each] : services_) {
+    if (!each.joining_since) continue;
+    const bool is_joined = has_joined(name, each, nodes);
+    is_any_joining |= !is_joined;
+    // While the node starts, a module may yet give the service versions.
+    if (is_joined && context_.has_started()) each.joining_since.reset();
+  }
+  is_joining_ = is_any_joining;
+}
+
+// After `ready_time` it serves what it has, or no node could restart during an outage of the store.
+bool version_table::has_joined(const std::string& name, row& service,
+                               const node_reports& nodes) const {
+  const bool has_store = state_.revision >= 0 || has_versions_of_program_ ||
+                         !context_.parts.settings.store.postgresql.empty();
+  if (!service.versions.is_in_use() || !has_store) return true;
+  const std::optional<cluster_view> cluster = context_.cluster();
+  if (!cluster) return true;
+  const time_point now = clock_->now();
+  const bool is_member = cluster->state != member_state::joining;
+  if (!is_member || !context_.has_started()) service.joining_since = now;
+  const duration elapsed = now - service.joining_since.value_or(now);
+  if (elapsed >= settings_().ready_time) return true;
+  if (!is_member || state_.revision < 0) return false;
+  if (elapsed < max_wait_for_members && !have_members_reported(*cluster, *state_.others, name))
+    return false;
+  if (service.versions.problem().empty()) return true;
+  const readiness active = readiness_of(nodes, name, {.versions = {plan_of(name, nodes).primary}});
+  return !active.is_anywhere || !active.failure.empty();
+}
+
+result<std::string> version_table::roll_back_locally(const std::string& name) {
+  const std::lock_guard hold(lock_);
+  const auto found = services_.find(name);
+  if (found == services_.end() || !state_.plans->contains(name))
+    return error{errc::bad_input, "this node runs no such service, or knows no rollout of it"};
+  std::optional<local_rollback>& rollback = found->second.rollback;
+  if (rollback) return rollback->text(name);
+  const result<local_rollback> ordered = local_rollback::of(state_.plans->at(name));
+  if (!ordered) return ordered.error();
+  rollback = *ordered;
+  if (const rollout& latest = state_.plans->at(name).latest; ordered->rejects(latest))
+    objections_[std::to_string(latest.id)] = "an operator has rolled it back";
+  cache_clearings_.insert({clock_->now(), clock_->now() + 2s});
+  apply_locked();
+  return ordered->text(name);
 }
 
 // An objection stays until its rollout has ended.
@@ -287,8 +345,11 @@ bool version_table::has_versions_of_program() const {
 }
 
 node_report version_table::own_report() const {
-  node_report out{
-      .name = node_.name, .started = started_, .objections = objections_, .can_object = true};
+  node_report out{.name = node_.name,
+                  .started = started_,
+                  .objections = objections_,
+                  .can_object = true,
+                  .reports_survival = true};
   for (const auto& [name, each] : services_) {
     if (each.versions.is_in_use()) out.services.emplace(name, each.versions.report());
   }
@@ -311,12 +372,24 @@ node_report version_table::report() const {
   return own_report();
 }
 
+step_tally version_table::tally_of(const std::string& name, const row& service) const {
+  step_tally tally = service.versions.router()->split().tally();
+  const auto stored = state_.plans->find(name);
+  if (stored == state_.plans->end()) return tally;
+  const rollout& latest = stored->second.latest;
+  if (!latest.is_open() || latest.is_activation() || latest.options.kind != rollout_kind::canary)
+    return tally;
+  if (tally.rollout != latest.id) tally = latest.empty_tally();
+  tally.participants[node_.id] = {node_.name, started_, state_.now};
+  return tally;
+}
+
 std::map<std::string, step_tally> version_table::own_tallies() const {
   std::map<std::string, step_tally> out;
   const std::lock_guard hold(lock_);
   for (const auto& [name, each] : services_) {
     if (!each.versions.is_in_use()) continue;
-    if (step_tally tally = each.versions.router()->split().tally(); tally.rollout != 0)
+    if (step_tally tally = tally_of(name, each); tally.rollout != 0)
       out.emplace(name, std::move(tally));
   }
   // A judge of 0.3.0 knows no objections, but obeys an alarm.
@@ -346,8 +419,11 @@ node_view version_table::view() const {
       service.tally.add(others->second);
     const auto own = services_.find(name);
     if (own == services_.end() || !own->second.versions.is_in_use()) continue;
-    service.tally.add(own->second.versions.router()->split().tally());
+    service.tally.add(tally_of(name, own->second));
+    service.serving = own->second.versions.serving();
     service.problem = own->second.versions.problem();
+    const std::optional<local_rollback>& rollback = own->second.rollback;
+    if (rollback && service.problem.empty()) service.problem = rollback->text(name);
   }
   return out;
 }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <list>
 #include <map>
@@ -8,6 +9,7 @@
 #include <set>
 #include <string>
 
+#include "runtime/modules/rollouts/local_plan.hpp"
 #include "runtime/modules/rollouts/objections.hpp"
 #include "runtime/modules/rollouts/version_metrics.hpp"
 
@@ -42,6 +44,7 @@ struct service_view {
   plan current;
   step_tally tally = {};  // of all nodes
   std::string problem = {};
+  std::string serving = {};  // on this node; empty if it lacks the service
 };
 
 struct node_view {
@@ -90,6 +93,10 @@ class version_table final : public version_keeper {
   void set_state(known_state state);
   /// Takes each service one step towards its plan, and publishes the metrics.
   void apply();
+  /// See `local_rollback`. Returns its text.
+  [[nodiscard]] result<std::string> roll_back_locally(const std::string& name);
+  /// Whether a node that joins a cluster might still answer with the wrong version. Takes no lock.
+  [[nodiscard]] bool is_joining() const noexcept { return is_joining_; }
   /// Ends the use of the node.
   void release();
 
@@ -107,6 +114,8 @@ class version_table final : public version_keeper {
     versioned_service versions;
     version_metrics metrics;
     std::string noted_state = {};  // of its rollout, as the journal of changes has it
+    std::optional<local_rollback> rollback = {};
+    std::optional<time_point> joining_since = {};  // until it knows the active version
   };
 
   void add_row(std::shared_ptr<hosted_service> service, std::vector<std::string> modes = {});
@@ -116,6 +125,10 @@ class version_table final : public version_keeper {
   [[nodiscard]] plan plan_of(const std::string& name, const node_reports& nodes) const;
   void wait_for_removal(const std::string& name, const std::string& version);
   void apply_locked();
+  void follow_joining(const node_reports& nodes);
+  [[nodiscard]] bool has_joined(const std::string& name, row& service,
+                                const node_reports& nodes) const;
+  [[nodiscard]] step_tally tally_of(const std::string& name, const row& service) const;
   void renew_objections();
   [[nodiscard]] plan without_objected(const std::string& name, plan current) const;
   void empty_caches_if_due();
@@ -139,6 +152,7 @@ class version_table final : public version_keeper {
   std::map<std::string, row> services_;
   std::list<versioned_service> retired_;
   bool has_versions_of_program_ = false;
+  std::atomic<bool> is_joining_ = false;
 };
 
 }  // namespace troupe::rollouts

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "messages/versions.hpp"
+#include "runtime/modules/rollouts/version_metrics.hpp"
 
 namespace troupe::rollouts {
 namespace {
@@ -310,9 +311,10 @@ void versioned_service::apply(const plan& current, const surroundings& node) {
     choose_wanted(version, each, current, node);
     for (const bool is_shadow : {false, true}) raise(version, each, is_shadow, node.now);
     offer(version, each, node.now);
+    reset_idle_breaker(each, version == serving_ || percent_of(current, version) > 0, node.now);
   }
   version_routes routes = routes_for(current);
-  const std::string serving = routes.primary->version;
+  serving_ = routes.primary->version;
   // All calls of a key come to its node, so no other could count it.
   router_->split().update(std::move(routes), current.latest,
                           deps_.service->is_keyed() ? counting_nodes{} : node.counting, node.now);
@@ -326,8 +328,8 @@ void versioned_service::apply(const plan& current, const surroundings& node) {
     each = is_idle && target.is_removed ? versions_.erase(each) : std::next(each);
   }
   problem_.clear();
-  if (serving == current.primary) return;
-  problem_ = concat({name(), " runs ", serving, " in place of ", current.primary, ": ",
+  if (serving_ == current.primary) return;
+  problem_ = concat({name(), " runs ", serving_, " in place of ", current.primary, ": ",
                      reason_for_absence(report(), current.primary)});
 }
 

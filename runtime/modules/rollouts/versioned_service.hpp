@@ -88,6 +88,8 @@ class versioned_service {
   [[nodiscard]] awaited_start awaited() const;
 
   [[nodiscard]] service_report report() const;
+  /// The version that answers here: the active one, unless there is a `problem`.
+  [[nodiscard]] const std::string& serving() const noexcept { return serving_; }
   /// Why the active version does not serve here; empty if it does.
   [[nodiscard]] const std::string& problem() const noexcept { return problem_; }
   [[nodiscard]] std::map<std::string, model_size> sizes() const;
@@ -119,6 +121,7 @@ class versioned_service {
     bool is_offered = false;  // to the other nodes of a cluster
     time_point called_until = {};
     std::map<std::string, std::string> contents = {};  // as in `version_report`
+    std::optional<time_point> last_busy = {};          // until its breaker was reset
   };
   struct deferred_first {
     slot_ptr stand_ins;
@@ -142,6 +145,7 @@ class versioned_service {
   void fail(const std::string& version, branch& failed, const std::string& reason,
             time_point now) const;
   void offer(const std::string& version, entry& target, time_point now) const;
+  void reset_idle_breaker(entry& target, bool gets_calls, time_point now) const;
   void add_remote_versions(version_routes& routes);
   [[nodiscard]] version_routes routes_for(const plan& current);
 
@@ -156,6 +160,7 @@ class versioned_service {
   std::map<std::string, stored_version> models_;
   std::set<std::string> added_names_;  // by the program
   bool is_in_use_ = false;
+  std::string serving_;
   std::string problem_;
 };
 

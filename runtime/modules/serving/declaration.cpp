@@ -20,6 +20,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr std::size_t max_services = 256;
+constexpr std::size_t max_paths = 32;
 
 void require_field(bool condition, std::string_view advice) {
   if (!condition) throw std::invalid_argument(std::string(advice));
@@ -141,6 +142,18 @@ void set_headers(declaration& entry, const std::string& text) {
   }
 }
 
+// "/v1/embeddings, GET /users/{id}". The server checks the rest, and that no route exists twice.
+void set_paths(declaration& entry, const std::string& text) {
+  for (const std::string& route : parts_of(text, ',')) {
+    const std::vector<std::string> words = parts_of(route, ' ');
+    require_field((words.size() == 1 || words.size() == 2) && words.back().starts_with('/') &&
+                      !words.back().starts_with("/{"),
+                  "write paths with a fixed first part, as in [/predict, \"GET /users/{id}\"]");
+    entry.handler.paths.emplace_back(words.size() == 2 ? words.front() : "POST", words.back());
+  }
+  require_field(entry.handler.paths.size() <= max_paths, "a model has 32 paths at most");
+}
+
 std::string variable_in(const std::string& field) {
   std::string name = field.substr(field.find('.') + 1);
   require_field(is_word_with(name, "_") && !name.starts_with("TROUPE_"),
@@ -171,11 +184,15 @@ void set_field(declaration& entry, const std::string& field, const std::string& 
       {"shadow", set_shadow},
       {"inherit", [](declaration& into, text truth) { into.inherits = truth_in(truth); }},
       {"reload", [](declaration& into, text truth) { into.reloads = truth_in(truth); }},
+      {"run_in", [](declaration& into, text path) { into.run_in = absolute_path(path); }},
       {"trees", set_trees},
       {"typed", [](declaration& into, text truth) { into.handler.is_typed = truth_in(truth); }},
       {"concurrency", set_concurrency},
       {"accept", set_upload_types},
       {"headers", set_headers},
+      {"paths", set_paths},
+      {"decompress",
+       [](declaration& into, text truth) { into.handler.decompresses = truth_in(truth); }},
       {"remote", set_remote}};
   if (const auto found = setters.find(field); found != setters.end())
     return found->second(entry, value);
@@ -205,6 +222,7 @@ void choose_platform(declaration& entry) {
                 "`python` and arguments need `code`");
   require_field(has_code || (!entry.inherits && !entry.reloads),
                 "`inherit` and `reload` need `code`");
+  require_field(has_code || entry.run_in.empty(), "`run_in` needs `code`");
   require_field(!has_code || entry.trees.empty(), "`trees` is for a model without `code`");
   if (entry.model.platform.empty()) entry.model.platform = has_code ? "python" : "trees";
 }

@@ -16,6 +16,8 @@ struct declaration {
   std::string symbol = {};  // the class or the function in it
   std::string data = {};    // a file or a folder
   std::string python = {};
+  std::string run_in =
+      {};  // Later versions get folders in it. If it is empty, they run in that of the node.
   std::string trees = {};  // "all" or "best"; empty if the entry does not say
   std::map<std::string, std::string> arguments = {};
   handler_options handler = {};

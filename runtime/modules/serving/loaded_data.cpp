@@ -55,7 +55,7 @@ std::string loaded_data::warning() const {
   if (any_locked_byte(locks_, byte_of_copy, 1)) {
     return concat({path_,
                    " has changed, so workers read a copy of the old data until the node restarts; "
-                   "what they write there is lost"});
+                   "it is read-only, and `serve --run-in` makes no such copy"});
   }
   if (is_listed_ && any_locked_byte(locks_, first_byte_of_changes))
     return concat({path_, " has changed, so the workers have newer data than the id says"});

@@ -77,7 +77,8 @@ detail::loaded_model model_workers::from_registry(const detail::model_content& c
   if (python_) return python_->from_registry(content);
   model_files files = content.folder.empty() ? *content.files : model_files();
   if (!content.folder.empty()) {
-    const file_sets::file_paths paths = file_sets::find_files(content.folder);
+    file_sets::file_paths paths = file_sets::find_files(content.folder);
+    std::erase_if(paths, [](const auto& file) { return file_sets::is_litter(file.first); });
     if (paths.size() == 1)
       files.push_back({paths.begin()->first, bytes_of_trees(paths.begin()->second)});
   }

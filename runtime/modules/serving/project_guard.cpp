@@ -14,6 +14,16 @@ namespace {
 constexpr int record_format = 1;
 constexpr std::size_t max_fingerprints = 256;  // The newest ones stay.
 
+// The number is that of the format.
+std::string code_folder_setting(const declaration& declared) {
+  return "troupe.serving.code_folder1." + declared.model.name;
+}
+
+bool still_exists(const std::string& folder) {
+  std::error_code unknown;
+  return std::filesystem::exists(folder, unknown) || unknown;
+}
+
 bool intersect(const std::vector<std::string>& left, const std::vector<std::string>& right) {
   return std::ranges::find_first_of(left, right) != left.end();
 }
@@ -33,9 +43,12 @@ void project_guard::check_start() const {
   const std::string& name = declared_.model.name;
   // A node starts while its store is down. The rollouts report that, and `load` checks later.
   const result<model_listing> stored = node_.find<model_registry>().list(name);
-  if (!stored || stored->versions.empty()) return;
+  if (!stored || !node_.find<version_source_handle>().uses_store()) return;
   const result<rollout_plan> plan = node_.find<rollouts_handle>().stored_plan(name);
   if (!plan) return;
+  if (!plan->on_trial.empty() ||
+      (!plan->active.empty() && plan->active != declared_.first_version()))
+    static_cast<void>(check_code_folder());
   if (!intersect(stored->versions, {plan->active}) && !intersect(stored->versions, plan->on_trial))
     return;
   if (const std::optional<project_identity> owner = read_owner())
@@ -83,15 +96,49 @@ std::optional<project_identity> project_guard::read_owner() const {
 }
 
 void project_guard::check_owner(const project_identity& owner, const project_identity& own) const {
-  if (intersect(owner.fingerprints, own.fingerprints)) return;
+  // Equal content in another folder is a move only if the first folder is gone.
+  std::vector<std::string> fingerprints = own.fingerprints;
+  if (owner.folder != own.folder && still_exists(owner.folder))
+    std::erase(fingerprints, own.content);
+  if (intersect(owner.fingerprints, fingerprints)) return;
   // The members of a cluster answer each other's calls, so they are one project.
   const std::optional<cluster_view> cluster = node_.cluster();
   if (cluster && cluster->members.size() > 1) return;
-  throw std::runtime_error(concat(
-      {"the versions of '", declared_.model.name,
-       "' in the default store belong to another project, in ", owner.folder, ". Give the one in ",
-       own.folder, " another name (--name) or its own store (--set store.file=store.sqlite). ",
-       "If both are the same project, --set store.file=", store_.settings().file}));
+  reject(owner.folder, own.folder);
+}
+
+// Each member of a cluster may have a copy. Code also loads while the store is down.
+std::optional<std::string> project_guard::check_code_folder() const {
+  const std::vector<std::string> folders = node_.settings<rollout_settings>().code_folders;
+  if (!is_enabled_ || folders.empty() || node_.cluster()) return std::nullopt;
+  const result<stored_value> stored = store_.setting(code_folder_setting(declared_));
+  if (!stored) return std::nullopt;
+  const std::string owner = stored->value.value_or("");
+  const auto path_in = [this](const std::string& folder) {
+    return (std::filesystem::weakly_canonical(folder) / declared_.model.name).string();
+  };
+  if (owner.empty() || !still_exists(owner)) return path_in(folders.front());
+  for (const std::string& folder : folders) {
+    if (without_release(path_in(folder)) == without_release(owner)) return std::nullopt;
+  }
+  reject(owner, path_in(folders.front()));
+}
+
+void project_guard::claim_code_folder() const {
+  const std::optional<std::string> own = check_code_folder();
+  if (const error problem =
+          own ? store_.set_setting(code_folder_setting(declared_), *own, "program") : error{}) {
+    node_.parts.log.warn("project_not_recorded",
+                         {{"service", declared_.model.name}, {"reason", problem.text}});
+  }
+}
+
+void project_guard::reject(const std::string& owner, const std::string& own) const {
+  throw std::runtime_error(
+      concat({"the versions of '", declared_.model.name,
+              "' in the default store belong to another project, in ", owner, ". Give the one in ",
+              own, " another name (--name) or its own store (--set store.file=store.sqlite). ",
+              "If both are the same project, --set store.file=", store_.settings().file}));
 }
 
 void project_guard::record_owner(project_identity own,

@@ -27,7 +27,13 @@ class project_guard {
   [[nodiscard]] detail::loaded_model load(
       const std::function<detail::loaded_model()>& load_version) const;
 
+  /// The same for a version from a folder: the name belongs to one folder of code, while that exists.
+  void claim_code_folder() const;
+
  private:
+  /// Returns the folder of this node if that is still to be recorded.
+  [[nodiscard]] std::optional<std::string> check_code_folder() const;
+  [[noreturn]] void reject(const std::string& owner, const std::string& own) const;
   [[nodiscard]] std::optional<project_identity> read_owner() const;
   void check_owner(const project_identity& owner, const project_identity& own) const;
   void record_owner(project_identity own, const std::optional<project_identity>& earlier) const;

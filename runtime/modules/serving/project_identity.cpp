@@ -18,16 +18,6 @@ using http::sha256_hex;
 
 fs::path folder_of(const fs::path& file) { return file.lexically_normal().parent_path(); }
 
-// Deployment tools give each release a folder such as shop/releases/20260131.
-std::string without_release(const fs::path& folder) {
-  fs::path out;
-  for (const fs::path& part : folder) {
-    const bool has_digit = part.native().find_first_of("0123456789") != std::string::npos;
-    out /= out.filename() == "releases" && has_digit ? fs::path("*") : part;
-  }
-  return out;
-}
-
 std::string fingerprint_of_paths(const fs::path& source, const fs::path& folder) {
   return sha256_hex(concat({without_release(source), "\n", without_release(folder)}));
 }
@@ -67,6 +57,16 @@ std::string fingerprint_of_content(const declaration& declared) {
 
 }  // namespace
 
+// Deployment tools give each release a folder such as shop/releases/20260131.
+std::string without_release(const fs::path& folder) {
+  fs::path out;
+  for (const fs::path& part : folder) {
+    const bool has_digit = part.native().find_first_of("0123456789") != std::string::npos;
+    out /= out.filename() == "releases" && has_digit ? fs::path("*") : part;
+  }
+  return out;
+}
+
 project_identity identify_project(const declaration& declared, const logger& log) {
   const bool is_module = !declared.code.empty() && !declared.is_code_a_file();
   const fs::path data_folder = folder_of(declared.data.empty() ? declared.code : declared.data);
@@ -78,7 +78,8 @@ project_identity identify_project(const declaration& declared, const logger& log
     const fs::path working_folder = fs::current_path();
     if (is_module) out.folder = clean_text(working_folder.native());
     out.fingerprints.push_back(fingerprint_of_paths(source, working_folder));
-    out.fingerprints.push_back(fingerprint_of_content(declared));
+    out.content = fingerprint_of_content(declared);
+    out.fingerprints.push_back(out.content);
   } catch (const std::runtime_error& failure) {
     log.warn("project_files_unreadable",
              {{"service", declared.model.name}, {"reason", failure.what()}});

@@ -36,6 +36,8 @@ python_package::python_package(std::filesystem::path state_folder)
     : state_folder_(std::move(state_folder)), folder_(state_folder_) {
   for (const auto& [name, text] : python_files())
     file_sets::write_file(folder_.path() / "troupe" / name, text);
+  file_sets::write_file(folder_.path() / "site/sitecustomize.py",
+                        python_files().at("child_site.py"));
 }
 
 // The package of the node comes first, whichever one is installed.

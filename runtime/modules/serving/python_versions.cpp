@@ -43,8 +43,8 @@ std::filesystem::path store_file_of(const module_context& node) {
 }
 
 // Versions from folders inherit the first data, and are often made by changing it in place.
-bool keeps_first_data(const module_context& node) {
-  return !node.settings<rollout_settings>().code_folders.empty();
+bool keeps_first_data(const module_context& node, const declaration& declared) {
+  return declared.run_in.empty() && !node.settings<rollout_settings>().code_folders.empty();
 }
 
 }  // namespace
@@ -74,7 +74,7 @@ python_versions::python_versions(const module_context& node, declaration declare
       rollouts_(node.find<file_sets::served_versions>()),
       package_(std::make_shared<const python_package>(store_file_of(node).parent_path())),
       first_code_(code_of_first(declared_, *package_)),
-      first_data_(data_of_first(declared_, *package_, keeps_first_data(node))) {
+      first_data_(data_of_first(declared_, *package_, keeps_first_data(node, declared_))) {
   const std::string& first = first_code_.origin;
   loaded_.update(
       [&](auto& by_version) { by_version[first] = origins::of(first_code_, first_data_); });
@@ -142,7 +142,7 @@ void python_versions::describe(const std::string& version, file_sets::version_co
 
 code_part python_versions::reload_first(const std::string& version) const {
   code_part code = code_of_first(declared_, *package_);
-  const data_part data = data_of_first(declared_, *package_, keeps_first_data(node_));
+  const data_part data = data_of_first(declared_, *package_, keeps_first_data(node_, declared_));
   service_definition workers = define(code, data);
   workers.options.version = version;
   rollouts_.replace_first_version(workers);
@@ -181,6 +181,8 @@ service_definition python_versions::from_folder(const std::string& version,
 
 loaded_model python_versions::finish(composition& parts) {
   if (!parts.code || !parts.data) complete(parts);
+  if (!declared_.run_in.empty())
+    move_to_run_folder(declared_, parts.version, *parts.code, *parts.data);
   warn_of_older_parts(parts);
   std::ranges::copy(parts.code->path_warnings(), std::back_inserter(parts.warnings));
   record_first_id(parts);

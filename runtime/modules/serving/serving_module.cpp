@@ -18,8 +18,9 @@ namespace troupe::serving {
 namespace {
 
 result<service_definition> define_version(const std::shared_ptr<const model_workers>& workers,
-                                          const std::string& version,
+                                          const project_guard& guard, const std::string& version,
                                           const file_sets::fixed_code_ptr& folder) try {
+  guard.claim_code_folder();
   return workers->from_folder(version, folder);
 } catch (const std::exception& failure) {
   return error{errc::bad_input, failure.what()};
@@ -81,14 +82,15 @@ class model_server final : public node_module, public serving_handle {
       return {.problem = is_offered(model.name) ? "" : "no member of the cluster runs it"};
     const result<rollout_status> rollout = node_.find<rollouts_handle>().status(model.name);
     if (!rollout) return {.problem = rollout.error().text};
-    std::set<std::string> versions{rollout->active, rollout->previous};
+    const std::string serving =
+        node_.find<file_sets::served_versions>().serving_version(model.name);
+    std::set<std::string> versions{serving, rollout->active, rollout->previous};
     const version_source_handle::role_map roles = node_.find<version_source_handle>().roles();
     if (const auto own = roles.find(model.name); own != roles.end()) {
       for (const auto& [version, role] : own->second) versions.insert(version);
     }
     versions.erase("");
-    return {
-        rollout->active, {versions.begin(), versions.end()}, trouble_of(model, rollout->active)};
+    return {serving, {versions.begin(), versions.end()}, trouble_of(model, serving)};
   }
 
  private:
@@ -159,7 +161,7 @@ class model_server final : public node_module, public serving_handle {
     };
     node_.find<model_registry>().add_kind(std::move(kind));
     node_.find<file_sets::served_versions>().take_versions(
-        name, std::bind_front(define_version, workers));
+        name, std::bind_front(define_version, workers, project_guard(node_, workers->declared())));
     workers->describe_first();
   }
 

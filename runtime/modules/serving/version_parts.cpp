@@ -138,10 +138,35 @@ void list_first_data(data_part& data, const python_package& package, bool keeps_
     data.scratch = std::make_shared<const private_folder>(package.state_folder(), bytes);
     const fs::path copy = data.scratch->path() / "data" / name;
     files = file_sets::copy_files(files, is_folder ? copy : copy.parent_path());
+    for (const auto& [listed, file] : files)  // A write to it must fail, since it would not stay.
+      fs::permissions(file, fs::perms::owner_read | fs::perms::owner_exec);
     data.copy = copy;
   }
   data.listing = file_listing::of(files);
   data.checks = checks_for(data);
+}
+
+// Empty if the path lies outside of the folder.
+fs::path name_within(const fs::path& path, const fs::path& folder) {
+  fs::path name = path.lexically_normal().lexically_relative(folder);
+  if (!name.has_filename()) name = name.parent_path();
+  return name.empty() || *name.begin() == ".." ? fs::path() : name;
+}
+
+// Data from another version lies where the code expects it.
+fs::path name_of_data_in_run(const declaration& declared, const code_part& code,
+                             const data_part& data) {
+  if (declared.data.empty()) return namesake_of(data.path);
+  fs::path name = code.source ? name_of_data(declared, *code.source) : fs::path();
+  for (const fs::path& folder : code.places) {
+    if (name.empty()) name = name_within(declared.data, folder);
+  }
+  if (name.empty()) name = name_within(declared.data, fs::current_path());
+  if (name.empty()) name = namesake_of(fs::path(declared.data).lexically_normal());
+  // A loader may choose the format by it.
+  if (fs::is_regular_file(data.path) && name.has_extension() && fs::path(data.path).has_extension())
+    name.replace_extension(fs::path(data.path).extension());
+  return name;
 }
 
 }  // namespace
@@ -225,9 +250,12 @@ fs::path code_part::file_of_node(const fs::path& name) const {
 }
 
 std::vector<std::string> code_part::path_warnings() const {
+  if (run && run->warning().empty()) return {};
+  if (run) return {run->warning()};
   if (!directory.empty())
     return {
-        "it runs in a temporary copy, so what it writes by relative paths is lost; see `deploy`"};
+        "it runs in a temporary copy, so what it writes by relative paths is lost; use `serve "
+        "--run-in FOLDER`"};
   for (const std::string& name : other_files()) {
     const fs::path other = file_of_node(name);
     if (other.empty() || name.starts_with('.')) continue;
@@ -236,8 +264,7 @@ std::vector<std::string> code_part::path_warnings() const {
         file_listing::of({{name, other}}).files.at(name) == own)
       continue;
     return {concat({"by a relative path, Python's open reads its own files, such as ", name,
-                    ", but native libraries read those of the node, so give them paths from "
-                    "__file__"})};
+                    ", but native libraries read those of the node; use `serve --run-in FOLDER`"})};
   }
   return {};
 }
@@ -292,6 +319,42 @@ data_part data_in_registry(const declaration& declared, const python_package& pa
   return data;
 }
 
+void move_to_run_folder(const declaration& declared, const std::string& version, code_part& code,
+                        data_part& data) {
+  run_folder::contents files;
+  const auto add = [&files](const fs::path& name, const fs::path& source,
+                            const file_listing::file& file) {
+    files.listing.files[name.lexically_normal()] = file;
+    files.sources[name.lexically_normal()] = source;
+  };
+  const fs::path data_name = name_of_data_in_run(declared, code, data);
+  const bool is_folder = fs::is_directory(data.path);
+  for (const auto& [name, file] : data.listing.files)
+    add(is_folder ? data_name / name : data_name, data.root / name, file);
+  const bool is_linked = !data.path.empty() && data.listing.files.empty();
+  if (is_linked && data_name != ".") files.links[data_name] = data.path;
+  const fs::path code_name = code.source ? fs::path() : name_within(code.root, fs::current_path());
+  const fs::path sources = code.source ? code.root : code.copies() / code.root.relative_path();
+  for (const auto& [name, file] : code.listing.files) add(code_name / name, sources / name, file);
+
+  try {
+    code.run = std::make_shared<const run_folder>(fs::path(declared.run_in) / declared.model.name,
+                                                  version, files);
+  } catch (const std::runtime_error& failure) {
+    if (!data.loaded) throw;
+    throw std::runtime_error(concat(
+        {failure.what(), "; if the first data has changed since the start, deploy the data too"}));
+  }
+  code.directory = code.run->path();
+  if (declared.is_code_a_file())
+    code.path =
+        (code.run->path() / code_name / name_within(code.path, code.root)).lexically_normal();
+  code.places.clear();
+  code.checks = "{}";
+  if (data.path.empty() || is_linked) return;
+  data = {{.origin = data.origin, .path = code.run->path() / data_name, .listing = data.listing}};
+}
+
 // Paths need not be UTF-8, so those that a worker cannot do without are arguments.
 process_command command_for(const declaration& declared, const python_package& package,
                             const code_part& code, const data_part& data,
@@ -299,6 +362,7 @@ process_command command_for(const declaration& declared, const python_package& p
   const nlohmann::json pins{{"root", code.root.native()},
                             {"copies", code.copies().native()},
                             {"places", places_of(declared, code, data)},
+                            {"node_folder", code.run ? fs::current_path().string() : ""},
                             {"is_folder", code.source != nullptr},
                             {"is_sealed", code.source && code.source->is_sealed},
                             {"code", nlohmann::json::parse(code.checks)},
@@ -311,6 +375,7 @@ process_command command_for(const declaration& declared, const python_package& p
                         pins.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
   process_command command = package.command(code.python.program, pins_file);
   command.directory = code.directory;
+  if (code.run) command.environment["PWD"] = code.directory;
   command.arguments.push_back(concat({code.path, ":", declared.symbol}));
   for (const auto& [key, value] : declared.arguments)
     command.arguments.push_back(concat({key, "=", value}));
@@ -330,6 +395,12 @@ file_sets::version_contents contents_of(const code_part& code, const data_part& 
       {"python", clean_text(concat({code.python.program, ", ", installed.front(), " with ",
                                     std::to_string(installed.size() - 1), " packages, SHA-256 ",
                                     environment.substr(0, 12)}))}};
+  if (code.run) {
+    contents["folder"] = clean_text(code.directory);
+  } else if (code.source ? code.directory.empty() : data.origin != code.origin) {
+    contents["folder"] =
+        "that of the node, whose files native code reads; use `serve --run-in FOLDER`";
+  }
   if (data.path.empty()) return contents;
   const std::string files =
       data.problem.empty()

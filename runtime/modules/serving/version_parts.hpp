@@ -3,6 +3,7 @@
 #include "runtime/modules/serving/declaration.hpp"
 #include "runtime/modules/serving/loaded_data.hpp"
 #include "runtime/modules/serving/python_package.hpp"
+#include "runtime/modules/serving/run_folder.hpp"
 #include "runtime/shared/file_sets/served_versions.hpp"
 
 // The code and the data of a version in Python. Each part keeps its files for as long as a copy of it exists.
@@ -25,6 +26,7 @@ struct code_part : version_part {
   std::vector<std::filesystem::path> places = {};  // the folders of the node that `root` stands for
   python_environment python = {};
   bool has_own_python = false;
+  std::shared_ptr<const run_folder> run = {};  // With it, Python is not patched.
 
   /// Below it, each source that the workers use has a copy under its absolute path.
   [[nodiscard]] std::filesystem::path copies() const { return scratch->path() / "sources"; }
@@ -60,6 +62,10 @@ void require_file(const std::string& path);
                                                       const file_sets::fixed_code_ptr& folder);
 [[nodiscard]] data_part data_in_registry(const declaration& declared, const python_package& package,
                                          const detail::model_content& content);
+
+/// Gives both parts their paths in one `run_folder`.
+void move_to_run_folder(const declaration& declared, const std::string& version, code_part& code,
+                        data_part& data);
 
 /// It writes `pins_file`, which must stay as long as workers may start.
 [[nodiscard]] process_command command_for(const declaration& declared,

@@ -35,6 +35,13 @@ def _stamp_of(files: Iterable[str]) -> int:
     return stamp
 
 
+def _is_database(path: str) -> bool:
+    """SQLite writes past Python, so a change of its file may be the handler's."""
+    with contextlib.suppress(OSError), open(path, "rb") as file:
+        return file.read(16) == b"SQLite format 3\0"
+    return False
+
+
 class FirstData:
     """`copy` has the data of the node's start. It is empty if the node keeps none."""
 
@@ -46,7 +53,7 @@ class FirstData:
 
     def choose_path(self, listed_files: list[str], has_changed: bool) -> str:
         is_written = os.fstat(self._locks).st_size > 0
-        if has_changed and self._copy and not is_written:
+        if has_changed and self._copy and not is_written and not any(map(_is_database, _files_in(self._path))):
             print(f"{self._path} has changed, so workers read a copy of the old data until the node restarts",
                   file=sys.stderr)
             self._report(_COPY)
@@ -55,13 +62,13 @@ class FirstData:
         self._report(_ORIGINAL if is_original else _CHANGED + _stamp_of(listed_files or _files_in(self._path)))
         return self._path
 
-    def note_write(self, path: str, is_certain: bool) -> None:
+    def note_write(self, path: str) -> None:
         """Gives the user's path to all later workers if the absolute `path` belongs to the data. Rejects it in the copy."""
         if "__pycache__" in path:
             return
         if any(lies_in(path, data) for data in (os.path.normpath(self._path), self._real_path, self._copy)):
             os.ftruncate(self._locks, 1)
-        if is_certain and lies_in(path, self._copy):
+        if lies_in(path, self._copy):
             raise PermissionError(f"{self._path} has changed, so this is a temporary copy; restart the node to write")
 
     def _report(self, state: int) -> None:

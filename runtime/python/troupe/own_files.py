@@ -1,4 +1,7 @@
-"""Lets a version read its own files by relative paths, while it runs and writes in the folder of the node."""
+"""Lets a version read its own files by relative paths, while it runs and writes in the folder of the node.
+
+Only Python's own functions see this. It stays as it is for nodes without `run_in`, whose handlers depend on it.
+"""
 from __future__ import annotations
 
 import builtins
@@ -18,30 +21,46 @@ def log_once(line: str) -> None:
     print(line, file=sys.stderr)
 
 
+class _Replacement:
+    """Like the built-in function that it replaces, it is pickled by name, and does not become a method in a class."""
+
+    def __init__(self, module: Any, name: str, function: Callable[..., Any]) -> None:
+        self._call = functools.partial(function, getattr(module, name))
+        functools.update_wrapper(self, getattr(module, name))
+        self.__module__, self._name = module.__name__, name
+        if getattr(module, name) in os.supports_dir_fd:
+            os.supports_dir_fd.add(self)
+        accessor = getattr(sys.modules.get("pathlib"), "_NormalAccessor", None)  # Before 3.11, it holds the originals.
+        if getattr(accessor, name, None) is getattr(module, name):
+            setattr(accessor, name, self)
+        setattr(module, name, self)
+
+    def __call__(self, *arguments: Any, **keywords: Any) -> Any:
+        return self._call(*arguments, **keywords)
+
+    def __reduce__(self) -> str:
+        return self._name
+
+
 class OwnFiles:
     """Each of `places` is a path of the node, and the file or folder of the version that stands for it."""
 
     def __init__(self, places: Sequence[Sequence[str]]) -> None:
-        self.written_modules: set[str] = set()
-        self.on_write: Callable[[str, bool], None] = lambda path, is_certain: None  # A database may be only read.
+        self._watchers: list[Callable[[str], None]] = []
         self._places = [(os.path.normpath(place), os.path.normpath(own)) for place, own in places]
         # On the disk, since all workers must read what one has written, also after a restart.
         self._marks = os.path.abspath(".troupe-written")
         self._usual_open = io.open
 
-    def install(self) -> None:
-        def audit(event: str, arguments: tuple[Any, ...]) -> None:
-            if event == "open" and arguments[2] & (os.O_WRONLY | os.O_RDWR):
-                self._note_write(arguments[0], keeps_content=not arguments[2] & (os.O_TRUNC | os.O_EXCL))
-            elif event == "os.rename":
-                self._note_write(arguments[1], keeps_content=False)
-            elif event == "sqlite3.connect":
-                self._note_database(arguments[0])
-
-        sys.addaudithook(audit)
-        if self._places:
-            setattr(builtins, "open", self._open)
-            setattr(io, "open", builtins.open)
+    def watch_writes(self, watcher: Callable[[str], None]) -> None:
+        """Until the first call, nothing is replaced. The watcher gets each absolute path before it is written."""
+        if not self._watchers:
+            setattr(builtins, "open", _Replacement(io, "open", self._open))
+            _Replacement(os, "open", self._open_descriptor)
+            _Replacement(os, "rename", self._rename)
+            _Replacement(os, "replace", self._rename)
+        if watcher not in self._watchers:
+            self._watchers.append(watcher)
 
     def find(self, path: str) -> str | None:
         """What the version has in place of an absolute path, unless a handler has written there."""
@@ -54,26 +73,33 @@ class OwnFiles:
     def _mark_of(self, path: str) -> str:
         return os.path.join(self._marks, os.path.relpath(path, os.path.dirname(self._marks)).replace(os.sep, "%"))
 
-    def _open(self, file: Any, mode: str = "r", *arguments: Any, **keywords: Any) -> Any:
-        is_relative = isinstance(file, (str, bytes, os.PathLike)) and not os.path.isabs(file)
-        if is_relative and "r" in mode and "+" not in mode and not keywords.get("opener"):
-            file = self.find(os.path.abspath(os.fsdecode(file))) or file
-        return self._usual_open(file, mode, *arguments, **keywords)
+    def _open(self, usual: Any, file: Any, mode: str = "r", *arguments: Any, **keywords: Any) -> Any:
+        if "r" not in mode or "+" in mode:
+            self._note_write(file, keeps_content="a" in mode or "r" in mode)
+        elif self._places and isinstance(file, (str, bytes, os.PathLike)) and not os.path.isabs(file):
+            if getattr(keywords.get("opener"), "__module__", "") == "pathlib":  # Python 3.9 passes one.
+                del keywords["opener"]
+            if not keywords.get("opener"):
+                file = self.find(os.path.abspath(os.fsdecode(file))) or file
+        return usual(file, mode, *arguments, **keywords)
 
-    def _note_database(self, file: Any) -> None:
-        path, _, query = os.fsdecode(file).removeprefix("file:").partition("?")
-        if "mode=ro" not in query:
-            self.on_write(os.path.abspath(path), False)
+    def _open_descriptor(self, usual: Any, path: Any, flags: int, *arguments: Any, **keywords: Any) -> Any:
+        if flags & (os.O_WRONLY | os.O_RDWR):
+            self._note_write(path, keeps_content=not flags & (os.O_TRUNC | os.O_EXCL))
+        return usual(path, flags, *arguments, **keywords)
+
+    def _rename(self, usual: Any, src: Any, dst: Any, **keywords: Any) -> Any:
+        self._note_write(dst, keeps_content=False)
+        return usual(src, dst, **keywords)
 
     def _note_write(self, file: Any, keeps_content: bool) -> None:
         if not isinstance(file, (str, bytes, os.PathLike)):
             return
         path = os.path.abspath(os.fsdecode(file))
-        self.on_write(path, True)
-        if path.endswith(".py"):
-            self.written_modules.add(path)
+        for watcher in self._watchers:
+            watcher(path)
         if "__pycache__" not in path and any(lies_in(path, own) for _, own in self._places):
-            log_once(f"{path} is written among the files of the version, and will not stay")
+            log_once(f"{path} is written among the files of the version, and will not stay; use `serve --run-in FOLDER`")
             return
         own = self.find(path)
         if own is None or not os.path.isfile(own):

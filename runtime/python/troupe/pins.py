@@ -1,8 +1,8 @@
 """Gives all workers of a version the same code, data and packages, whenever they start.
 
-The node describes the version in a file of JSON. Modules keep their `__file__`, but their text comes from the node's
-copy. The first worker that imports a module which the node has not copied adds it for all others. The user's own
-`model` may change; first_data.py has its rules.
+The node describes the version in a file of JSON. One that has its own folder is only checked. In any other, modules keep
+their `__file__`, but their text comes from the node's copy. The first process that imports a module which the node has not
+copied adds it for all others. The user's own `model` may change; first_data.py has its rules.
 """
 from __future__ import annotations
 
@@ -64,9 +64,11 @@ def _read(path: str) -> bytes:
         return file.read()
 
 
-def _pinned_source(path: str, copy: str) -> bytes:
+def _pinned_source(path: str, copy: str, max_change_time: float) -> bytes:
     if os.path.exists(copy):
         return _read(copy)
+    if os.path.getctime(path) > max_change_time:
+        return _read(path)
     source, staged = _read(path), f"{copy}.{os.getpid()}"
     try:
         os.makedirs(os.path.dirname(copy), exist_ok=True)
@@ -116,28 +118,72 @@ def _prefer_own_modules(root: str, files: OwnFiles) -> None:
     sys.path_importer_cache.clear()
 
 
-def _pin_sources(version: dict[str, Any], files: OwnFiles) -> None:
+def _leave_folder(node_folder: str) -> None:
+    """PYTHONPATH and editable installs name the project by absolute paths, which would give a version the node's modules."""
+    def own_entry(entry: str) -> str:
+        if not os.path.isabs(entry) or not _is_own(os.path.realpath(entry), (node_folder,)):
+            return entry
+        own = os.path.abspath(os.path.relpath(os.path.realpath(entry), node_folder))
+        if os.path.exists(own):
+            return own
+        if os.path.exists(entry) and not lies_in(__file__, entry):
+            log_once(f"the version lacks {entry}, and may import the node's modules there, which are no part of its id")
+        return entry
+
+    moved = [own_entry(entry) for entry in sys.path if own_entry(entry) != entry]
+    if moved:
+        sys.path[:] = map(own_entry, sys.path)
+        named = filter(None, os.environ.get("PYTHONPATH", "").split(os.pathsep))
+        os.environ["PYTHONPATH"] = os.pathsep.join(dict.fromkeys([*map(own_entry, named), *moved]))
+
+
+def _pin_sources(version: dict[str, Any], files: OwnFiles, folder: str, max_change_time: float = float("inf")) -> None:
     usual = importlib.machinery.SourceFileLoader.get_code
-    folder = os.getcwd()
     loaded: set[tuple[str, str]] = set()
+
+    def mark_of(path: str) -> str:
+        return f"{version['copies']}{path}.written"
+
+    def note_write(path: str) -> None:
+        if path.endswith(".py") and _is_own(os.path.dirname(path), (version["root"], folder)):
+            os.makedirs(mark_of(path), exist_ok=True)
 
     def get_code(loader: Any, name: str) -> Any:
         path = os.path.abspath(loader.path)
         if not _is_own(os.path.dirname(path), (version["root"], folder)):
             return usual(loader, name)
-        if (name, path) in loaded or path in files.written_modules:  # The handler asks for the present text.
+        if (name, path) in loaded or os.path.exists(mark_of(path)):  # The handler asks for the present text.
             source = _read(path)
         else:
             _check_origin(loader.name, path, folder, version)
-            source = _pinned_source(path, version["copies"] + path)
+            source = _pinned_source(path, version["copies"] + path, max_change_time)
             loaded.add((name, path))
+        if b'.py"' in source or b".py'" in source:  # It may generate modules.
+            files.watch_writes(note_write)
         code = loader.source_to_code(source, loader.path)
         # For tracebacks, and for compilers that call inspect.getsource.
         lines = [line + "\n" for line in importlib.util.decode_source(source).split("\n")]
         linecache.cache[loader.path] = (len(source), None, lines, loader.path)
         return code
 
+    if version["places"]:
+        files.watch_writes(note_write)
     setattr(importlib.machinery.SourceFileLoader, "get_code", get_code)
+
+
+def _pass_to_children(version: dict[str, Any], started: float) -> None:
+    """The node has put child_site.py into that folder."""
+    site = os.path.join(os.path.dirname(os.path.dirname(__file__)), "site")
+    os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, (site, os.environ.get("PYTHONPATH"))))
+    os.environ["TROUPE_PINS"] = json.dumps([version["root"], version["copies"], os.getcwd(), started])
+
+
+def pin_child(text: str) -> None:
+    """It copies no module that is newer than the version, since the handler may write one for each child."""
+    root, copies, folder, started = json.loads(text)
+    if os.path.isdir(os.path.dirname(copies)):  # A child may outlive its version.
+        version = {"root": root, "copies": copies, "places": [], "is_sealed": False, "is_folder": False}
+        _pin_sources(version, OwnFiles([]), folder, started)
 
 
 def _is_intact(path: str, size: int, changed_ns: int, sha256: str) -> bool:
@@ -170,7 +216,7 @@ def _link_neighbours(path: str, copy: str) -> None:
 def _path_of_first_data(path: str, version: dict[str, Any], files: OwnFiles) -> str:
     data = FirstData(path, version["data_copy"], version["data_locks"])
     if version["data_copy"]:
-        files.on_write = data.note_write
+        files.watch_writes(data.note_write)
     chosen = data.choose_path(list(version["data"]), has_changed=bool(_first_changed(version["data"])))
     if chosen != path:
         _link_neighbours(path, chosen)
@@ -186,15 +232,18 @@ def pin(file: str, arguments: Sequence[str]) -> list[str]:
         if version["requires_environment"]:
             sys.exit(reason)
         print(reason, file=sys.stderr)
+    if version["node_folder"]:  # This process runs in another one.
+        _leave_folder(version["node_folder"])
+        return list(arguments)
     has_first_data = bool(version["data_locks"])
     changed = _first_changed(version["code"] if has_first_data else {**version["code"], **version["data"]})
     if changed:
         sys.exit(f"{changed} has changed or is gone; restore it, or roll out another version")
     files = OwnFiles(version["places"])
-    files.install()
     if version["is_sealed"]:
         _prefer_own_modules(version["root"], files)
-    _pin_sources(version, files)
+    _pin_sources(version, files, os.getcwd())
+    _pass_to_children(version, os.path.getmtime(file))
     if has_first_data:
         return [*arguments[:-1], "model=" + _path_of_first_data(arguments[-1].partition("=")[2], version, files)]
     return list(arguments)

@@ -86,7 +86,11 @@ fs::path resolve_entry(const fs::path& path, const fs::path& root, const search_
 
 bool is_skipped_entry(const fs::path& path, const search_rules& rules) {
   const std::string name = path.filename();
-  return name == "__pycache__" || name.starts_with("..") || (rules.skips && rules.skips(path));
+  const bool is_skipped =
+      name == "__pycache__" || name.starts_with("..") || (rules.skips && rules.skips(path));
+  if (rules.on_left_out && (is_skipped || (fs::is_directory(path) && fs::is_empty(path))))
+    rules.on_left_out(path);
+  return is_skipped;
 }
 
 }  // namespace
@@ -158,7 +162,8 @@ void file_listing::check_sizes(const file_paths& found) const {
                               std::to_string(listed.bytes), ": it is incomplete or was changed"}));
   }
   for (const auto& [name, path] : found) {
-    if (!files.contains(name)) reject_file(name, "was added to the version, which must not change");
+    if (!files.contains(name) && !is_litter(name))
+      reject_file(name, "was added to the version, which must not change");
   }
 }
 
@@ -189,7 +194,19 @@ file_paths find_files(const fs::path& folder, const search_rules& rules) {
 
 bool is_tooling(const fs::path& path) {
   std::error_code unreadable;
-  return path.filename().native().starts_with('.') || fs::exists(path / "pyvenv.cfg", unreadable);
+  return path.filename().native().starts_with('.') || fs::exists(path / "pyvenv.cfg", unreadable) ||
+         fs::exists(path / run_marker_name, unreadable);
+}
+
+bool is_litter(const fs::path& name) {
+  return std::ranges::any_of(name, [](const fs::path& part) {
+    constexpr std::array names{".DS_Store",   "__MACOSX",   "Thumbs.db",
+                               "desktop.ini", ".directory", ".ipynb_checkpoints"};
+    const std::string& text = part.native();
+    return std::ranges::count(names, text) > 0 || text.starts_with("._") ||
+           text.starts_with(".nfs") || text.ends_with('~') || text.ends_with(":Zone.Identifier") ||
+           (text.starts_with('.') && text.ends_with(".swp"));
+  });
 }
 
 bool lies_in(const fs::path& path, const fs::path& folder) {

@@ -16,6 +16,9 @@ inline constexpr std::size_t max_entries = 1000;  // files and folders of one se
 /// The file with the listing, in a sealed folder and in the registry.
 inline constexpr const char* listing_name = "troupe-files";
 
+/// It marks a folder in which versions run.
+inline constexpr const char* run_marker_name = ".troupe-runs";
+
 /// Where each file is, by its relative name in the set.
 using file_paths = std::map<std::filesystem::path, std::filesystem::path>;
 
@@ -42,7 +45,7 @@ struct file_listing {
   [[nodiscard]] std::uint64_t total_bytes() const;
   /// "3 files, 1204 bytes, SHA-256 0f3a9c41d2b7"
   [[nodiscard]] std::string summary() const;
-  /// Both throw unless `found` has exactly these files. The first compares only their sizes.
+  /// Both throw unless `found` has exactly these files, apart from litter. The first compares only their sizes.
   void check_sizes(const file_paths& found) const;
   void verify(const file_paths& found) const;
 };
@@ -51,13 +54,17 @@ struct search_rules {
   std::function<bool(const std::filesystem::path&)> skips = {};
   // Returns the real path of an entry, or throws. By default, links must stay within the folder.
   std::function<std::filesystem::path(const std::filesystem::path&)> resolve = {};
+  // Learns of each entry that is skipped for any reason, and of each empty folder.
+  std::function<void(const std::filesystem::path&)> on_left_out = {};
 };
 
 /// With subfolders. It leaves out `__pycache__`, and the entries "..*" of volumes of Kubernetes.
 [[nodiscard]] file_paths find_files(const std::filesystem::path& folder,
                                     const search_rules& rules = {});
-/// Whether an entry is hidden or a virtual environment, and so no part of a model.
+/// Whether an entry is hidden, a virtual environment or a folder in which versions run, and so no part of a model.
 [[nodiscard]] bool is_tooling(const std::filesystem::path& path);
+/// Whether a file manager or an editor leaves files of this relative name, such as .DS_Store.
+[[nodiscard]] bool is_litter(const std::filesystem::path& name);
 [[nodiscard]] bool lies_in(const std::filesystem::path& path, const std::filesystem::path& folder);
 [[nodiscard]] std::uint64_t total_bytes_of(const file_paths& paths);
 /// Changes with the file, without reading it. It is 0 if there is none.

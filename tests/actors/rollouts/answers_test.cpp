@@ -30,7 +30,7 @@ void answer_call(played_rollout& played, const answering& model, std::string_vie
   const std::uint32_t arm = played.call(key, [](std::uint32_t) {
     return step_recorder::outcome{false, 1ms};
   });
-  if (!played.recorder->samples_answer(key, arm)) return;
+  if (!played.recorder->samples_answer({key}, arm)) return;
   const payload answer = model(arm);
   played.recorder->tally().answers.add(arm, profile_of(answer, played.random()));
 }
@@ -127,7 +127,7 @@ TEST(compared_answers, count_a_key_once_in_a_cluster_and_become_fewer_with_time)
     step_recorder node(played.current.latest, rank);
     node.set_rank(rank, 3);
     for (int call = 0; call < 100; ++call)
-      samples += node.samples_answer(std::to_string(call % 10), 1) ? 1 : 0;
+      samples += node.samples_answer({std::to_string(call % 10)}, 1) ? 1 : 0;
   }
   EXPECT_EQ(std::exchange(samples, 0), 10);
   for (int call = 0; call < 22'000; ++call)
@@ -184,7 +184,7 @@ TEST(compared_answers, have_options_that_need_their_kind_of_rollout_and_nodes_th
   for (const rollout_options& options : std::vector<rollout_options>{
            {.tolerance = 0.1},
            {.kind = rollout_kind::shadow, .tolerance = std::nan("")},
-           {.kind = rollout_kind::shadow, .criteria = {.shape = rollout_criterion{0.1}}},
+           {.kind = rollout_kind::shadow, .criteria = {.shape = rollout_criterion{1}}},
            {.criteria = {.values = rollout_criterion{1}}},
            {.ignored_fields = {""}}}) {
     plan target{"1.0"};
@@ -196,6 +196,19 @@ TEST(compared_answers, have_options_that_need_their_kind_of_rollout_and_nodes_th
   report.versions["2.0"] = {};
   EXPECT_TRUE(fit_to_nodes(nodes, "model", started));
   report.compares_answers = true;
+  EXPECT_FALSE(fit_to_nodes(nodes, "model", started));
+}
+
+TEST(a_shadow_with_a_criterion, needs_nodes_that_can_all_give_it_a_verdict) {
+  rollout started{
+      .versions = {"2.0"},
+      .options = {.kind = rollout_kind::shadow, .criteria = {.values = rollout_criterion{0.1}}}};
+  node_reports nodes;
+  service_report& report = nodes["a"].services["model"];
+  report.versions["2.0"] = {};
+  report.is_safe_to_shadow = true;
+  EXPECT_TRUE(fit_to_nodes(nodes, "model", started));
+  nodes["a"].reports_survival = true;
   EXPECT_FALSE(fit_to_nodes(nodes, "model", started));
 }
 

@@ -119,6 +119,29 @@ class Serving(unittest.TestCase):
                 numpy.testing.assert_allclose(response.value, expected[response.version], atol=1e-5)
         print(f"MiniLM: {len(first)} and {len(second)} calls")
 
+    def test_of_minilm_by_a_relative_path_only_an_equal_version_is_promoted(self):
+        code = pathlib.Path(__file__).with_name("embedder.py").read_text().replace("self, model", "self, model='weights'")
+        for folder in ".", "broken", "pooling", "equal":
+            self.write(f"{folder}/embedder.py", code.replace(".mean(axis=0)", "[0]") if folder == "pooling" else code)
+            self.download("Xenova/all-MiniLM-L6-v2", {f"{folder}/weights/onnx/model.onnx": "onnx/model_quantized.onnx",
+                                                      f"{folder}/weights/tokenizer.json": "tokenizer.json"})
+        self.write("broken/weights/onnx/model.onnx", "no model")
+        (self.folder / "code").mkdir()
+        self.serve("embedder.py:Embedder", "--versions", "code", "--run-in", "runs", "--shadow")
+        shadow = "--shadow", "--criteria", "values=5%"
+        with self.under_load("embedder", "A shadow compares each pair.") as responses:
+            self.assertRaises(subprocess.CalledProcessError, self.command, "deploy", "embedder", "broken")
+            self.command("deploy", "embedder", "pooling", "--version", "pooling", *shadow)
+            self.assertRaises(subprocess.CalledProcessError, self.command, "rollout", "watch", "embedder")
+            self.command("deploy", "embedder", "equal", "--version", "equal", *shadow)
+            self.command("rollout", "watch", "embedder")
+            self.roll_out("embedder", "equal")
+        self.assertRegex((self.folder / "log").read_text(), "(?s)INVALID_PROTOBUF.*shadow of pooling: 0 responses were the same")
+        self.assertEqual({response.version for response in responses}, {"1.0", "equal"})
+        for response in responses:
+            numpy.testing.assert_allclose(response.value, responses[0].value, atol=1e-5)
+        print(f"MiniLM by a relative path: {len(responses)} calls")
+
     def test_a_language_model_streams_its_tokens(self):
         self.download("distilbert/distilgpt2", {f"gpt/{name}": name for name in ("model.safetensors", "tokenizer.json")})
         self.serve(f"{pathlib.Path(__file__).resolve().with_name('writer.py')}:Writer", "--model", "gpt", "--deadline", "2m")

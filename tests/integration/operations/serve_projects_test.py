@@ -98,6 +98,22 @@ class Projects(unittest.TestCase):
         (self.home / "churn/other.txt").write_text("other")
         self.assertIn("another project", self.rejection("churn", "other.py:Model", "--model", "other.txt", "--name=model"))
 
+    def test_a_copy_with_equal_weights_is_another_project(self):
+        with self.serve("churn") as url:
+            self.activate(url)
+        shutil.copytree(self.home / "churn", self.home / "copy")
+        self.assertIn("another project", self.rejection("copy"))
+
+    def test_the_rollouts_of_deployed_versions_belong_to_their_folder_of_code(self):
+        arguments = *PYTHON, "--versions", "code"
+        for project in "churn", "prices":
+            self.write_project(f"{project}/code/model/2.0")
+        with self.serve("churn", *arguments) as url:
+            self.assertEqual(self.order(url, "rollout", "activate", "model", "2.0").returncode, 0)
+        self.assertIn("another project", self.rejection("prices", *arguments))
+        shutil.move(self.home / "churn", self.home / "moved")
+        self.assertEqual(self.weights("moved", *arguments), "churn/code/model/2.0")
+
     def test_a_project_keeps_its_version_when_it_is_released_moved_or_edited(self):
         for folder in ("releases/41", "releases/42", "releases/prices"):
             self.write_project(folder)

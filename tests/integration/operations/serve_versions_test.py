@@ -125,6 +125,114 @@ class Versions(unittest.TestCase):
         self.assertEqual(self.read("prompt.md", "count", "journal"), ["new", "1", "a1"])
         self.assertEqual((self.home / "fresh").read_text(), "12")
 
+    def test_a_version_with_a_folder_of_its_own_has_one_set_of_files_and_keeps_its_writes(self):
+        self.write({"next/model.py": CODE, "next/weights": "2", "next/table": "new", "table": "old", "third": "3"})
+        self.serve("--run-in", "runs", "--inherit")
+        self.assertNotIn("warning", self.deploy("next", "2.0"))
+        facts = "[self.data, open('weights').read(), os.popen('/bin/cat weights table').read(), type(open) is type(len)]"
+        self.assertEqual(self.call(facts), ["2", "2", "2new", True])
+        self.call("os.system('echo kept > staged') or os.replace('staged', 'table')")
+        self.order("models add model third --version 3.0")
+        self.order("rollout activate model 3.0")
+        self.assertEqual(self.call(facts), ["3", "3", "3new", True])
+        self.deploy("next", "4.0")
+        self.serve("--run-in", "runs", "--set", "rollouts.keep_previous=0s")
+        self.assertEqual(sorted(path.name[:3] for path in self.home.glob("runs/model/[0-9]*")), ["2.0", "4.0"])
+        self.assertIn("table has changed since", self.order("rollout activate model 2.0"))
+        self.assertEqual(self.read("table"), ["kept\n"])
+
+    def test_a_folder_of_its_own_has_what_the_version_takes_from_the_first_one(self):
+        self.write({"app/main.py": CODE, "app/data/deep/weights": "1", "next/main.py": CODE, "new/data/deep/weights": "2"})
+        self.serve("--run-in", "runs", code="app/main.py", data="app/data")
+        self.deploy("new", "2.0")
+        self.assertEqual((self.call(), self.read("app/data/deep/weights")), ("NAME 2", ["2"]))
+        self.order("rollout rollback model")
+        self.deploy("next", "3.0")
+        self.assertEqual((self.call(), self.read("data/deep/weights")), ("NAME 1", ["1"]))
+        self.write({"app/data/deep/weights": "7"})
+        self.assertIn("weights was changed", self.rejection("deploy model next --version 4.0"))
+
+    def test_a_restart_with_other_first_data_links_that_and_names_the_earlier_writes(self):
+        self.write({"next/model.py": CODE, "data/deep/weights": "1"} | {f"data/{index}": "" for index in range(1001)})
+        outside = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.serve("--run-in", "runs")
+        self.deploy("next", "2.0")
+        self.call("os.mkdir('state')")
+        for name in "a", "b":
+            shutil.copytree(self.home / "data", outside / name / "data")
+            (outside / name / "data/deep/weights").write_text(name)
+            self.serve("--run-in", "runs", data=outside / name / "data")
+            self.assertEqual((self.call(), self.read("data/deep/weights")), (f"NAME {name}", [name]))
+        self.assertIn("what it wrote then is in", self.order("rollout status"))
+
+    def test_a_canary_fails_by_the_status_of_its_replies(self):
+        self.write({"next/model.py": "import troupe\ndef Model(request, model): return troupe.Reply('no', status=404)"})
+        self.serve("--run-in", "runs")
+        self.order("deploy model next --version 2.0 --steps 50,100 --criteria latency=report")
+
+        def is_rolled_back():
+            for _ in range(50):
+                with contextlib.suppress(urllib.error.HTTPError):
+                    self.call()
+            return "rolled back" in self.order("rollout status")
+        self.wait_until(is_rolled_back)
+
+    def test_an_absolute_search_path_into_the_project_leads_into_the_folder_of_the_version(self):
+        self.write({"src/rules.py": "print(N := 1)", "next/src/rules.py": "print(N := 2)", "next/model.py": CODE, "gone.py": ""})
+        self.serve("--run-in", "runs", "--env", f"PYTHONPATH={self.home}:{self.home}/src")
+        self.deploy("next", "2.0")
+        self.assertEqual(self.call("[__import__('rules').N, os.popen(sys.executable + ' -m rules').read()]"), [2, "2\n"])
+        self.assertIsNone(self.call("importlib.util.find_spec('gone')"))
+
+    def test_plain_serve_replaces_no_open_and_its_children_get_the_same_sources(self):
+        self.write({"late.py": "print(1)", "extra/sitecustomize.py": "print('own')"})
+        self.serve("--env", "PYTHONPATH=extra", versions=())
+        self.write({"late.py": "print(22)"})
+        self.assertEqual(self.call("[os.popen(sys.executable + ' -m late 2>&1').read(), type(open) is type(len)]"),
+                         ["own\n1\n", True])
+        for text in "1", "22":
+            self.call(f"pathlib.Path('job.py').write_text('print({text})')")
+            self.assertEqual(self.call("os.popen(sys.executable + ' -m job').read().split()"), ["own", text])
+
+    def test_deploy_names_what_it_leaves_out_and_what_git_ignores(self):
+        left_out = ".env", "__pycache__/model.pyc", "Thumbs.db"
+        self.write({f"next/{name}": "" for name in (*left_out, "secret")} | {"next/model.py": CODE, ".gitignore": "secret"})
+        (self.home / "next/empty").mkdir()
+        subprocess.run(["git", "init", "-q"], check=True, **self.context)
+        self.serve()
+        output = self.deploy("next", "2.0")
+        for name in (*left_out, "empty"):
+            self.assertIn(f"leaves out {self.home}/next/{name.partition('/')[0]}", output)
+        self.assertIn("secret, which git ignores", output)
+        self.assertIn("--run-in", output)
+
+    def test_the_start_names_the_version_that_answers_and_litter_changes_nothing(self):
+        self.write({"next/model.py": CODE, "next/weights": "2"})
+        self.serve()
+        self.deploy("next", "2.0")
+        self.write({"code/model/2.0/.DS_Store": ""})
+        self.serve("--version", "3.0")
+        self.assertEqual(self.call(), "NAME 2")
+        self.node.terminate()
+        self.assertRegex(self.node.stdout.read(), "serves model 2.0 .*\n.*rollout activate model 3.0")
+        self.node.wait(60)
+        self.write({"code/model/2.0/weights": "7"})
+        self.serve()
+        self.assertEqual(self.call(), "old 1")
+        self.assertRegex(self.order("rollout status"), r"1\.0 +previous +100 %")
+        self.node.terminate()
+        self.assertRegex(self.node.stdout.read(), "serves model 1.0 .*\n.*in place of 2.0: weights was changed")
+        self.node.wait(60)
+
+    def test_a_node_rolls_back_while_its_store_takes_no_order(self):
+        self.write({"next/model.py": CODE, "next/weights": "2"})
+        self.serve()
+        self.deploy("next", "2.0")
+        with contextlib.closing(sqlite3.connect(self.content.with_name("store.sqlite"), timeout=60)) as store:
+            store.execute("BEGIN EXCLUSIVE")
+            self.assertIn("on this node alone", self.order("rollout rollback model --local"))
+            self.assertEqual(self.call(), "old 1")
+
     def test_a_deployed_tree_has_all_its_modules(self):
         for tree, value in (".", "1"), ("next", "2"):
             self.write({f"{tree}/app/main.py": "from app.util import VALUE" + CODE, f"{tree}/app/__init__.py": "",
@@ -167,9 +275,9 @@ class Versions(unittest.TestCase):
         self.wait_until(lambda: "changed since it was replaced" in (self.home / "log").read_text())
 
     def test_a_module_that_the_handler_writes_or_reloads_has_its_present_text(self):
-        self.write({"generated.py": "VALUE = 1", "rules.py": "VALUE = 1"})
-        self.serve()
-        self.call("open('generated.py', 'w').write('VALUE = 2')")
+        self.write({"generated.py": "VALUE = 1", "rules.py": "VALUE = 1", "model.py": "TARGET = 'generated.py'" + CODE})
+        self.serve(versions=())
+        self.call("open(TARGET, 'w').write('VALUE = 2')")
         self.assertEqual(self.call("[__import__('generated').VALUE, __import__('rules').VALUE]"), [2, 1])
         self.write({"rules.py": "VALUE = 3"})
         self.assertEqual(self.call("importlib.reload(sys.modules['rules']).VALUE"), 3)

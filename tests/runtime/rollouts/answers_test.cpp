@@ -46,7 +46,6 @@ class a_model_on_two_nodes : public testing::Test {
   }
   rollouts_handle& orders() { return world_.find_module<rollouts_handle>("n2"); }
 
- private:
   void wait() {
     cluster_.handle("n1").wait_until([](const cluster_view&) { return false; }, 2s);
   }
@@ -61,6 +60,9 @@ TEST_F(a_model_on_two_nodes, waits_for_a_person_if_its_answers_turn_null) {
       contains(roll_out({{"steps", "50:1s,100"}, {"criteria", "errors=50%,latency=report"}}),
                "score is null or NaN in 100 % of the answers of 2.0, against 0 % of 1.0"));
   EXPECT_EQ(orders().status("model")->phase, rollout_phase::waiting);
+  EXPECT_EQ(orders().status("model")->percent, 0);
+  const auto model = cluster_.service<payload, payload>("n1", "model");
+  for (int call = 0; call < 40; ++call) ASSERT_TRUE(contains(model.call({}, 1s)->body, "0.5"));
   EXPECT_FALSE(orders().promote("model"));
   EXPECT_EQ(orders().status("model")->active, "2.0");
 }
@@ -78,6 +80,19 @@ TEST_F(a_model_on_two_nodes, has_a_shadow_with_a_tolerance) {
   EXPECT_TRUE(contains(status, R"("compared":80)"));
   ASSERT_FALSE(orders().abort("model"));
   EXPECT_TRUE(contains(roll_out({{"shadow", "true"}, {"tolerance", "0"}}), "80 different"));
+}
+
+TEST_F(a_model_on_two_nodes, has_a_shadow_whose_verdict_ends_it_only_with_a_criterion) {
+  serve("0.501");
+  EXPECT_TRUE(contains(roll_out({{"shadow", "true"}, {"criteria", "values=20%"}}),
+                       R"("has_passed":false)"));
+  EXPECT_EQ(orders().status("model")->phase, rollout_phase::rolled_back);
+  EXPECT_TRUE(
+      contains(roll_out({{"shadow", "true"}, {"criteria", "values=20%"}, {"tolerance", "0.01"}}),
+               R"("has_passed":true)"));
+  EXPECT_EQ(orders().status("model")->phase, rollout_phase::ended);
+  EXPECT_TRUE(contains(roll_out({{"shadow", "true"}}), R"("verdict":"fail")"));
+  EXPECT_FALSE(orders().promote("model"));
 }
 
 TEST_F(a_model_on_two_nodes, keeps_its_own_comparison_for_a_shadow) {
@@ -144,6 +159,14 @@ TEST_F(a_model_with_chunks, is_judged_by_them_and_not_by_its_empty_response) {
   mostly_null.chunks.front() = mostly_null.chunks.back() = "1";
   EXPECT_EQ(roll_out({{"1"}}, mostly_null, steps).phase, rollout_phase::rolled_back);
   EXPECT_EQ(roll_out({}, {{R"({"ada": 1, "zoe": 2})"}}, steps).active, "2.0");
+}
+
+TEST_F(a_model_with_chunks, has_another_shape_if_they_are_fewer) {
+  const http_fields steps{{"steps", "50:1s,100"},
+                          {"criteria", "errors=50%,latency=report,shape=30%"}};
+  const fixed_chunks whole{{"1", "1", "1"}};
+  EXPECT_TRUE(contains(roll_out(whole, {{"1"}}, steps).reason, "(stream) has a length below 3"));
+  EXPECT_EQ(roll_out(whole, whole, steps).active, "2.0");
 }
 
 TEST_F(a_model_with_chunks, has_the_same_shadow_only_if_their_number_and_a_sample_agree) {

@@ -149,6 +149,73 @@ TEST_F(a_cluster_with_rollouts, promotes_a_good_version_while_its_keepers_are_ki
   EXPECT_TRUE(report.passed() && report.errors.empty() && report.restarts > 10) << report;
 }
 
+TEST_F(a_cluster_with_rollouts, has_no_ready_node_that_answers_with_its_own_new_version) {
+  add_node("n1", [](group& node, cluster_handle&) { node.add_function("pricing", constant{1}); });
+  wait(1s);
+  add_node("n2", [](group& node, cluster_handle&) {
+    node.add_function("pricing", constant{2}, {.version = "2.0"});
+  });
+  for (int round = 0;
+       world_.request("n2", {.method = "GET", .path = "/health/ready"})->status != 200; ++round) {
+    ASSERT_LT(round, 400);
+    wait(10ms);
+  }
+  EXPECT_EQ(version_on("n2"), 1);
+}
+
+TEST_F(a_cluster_with_rollouts, promotes_only_after_a_dead_node_has_returned) {
+  add_nodes_with_both(3);
+  ASSERT_FALSE(on("n1").start("pricing", {"2.0"}, quick_steps()));
+  world_.load(prices("n1"), {.rate = 200, .request = [](rng&) { return number(); }});
+  world_.inject("node_crash", "target: 'n3/*', from: 10ms, down: 15s");
+  world_.at(14s, [&] {
+    EXPECT_PRED2(contains, on("n1").status("pricing")->reason, "waits for a report of n3");
+  });
+  world_.require("it is promoted", [&] { return on("n1").status("pricing")->active == "2.0"; });
+  const simulation_report report = world_.run(22s);
+  EXPECT_TRUE(report.passed()) << report;
+}
+
+TEST_F(a_cluster_with_rollouts, pauses_a_canary_when_a_node_has_died_twice) {
+  add_nodes_with_both(3);
+  ASSERT_FALSE(on("n1").start("pricing", {"2.0"}));
+  world_.inject("node_crash", "name: first, target: 'n3/*', from: 1s, down: 2s");
+  world_.inject("node_crash", "name: second, target: 'n3/*', from: 6s, down: 2s");
+  world_.require("it is paused", [&] {
+    const rollout_status seen = *on("n1").status("pricing");
+    return seen.percent == 0 && contains(seen.reason, "n3 has died twice");
+  });
+  const simulation_report report = world_.run(20s);
+  EXPECT_TRUE(report.passed()) << report;
+}
+
+TEST_F(a_cluster_with_rollouts, lets_one_node_roll_back_until_the_store_does) {
+  add_nodes_with_both(2);
+  const auto roll_back_locally = [this] {
+    const int status =
+        world_
+            .request("n2", {.method = "POST",
+                            .path = "/v1/rollouts/rollback",
+                            .parameters = {{"service", "pricing"}, {"local", "true"}}})
+            ->status;
+    wait(3s);
+    return status;
+  };
+  EXPECT_EQ(roll_back_locally(), 400);
+  ASSERT_FALSE(on("n1").activate("pricing", "2.0"));
+  wait(1s);
+  EXPECT_EQ(roll_back_locally(), 200);
+  EXPECT_EQ(std::pair(version_on("n1"), version_on("n2")), std::pair(2, 1));
+  EXPECT_PRED2(contains, on("n2").status("pricing")->problem, "on this node alone");
+  ASSERT_FALSE(on("n1").roll_back("pricing"));
+  wait(1s);
+  EXPECT_EQ(on("n2").status("pricing")->problem, "");
+  ASSERT_FALSE(on("n1").start("pricing", {"2.0"}));
+  wait(1s);
+  EXPECT_EQ(roll_back_locally(), 200);
+  EXPECT_EQ(on("n1").status("pricing")->phase, rollout_phase::rolled_back);
+}
+
 TEST_F(a_cluster_with_rollouts, lets_no_more_than_10000_rewards_wait_for_the_store) {
   add_nodes_with_both(2);
   ASSERT_FALSE(on("n1").start("pricing", {"2.0"}, {.kind = rollout_kind::experiment, .lasts = 1h}));

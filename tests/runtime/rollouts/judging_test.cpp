@@ -145,6 +145,39 @@ TEST_F(a_judged_rollout,
   EXPECT_FALSE(contains(alerts(), "firing"));
 }
 
+TEST_F(a_judged_rollout, gives_a_request_one_version_across_a_promotion_but_not_a_rollback) {
+  const auto prices = node_.add<times<1>>("pricing");
+  node_.add_version<times<2>>("pricing", "2.0");
+  std::function<error()> between = [] { return error{}; };
+  const auto ask_twice = [&](const int& number, call_context& context) {
+    const int first = *prices.call(number, context);
+    EXPECT_FALSE(between());
+    return 10 * first + *prices.call(number, context);
+  };
+  const auto front = node_.add_function("front", ask_twice, {.blocking = true});
+  ASSERT_FALSE(rollouts().start("pricing", {"2.0"}, {.steps = {{50}}}));
+  counts seen = call_often(front, 100);
+  EXPECT_EQ(seen["11"] + seen["22"], 100);
+  EXPECT_NEAR(seen["22"], 50, 20);
+  ASSERT_FALSE(rollouts().abort("pricing"));
+  between = [this] { return rollouts().activate("pricing", "2.0"); };
+  EXPECT_EQ(*front.call(1, 1s), 11);
+  between = [this] { return rollouts().roll_back("pricing"); };
+  EXPECT_EQ(*front.call(1, 1s), 21);
+}
+
+TEST_F(a_judged_rollout, leaves_no_open_breaker_of_a_version_that_gets_no_calls) {
+  const auto prices = node_.add<times<1>>("pricing");
+  node_.add_version<rejecting>("pricing", "2.0");
+  ASSERT_FALSE(rollouts().start("pricing", {"2.0"}, {.steps = {{50}}, .holds = true}));
+  call_for(2s, prices);
+  ASSERT_PRED2(contains, send("GET", "/health").body, "breaker/services/pricing@2.0");
+  ASSERT_FALSE(rollouts().abort("pricing"));
+  pass(40s);
+  EXPECT_FALSE(contains(send("GET", "/health").body, "breaker/"));
+  EXPECT_FALSE(contains(alerts(), "breaker_open"));
+}
+
 struct aborting {
   int operator()(const int& /*number*/) const { std::abort(); }
 };

@@ -127,6 +127,8 @@ class hosted_service : public interface {
   /// Orders what `start` has returned to stop; its open calls fail. Repeat it until it returns true: then the
   /// workers are gone, and their name is free.
   [[nodiscard]] virtual bool stop(const service_version& version) = 0;
+  /// For a version that gets no calls any more, so that none could close its breaker. A forced state stays.
+  virtual void reset_breaker(const service_version& /*version*/) {}
 
   /// Lets the other nodes of a cluster call a version of this node. Returns false outside of a cluster, and
   /// if the service is keyed or its types are not `serializable`.

@@ -74,7 +74,8 @@ exit_code watch(invocation& call, console& io) {
     if (std::exchange(printed, line) != line) io.out << line << '\n' << std::flush;
     if (!is_over(rollout)) continue;
     const bool is_promoted = phase_of(rollout) == "promoted" && rollout.at("kind") != "rollback";
-    return is_promoted ? exit_code::done : exit_code::some_rejected;
+    const bool has_passed = phase_of(rollout) == "ended" && rollout.value("has_passed", false);
+    return is_promoted || has_passed ? exit_code::done : exit_code::some_rejected;
   }
 }
 
@@ -101,7 +102,8 @@ void add_orders(const command_adder& add) {
   add_order("abort", "End the running rollout",
             "  troupe rollout abort pricing --reason 'wrong prices'", {});
   add_order("rollback", "End the running canary, or else go back to the previous version",
-            "  troupe rollout rollback classifier", {});
+            "  troupe rollout rollback classifier",
+            {flag("--local", "only on this node, also while the store is down")});
   add_order("activate", "Make a version the active one, without a trial",
             "  troupe rollout activate pricing 1.0",
             {argument("version", "", "one that `status` lists")});
@@ -151,8 +153,9 @@ exit_code order_rollout(invocation& call, const std::string& order, const http_f
                         console& io) {
   json overview = call.ask("POST", concat({"/v1/rollouts/", order}), parameters);
   const std::string service = overview.at("services").at(0).at("name");
-  const bool has_waited = phase_of(rollout_in(overview)) == "loading";
-  for (int round = 1; phase_of(rollout_in(overview)) == "loading"; ++round) {
+  const bool is_local = order == "rollback" && call.has("--local");
+  const bool has_waited = !is_local && phase_of(rollout_in(overview)) == "loading";
+  for (int round = 1; has_waited && phase_of(rollout_in(overview)) == "loading"; ++round) {
     if (const std::string problem = problem_in(overview); !problem.empty())
       throw_if({errc::unavailable, concat({"the order is stored, but ", problem})});
     if (round % 30 == 0) io.err << "the nodes are loading it\n";

@@ -146,7 +146,8 @@ std::string headline_of(const json& rollout) {
     if (rollout.at("steps").size() > 1)
       line += concat(
           {", step ", rollout.at("step").dump(), " of ", std::to_string(rollout["steps"].size())});
-    if (rollout.at("kind") != "shadow") line += concat({"; verdict ", text_at(rollout, "verdict")});
+    if (rollout.at("kind") != "shadow" || rollout.at("verdict") != "inconclusive")
+      line += concat({"; verdict ", text_at(rollout, "verdict")});
   }
   const std::string reason = phase == "loading" ? "" : text_at(rollout, "reason");
   return concat({line, reason.empty() ? "" : "; ", reason});

@@ -1,6 +1,11 @@
 #include "runtime/modules/serving/cli/deploy_command.hpp"
 
+#include <fcntl.h>
+#include <spawn.h>
+#include <sys/wait.h>
 #include <unistd.h>
+
+#include <fstream>
 
 #include "messages/versions.hpp"
 #include "runtime/modules/rollouts/cli/rollout_commands.hpp"
@@ -19,9 +24,10 @@ fs::path code_folder_for(const invocation& call) {
   if (folder.empty()) {
     const nlohmann::json folders = call.ask("GET", "/v1/rollouts/folders").at("code_folders");
     if (folders.empty())
-      throw_if({errc::bad_config,
-                "the node takes no new code; start it with --versions FOLDER, or set "
-                "rollouts.code_folders"});
+      throw_if(
+          {errc::bad_config,
+           "the node takes no new code; start it with --versions FOLDER --run-in FOLDER, or set "
+           "rollouts.code_folders"});
     folder = folders.at(0).get<std::string>();
   }
   if (!fs::is_directory(folder))
@@ -31,18 +37,52 @@ fs::path code_folder_for(const invocation& call) {
   return fs::canonical(folder);
 }
 
+// They may be secrets, or weights that are meant to be deployed. Outside of a repository git names none.
+void warn_of_ignored_files(invocation& call, const fs::path& folder,
+                           const file_sets::file_paths& files) {
+  const file_sets::private_folder scratch;
+  const fs::path input = scratch.path() / "files";
+  const fs::path output = scratch.path() / "ignored";
+  std::string paths;
+  for (const auto& [name, path] : files) paths.append(path.native()).push_back('\0');
+  file_sets::write_file(input, paths);
+  std::array<std::string, 8> words{
+      "git", "-C", folder.native(), "-c", "core.fsmonitor=", "check-ignore", "-z", "--stdin"};
+  std::vector<char*> arguments(words.size() + 1);
+  std::ranges::transform(words, arguments.begin(), [](std::string& word) { return word.data(); });
+  posix_spawn_file_actions_t streams{};
+  ::posix_spawn_file_actions_init(&streams);
+  ::posix_spawn_file_actions_addopen(&streams, 0, input.c_str(), O_RDONLY, 0);
+  ::posix_spawn_file_actions_addopen(&streams, 1, output.c_str(), O_WRONLY | O_CREAT, 0600);
+  ::posix_spawn_file_actions_addopen(&streams, 2, "/dev/null", O_WRONLY, 0);
+  pid_t git = 0;
+  int status = 0;
+  const bool has_run =
+      ::posix_spawnp(&git, "git", &streams, nullptr, arguments.data(), environ) == 0 &&
+      ::waitpid(git, &status, 0) == git && WIFEXITED(status) && WEXITSTATUS(status) <= 1;
+  ::posix_spawn_file_actions_destroy(&streams);
+  if (!has_run && fs::exists(folder / ".gitignore"))
+    call.warn("it also takes the files that .gitignore names, and git cannot list them here");
+  std::ifstream ignored(output);
+  for (std::string path; std::getline(ignored, path, '\0');)
+    call.warn(concat({"it takes ", clean_text(path), ", which git ignores"}));
+}
+
 file_sets::file_paths files_to_deploy(invocation& call, const fs::path& code_folder) {
   const std::string folder = call.value("folder");
   if (!fs::is_directory(folder)) throw_if({errc::bad_input, folder + " is no folder"});
   const auto is_left_out = [&](const fs::path& path) {
-    const bool is_tooling = file_sets::is_tooling(path);
-    if (is_tooling && path.filename() != ".git")
-      call.warn("it leaves out " + clean_text(path.native()));
-    return is_tooling || path == code_folder;
+    return file_sets::is_tooling(path) || file_sets::is_litter(path.filename()) ||
+           path == code_folder;
   };
-  file_sets::file_paths files = file_sets::find_files(folder, {is_left_out});
-  files.erase(file_sets::listing_name);
+  const auto report = [&](const fs::path& path) {
+    call.warn("it leaves out " + clean_text(path.native()));
+  };
+  file_sets::file_paths files =
+      file_sets::find_files(folder, {.skips = is_left_out, .on_left_out = report});
+  if (files.erase(file_sets::listing_name) > 0) report(fs::path(folder) / file_sets::listing_name);
   if (files.empty()) throw_if({errc::bad_input, folder + " has no files"});
+  warn_of_ignored_files(call, folder, files);
   return files;
 }
 

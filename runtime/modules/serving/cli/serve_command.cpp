@@ -1,12 +1,14 @@
 // `troupe serve` is `troupe node` with one more entry in `serving.services`, and without the modules for traffic.
 
 #include <troupe/module.hpp>
+#include <troupe/rollouts.hpp>
 #include <troupe/serving.hpp>
 
 #include <algorithm>
 #include <filesystem>
 #include <set>
 
+#include "messages/versions.hpp"
 #include "runtime/cli/command_line.hpp"
 #include "runtime/cli/node_access.hpp"
 #include "runtime/modules/serving/cli/deploy_command.hpp"
@@ -39,10 +41,11 @@ bool names_code(const std::string& target) {
 
 void add_handler_fields(const invocation& call, const std::string& name,
                         std::map<std::string, std::string>& fields) {
-  for (const char* field : {"typed", "inherit", "reload"}) {
+  for (const char* field : {"typed", "decompress", "inherit", "reload"}) {
     if (call.has(concat({"--", field}))) fields[concat({name, ".", field})] = "true";
   }
-  for (const auto& [flag, field] : http_fields{{"--accept", ".accept"}, {"--header", ".headers"}}) {
+  for (const auto& [flag, field] :
+       http_fields{{"--accept", ".accept"}, {"--header", ".headers"}, {"--path", ".paths"}}) {
     if (call.has(flag)) fields[name + field] = join(call.values(flag), ",");
   }
   for (const auto& [flag, field] : http_fields{
@@ -65,6 +68,7 @@ served_arguments served_arguments_of(const invocation& call) {
   for (const auto& [flag, field] : http_fields{{"--model", "model"},
                                                {"--python", "python"},
                                                {"--version", "version"},
+                                               {"--run-in", "run_in"},
                                                {"--warm-up", "warm_up"},
                                                {"--trees", "trees"},
                                                {"--concurrency", "concurrency"},
@@ -96,6 +100,20 @@ void leave_out_traffic(std::vector<module_definition>& modules) {
   }
 }
 
+// Says why another version answers than the store or the command line names.
+std::string version_notes(const node& running, const options& settings, const std::string& name,
+                          const std::string& serving) {
+  const result<rollout_status> status = running.find_module<rollouts_handle>().status(name);
+  if (!status || serving.empty()) return {};
+  const auto& fields = settings.of<serving_settings>().services;
+  const auto named = fields.find(name + ".version");
+  const std::string first = named == fields.end() ? std::string(default_version) : named->second;
+  std::string text = status->problem.empty() ? "" : concat({"  ", status->problem, "\n"});
+  if (serving == first || status->active == first) return text;
+  return concat({text, "  the files of this start are version ", first, ", but ", status->active,
+                 " is active; to serve them: troupe rollout activate ", name, " ", first, "\n"});
+}
+
 std::string list_served_models(const node& running, const options& settings, const console&) {
   const serving_handle& served = running.find_module<serving_handle>();
   std::string text;
@@ -103,6 +121,7 @@ std::string list_served_models(const node& running, const options& settings, con
     const std::string active = served.status(model).active;
     text += concat({"it serves ", model.name, active.empty() ? "" : " ", active, " at ",
                     url_of(settings.http, running.http_port()), "/v1/services/", model.name, "\n"});
+    text += version_notes(running, settings, model.name, active);
   }
   return text;
 }
@@ -124,6 +143,10 @@ parameter_list serve_parameters() {
           .between(1, 1024),
       option("--accept", "TYPE", "Take uploads such as image/* or multipart/form-data").repeated(),
       option("--header", "NAME", "The handler can read this header").repeated(),
+      flag("--decompress", "Decode gzip and deflate also for bytes and uploaded files"),
+      option("--path", "PATH", "A further route, as /predict or 'GET /users/{id}'").repeated(),
+      option("--allow-origin", "URL,...", "Pages of these origins may call it")
+          .setting("http.allowed_origins"),
       option("--batch", "N", "Give a worker up to N requests at once").between(1, 1024),
       option("--deadline", "TIME", "The longest time of a call; by default 10s"),
       option("--version", "VERSION", "Of what it serves; by default 1.0"),
@@ -132,6 +155,7 @@ parameter_list serve_parameters() {
             return name_list{
                 concat({"rollouts.code_folders=[", nlohmann::json(folder).dump(), "]"})};
           }),
+      option("--run-in", "FOLDER", "Each further version runs in a folder of its own in there"),
       flag("--inherit", "What a new version lacks, code or data, comes from the active one"),
       flag("--reload", "Replace the workers after each edit, for development"),
       option("--warm-up", "JSON", "A request that each new version must answer first"),

@@ -1,0 +1,34 @@
+#pragma once
+
+#include <troupe/module.hpp>
+
+#include "actors/rollouts/judge.hpp"
+
+// Where one node cannot follow the stored plan of a service, or must not.
+
+namespace troupe::rollouts {
+
+/// A rollback that an operator has ordered for this node alone. It needs no store.
+class local_rollback {
+ public:
+  /// Fails like `roll_back`.
+  [[nodiscard]] static result<local_rollback> of(plan stored);
+
+  /// It ends when the stored plan has left the same versions.
+  [[nodiscard]] bool is_needed(const plan& stored) const;
+  [[nodiscard]] bool rejects(const rollout& latest) const;
+  [[nodiscard]] plan apply(plan stored) const;
+  [[nodiscard]] std::string text(const std::string& service) const;
+
+ private:
+  [[nodiscard]] bool has_left(const std::string& version) const;
+
+  std::string version_;
+  std::vector<std::string> left_;
+};
+
+/// Whether each other member that runs the service has reported its versions.
+[[nodiscard]] bool have_members_reported(const cluster_view& cluster, const node_reports& others,
+                                         const std::string& service);
+
+}  // namespace troupe::rollouts
