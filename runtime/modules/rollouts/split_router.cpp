@@ -154,6 +154,8 @@ void split_router::send_copy(const traffic_split::ticket& chosen, outgoing_reque
   auto done = [self = shared_from_this(), of_copy = std::move(of_copy), request = copy.content,
                sink = copy.attributes->stream, primary](const any_result& response) {
     --self->open_copies_;
+    // The end of a shadow fails its waiting copies, which says nothing about the version.
+    if (!response && !self->split_.is_current(of_copy)) return;
     self->split_.finish(of_copy, {.code = code_in(response), .is_cached = true},
                         self->clock_->now());
     const whole_answer shadow{response, detail::sampled_chunk(sink.get())};

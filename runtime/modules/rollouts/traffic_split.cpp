@@ -156,6 +156,11 @@ void traffic_split::note_overdue_item(request_id id) {
   overdue_items_.insert(id.value);
 }
 
+bool traffic_split::is_current(const ticket& chosen) const {
+  const std::lock_guard hold(lock_);
+  return chosen.generation == generation_;
+}
+
 void traffic_split::count_copy(const ticket& chosen,
                                const std::function<void(shadow_tally&)>& count) {
   const std::lock_guard hold(lock_);

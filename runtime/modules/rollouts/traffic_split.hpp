@@ -91,6 +91,8 @@ class traffic_split {
       : name_(std::move(name)), random_(seed), reads_answers_(reads_answers) {}
 
   [[nodiscard]] bool reads_answers() const noexcept { return reads_answers_; }
+  /// Whether the step in which it was chosen still runs.
+  [[nodiscard]] bool is_current(const ticket& chosen) const;
 
   /// Returns `bad_input` if the call names a version that is not ready.
   [[nodiscard]] result<ticket> choose(const version_query& query, time_point now,

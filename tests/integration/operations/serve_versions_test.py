@@ -38,6 +38,7 @@ class Model:
     def __call__(self, request):
         return eval(request) if request else self.index.execute("INSERT INTO entries VALUES (1)").lastrowid
 """
+PYTHON = os.environ.get("SERVED_PYTHON", sys.executable)
 WITH_VERSIONS = "--versions", "code"
 
 
@@ -68,7 +69,7 @@ class Versions(unittest.TestCase):
         self.write({"loads": "", "log": ""})
         self.node = subprocess.Popen(
             [os.environ["TROUPE"], "serve", f"{code}:Model", "--model", data, *versions, "--port", "0",
-             "--python", sys.executable, "--deadline", "1m", "--set", "log.file=log", "--set", "store.timeout=30s",
+             "--python", PYTHON, "--deadline", "1m", "--set", "log.file=log", "--set", "store.timeout=30s",
              "--name", "model", *arguments], stdout=subprocess.PIPE, **self.context)
         self.url = self.node.stdout.readline().split()[-1]
 
@@ -183,6 +184,13 @@ class Versions(unittest.TestCase):
         self.deploy("next", "2.0")
         self.assertEqual(self.call("[__import__('rules').N, os.popen(sys.executable + ' -m rules').read()]"), [2, "2\n"])
         self.assertIsNone(self.call("importlib.util.find_spec('gone')"))
+
+    def test_without_a_folder_pathlib_reads_the_file_of_the_version_until_it_replaces_that(self):
+        self.write({"next/model.py": CODE, "next/table": "new", "table": "old", "staged": "written"})
+        self.serve()
+        self.deploy("next", "2.0")
+        self.assertEqual(self.call("pathlib.Path('table').read_text()"), "new")
+        self.assertEqual(self.call("pathlib.Path('staged').replace('table').read_text()"), "written")
 
     def test_plain_serve_replaces_no_open_and_its_children_get_the_same_sources(self):
         self.write({"late.py": "print(1)", "extra/sitecustomize.py": "print('own')"})

@@ -148,22 +148,35 @@ TEST_F(a_judged_rollout,
 TEST_F(a_judged_rollout, gives_a_request_one_version_across_a_promotion_but_not_a_rollback) {
   const auto prices = node_.add<times<1>>("pricing");
   node_.add_version<times<2>>("pricing", "2.0");
-  std::function<error()> between = [] { return error{}; };
-  const auto ask_twice = [&](const int& number, call_context& context) {
-    const int first = *prices.call(number, context);
-    EXPECT_FALSE(between());
-    return 10 * first + *prices.call(number, context);
+  const auto sleeper = node_.add_function(
+      "sleeper",
+      [](const int& pause, call_context& context) { context.simulated_cost(pause * 1ms); },
+      {.blocking = true});
+  // The request is the pause between the calls, in milliseconds.
+  const auto ask_twice = [sleeper, prices](const int& pause) -> task<int> {
+    const result<int> first = co_await prices.call(1);
+    const auto paused = co_await sleeper.call(pause);
+    EXPECT_TRUE(paused);
+    const result<int> second = co_await prices.call(1);
+    co_return 10 * *first + *second;
   };
-  const auto front = node_.add_function("front", ask_twice, {.blocking = true});
+  const auto front = node_.add_function("front", ask_twice);
   ASSERT_FALSE(rollouts().start("pricing", {"2.0"}, {.steps = {{50}}}));
   counts seen = call_often(front, 100);
   EXPECT_EQ(seen["11"] + seen["22"], 100);
   EXPECT_NEAR(seen["22"], 50, 20);
   ASSERT_FALSE(rollouts().abort("pricing"));
-  between = [this] { return rollouts().activate("pricing", "2.0"); };
-  EXPECT_EQ(*front.call(1, 1s), 11);
-  between = [this] { return rollouts().roll_back("pricing"); };
-  EXPECT_EQ(*front.call(1, 1s), 21);
+  const auto response_across = [&](const std::function<error()>& order) {
+    const auto seen_by_caller = std::make_shared<int>(0);
+    front.call(2000, 5s,
+               [=](const result<int>& response) { *seen_by_caller = response ? *response : -1; });
+    pass(100ms);
+    EXPECT_FALSE(order());
+    pass(3s);
+    return *seen_by_caller;
+  };
+  EXPECT_EQ(response_across([this] { return rollouts().activate("pricing", "2.0"); }), 11);
+  EXPECT_EQ(response_across([this] { return rollouts().roll_back("pricing"); }), 21);
 }
 
 TEST_F(a_judged_rollout, leaves_no_open_breaker_of_a_version_that_gets_no_calls) {
@@ -176,6 +189,27 @@ TEST_F(a_judged_rollout, leaves_no_open_breaker_of_a_version_that_gets_no_calls)
   pass(40s);
   EXPECT_FALSE(contains(send("GET", "/health").body, "breaker/"));
   EXPECT_FALSE(contains(alerts(), "breaker_open"));
+}
+
+struct slow_price {
+  int operator()(const int& number, call_context& context) const {
+    context.simulated_cost(2s);
+    return number;
+  }
+};
+
+TEST_F(a_judged_rollout, counts_no_error_for_the_copies_that_the_end_of_a_shadow_cuts_off) {
+  const auto prices =
+      node_.add<times<1>>("pricing", {.blocking = true, .shadow = safe_to_shadow<int, int>()});
+  node_.add_version<slow_price>("pricing", "2.0");
+  ASSERT_FALSE(rollouts().start("pricing", {"2.0"}, {.kind = rollout_kind::shadow}));
+  pass(1s);
+  call_often(prices, 7);
+  pass(3s);
+  ASSERT_FALSE(rollouts().abort("pricing"));
+  pass(15s);
+  EXPECT_TRUE(contains(send("GET", "/metrics").body,
+                       R"(troupe_version_errors_total{service="pricing",version="2.0"} 0)"));
 }
 
 struct aborting {
