@@ -136,7 +136,8 @@ class Serving(unittest.TestCase):
             self.command("deploy", "embedder", "equal", "--version", "equal", *shadow)
             self.command("rollout", "watch", "embedder")
             self.roll_out("embedder", "equal")
-        self.assertRegex((self.folder / "log").read_text(), "(?s)INVALID_PROTOBUF.*shadow of pooling: 0 responses were the same")
+        self.assertRegex((self.folder / "log").read_text(),
+                         "(?s)INVALID_PROTOBUF.*shadow of pooling: 0 responses were the same")
         self.assertEqual({response.version for response in responses}, {"1.0", "equal"})
         for response in responses:
             numpy.testing.assert_allclose(response.value, responses[0].value, atol=1e-5)

@@ -38,7 +38,6 @@ class Model:
     def __call__(self, request):
         return eval(request) if request else self.index.execute("INSERT INTO entries VALUES (1)").lastrowid
 """
-PYTHON = os.environ.get("SERVED_PYTHON", sys.executable)
 WITH_VERSIONS = "--versions", "code"
 
 
@@ -69,7 +68,7 @@ class Versions(unittest.TestCase):
         self.write({"loads": "", "log": ""})
         self.node = subprocess.Popen(
             [os.environ["TROUPE"], "serve", f"{code}:Model", "--model", data, *versions, "--port", "0",
-             "--python", PYTHON, "--deadline", "1m", "--set", "log.file=log", "--set", "store.timeout=30s",
+             "--python", sys.executable, "--deadline", "1m", "--set", "log.file=log", "--set", "store.timeout=30s",
              "--name", "model", *arguments], stdout=subprocess.PIPE, **self.context)
         self.url = self.node.stdout.readline().split()[-1]
 
@@ -179,7 +178,8 @@ class Versions(unittest.TestCase):
         self.wait_until(is_rolled_back)
 
     def test_an_absolute_search_path_into_the_project_leads_into_the_folder_of_the_version(self):
-        self.write({"src/rules.py": "print(N := 1)", "next/src/rules.py": "print(N := 2)", "next/model.py": CODE, "gone.py": ""})
+        self.write({"src/rules.py": "print(N := 1)", "next/src/rules.py": "print(N := 2)", "next/model.py": CODE,
+                    "gone.py": ""})
         self.serve("--run-in", "runs", "--env", f"PYTHONPATH={self.home}:{self.home}/src")
         self.deploy("next", "2.0")
         self.assertEqual(self.call("[__import__('rules').N, os.popen(sys.executable + ' -m rules').read()]"), [2, "2\n"])
