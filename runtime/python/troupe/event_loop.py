@@ -7,10 +7,13 @@ import gc
 import inspect
 import logging
 import os
+import time
 import warnings
 from typing import Any, Callable
 
 from .channel import Channel
+
+_TURN_SECONDS = 0.001  # A run of the loop costs as much as a small request, so quick requests share one.
 
 _loop: asyncio.AbstractEventLoop | None = None
 
@@ -69,8 +72,23 @@ def watch(loop: asyncio.AbstractEventLoop, channel: Channel, callback: Callable[
     os.set_blocking(channel.fileno(), True)  # uvloop changes that.
 
 
-def run_until_frames(loop: asyncio.AbstractEventLoop, channel: Channel) -> None:
-    """Lets background tasks go on between requests. One that calls a service reads from the socket itself."""
+def run_between_requests(loop: asyncio.AbstractEventLoop, channel: Channel, last_turn: float) -> float:
+    """Lets background tasks go on until a request waits, and for a turn if one always does. Returns the next `last_turn`."""
+    if time.monotonic() - last_turn < _TURN_SECONDS:
+        if not channel.waiting:
+            channel.wait(_TURN_SECONDS)
+            channel.poll()
+        if channel.waiting:
+            return last_turn
+    elif channel.waiting:
+        loop.run_until_complete(asyncio.sleep(0))
+    while not channel.waiting:
+        _run_until_frames(loop, channel)
+    return time.monotonic()
+
+
+def _run_until_frames(loop: asyncio.AbstractEventLoop, channel: Channel) -> None:
+    """A task that calls a service reads from the socket itself."""
     woken = loop.create_future()  # A second `loop.stop` would end the next run of uvloop.
 
     def wake() -> None:

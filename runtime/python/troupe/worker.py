@@ -49,13 +49,13 @@ class Worker:
         channel = self._channel
         loop = self._handler.loop
         if loop is not None:
-            from .event_loop import run_until_frames
-        turns = 0
+            from .event_loop import run_between_requests
+        turns, last_turn = 0, 0.0
         while True:
             if channel.waiting and monotonic_ns() - channel.received_ns > _POLL_PERIOD_NS:
                 channel.poll()
-            while loop is not None and not channel.waiting:
-                run_until_frames(loop, channel)
+            if loop is not None:
+                last_turn = run_between_requests(loop, channel, last_turn)
             kind, identifier, body = channel.next()
             if kind == REQUEST:
                 requests = [(identifier, body)]

@@ -99,8 +99,7 @@ class Handlers(unittest.TestCase):
              "--worker-env", "DEVICES=0,1;2", "--versions", "code", "--set", "store.timeout=30s",
              "--path", "/look", "--allow-origin", "https://shop.test", "--decompress"],
             stdout=subprocess.PIPE, text=True, cwd=folder,
-            env={"PATH": os.path.dirname(os.environ.get("SERVED_PYTHON", sys.executable)), "HOME": folder,
-                 "TMPDIR": folder}))
+            env={"PATH": os.path.dirname(sys.executable), "HOME": folder, "TMPDIR": folder}))
         cls.addClassCleanup(node.communicate, timeout=60)
         cls.addClassCleanup(node.terminate)
         cls.url = node.stdout.readline().split()[-1]

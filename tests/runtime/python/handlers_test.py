@@ -279,6 +279,17 @@ class Workers(TestCase):
         node.socket.shutdown(socket.SHUT_WR)
         self.assertEqual((node.wait(), node.output.read_text()), (0, ""))
 
+    def test_a_background_task_gets_turns_while_requests_to_a_plain_function_keep_waiting(self):
+        node = self.start("""
+            import asyncio, time, troupe
+            seen = []
+            @troupe.setup
+            def start(): seen.append(asyncio.get_running_loop())
+            def handle(request): seen[0].call_soon(seen.append, request); time.sleep(0.002); return seen[1:]
+            """, 0)
+        node.send(request(1, "a"), request(2, "b"))
+        self.assertEqual(node.answers(2), {1: as_json([]), 2: as_json(["a"])})
+
     def test_an_annotation_may_name_what_only_a_type_checker_knows(self):
         prefix = "" if sys.version_info >= (3, 14) else "from __future__ import annotations\n"
         self.assertEqual(self.start(prefix + "def handle(request: Frame) -> Frame: return 1", 0).call(0), as_json(1))
