@@ -60,7 +60,7 @@ class handler_runner {
   class running_handler;
 
   void watch(worker_dependencies& deps);
-  [[nodiscard]] bool only_awaits_calls(std::uint64_t failed_key);
+  [[nodiscard]] bool lives_on_for_calls(const service_job& failed, std::uint64_t failed_key);
   void fail(std::uint64_t key, request_id request, bool is_of_request);
 
   service_worker_actor::pointer self_;

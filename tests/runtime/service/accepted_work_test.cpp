@@ -75,7 +75,7 @@ TEST_F(a_limited_service, runs_nested_calls_on_the_slot_of_their_request) {
 TEST_F(a_limited_service, finishes_a_kept_reply_that_awaits_a_call_when_a_send_throws) {
   const int_service front = services_.add_function(
       "front", [sleeper = add_sleeper()](const int& value, call_context& context,
-                                         const reply<int>& respond) {
+                                         const troupe::reply<int>& respond) {
         if (value < 0) throw std::runtime_error("negative");
         sleeper.call(value, context, [respond](const result<int>& response) { respond(response); });
       });
@@ -84,6 +84,22 @@ TEST_F(a_limited_service, finishes_a_kept_reply_that_awaits_a_call_when_a_send_t
   pass(1s);
   EXPECT_EQ(*response, "50");
   EXPECT_EQ(handled_, std::vector{50});
+}
+
+TEST_F(a_limited_service, tries_a_kept_reply_again_that_outlasts_the_calls_of_a_failed_worker) {
+  const auto keep = [this, sleeper = add_sleeper()](const int& value, call_context& context,
+                                                    const troupe::reply<int>& respond) {
+    if (value < 0) throw std::runtime_error("negative");
+    held_.push_back(respond);
+    sleeper.call(value, context, [](const result<int>&) {});
+  };
+  const int_service front = services_.add_function("front", keep);
+  const auto response = send(front, 55);
+  EXPECT_FALSE(front.send(-1));
+  pass(59ms);
+  EXPECT_EQ(held_.size(), 1U);
+  pass(11ms);
+  EXPECT_EQ(held_.size(), 2U);
 }
 
 TEST_F(a_limited_service, tries_another_kept_reply_again_at_once_when_a_send_throws) {
