@@ -214,7 +214,7 @@ TEST_F(a_coroutine, that_throws_after_a_wait_is_blamed_and_the_others_go_on) {
   const auto guilty = send(outer, 1);
   const auto innocent = send(outer, 2);
   respond(0, 0);
-  EXPECT_EQ(frames_, 1);
+  EXPECT_EQ(frames_, 2) << "of the innocent request and of the retry";
   respond(1, 5);
   EXPECT_EQ(*innocent, "2");
   advance(200ms);
