@@ -123,17 +123,21 @@ def describe(error: BaseException) -> str:
     except Exception:
         line += ", whose text cannot be formatted"
     stack = [(code.f_code.co_filename, number) for code, number in traceback.walk_tb(error.__traceback__)
-             if code.f_globals.get("__package__") not in (__package__, "importlib", "json")
+             if code.f_globals.get("__package__") not in (__package__, "importlib", "json", "asyncio")
              and not code.f_code.co_filename.startswith("<frozen")]
-    installed = (os.path.dirname(os.__file__) + os.sep, "site-packages" + os.sep, "dist-packages" + os.sep)
-    # Compiled extensions name their sources by relative paths, and generated code has names like <string>.
-    own = [entry for entry in stack if os.path.isabs(entry[0]) and not any(part in entry[0] for part in installed)]
+    own = [entry for entry in stack if is_own_code(entry[0])]
     stack = own or stack
     if stack:
         line += f" ({os.path.basename(stack[-1][0])}:{stack[-1][1]})"
     if isinstance(error, ModuleNotFoundError):
         line += f"; install it for {sys.executable}, or choose another Python with --python"
     return line
+
+
+def is_own_code(path: str) -> bool:
+    """Compiled extensions name their sources by relative paths, and generated code has names like <string>."""
+    installed = (os.path.dirname(os.__file__) + os.sep, "site-packages" + os.sep, "dist-packages" + os.sep)
+    return os.path.isabs(path) and not any(part in path for part in installed)
 
 
 def _construct(kind: type, method: str, keywords: dict[str, str]) -> Any:

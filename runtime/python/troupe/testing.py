@@ -4,9 +4,13 @@ from __future__ import annotations
 import atexit
 import contextlib
 import functools
+import os
 import struct
+import sys
 import threading
 import time
+import uuid
+from email.utils import quote
 from typing import Any, Callable, Iterator, Mapping, Sequence
 
 from . import payload, replies
@@ -14,10 +18,12 @@ from .answers import failure, response
 from .calls import TEXTS, read_error, running
 from .channel import CALL, CHUNK, ERROR, RESPONSE, U32, Channel, read_sized, sized, text
 from .errors import Error
-from .loading import adapt, find
+from .loading import adapt, find, is_own_code
 from .replies import Reply
-from .uploads import Upload
+from .uploads import Form, Upload
 from .worker import Worker
+
+__all__ = ["Form", "Served"]
 
 Services = Mapping[str, Callable[[Any], Any]]
 
@@ -67,9 +73,58 @@ class _LocalChannel(Channel):
             return failure(identifier, error)
 
 
+class _Neighbours:
+    """The modules beside a handler's file. While it runs, they hide those of the same names from other folders."""
+
+    def __init__(self, file: str) -> None:
+        self._folder = os.path.dirname(os.path.realpath(file))
+        self._names = {entry.partition(".")[0] for entry in os.listdir(self._folder)} - {__package__, "__main__"}
+        self._own: dict[str, Any] = {}
+
+    @contextlib.contextmanager
+    def visible(self) -> Iterator[None]:
+        foreign = {name.partition(".")[0] for name, each in _modules(self._names).items() if self._is_foreign(name, each)}
+        hidden = {name: sys.modules.pop(name) for name in _modules(foreign)}
+        sys.modules.update({name: module for name, module in self._own.items() if name not in sys.modules})
+        sys.path.insert(0, self._folder)
+        try:
+            yield
+        finally:
+            sys.path.remove(self._folder)
+            self._own = _modules(self._names)
+            for name in _modules(foreign):
+                del sys.modules[name]
+            sys.modules.update(hidden)
+
+    def _is_foreign(self, name: str, module: Any) -> bool:
+        file, stem = getattr(module, "__file__", None) or "", os.path.join(self._folder, name.partition(".")[0])
+        if not is_own_code(file) or os.path.realpath(file).startswith((stem + ".", stem + os.sep)):
+            return False
+        path = os.path.join(self._folder, *name.split("."))
+        return os.path.isfile(path + ".py") or os.path.isfile(os.path.join(path, "__init__.py"))
+
+
+def _modules(packages: set[str]) -> dict[str, Any]:
+    return {name: module for name, module in list(sys.modules.items()) if name.partition(".")[0] in packages}
+
+
+def _as_multipart(form: Mapping[str, Any]) -> Upload:
+    boundary, body = uuid.uuid4().hex, b""
+    for name, items in form.items():
+        for item in items if isinstance(items, list) else [items]:
+            head = f'--{boundary}\r\nContent-Disposition: form-data; name="{quote(name)}"'
+            if isinstance(item, bytes):
+                file = item if isinstance(item, Upload) else Upload(item)
+                head += f'; filename="{quote(file.filename)}"\r\nContent-Type: {file.content_type}'
+            body += b"%b\r\n\r\n%b\r\n" % (head.encode(), item if isinstance(item, bytes) else str(item).encode())
+    return Upload(body + f"--{boundary}--".encode(), f"multipart/form-data; boundary={boundary}")
+
+
 def _request(value: Any, *, headers: Mapping[str, str] = {}, timeout: float = 10, caller: str = "", method: str = "POST",
              path: str = "", path_parameters: Mapping[str, str] = {}) -> bytes:
     """The body of a frame, up to its credit."""
+    if isinstance(value, Form) or method in ("GET", "DELETE"):
+        value = _as_multipart(value or {})
     fields = {name.lower(): line for name, line in headers.items()}
     fields.update({":method": method, ":path": path})
     fields.update({"/" + name: part.encode().decode("latin-1") for name, part in path_parameters.items()})
@@ -98,6 +153,8 @@ class Served:
     def __init__(self, handler: Any, *, arguments: Mapping[str, object] = {}, typed: bool = False,
                  services: Services = {}) -> None:
         self._services = services
+        file = handler.rpartition(":")[0] if isinstance(handler, str) else ""
+        self._imports: Any = _Neighbours(file).visible if os.path.isfile(file) else contextlib.nullcontext
         with self._channel():
             self._handler = adapt(find(handler, {key: str(value) for key, value in arguments.items()}), typed, False)
         single, loop = self._handler.single, self._handler.loop
@@ -144,6 +201,7 @@ class Served:
         outer = running.channel, running.requests  # A service may be another Served.
         channel = running.channel = _LocalChannel(self._services, max_chunks)
         try:
-            yield channel
+            with self._imports():
+                yield channel
         finally:
             running.channel, running.requests = outer

@@ -32,6 +32,7 @@ _FORMATS: dict[Any, tuple[str, Callable[[str], Any]]] = {
     datetime.datetime: ("date-time", lambda value: datetime.datetime.fromisoformat(_as_iso_time(value))),
     datetime.date: ("date", datetime.date.fromisoformat), uuid.UUID: ("uuid", uuid.UUID)}
 _UNIONS = typing.Union, getattr(types, "UnionType", typing.Union)
+_WRONG_LITERAL = "literal_error", "value_error.const"  # in versions 2 and 1 of pydantic
 _TRUTHS = {**dict.fromkeys(("true", "on", "yes", "1"), True), **dict.fromkeys(("false", "off", "no", "0"), False)}
 
 
@@ -161,7 +162,12 @@ class _Rules:
                 return validate(value)
             except ValueError as error:
                 first = getattr(error, "errors")()[0]
-                raise Mismatch(first["msg"], *first["loc"]) from None
+            if isinstance(value, Form) and first["type"] in _WRONG_LITERAL:  # Pydantic takes no text for Literal[1].
+                with contextlib.suppress(ValueError, LookupError):
+                    name = first["loc"][0]
+                    if (item := _read_texts(value[name], _as_literal)) != value[name]:
+                        return convert(Form({**value, name: item}))
+            raise Mismatch(first["msg"], *first["loc"])
 
         return Rule(_with_blank_fields(convert, self._resolved(schema).get("required", [])), schema)
 

@@ -94,7 +94,8 @@ class Types(TestCase):
 
     def test_a_form_may_spell_and_leave_blank_its_fields_as_browsers_and_requests_do(self):
         fields = {"sharp": (bool, False), "dpi": (int, 300), "zoom": (float, 1.0), "title": (Optional[str], None),
-                  "cover": (Optional[troupe.Upload], None), "sides": (Optional[list[bool]], None)}
+                  "cover": (Optional[troupe.Upload], None), "sides": (Optional[list[bool]], None),
+                  "bits": (Literal[1, 8], 1)}
         kinds = [dataclasses.make_dataclass("Scan", [(name, *rest) for name, rest in fields.items()])]
         for kind in kinds + ([pydantic.create_model("Scan", **fields)] if pydantic else []):
             def read(name, text, suffix=b""):
@@ -103,9 +104,10 @@ class Types(TestCase):
 
             self.assertEqual([read("sharp", text) for text in b"True on 1 False off 0".split()], [True] * 3 + [False] * 3)
             self.assertEqual([read("dpi", b"096"), read("zoom", b"-.25"), read("sides", b"on")], [96, -0.25, [True]])
-            self.assertEqual([read(name, b"") for name in fields], [False, 300, 1.0, "", None, None])
+            self.assertEqual([read(name, b"") for name in fields], [False, 300, 1.0, "", None, None, 1])
+            self.assertEqual(read("bits", b"8"), 8)
             self.assertEqual([read("cover", b"", b'; filename="%b"' % name) for name in (b"", b"a")], [None, b""])
-            for wrong in ("sharp", b"maybe"), ("dpi", b"on"), ("dpi", b"1.5"):
+            for wrong in ("sharp", b"maybe"), ("dpi", b"on"), ("dpi", b"1.5"), ("bits", b"2"), ("bits", b"x"):
                 self.assertRaisesRegex(troupe.Error, f'field "{wrong[0]}"', read, *wrong)
 
     def test_a_blank_field_without_a_default_is_none_if_its_type_allows_that(self):

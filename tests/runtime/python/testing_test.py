@@ -4,11 +4,12 @@ import functools
 import itertools
 import pathlib
 import re
+import tempfile
 import unittest
 
 import troupe
 from troupe import Reply
-from troupe.testing import Served
+from troupe.testing import Form, Served
 
 
 def yielding(*items):
@@ -44,6 +45,23 @@ class WithoutNode(unittest.TestCase):
         self.assertEqual(served.call(["inner", 201], caller="ann", path_parameters={"id": "é"}), ["x", "ann", {"id": "é"}])
         self.assertRaisesRegex(troupe.Error, "^bad_input: .* status 404: x", served.call, ["inner", 404])
         self.assertRaisesRegex(troupe.Error, "^unavailable: .* no service other", served.call, ["other", 0])
+
+    def test_two_versions_each_import_their_own_neighbours_also_late(self):
+        with tempfile.TemporaryDirectory() as home:
+            versions = []
+            for number, folder in enumerate((pathlib.Path(home), pathlib.Path(home, "next"))):
+                (folder / "taxes").mkdir(parents=True)
+                for name in "fees.py", "taxes/rates.py":
+                    (folder / name).write_text(f"N = {number}")
+                (folder / "till.py").write_text("import fees\ndef f(_):\n from taxes import rates\n return fees.N, rates.N")
+                versions.append(Served(f"{folder}/till.py:f"))
+            self.assertEqual([each.call(0) for each in versions * 2], [[0, 0], [1, 1]] * 2)
+
+    def test_a_form_and_a_query_arrive_as_texts_and_files(self):
+        served = Served(lambda form: {name: getattr(item, "__dict__", item) for name, item in form.items()})
+        self.assertEqual(served.call(Form(scan=troupe.Upload(b"1", "image/png", "é.png"), pages=[1, 2])),
+                         {"scan": {"content_type": "image/png", "filename": "é.png"}, "pages": ["1", "2"]})
+        self.assertEqual([served.call(query, method="GET") for query in ({"n": 4}, None)], [{"n": "4"}, {}])
 
     def test_each_member_of_a_batch_has_its_value_error_or_reply(self):
         served = Served(troupe.batched(lambda each: [len(each), troupe.Error("bad_input", ""), Reply(status=404)]))
