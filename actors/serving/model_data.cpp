@@ -61,11 +61,7 @@ struct pickle_stack {
     if (opcode == '.' && (has_import || values == 0 || is_last)) return values > 0;
     if (is_one_of(opcode, "io")) return has_mark;
     const bool calls = is_one_of(opcode, "Rb\x81\x92");
-    // The lines "cat", "dog", "cow", "horse" and "bird" read as two imports and BUILD. One BUILD after
-    // nothing but plain words has no text or tuple of its own to pass.
-    const bool is_word = opcode == 'b' && has_only_names;
-    has_only_names = has_only_names && is_one_of(opcode, "cgp") &&
-                     operand.find_first_of("._") == std::string_view::npos;
+    const bool is_word = begins_word(opcode, operand);
     if (calls && has_import && values >= 2 && !is_word) return true;
     if (!has_mark && is_one_of(opcode, "deltu")) return false;  // Python stops there.
     if (values == 0 && !has_mark && is_one_of(opcode, "012Rabs")) return false;
@@ -73,6 +69,15 @@ struct pickle_stack {
     has_mark = has_mark || opcode == '(';
     if (!calls && !is_one_of(opcode, "(.01aepqrsu\x80\x90\x94")) ++values;
     return std::nullopt;
+  }
+
+  // The lines "cat", "dog", "cow", "horse" and "bird" read as two imports and BUILD. One BUILD after
+  // nothing but plain words has no text or tuple of its own to pass.
+  bool begins_word(char opcode, std::string_view operand) {
+    if (!has_only_names) return false;
+    has_only_names =
+        is_one_of(opcode, "cgp") && operand.find_first_of("._") == std::string_view::npos;
+    return opcode == 'b';
   }
 
   bool has_only_names = true;

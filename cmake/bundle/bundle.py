@@ -102,7 +102,8 @@ def min_glibc(headers: str, of_this_system: int) -> int:
     needed = [(family, tuple(map(int, number.split("."))))
               for family, number in re.findall(r" (GLIBC|GLIBCXX|CXXABI|GCC)_([\d.]+)$", headers, re.MULTILINE)]
     for_compiler = min((minor for minor, newest in COMPILER_SYMBOLS.items()
-                        if all(number <= newest[family] for family, number in needed if family in newest)), default=of_this_system)
+                        if all(number <= newest[family] for family, number in needed if family in newest)),
+                       default=of_this_system)
     for_relocations = 36 if "GLIBC_ABI_DT_RELR" in headers else 0
     return max(for_compiler, for_relocations, *(number[1] for family, number in needed if family == "GLIBC"))
 

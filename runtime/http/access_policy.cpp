@@ -191,7 +191,8 @@ access_policy::decision access_policy::check(const http_request& request,
   if (origin.empty() && is_from_foreign_page(request)) {
     return {rejection(403,
                       "pages of other origins may not send requests to this node, except those in "
-                      "http.ofrep_origins to /ofrep, and those in http.allowed_origins to services")};
+                      "http.ofrep_origins to /ofrep, and those in http.allowed_origins to a "
+                      "service, with its exact path and method")};
   }
   const bool is_options = request.method == std::string_view("OPTIONS");
   decision out = !origin.empty() && is_options ? decision{preflight(request, route)}
