@@ -76,21 +76,19 @@ void only_report_latency(rollout_options& options) {
   }
 }
 
-error check_watchers(const node_reports& nodes, const rollout_options& options) {
-  const auto older =
-      std::ranges::find(nodes, false, [](const auto& node) { return node.second.can_object; });
-  if (older == nodes.end() || !is_bound(options)) return {};
-  return {errc::bad_input,
-          concat({older->second.name,
-                  " cannot watch objectives and alerts for a rollout; upgrade it first"})};
-}
-
-error check_shadow_judges(const node_reports& nodes, const rollout& started) {
-  const auto older = std::ranges::find(
-      nodes, false, [](const auto& node) { return node.second.reports_survival; });
-  if (older == nodes.end() || !started.is_judged_shadow()) return {};
-  return {errc::bad_input,
-          concat({older->second.name, " cannot give a shadow a verdict; upgrade it first"})};
+error check_older_nodes(const node_reports& nodes, const rollout& started) {
+  for (const auto& [id, node] : nodes) {
+    if (!node.can_object && is_bound(started.options)) {
+      return {errc::bad_input,
+              concat({node.name,
+                      " cannot watch objectives and alerts for a rollout; upgrade it first"})};
+    }
+    if (!node.reports_survival && started.is_judged_shadow()) {
+      return {errc::bad_input,
+              concat({node.name, " cannot give a shadow a verdict; upgrade it first"})};
+    }
+  }
+  return {};
 }
 
 // An older node would also drop these options from the plan when it is the judge.
@@ -311,8 +309,7 @@ error fit_to_nodes(const node_reports& nodes, const std::string& service, rollou
                                      " does not say on all nodes that it is safe to "
                                      "shadow; see service_options::shadow"})};
   }
-  if (auto problem = check_watchers(nodes, started.options)) return problem;
-  if (auto problem = check_shadow_judges(nodes, started)) return problem;
+  if (auto problem = check_older_nodes(nodes, started)) return problem;
   const readiness ready = readiness_of(nodes, service, started);
   if (!ready.failure.empty() && !(started.is_rollback && ready.is_anywhere))
     return {errc::bad_input, ready.failure};

@@ -54,6 +54,7 @@ class office_days {
       erase(node, *to_erase_.begin());
     if (is_workday && hour == 5) untried_.insert("2.0");
     if (second >= 5 && !untried_.empty() && !is_ordering_) order(node, *untried_.begin());
+    if (hour >= 45 && hour % 2 == 0) repeat_paused_canary(node);
     set_doors(is_workday && hour >= 20 && hour < 50);
     outages_ += is_workday && hour == 20 ? 1 : 0;
   }
@@ -140,6 +141,22 @@ class office_days {
           if (is_confirmed(response) && json::parse(response->body).at("problems").empty())
             erased_.insert(to_erase_.extract(address));
         });
+  }
+
+  // If a node has died twice during a canary, that waits for a person. It must then pass anew.
+  void repeat_paused_canary(const std::string& node) {
+    const auto decide = [this, node](const result<http_response>& response) {
+      if (!is_confirmed(response)) return;
+      const json rollout =
+          json::parse(response->body).at("services").at(0).value("rollout", json());
+      if (rollout.is_null() || rollout.at("phase") != "waiting" ||
+          rollout.value("reason", "").find("has died") == std::string::npos)
+        return;
+      untried_.insert(rollout.at("versions").at(0).get<std::string>());
+      post(node, "/v1/rollouts/abort", {{"service", "pricing"}}, [](bool) {});
+    };
+    clients_.request(node, {.path = "/v1/rollouts", .parameters = {{"service", "pricing"}}},
+                     decide);
   }
 
   // A canary is rejected while another one runs.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "runtime/modules/rollouts/version_metrics.hpp"
 #include "runtime/modules/rollouts/versioned_service.hpp"
 
 namespace troupe::rollouts {
@@ -56,8 +57,10 @@ void versioned_service::offer(const std::string& version, entry& target, time_po
 }
 
 // Its breaker would stay open for ever, and raise alerts. The pause lets its last outcomes arrive.
-void versioned_service::reset_idle_breaker(entry& target, bool gets_calls, time_point now) const {
+void versioned_service::reset_idle_breaker(const std::string& version, entry& target,
+                                           const plan& current, time_point now) const {
   if (!target.main.workers) return;
+  const bool gets_calls = version == serving_ || percent_of(current, version) > 0;
   if (gets_calls || (target.last_busy && target.main.workers->open_requests() > 0))
     target.last_busy = now;
   if (!target.last_busy || now - *target.last_busy < offer_echo) return;

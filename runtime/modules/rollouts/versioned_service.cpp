@@ -9,7 +9,6 @@
 #include <utility>
 
 #include "messages/versions.hpp"
-#include "runtime/modules/rollouts/version_metrics.hpp"
 
 namespace troupe::rollouts {
 namespace {
@@ -311,7 +310,7 @@ void versioned_service::apply(const plan& current, const surroundings& node) {
     choose_wanted(version, each, current, node);
     for (const bool is_shadow : {false, true}) raise(version, each, is_shadow, node.now);
     offer(version, each, node.now);
-    reset_idle_breaker(each, version == serving_ || percent_of(current, version) > 0, node.now);
+    reset_idle_breaker(version, each, current, node.now);
   }
   version_routes routes = routes_for(current);
   serving_ = routes.primary->version;

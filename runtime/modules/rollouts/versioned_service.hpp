@@ -145,7 +145,8 @@ class versioned_service {
   void fail(const std::string& version, branch& failed, const std::string& reason,
             time_point now) const;
   void offer(const std::string& version, entry& target, time_point now) const;
-  void reset_idle_breaker(entry& target, bool gets_calls, time_point now) const;
+  void reset_idle_breaker(const std::string& version, entry& target, const plan& current,
+                          time_point now) const;
   void add_remote_versions(version_routes& routes);
   [[nodiscard]] version_routes routes_for(const plan& current);
 

@@ -11,6 +11,8 @@
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <fstream>
+#include <set>
 #include <stdexcept>
 
 #include "actors/serving/model_data.hpp"
@@ -84,7 +86,9 @@ void locate_code(code_part& code, const declaration& declared) {
   if (!folder.listing.files.contains(name) &&
       (declared.is_code_a_file() || !fs::is_directory(folder.path / name.stem())))
     throw std::runtime_error(
-        concat({"it has no ", name.native(), ", as the first version names its code"}));
+        concat({"it has no ", name.native(), ", as the first version names its code",
+                declared.data.empty() ? "" : "; for new data alone, deploy only ",
+                namesake_of(declared.data).native()}));
 }
 
 // For own_files.py.
@@ -169,6 +173,49 @@ fs::path name_of_data_in_run(const declaration& declared, const code_part& code,
   return name;
 }
 
+// All that stands between quotes and slashes, and so each part of a path in a string.
+std::set<std::string> quoted_words_of(const code_part& code) {
+  std::set<std::string> words;
+  for (const auto& [name, listed] : code.listing.files) {
+    std::ifstream source(code.copies() / code.root.relative_path() / name);
+    std::string word;
+    for (char letter = 0; source.get(letter);) {
+      if (letter == '"' || letter == '\'' || letter == '/') {
+        words.insert(std::exchange(word, {}));
+      } else {
+        word += letter;
+      }
+    }
+  }
+  return words;
+}
+
+// Of the first version, a run folder has only the modules. Returns other files that they seem to use.
+std::set<std::string> files_left_behind(const code_part& code) {
+  std::set<std::string> names;
+  const fs::path folder = fs::current_path();
+  const fs::path code_name = name_within(code.root, folder);
+  for (const std::string& word : quoted_words_of(code)) {
+    std::error_code no_name;
+    if ((fs::exists(folder / word, no_name) && !fs::exists(code.run->path() / word, no_name)) ||
+        (fs::exists(code.root / word, no_name) &&
+         !fs::exists(code.run->path() / code_name / word, no_name)))
+      names.insert(word);
+  }
+  return names;
+}
+
+std::vector<std::string> warnings_of_run(const code_part& code) {
+  std::vector<std::string> out;
+  if (!code.run->warning().empty()) out.push_back(code.run->warning());
+  if (code.source) return out;
+  if (const std::set<std::string> names = files_left_behind(code); !names.empty()) {
+    out.push_back(concat({"it has only the modules of ", code.origin, ", and lacks ",
+                          join(names, ", "), ", which they name; deploy the whole folder"}));
+  }
+  return out;
+}
+
 }  // namespace
 
 void require_file(const std::string& path) {
@@ -250,8 +297,7 @@ fs::path code_part::file_of_node(const fs::path& name) const {
 }
 
 std::vector<std::string> code_part::path_warnings() const {
-  if (run && run->warning().empty()) return {};
-  if (run) return {run->warning()};
+  if (run) return warnings_of_run(*this);
   if (!directory.empty())
     return {
         "it runs in a temporary copy, so what it writes by relative paths is lost; use `serve "

@@ -68,6 +68,25 @@ void warn_of_ignored_files(invocation& call, const fs::path& folder,
     call.warn(concat({"it takes ", clean_text(path), ", which git ignores"}));
 }
 
+// A running node keeps the note STORE.running-HASH beside its store.
+std::vector<std::string> files_of_stores(const file_sets::file_paths& files) {
+  std::vector<std::string> stores;
+  for (const auto& [name, path] : files) {
+    if (name.extension().native().starts_with(".running-"))
+      stores.push_back(name.parent_path() / name.stem());
+  }
+  std::vector<std::string> out;
+  for (const auto& file : files) {
+    const std::string& name = file.first.native();
+    const auto owns_it = [&name](const std::string& store) {
+      return name == store || name == store + "-wal" || name == store + "-shm" ||
+             name.starts_with(store + ".running-") || name.starts_with(store + ".models/");
+    };
+    if (std::ranges::any_of(stores, owns_it)) out.push_back(name);
+  }
+  return out;
+}
+
 file_sets::file_paths files_to_deploy(invocation& call, const fs::path& code_folder) {
   const std::string folder = call.value("folder");
   if (!fs::is_directory(folder)) throw_if({errc::bad_input, folder + " is no folder"});
@@ -81,6 +100,7 @@ file_sets::file_paths files_to_deploy(invocation& call, const fs::path& code_fol
   file_sets::file_paths files =
       file_sets::find_files(folder, {.skips = is_left_out, .on_left_out = report});
   if (files.erase(file_sets::listing_name) > 0) report(fs::path(folder) / file_sets::listing_name);
+  for (const std::string& name : files_of_stores(files)) report(files.extract(name).mapped());
   if (files.empty()) throw_if({errc::bad_input, folder + " has no files"});
   warn_of_ignored_files(call, folder, files);
   return files;
