@@ -40,12 +40,20 @@ bool chunk_sink::restart() {
   return !has_begun_;
 }
 
-void chunk_sink::start_sampling(std::uint64_t seed) {
+void chunk_sink::start_sampling(std::uint64_t seed, chunk_budget budget) {
   const std::lock_guard hold(lock_);
   sample_seed_ = seed;
+  budget_ = budget;
 }
 
-chunk_sample chunk_sink::sample() const {
+void chunk_sink::keep_for_sample(const any_value& chunk, std::uint64_t seed) {
+  if (mix(seed, sample_.count) % sample_.count == 0) sample_.chunk = chunk;
+  sample_.last = chunk;
+  if (sample_.count == 1 || budget_.bytes > 0) sample_.leading.push_back(chunk);
+  if (budget_.bytes > 0) budget_.bytes -= std::min(budget_.bytes, budget_.size_of(chunk));
+}
+
+kept_chunks chunk_sink::sample() const {
   const std::lock_guard hold(lock_);
   return sample_;
 }
@@ -58,7 +66,7 @@ error chunk_sink::write(std::uint32_t writer, const any_value& chunk, const chun
   if (is_reading_) return {errc::bad_input, "two threads write to one stream at the same time"};
   has_begun_ = is_reading_ = true;
   ++sample_.count;
-  if (sample_seed_ && mix(*sample_seed_, sample_.count) % sample_.count == 0) sample_.chunk = chunk;
+  if (sample_seed_) keep_for_sample(chunk, *sample_seed_);
   hold.unlock();
   error problem;
   try {

@@ -6,10 +6,12 @@
 #include <optional>
 #include <stop_token>
 
+#include "runtime/shared/kept_chunks.hpp"
+
 namespace troupe::detail {
 
 /// Stands between the handler and the reader of one streamed call (docs/decisions/0067-streamed-responses.md).
-/// All chunks are from one attempt, and the response follows the last one. It keeps one at most, and has no timer.
+/// All chunks are from one attempt, and the response follows the last one. It keeps only a sample, and has no timer.
 ///
 /// Thread-safe: a first chunk and the decision to try again must exclude each other. No callback runs under its lock.
 class chunk_sink {
@@ -39,8 +41,8 @@ class chunk_sink {
   [[nodiscard]] bool restart();
 
   /// See `sample_chunks`.
-  void start_sampling(std::uint64_t seed);
-  [[nodiscard]] chunk_sample sample() const;
+  void start_sampling(std::uint64_t seed, chunk_budget budget);
+  [[nodiscard]] kept_chunks sample() const;
 
   /// Calls the reader. `log` gets the exception of a response that has waited for that.
   [[nodiscard]] error write(std::uint32_t writer, const any_value& chunk, const chunk_taken& taken,
@@ -51,6 +53,8 @@ class chunk_sink {
   void finish(any_result response);
 
  private:
+  void keep_for_sample(const any_value& chunk, std::uint64_t seed);
+
   const std::type_info& type_;
   const reader_node node_;
   std::stop_source failed_;
@@ -60,7 +64,8 @@ class chunk_sink {
   std::optional<any_result> response_;  // if it has come while the reader ran
   error failure_;
   std::optional<std::uint64_t> sample_seed_;
-  chunk_sample sample_;
+  kept_chunks sample_;
+  chunk_budget budget_;
   std::uint32_t attempt_ = 1;
   bool has_begun_ = false;
   bool is_reading_ = false;

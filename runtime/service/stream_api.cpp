@@ -23,10 +23,19 @@ std::shared_ptr<chunk_sink> discarding_sink(const std::shared_ptr<chunk_sink>& o
   return std::make_shared<chunk_sink>(original->type(), discard, nullptr);
 }
 
-void sample_chunks(chunk_sink& sink, std::uint64_t seed) { sink.start_sampling(seed); }
+void sample_chunks(chunk_sink& sink, std::uint64_t seed) { sink.start_sampling(seed, {}); }
+
+void sample_chunks(chunk_sink& sink, std::uint64_t seed, chunk_budget budget) {
+  sink.start_sampling(seed, budget);
+}
+
+kept_chunks chunks_kept_by(const chunk_sink* sink) {
+  return sink == nullptr ? kept_chunks{} : sink->sample();
+}
 
 chunk_sample sampled_chunk(const chunk_sink* sink) {
-  return sink == nullptr ? chunk_sample{} : sink->sample();
+  const kept_chunks kept = chunks_kept_by(sink);
+  return {kept.chunk, kept.count};
 }
 
 chunk_writer::chunk_writer(call_context context, const std::type_info& type)

@@ -7,6 +7,8 @@
 
 #include <utility>
 
+#include "runtime/shared/kept_chunks.hpp"
+
 namespace troupe::rollouts {
 namespace {
 
@@ -37,13 +39,16 @@ const payload& answer_in(const any_value& response) {
   return *static_cast<const payload*>(response.get());
 }
 
-// A handler may also fail a call by the HTTP status of its answer.
-errc code_in_answer(const any_result& response) {
-  if (!response) return response.error().code;
-  const auto& headers = answer_in(*response).headers;
-  const auto status = headers.find(":status");
-  if (status == headers.end() || status->second < "400") return errc::none;
-  return status->second < "500" ? errc::bad_input : errc::unavailable;
+// The size of a chunk of another type than `payload` is unknown, so 128 of those are kept.
+detail::chunk_budget budget_of_shadow(bool has_payloads) {
+  constexpr std::size_t max_bytes = 1U << 20U;
+  if (!has_payloads) return {max_bytes, [](const any_value&) { return max_bytes / 128; }};
+  return {max_bytes, [](const any_value& chunk) {
+            std::size_t bytes = sizeof(payload) + answer_in(chunk).body.size();
+            for (const tensor& each : answer_in(chunk).tensors)
+              bytes += sizeof(tensor) + each.data.size();
+            return bytes;
+          }};
 }
 
 }  // namespace
@@ -51,7 +56,17 @@ errc code_in_answer(const any_result& response) {
 /// A response, and what was streamed before it.
 struct split_router::whole_answer {
   any_result response;
-  detail::chunk_sample streamed = {};
+  detail::kept_chunks streamed = {};
+
+  /// A handler may also fail a call by an HTTP status, which a stream has in its first chunk.
+  [[nodiscard]] errc code(bool is_payload) const {
+    if (!response || !is_payload) return code_in(response);
+    const auto& headers =
+        answer_in(streamed.leading.empty() ? *response : streamed.leading.front()).headers;
+    const auto status = headers.find(":status");
+    if (status == headers.end() || status->second < "400") return errc::none;
+    return status->second < "500" ? errc::bad_input : errc::unavailable;
+  }
 
   /// Of one that has succeeded. The end of a stream is mostly empty, so a chunk stands for it.
   [[nodiscard]] const payload& content() const {
@@ -79,17 +94,21 @@ result<version_route> split_router::route(const routed_call& call) {
   chosen->trace = request.trace;
   version_route out{.version = chosen->slot->workers};
   const auto& sink = call.attributes.stream;
-  if (sink && (chosen->shadow || chosen->sampled_arm))
+  if (sink && chosen->shadow) {
+    detail::sample_chunks(*sink, request.id.value, budget_of_shadow(split_.reads_answers()));
+  } else if (sink && split_.reads_answers()) {
     detail::sample_chunks(*sink, request.id.value);
+  }
   if (chosen->shadow) out.after_caller = copier_of(call, *chosen);
   if (call.is_item && !chosen->is_active && repeats_items_ && call.attributes.version.empty())
     out.standby = split_.active_workers();
   out.before_caller = [self = shared_from_this(), ticket = *std::move(chosen), sink](
                           const any_result& response, bool is_imposed) {
-    const errc code = self->split_.reads_answers() ? code_in_answer(response) : code_in(response);
+    if (!self->split_.reads_answers()) return self->finish(ticket, code_in(response), is_imposed);
+    const whole_answer answer{response, detail::chunks_kept_by(sink.get())};
+    const errc code = answer.code(true);
     self->finish(ticket, code, is_imposed);
     if (ticket.sampled_arm && !ticket.shadow && code == errc::none) {
-      const whole_answer answer{response, detail::sampled_chunk(sink.get())};
       self->split_.count_answer(ticket, *ticket.sampled_arm, answer.content(),
                                 answer.streamed.count);
     }
@@ -102,11 +121,13 @@ std::function<void(const any_result&)> split_router::copier_of(
     const routed_call& call, const traffic_split::ticket& chosen) {
   outgoing_request copy = call.request;
   copy.attributes = attributes_of_copy(call.attributes);
-  if (copy.attributes->stream) detail::sample_chunks(*copy.attributes->stream, copy.id.value);
+  if (copy.attributes->stream)
+    detail::sample_chunks(*copy.attributes->stream, copy.id.value,
+                          budget_of_shadow(split_.reads_answers()));
   return [self = shared_from_this(), chosen, sink = call.attributes.stream,
           copy = std::move(copy)](const any_result& response) {
     if (is_worth_a_copy(code_in(response)))
-      self->send_copy(chosen, copy, {response, detail::sampled_chunk(sink.get())});
+      self->send_copy(chosen, copy, {response, detail::chunks_kept_by(sink.get())});
   };
 }
 
@@ -158,7 +179,7 @@ void split_router::send_copy(const traffic_split::ticket& chosen, outgoing_reque
     if (!response && !self->split_.is_current(of_copy)) return;
     self->split_.finish(of_copy, {.code = code_in(response), .is_cached = true},
                         self->clock_->now());
-    const whole_answer shadow{response, detail::sampled_chunk(sink.get())};
+    const whole_answer shadow{response, detail::chunks_kept_by(sink.get())};
     if (of_copy.sampled_arm && primary.response && response) {
       self->split_.count_answer(of_copy, 0, primary.content(), primary.streamed.count);
       self->split_.count_answer(of_copy, 1, shadow.content(), shadow.streamed.count);
@@ -178,18 +199,33 @@ bool split_router::is_same(const any_value& primary, const any_value& shadow) co
                                                              rules.value_or(answer_tolerance{}));
 }
 
-bool split_router::is_same(const whole_answer& primary, const whole_answer& shadow) const {
+// The first chunks that differ become the samples, so that an example shows them.
+bool split_router::is_same(whole_answer& primary, whole_answer& shadow) const {
   if (!primary.response || !shadow.response) return !primary.response && !shadow.response;
-  return primary.streamed.count == shadow.streamed.count &&
-         is_same(*primary.response, *shadow.response) &&
-         (!primary.streamed.chunk || is_same(primary.streamed.chunk, shadow.streamed.chunk));
+  detail::kept_chunks& left = primary.streamed;
+  detail::kept_chunks& right = shadow.streamed;
+  if (left.count != right.count || !is_same(*primary.response, *shadow.response)) return false;
+  if (!left.chunk) return true;
+  const std::size_t kept = std::min(left.leading.size(), right.leading.size());
+  for (detail::kept_chunks* side : {&left, &right}) {
+    side->leading.resize(kept);
+    side->leading.insert(side->leading.end(), {side->chunk, side->last});
+  }
+  for (std::size_t index = 0; index < left.leading.size(); ++index) {
+    left.chunk = left.leading[index];
+    right.chunk = right.leading[index];
+    if (!is_same(left.chunk, right.chunk)) return false;
+  }
+  return true;
 }
 
 void split_router::compare(const traffic_split::ticket& chosen, const any_value& request,
-                           const whole_answer& primary, const whole_answer& shadow) {
+                           whole_answer primary, whole_answer shadow) {
   if (code_in(shadow.response) == errc::stopping) return;
-  auto counter =
-      primary.response && !shadow.response ? &shadow_tally::failed : &shadow_tally::different;
+  const bool is_payload = split_.reads_answers();
+  const bool has_failed =
+      primary.code(is_payload) == errc::none && shadow.code(is_payload) != errc::none;
+  auto counter = has_failed ? &shadow_tally::failed : &shadow_tally::different;
   shadow_example example;
   try {  // These are functions of the program.
     if (is_same(primary, shadow))

@@ -42,9 +42,9 @@ class split_router final : public version_router,
   void send_copy(const traffic_split::ticket& chosen, outgoing_request copy,
                  const whole_answer& primary);
   [[nodiscard]] bool is_same(const any_value& primary, const any_value& shadow) const;
-  [[nodiscard]] bool is_same(const whole_answer& primary, const whole_answer& shadow) const;
-  void compare(const traffic_split::ticket& chosen, const any_value& request,
-               const whole_answer& primary, const whole_answer& shadow);
+  [[nodiscard]] bool is_same(whole_answer& primary, whole_answer& shadow) const;
+  void compare(const traffic_split::ticket& chosen, const any_value& request, whole_answer primary,
+               whole_answer shadow);
 
   const std::shared_ptr<const thread_clock> clock_;
   const service_shadow shadow_;

@@ -165,10 +165,23 @@ class Versions(unittest.TestCase):
             self.assertEqual((self.call(), self.read("data/deep/weights")), (f"NAME {name}", [name]))
         self.assertIn("what it wrote then is in", self.order("rollout status"))
 
+    def test_new_data_warns_of_the_files_that_it_lacks_and_a_whole_project_leaves_out_the_store(self):
+        self.write({"model.py": "TABLE = './table'" + CODE, "table": "", "new/weights": "2", "typo/weight": "2"})
+        self.serve("--run-in", "runs", "--set", f"store.file={self.home}/own.db", "--set", "log.file=.log")
+        self.assertRegex(self.deploy("new", "2.0"), r"table,\s+which\s+they\s+name")
+        self.assertIn("deploy only weights", self.rejection("deploy model typo --version 3.0"))
+        self.assertIn(f"leaves out {self.home}/own.db", self.deploy(".", "4.0"))
+        self.assertEqual(list(self.home.glob("code/model/4.0/own.db*")), [])
+
     def test_a_canary_fails_by_the_status_of_its_replies(self):
-        self.write({"next/model.py": "import troupe\ndef Model(request, model): return troupe.Reply('no', status=404)"})
         self.serve("--run-in", "runs")
-        self.order("deploy model next --version 2.0 --steps 50,100 --criteria latency=report")
+        self.expect_rollback("return troupe.Reply('no', status=404)")
+        self.expect_rollback("yield troupe.Reply('no', status=404)")
+        self.expect_rollback("yield troupe.Reply(status=404, content_type='text/plain'); yield from 'abc'")
+
+    def expect_rollback(self, body):
+        self.write({"next/model.py": f"import troupe\ndef Model(request, model): {body}"})
+        self.order("deploy model next --steps 50,100 --criteria latency=report")
 
         def is_rolled_back():
             for _ in range(50):

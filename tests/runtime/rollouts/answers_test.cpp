@@ -178,6 +178,15 @@ TEST_F(a_model_with_chunks, has_the_same_shadow_only_if_their_number_and_a_sampl
   EXPECT_TRUE(contains(report_of({{"1", "2", "3", "4"}}), "200 different"));
 }
 
+TEST_F(a_model_with_chunks, has_another_shadow_if_one_differs_or_beyond_a_mebibyte_the_last) {
+  const http_fields shadow{{"shadow", "true"}};
+  EXPECT_PRED2(contains, roll_out({{"1", "2", "3"}}, {{"1", "7", "3"}}, shadow).reason,
+               "200 different");
+  const std::string large(1U << 20U, 'x');
+  EXPECT_PRED2(contains, roll_out({{large, "2", "3"}}, {{large, "2", "7"}}, shadow).reason,
+               "200 different");
+}
+
 TEST(the_names_of_fields, are_exported_and_erased_in_the_store_and_in_memory) {
   std::optional<module_context> context;
   module_definition watched = rollouts_module();
