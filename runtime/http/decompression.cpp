@@ -2,6 +2,8 @@
 
 #include <troupe/support/text.hpp>
 
+#include <nlohmann/json.hpp>
+
 #include <algorithm>
 #include <array>
 #include <utility>
@@ -11,6 +13,20 @@
 
 namespace troupe::http {
 namespace {
+
+// A gateway may inflate a body and keep the header. Only gzip has a sure mark, so under another name the body must
+// show that it is text: a parser of bytes might take a compressed stream for a message.
+bool is_plain_despite_encoding(const http_request& request) {
+  const std::string_view encoding = request.header("Content-Encoding").value_or("");
+  const std::string_view body = request.body;
+  if (equal_ignoring_case(encoding, "gzip") || equal_ignoring_case(encoding, "x-gzip"))
+    return !body.starts_with("\x1f\x8b");
+  const auto is_ascii_text = [](char letter) {
+    return (letter >= ' ' && letter <= '~') || letter == '\r' || letter == '\n' || letter == '\t';
+  };
+  return std::ranges::all_of(body.substr(0, 32), is_ascii_text) ||
+         nlohmann::json::accept(request.body);
+}
 
 class body_inflation final : public interface {
  public:
@@ -79,7 +95,7 @@ route_ptr with_decompression(const route_ptr& route, const server_context& serve
   out->on_overload = route->on_overload;
   out->handler = [route, inflation = std::make_shared<body_inflation>(server)](
                      http_request request, const http_responder& respond) {
-    if (route->decompresses(request)) {
+    if (route->decompresses(request) && !is_plain_despite_encoding(request)) {
       if (auto rejected = inflation->apply(*route, request)) return respond(*std::move(rejected));
     }
     route->handler(std::move(request), respond);

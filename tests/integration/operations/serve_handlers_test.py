@@ -184,6 +184,15 @@ class Handlers(unittest.TestCase):
         self.assertEqual(self.exchange("POST /reply", packed, headers)[2], packed)
         self.assertEqual(json.loads(self.exchange("POST /look", packed, headers)[2])[0], repr(b'{"body":1}'))
 
+    def test_a_body_that_a_gateway_has_inflated_is_read_despite_its_header(self):
+        for encoding in "gzip", "deflate", "br":
+            for word in "size", "größe":
+                body = json.dumps({"body": [word]}, ensure_ascii=False).encode()
+                self.assertEqual(json.loads(self.exchange("POST /reply", body, {"Content-Encoding": encoding})[2]), [word])
+        packed = gzip.compress(b'{"body":1}')
+        for encoding, body, status in ("gzip", packed[:15], 400), ("deflate", packed[10:-8], 400), ("br", packed, 415):
+            self.assertEqual(self.exchange("POST /reply", body, {"Content-Encoding": encoding})[0], status)
+
     def test_typed_calls_wait_together_in_one_worker_and_openapi_has_their_schema(self):
         with concurrent.futures.ThreadPoolExecutor(20) as callers:
             orders = callers.map(lambda number: self.client.call("double", {"quantity": number}), range(20))

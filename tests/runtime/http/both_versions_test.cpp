@@ -202,7 +202,7 @@ TEST_F(both_versions, a_compressed_body_is_inflated_within_the_limit_if_its_rout
   expect_same(200, "POST /echo", zipped(text), gzip);
   expect_same(413, "POST /echo", zipped(text + "a"), gzip);
   expect_same(400, "POST /echo", zipped(text).substr(0, 15), gzip);
-  expect_same(415, "POST /echo", "a", {{"content-encoding", "br"}});
+  expect_same(415, "POST /echo", zipped(text), {{"content-encoding", "br"}});
   expect_same(415, "POST /echo", zipped(text), {{"content-encoding", "gzip, gzip"}});
   expect_same(200, "POST /echo", "a", {{"content-encoding", "utf-8"}});
   connect(as_http1("PUT /hold", zipped(text), gzip));
