@@ -107,7 +107,7 @@ class chunk_bridge {
   }
 
   void finish(const any_result& response) {
-    std::call_once(early_head_, [] {});
+    end_silence();
     if (is_raw_) return finish_bytes(response);
     const std::optional<http_response> head = response ? own_head(*response) : std::nullopt;
     if (const error problem = check_after_early_head(head)) return fail(problem);
@@ -119,6 +119,13 @@ class chunk_bridge {
   }
 
  private:
+  // An early head has left without the version, so a comment names it.
+  void end_silence() {
+    std::call_once(early_head_, [] {});
+    if (body_ && !has_chunks_ && receipt_ && !receipt_->version.empty())
+      body_->add({concat({": Troupe-Version: ", receipt_->version, "\n\n"})});
+  }
+
   void finish_frames(const result<std::string>& json) {
     if (!json) return body_ ? fail(json.error()) : respond_(call_error_response(json.error()));
     if (!sends_events_ && json->empty()) return body().add({"", {}, true});
@@ -143,7 +150,7 @@ class chunk_bridge {
   }
 
   [[nodiscard]] error begin(const any_value& chunk) {
-    std::call_once(early_head_, [] {});
+    end_silence();
     has_chunks_ = true;
     std::optional<http_response> head = own_head(chunk);
     if (!head) return {};

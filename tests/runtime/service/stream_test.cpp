@@ -133,6 +133,13 @@ TEST_F(a_streamed_call, that_is_quiet_sends_its_head_early_to_a_client_that_take
   EXPECT_EQ(by_http({}, 1, "application/json, text/event-stream"), "503");
 }
 
+TEST_F(a_streamed_call, whose_head_has_left_early_names_its_version_in_a_comment) {
+  is_quiet_ = true;
+  EXPECT_EQ(by_http(add_counter({.version = "2.0"}), 2, "text/event-stream"),
+            "text/event-stream|: Troupe-Version: 2.0\n\ndata: 1\n\ndata: 2\n\n"
+            "event: end\ndata: null\n\n<finished>");
+}
+
 TEST_F(a_streamed_call, that_its_reader_cancels_ends_after_that_chunk) {
   std::stop_source cancel;
   std::string seen;
