@@ -14,7 +14,7 @@ namespace {
 constexpr int record_format = 1;
 constexpr std::size_t max_fingerprints = 256;  // The newest ones stay.
 
-// The number is that of the format.
+// The number is that of the format: a line with the fingerprints of the project's paths, and then the folder.
 std::string code_folder_setting(const declaration& declared) {
   return "troupe.serving.code_folder1." + declared.model.name;
 }
@@ -113,15 +113,25 @@ std::optional<std::string> project_guard::check_code_folder() const {
   if (!is_enabled_ || folders.empty() || node_.cluster()) return std::nullopt;
   const result<stored_value> stored = store_.setting(code_folder_setting(declared_));
   if (!stored) return std::nullopt;
-  const std::string owner = stored->value.value_or("");
+  const std::string record = stored->value.value_or("\n");
+  const std::size_t line_end = record.find('\n');
+  const std::string owner = record.substr(line_end + 1);
   const auto path_in = [this](const std::string& folder) {
     return (std::filesystem::weakly_canonical(folder) / declared_.model.name).string();
   };
-  if (owner.empty() || !still_exists(owner)) return path_in(folders.front());
+  const bool is_claimed = !owner.empty() && still_exists(owner);
   for (const std::string& folder : folders) {
-    if (without_release(path_in(folder)) == without_release(owner)) return std::nullopt;
+    if (is_claimed && without_release(path_in(folder)) == without_release(owner))
+      return std::nullopt;
   }
-  reject(owner, path_in(folders.front()));
+  project_identity own = identify_project(declared_, node_.parts.log);
+  std::erase(own.fingerprints, own.content);  // A copy of the project has that one too.
+  const auto is_recorded = [&](const std::string& fingerprint) {
+    return record.find(fingerprint) < line_end;
+  };
+  if (is_claimed && std::ranges::none_of(own.fingerprints, is_recorded))
+    reject(owner, path_in(folders.front()));
+  return concat({join(own.fingerprints, " "), "\n", path_in(folders.front())});
 }
 
 void project_guard::claim_code_folder() const {

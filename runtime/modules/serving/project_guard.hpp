@@ -27,11 +27,12 @@ class project_guard {
   [[nodiscard]] detail::loaded_model load(
       const std::function<detail::loaded_model()>& load_version) const;
 
-  /// The same for a version from a folder: the name belongs to one folder of code, while that exists.
+  /// The same for a version from a folder: the name belongs to one folder of code and to the project that
+  /// has used it, while that folder exists.
   void claim_code_folder() const;
 
  private:
-  /// Returns the folder of this node if that is still to be recorded.
+  /// Returns the record for this node if that is still to be stored.
   [[nodiscard]] std::optional<std::string> check_code_folder() const;
   [[noreturn]] void reject(const std::string& owner, const std::string& own) const;
   [[nodiscard]] std::optional<project_identity> read_owner() const;

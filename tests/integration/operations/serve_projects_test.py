@@ -114,6 +114,15 @@ class Projects(unittest.TestCase):
         shutil.move(self.home / "churn", self.home / "moved")
         self.assertEqual(self.weights("moved", *arguments), "churn/code/model/2.0")
 
+    def test_a_project_can_change_its_folder_of_code_but_its_copy_is_another_project(self):
+        self.write_project("churn/code/model/2.0")
+        with self.serve("churn", *PYTHON, "--versions", "code") as url:
+            self.assertEqual(self.order(url, "rollout", "activate", "model", "2.0").returncode, 0)
+        shutil.copytree(self.home / "churn/code", self.home / "churn/code2")
+        self.assertEqual(self.weights("churn", *PYTHON, "--versions", "code2"), "churn/code/model/2.0")
+        shutil.copytree(self.home / "churn", self.home / "copy")
+        self.assertIn("another project", self.rejection("copy", *PYTHON, "--versions", "code2"))
+
     def test_a_project_keeps_its_version_when_it_is_released_moved_or_edited(self):
         for folder in ("releases/41", "releases/42", "releases/prices"):
             self.write_project(folder)
