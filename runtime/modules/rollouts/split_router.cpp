@@ -57,6 +57,7 @@ detail::chunk_budget budget_of_shadow(bool has_payloads) {
 struct split_router::whole_answer {
   any_result response;
   detail::kept_chunks streamed = {};
+  std::shared_ptr<const void> stream_ticket = {};  // It is held until the comparison.
 
   /// A handler may also fail a call by an HTTP status, which a stream has in its first chunk.
   [[nodiscard]] errc code(bool is_payload) const {
@@ -94,12 +95,11 @@ result<version_route> split_router::route(const routed_call& call) {
   chosen->trace = request.trace;
   version_route out{.version = chosen->slot->workers};
   const auto& sink = call.attributes.stream;
-  if (sink && chosen->shadow) {
-    detail::sample_chunks(*sink, request.id.value, budget_of_shadow(split_.reads_answers()));
+  if (chosen->shadow) {
+    out.after_caller = copier_of(call, *chosen);
   } else if (sink && split_.reads_answers()) {
     detail::sample_chunks(*sink, request.id.value);
   }
-  if (chosen->shadow) out.after_caller = copier_of(call, *chosen);
   if (call.is_item && !chosen->is_active && repeats_items_ && call.attributes.version.empty())
     out.standby = split_.active_workers();
   out.before_caller = [self = shared_from_this(), ticket = *std::move(chosen), sink](
@@ -121,13 +121,17 @@ std::function<void(const any_result&)> split_router::copier_of(
     const routed_call& call, const traffic_split::ticket& chosen) {
   outgoing_request copy = call.request;
   copy.attributes = attributes_of_copy(call.attributes);
+  std::shared_ptr<const void> stream_ticket = call.attributes.stream ? stream_ticket_ : nullptr;
+  if (stream_ticket.use_count() > max_kept_streams + 1) stream_ticket.reset();
+  const detail::chunk_budget budget =
+      stream_ticket ? budget_of_shadow(split_.reads_answers()) : detail::chunk_budget{};
+  if (call.attributes.stream) detail::sample_chunks(*call.attributes.stream, copy.id.value, budget);
   if (copy.attributes->stream)
-    detail::sample_chunks(*copy.attributes->stream, copy.id.value,
-                          budget_of_shadow(split_.reads_answers()));
-  return [self = shared_from_this(), chosen, sink = call.attributes.stream,
+    detail::sample_chunks(*copy.attributes->stream, copy.id.value, budget);
+  return [self = shared_from_this(), chosen, sink = call.attributes.stream, stream_ticket,
           copy = std::move(copy)](const any_result& response) {
     if (is_worth_a_copy(code_in(response)))
-      self->send_copy(chosen, copy, {response, detail::chunks_kept_by(sink.get())});
+      self->send_copy(chosen, copy, {response, detail::chunks_kept_by(sink.get()), stream_ticket});
   };
 }
 

@@ -15,6 +15,8 @@ class split_router final : public version_router,
                            public std::enable_shared_from_this<split_router> {
  public:
   static constexpr std::uint32_t max_open_copies = 32;
+  /// Of so many shadowed streams at a time, it keeps the first mebibyte of each side.
+  static constexpr long max_kept_streams = 64;
 
   split_router(std::string name, std::shared_ptr<const thread_clock> clock, service_shadow shadow,
                std::uint64_t seed, bool repeats_items, const std::type_info* response_type)
@@ -50,6 +52,8 @@ class split_router final : public version_router,
   const service_shadow shadow_;
   traffic_split split_;
   std::atomic<std::uint32_t> open_copies_ = 0;
+  // Its copies count the streams that are kept.
+  const std::shared_ptr<const void> stream_ticket_ = std::make_shared<char>();
   const bool repeats_items_;
 };
 
