@@ -6,11 +6,12 @@ from __future__ import annotations
 
 import contextlib
 import fcntl
+import functools
 import itertools
 import os
 import sys
 import zlib
-from typing import Iterable, Iterator
+from typing import Any, Iterable, Iterator
 
 from .own_files import lies_in
 
@@ -36,7 +37,6 @@ def _stamp_of(files: Iterable[str]) -> int:
 
 
 def _is_database(path: str) -> bool:
-    """SQLite writes past Python, so a change of its file may be the handler's."""
     with contextlib.suppress(OSError), open(path, "rb") as file:
         return file.read(16) == b"SQLite format 3\0"
     return False
@@ -53,7 +53,7 @@ class FirstData:
 
     def choose_path(self, listed_files: list[str], has_changed: bool) -> str:
         is_written = os.fstat(self._locks).st_size > 0
-        if has_changed and self._copy and not is_written and not any(map(_is_database, _files_in(self._path))):
+        if has_changed and self._copy and not is_written and not any(map(self._may_be_written, _files_in(self._path))):
             print(f"{self._path} has changed, so workers read a copy of the old data until the node restarts",
                   file=sys.stderr)
             self._report(_COPY)
@@ -70,6 +70,36 @@ class FirstData:
             os.ftruncate(self._locks, 1)
         if lies_in(path, self._copy):
             raise PermissionError(f"{self._path} has changed, so this is a temporary copy; restart the node to write")
+
+    def watch_databases(self) -> None:
+        """Learns how `sqlite3` opens the databases in the data. Without one, nothing is replaced."""
+        if any(map(_is_database, _files_in(self._copy))):
+            with contextlib.suppress(ImportError):  # Python can be built without it.
+                import sqlite3.dbapi2
+                connect = functools.update_wrapper(functools.partial(self._connect, sqlite3.connect), sqlite3.connect)
+                for module in sqlite3, sqlite3.dbapi2:
+                    setattr(module, "connect", connect)
+
+    def _connect(self, usual: Any, database: Any, *arguments: Any, **keywords: Any) -> Any:
+        from urllib.parse import unquote, urlsplit  # It costs memory, and few workers need it.
+        path, options = os.fsdecode(database), []
+        if path.startswith("file:"):
+            uri = urlsplit(path)
+            path, options = unquote(uri.path), uri.query.split("&")
+        path = os.path.abspath(path)
+        if "mode=ro" in options or "immutable=1" in options:
+            with contextlib.suppress(OSError):  # Without the mark, later workers get the user's path.
+                os.makedirs(self._read_only_mark_of(path), exist_ok=True)
+        elif os.path.isfile(path):
+            self.note_write(path)
+        return usual(database, *arguments, **keywords)
+
+    def _read_only_mark_of(self, path: str) -> str:
+        return f"{self._copy}.read-only{os.path.realpath(path)}"
+
+    def _may_be_written(self, path: str) -> bool:
+        """SQLite writes past Python, so a change of its file may be the handler's, unless that is known to only read."""
+        return _is_database(path) and not os.path.exists(self._read_only_mark_of(path))
 
     def _report(self, state: int) -> None:
         try:

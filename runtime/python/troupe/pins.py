@@ -137,6 +137,17 @@ def _leave_folder(node_folder: str) -> None:
         os.environ["PYTHONPATH"] = os.pathsep.join(dict.fromkeys([*map(own_entry, named), *moved]))
 
 
+def _names_a_source(source: bytes) -> bool:
+    """Whether the code has a string that ends in .py, other than in a comment or a docstring."""
+    if b'.py"' not in source and b".py'" not in source:
+        return False
+    import ast  # It costs memory, and few workers need it.
+    nodes = list(ast.walk(ast.parse(source)))
+    unused = {node.value for node in nodes if isinstance(node, ast.Expr)}
+    values = (node.value for node in nodes if isinstance(node, ast.Constant) and node not in unused)
+    return any(value[-3:] in (".py", b".py") for value in values if isinstance(value, (str, bytes)))
+
+
 def _pin_sources(version: dict[str, Any], files: OwnFiles, folder: str, max_change_time: float = float("inf")) -> None:
     usual = importlib.machinery.SourceFileLoader.get_code
     loaded: set[tuple[str, str]] = set()
@@ -158,9 +169,9 @@ def _pin_sources(version: dict[str, Any], files: OwnFiles, folder: str, max_chan
             _check_origin(loader.name, path, folder, version)
             source = _pinned_source(path, version["copies"] + path, max_change_time)
             loaded.add((name, path))
-        if b'.py"' in source or b".py'" in source:  # It may generate modules.
-            files.watch_writes(note_write)
         code = loader.source_to_code(source, loader.path)
+        if _names_a_source(source):  # It may generate modules.
+            files.watch_writes(note_write)
         # For tracebacks, and for compilers that call inspect.getsource.
         lines = [line + "\n" for line in importlib.util.decode_source(source).split("\n")]
         linecache.cache[loader.path] = (len(source), None, lines, loader.path)
@@ -217,6 +228,7 @@ def _path_of_first_data(path: str, version: dict[str, Any], files: OwnFiles) -> 
     data = FirstData(path, version["data_copy"], version["data_locks"])
     if version["data_copy"]:
         files.watch_writes(data.note_write)
+        data.watch_databases()
     chosen = data.choose_path(list(version["data"]), has_changed=bool(_first_changed(version["data"])))
     if chosen != path:
         _link_neighbours(path, chosen)
