@@ -123,10 +123,11 @@ result<std::shared_ptr<const fixed_code>> code_folders::fix(const code_entry& en
   fixed->is_sealed = entry.is_folder && files.contains(file_sets::listing_name);
   if (fixed->is_sealed)
     fixed->listing = file_listing::read(files.extract(file_sets::listing_name).mapped());
-  std::erase_if(files, [&](const auto& file) {
-    return entry.is_folder && file_sets::is_litter(file.first) &&
-           !fixed->listing.files.contains(file.first);
-  });
+  for (const auto& [name, file] : files) {
+    if (entry.is_folder && file_sets::is_litter(name) && !fixed->listing.files.contains(name))
+      fixed->litter.emplace(name, file);
+  }
+  for (const auto& [name, file] : fixed->litter) files.erase(name);
   const std::uint64_t bytes = file_sets::total_bytes_of(files);
   const bool stays = entry.is_folder ? fixed->is_sealed && bytes > file_sets::max_copied_bytes
                                      : is_binary(entry.path);

@@ -94,6 +94,9 @@ void python_versions::describe_first() const {
   }
   describe(first_code_.origin, contents, clean_text(warning));
   watch_first_data(first_data_);
+  // A local rollback needs this record when the store is down.
+  const result<rollout_status> status = node_.find<rollouts_handle>().status(declared_.model.name);
+  if (status && !status->previous.empty()) static_cast<void>(recall_inheritance(status->previous));
 }
 
 void python_versions::watch_first_data(const data_part& data) const {
@@ -199,13 +202,13 @@ loaded_model python_versions::finish(composition& parts) {
 
 void python_versions::complete(composition& parts) const {
   const std::string own = (parts.code ? parts.code->listing : parts.data->listing).sha256();
-  const result<std::optional<inheritance>> stored = read_inheritance(parts.version);
+  const result<std::optional<inheritance>> stored = recall_inheritance(parts.version);
   // A version that does not inherit also loads while the store is down.
   if (!stored && (parts.inherits || stored.error().code != errc::unavailable))
     throw std::runtime_error(stored.error().text);
-  if (stored && *stored && (*stored)->own_sha256 == own) {
+  if (stored && *stored && keeps_inheritance(parts, **stored)) {
     const inheritance& record = **stored;
-    if (take_missing_part(parts, record.origin).listing.sha256() == record.sha256) return;
+    if (take_missing_part(parts, record.origin).has_sha256(record.sha256)) return;
     const std::string reason =
         concat({"what it has inherited from ", record.origin, " has changed since"});
     // The files of the first version may be others at each start.
@@ -223,14 +226,34 @@ void python_versions::complete(composition& parts) const {
   if (const error problem = node_.find<durable_store>().set_setting(record_name(parts.version),
                                                                     record.dump(), "program"))
     throw std::runtime_error("the store cannot record what it inherits: " + problem.text);
+  known_records_.update([&](auto& by_version) {
+    by_version[parts.version] = inheritance{own, *origin, part.listing.sha256()};
+  });
+}
+
+bool python_versions::is_active_or_previous(const std::string& version) const {
+  const rollout_status status =
+      value_for_version(node_.find<rollouts_handle>().status(declared_.model.name));
+  return version == status.active || version == status.previous;
+}
+
+// Other files under a known name are a new version, unless that name is in use.
+bool python_versions::keeps_inheritance(composition& parts, const inheritance& record) const {
+  if (parts.code ? parts.code->has_sha256(record.own_sha256)
+                 : parts.data->has_sha256(record.own_sha256))
+    return true;
+  if (record.origin == first_code_.origin || !is_active_or_previous(parts.version)) return false;
+  parts.warnings.push_back(
+      concat({"its own files have changed since it inherited from ", record.origin,
+              parts.inherits ? "" : ", so it now has that part of the first version"}));
+  return parts.inherits;
 }
 
 // A version that has served without a record has had the parts of the first one.
 std::optional<std::string> python_versions::origin_to_inherit(const composition& parts) const {
-  if (!parts.inherits) return std::nullopt;
+  if (!parts.inherits || is_active_or_previous(parts.version)) return std::nullopt;
   const rollout_status status =
       value_for_version(node_.find<rollouts_handle>().status(declared_.model.name));
-  if (parts.version == status.active || parts.version == status.previous) return std::nullopt;
   const auto loaded = loaded_.get();
   const auto active = loaded->find(status.active);
   if (active != loaded->end()) return parts.code ? active->second.data : active->second.code;
@@ -257,9 +280,12 @@ data_part python_versions::data_of(const std::string& version) const {
   if (version == first_data_.origin) return first_data_;
   const std::string& name = declared_.model.name;
   const model_registry& registry = node_.find<model_registry>();
-  if (std::ranges::count(value_for_version(registry.list(name)).versions, version) == 0) {
-    std::optional<data_part> data = data_in_folder(
-        declared_, version, value_for_version(rollouts_.open_version(name, version)));
+  const result<model_listing> listed = registry.list(name);
+  // A folder needs no store. The hash in the record shows whether it is the right one.
+  if (!listed || std::ranges::count(listed->versions, version) == 0) {
+    const result<file_sets::fixed_code_ptr> folder = rollouts_.open_version(name, version);
+    if (!folder) throw std::runtime_error(listed ? folder.error().text : listed.error().text);
+    std::optional<data_part> data = data_in_folder(declared_, version, *folder);
     if (!data) throw std::runtime_error("its data is gone");
     return *std::move(data);
   }
@@ -292,6 +318,18 @@ result<std::optional<python_versions::inheritance>> python_versions::read_inheri
   return record;
 } catch (const nlohmann::json::exception& failure) {
   return error{errc::bad_config, concat({record_name(version), " in the store: ", failure.what()})};
+}
+
+result<std::optional<python_versions::inheritance>> python_versions::recall_inheritance(
+    const std::string& version) const {
+  result<std::optional<inheritance>> stored = read_inheritance(version);
+  if (stored) {
+    known_records_.update([&](auto& by_version) { by_version[version] = *stored; });
+  } else if (const auto known = known_records_.get();
+             stored.error().code == errc::unavailable && known->contains(version)) {
+    return known->at(version);
+  }
+  return stored;
 }
 
 error python_versions::check_removal(const std::string& version) const {

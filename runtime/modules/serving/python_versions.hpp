@@ -58,12 +58,17 @@ class python_versions {
   };
 
   void complete(composition& parts) const;
+  [[nodiscard]] bool is_active_or_previous(const std::string& version) const;
+  [[nodiscard]] bool keeps_inheritance(composition& parts, const inheritance& record) const;
   [[nodiscard]] std::optional<std::string> origin_to_inherit(const composition& parts) const;
   [[nodiscard]] const version_part& take_missing_part(composition& parts,
                                                       const std::string& origin) const;
   [[nodiscard]] data_part data_of(const std::string& version) const;
   [[nodiscard]] std::string record_name(const std::string& version) const;
   [[nodiscard]] result<std::optional<inheritance>> read_inheritance(
+      const std::string& version) const;
+  /// While the store is down, it returns what this node has last read or written.
+  [[nodiscard]] result<std::optional<inheritance>> recall_inheritance(
       const std::string& version) const;
   void warn_of_older_parts(composition& parts) const;
   [[nodiscard]] bool is_first_active() const;
@@ -83,6 +88,7 @@ class python_versions {
   const code_part first_code_;
   const data_part first_data_;
   published<std::map<std::string, origins>> loaded_;
+  mutable published<std::map<std::string, std::optional<inheritance>>> known_records_;
   mutable published<std::shared_ptr<const loaded_data>> watched_data_;  // A reload replaces it.
 };
 

@@ -150,6 +150,20 @@ void list_first_data(data_part& data, const python_package& package, bool keeps_
   data.checks = checks_for(data);
 }
 
+// Formats such as Zarr keep a part of the data in them. Hidden folders are those of tools.
+file_listing hidden_files_of(const data_part& data) {
+  if (!fs::is_directory(data.path)) return {};
+  const auto is_no_data = [](const fs::path& path) {
+    return file_sets::is_litter(path.filename()) ||
+           (file_sets::is_tooling(path) && !fs::is_regular_file(path));
+  };
+  file_paths files = file_sets::find_files(data.root, {is_no_data, follow_any_link});
+  if (file_sets::total_bytes_of(files) > file_sets::max_copied_bytes)
+    throw std::runtime_error("it has more than 256 MiB");
+  std::erase_if(files, [&](const auto& file) { return data.listing.files.contains(file.first); });
+  return file_listing::of(files);
+}
+
 // Empty if the path lies outside of the folder.
 fs::path name_within(const fs::path& path, const fs::path& folder) {
   fs::path name = path.lexically_normal().lexically_relative(folder);
@@ -218,6 +232,13 @@ std::vector<std::string> warnings_of_run(const code_part& code) {
 
 }  // namespace
 
+bool version_part::has_sha256(const std::string& sha256) const {
+  if (listing.sha256() == sha256) return true;
+  file_listing with_litter = file_listing::of(litter);
+  with_litter.files.insert(listing.files.begin(), listing.files.end());
+  return with_litter.sha256() == sha256;
+}
+
 void require_file(const std::string& path) {
   std::error_code problem;
   static_cast<void>(fs::status(path, problem));
@@ -264,6 +285,7 @@ data_part data_of_first(const declaration& declared, const python_package& packa
   try {
     data_part listed = data;
     list_first_data(listed, package, keeps_copy);
+    if (!declared.run_in.empty()) listed.hidden = hidden_files_of(listed);
     data = std::move(listed);
   } catch (const std::exception& failure) {
     data.problem = failure.what();
@@ -277,12 +299,15 @@ code_part code_in_folder(const declaration& declared, const python_package& pack
                          const std::string& version, const file_sets::fixed_code_ptr& folder) {
   code_part code{{version, declared.code, folder->path}};
   code.listing = folder->listing;
+  code.litter = folder->litter;
   code.source = folder;
   locate_code(code, declared);
   code.scratch = std::make_shared<const private_folder>(package.state_folder());
-  if (const fs::path data = name_of_data(declared, *folder); !data.empty())
-    std::erase_if(code.listing.files,
-                  [&](const auto& file) { return file_sets::lies_in(file.first, data); });
+  if (const fs::path data = name_of_data(declared, *folder); !data.empty()) {
+    const auto is_data = [&](const auto& file) { return file_sets::lies_in(file.first, data); };
+    std::erase_if(code.listing.files, is_data);
+    std::erase_if(code.litter, is_data);
+  }
   if (!folder->copy) code.checks = checks_for(code);
   choose_python(code, declared, package);
   return code;
@@ -333,10 +358,14 @@ std::optional<data_part> data_in_folder(const declaration& declared, const std::
   data.source = folder;
   // The same data has the same names, and so the same hash, wherever it comes from.
   data.root = fs::is_directory(data.path) ? fs::path(data.path) : fs::path(data.path).parent_path();
-  for (const auto& [listed, file] : folder->listing.files) {
-    if (name == "." || file_sets::lies_in(listed, name))
-      data.listing.files[(folder->path / listed).lexically_relative(data.root)] = file;
-  }
+  const auto select_data = [&](const auto& of_folder, auto& of_data) {
+    for (const auto& [listed, file] : of_folder) {
+      if (name == "." || file_sets::lies_in(listed, name))
+        of_data[(folder->path / listed).lexically_relative(data.root)] = file;
+    }
+  };
+  select_data(folder->listing.files, data.listing.files);
+  select_data(folder->litter, data.litter);
   if (!folder->copy) data.checks = checks_for(data);
   return data;
 }
@@ -379,6 +408,9 @@ void move_to_run_folder(const declaration& declared, const std::string& version,
     add(is_folder ? data_name / name : data_name, data.root / name, file);
   const bool is_linked = !data.path.empty() && data.listing.files.empty();
   if (is_linked && data_name != ".") files.links[data_name] = data.path;
+  for (const auto& [name, file] : data.hidden.files) {
+    if (!is_linked) add(data_name / name, data.root / name, file);
+  }
   const fs::path code_name = code.source ? fs::path() : name_within(code.root, fs::current_path());
   const fs::path sources = code.source ? code.root : code.copies() / code.root.relative_path();
   for (const auto& [name, file] : code.listing.files) add(code_name / name, sources / name, file);

@@ -19,6 +19,10 @@ struct version_part {
   std::string checks = "{}";  // JSON for pins.py, about the files that are used in place
   file_sets::fixed_code_ptr source = {};
   std::shared_ptr<const file_sets::private_folder> scratch = {};
+  file_sets::file_paths litter = {};  // that of `source` which lies among these files
+
+  /// It also accepts the hash that release 0.5.0 has recorded, which includes the litter.
+  [[nodiscard]] bool has_sha256(const std::string& sha256) const;
 };
 
 struct code_part : version_part {
@@ -42,6 +46,7 @@ struct data_part : version_part {
   std::string copy = {};                           // for workers that find `path` changed
   std::string problem = {};                        // why it has no listing
   std::shared_ptr<const loaded_data> loaded = {};  // only for the user's own `model`
+  file_sets::file_listing hidden = {};  // its files that a run folder needs besides `listing`
 };
 
 void require_file(const std::string& path);

@@ -17,6 +17,7 @@ struct fixed_code {
   std::filesystem::path path;
   std::string sha256;  // of a file, or of the listing of a folder
   file_listing listing;
+  file_paths litter;  // in the entry; neither listed nor copied
   std::optional<private_folder> copy;
   bool is_sealed = false;  // It has brought its own listing.
 };
