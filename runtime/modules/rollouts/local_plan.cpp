@@ -40,6 +40,15 @@ std::string local_rollback::text(const std::string& service) const {
                  " on this node alone, until the store has a rollback too or the node restarts"});
 }
 
+std::string_view local_rollback::progress(const std::string& serving,
+                                          const service_report& own) const {
+  if (!has_left(serving)) return "done";
+  const auto target = own.versions.find(version_);
+  const bool is_loading =
+      target != own.versions.end() && target->second.state == version_state::loading;
+  return is_loading ? "loading" : "failed";
+}
+
 bool have_members_reported(const cluster_view& cluster, const node_reports& others,
                            const std::string& service) {
   return std::ranges::all_of(cluster.members, [&](const cluster_member& member) {

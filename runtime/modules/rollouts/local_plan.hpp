@@ -19,10 +19,12 @@ class local_rollback {
   [[nodiscard]] bool rejects(const rollout& latest) const;
   [[nodiscard]] plan apply(plan stored) const;
   [[nodiscard]] std::string text(const std::string& service) const;
+  [[nodiscard]] bool has_left(const std::string& version) const;
+  /// "done" once `serving` is none of the versions that it leaves. Until then "loading" or "failed".
+  [[nodiscard]] std::string_view progress(const std::string& serving,
+                                          const service_report& own) const;
 
  private:
-  [[nodiscard]] bool has_left(const std::string& version) const;
-
   std::string version_;
   std::vector<std::string> left_;
 };

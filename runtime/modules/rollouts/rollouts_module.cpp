@@ -338,7 +338,7 @@ result<rollout_status> rollouts_module::status(const std::string& service) const
   const node_view view = versions_->view();
   const auto found = view.services.find(service);
   if (found == view.services.end()) return unknown_service(service, view.nodes);
-  const auto& [current, tally, problem, serving] = found->second;
+  const auto& [current, tally, problem, serving, local_progress] = found->second;
   const rollout& latest = current.latest;
   const assessment result = assess(latest, current.primary, tally);
   return rollout_status{

@@ -165,6 +165,7 @@ json service_json(const std::string& service, const node_view& view) {
   out["active"] = seen.current.primary;
   out["previous"] = seen.current.previous;
   out["rollout"] = rollout_json(seen);
+  if (!seen.local_progress.empty()) out["local_rollback"] = seen.local_progress;
   return out;
 }
 

@@ -251,18 +251,19 @@ void version_table::follow_joining(const node_reports& nodes) {
 // After `ready_time` it serves what it has, or no node could restart during an outage of the store.
 bool version_table::has_joined(const std::string& name, row& service,
                                const node_reports& nodes) const {
-  const bool has_store = state_.revision >= 0 || has_versions_of_program_ ||
-                         !context_.parts.settings.store.postgresql.empty();
+  const bool has_postgresql = !context_.parts.settings.store.postgresql.empty();
+  const bool has_store = state_.revision >= 0 || has_versions_of_program_ || has_postgresql;
   if (!service.versions.is_in_use() || !has_store) return true;
   const std::optional<cluster_view> cluster = context_.cluster();
-  if (!cluster) return true;
+  if (!cluster && (!has_postgresql || settings_().only_reads)) return true;
   const time_point now = clock_->now();
-  const bool is_member = cluster->state != member_state::joining;
+  const bool is_member = !cluster || cluster->state != member_state::joining;
   if (!is_member || !context_.has_started()) service.joining_since = now;
   const duration elapsed = now - service.joining_since.value_or(now);
   if (elapsed >= settings_().ready_time) return true;
   if (!is_member || state_.revision < 0) return false;
-  if (elapsed < max_wait_for_members && !have_members_reported(*cluster, *state_.others, name))
+  if (cluster && elapsed < max_wait_for_members &&
+      !have_members_reported(*cluster, *state_.others, name))
     return false;
   if (service.versions.problem().empty()) return true;
   const readiness active = readiness_of(nodes, name, {.versions = {plan_of(name, nodes).primary}});
@@ -423,7 +424,9 @@ node_view version_table::view() const {
     service.serving = own->second.versions.serving();
     service.problem = own->second.versions.problem();
     const std::optional<local_rollback>& rollback = own->second.rollback;
-    if (rollback && service.problem.empty()) service.problem = rollback->text(name);
+    if (!rollback) continue;
+    service.local_progress = rollback->progress(service.serving, own->second.versions.report());
+    if (service.problem.empty()) service.problem = rollback->text(name);
   }
   return out;
 }

@@ -44,7 +44,8 @@ struct service_view {
   plan current;
   step_tally tally = {};  // of all nodes
   std::string problem = {};
-  std::string serving = {};  // on this node; empty if it lacks the service
+  std::string serving = {};         // on this node; empty if it lacks the service
+  std::string local_progress = {};  // of a `local_rollback`; empty without one
 };
 
 struct node_view {
@@ -95,7 +96,7 @@ class version_table final : public version_keeper {
   void apply();
   /// See `local_rollback`. Returns its text.
   [[nodiscard]] result<std::string> roll_back_locally(const std::string& name);
-  /// Whether a node that joins a cluster might still answer with the wrong version. Takes no lock.
+  /// Whether a node that joins a cluster or a store in PostgreSQL might still answer with the wrong version. Takes no lock.
   [[nodiscard]] bool is_joining() const noexcept { return is_joining_; }
   /// Ends the use of the node.
   void release();

@@ -1,5 +1,6 @@
 """What a version of a served model consists of, and how it is made. TROUPE names the program."""
 import contextlib
+import hashlib
 import json
 import os
 import pathlib
@@ -38,7 +39,20 @@ class Model:
     def __call__(self, request):
         return eval(request) if request else self.index.execute("INSERT INTO entries VALUES (1)").lastrowid
 """
+STREAM = """
+import asyncio
+
+async def Model(request, model):
+    for index in range(100):
+        yield "NAME" if index == 50 else index
+        await asyncio.sleep(request)
+"""
 WITH_VERSIONS = "--versions", "code"
+
+
+def sha256_of(files):
+    lines = (f"{hashlib.sha256(text.encode()).hexdigest()}  {name}\n" for name, text in sorted(files.items()))
+    return hashlib.sha256("".join(lines).encode()).hexdigest()
 
 
 class Versions(unittest.TestCase):
@@ -190,6 +204,28 @@ class Versions(unittest.TestCase):
             return "rolled back" in self.order("rollout status")
         self.wait_until(is_rolled_back)
 
+    def open_stream(self, pause):
+        request = urllib.request.Request(f"{self.url}/v1/services/model", b"%d" % pause,
+                                         {"Content-Type": "application/json"})
+        return urllib.request.urlopen(request, timeout=90)
+
+    def compared_copies(self):
+        with self.open_stream(pause=0) as response:
+            response.read()
+        return json.loads(self.order("rollout status --json"))["services"][0]["rollout"]["copies"]
+
+    def test_a_shadow_keeps_the_chunks_of_no_more_than_64_streams_at_a_time(self):
+        self.write({"model.py": STREAM, "next/model.py": STREAM.replace("NAME", "new")})
+        self.serve("--concurrency", "100", "--shadow")
+        self.order("deploy model next --shadow")
+        with contextlib.ExitStack() as open_streams:
+            for _ in range(62):
+                open_streams.enter_context(self.open_stream(pause=60))
+            self.wait_until(lambda: self.compared_copies()["different"] > 0)
+            for _ in range(2):
+                open_streams.enter_context(self.open_stream(pause=60))
+            self.wait_until(lambda: self.compared_copies()["same"] > 0)
+
     def test_an_absolute_search_path_into_the_project_leads_into_the_folder_of_the_version(self):
         self.write({"src/rules.py": "print(N := 1)", "next/src/rules.py": "print(N := 2)", "next/model.py": CODE,
                     "gone.py": ""})
@@ -206,7 +242,8 @@ class Versions(unittest.TestCase):
         self.assertEqual(self.call("pathlib.Path('staged').replace('table').read_text()"), "written")
 
     def test_plain_serve_replaces_no_open_and_its_children_get_the_same_sources(self):
-        self.write({"late.py": "print(1)", "extra/sitecustomize.py": "print('own')"})
+        self.write({"late.py": "print(1)", "extra/sitecustomize.py": "print('own')",
+                    "model.py": '"""See train.py"""  # and "test.py"' + CODE})
         self.serve("--env", "PYTHONPATH=extra", versions=())
         self.write({"late.py": "print(22)"})
         self.assertEqual(self.call("[os.popen(sys.executable + ' -m late 2>&1').read(), type(open) is type(len)]"),
@@ -253,6 +290,66 @@ class Versions(unittest.TestCase):
             store.execute("BEGIN EXCLUSIVE")
             self.assertIn("on this node alone", self.order("rollout rollback model --local"))
             self.assertEqual(self.call(), "old 1")
+
+    def execute(self, statement, *values):
+        with contextlib.closing(sqlite3.connect(self.content.with_name("store.sqlite"), timeout=60)) as store, store:
+            return store.execute(statement, values).rowcount
+
+    def test_a_node_without_its_store_rolls_back_to_an_heir_or_the_command_fails(self):
+        self.write({"data/weights": "2", "third/model.py": CODE.replace("NAME", "new"), "fourth/model.py": CODE})
+        self.serve("--set", "rollouts.keep_previous=0s")
+        for folder, version in ("data", "2.0"), ("third", "3.0"), ("fourth", "4.0"):
+            self.deploy(folder, version)
+        self.serve("--set", "rollouts.keep_previous=0s")
+        tables = "troupe_settings", "model_versions"
+        for table in tables:
+            self.execute(f"ALTER TABLE {table} RENAME TO lost_{table}")
+        self.order("rollout rollback model --local")
+        self.assertEqual(self.call(), "new 2")
+        for table in tables:
+            self.execute(f"ALTER TABLE lost_{table} RENAME TO {table}")
+        self.write({"code/model/3.0/model.py": ""})
+        self.serve("--set", "rollouts.keep_previous=0s")
+        self.assertIn("has not rolled back", self.rejection("rollout rollback model --local"))
+        self.assertEqual(self.call(), "NAME 2")
+
+    def test_an_heir_keeps_its_data_if_its_record_counts_litter_and_warns_after_an_edit(self):
+        heir = {".DS_Store": "", "model.py": CODE.replace("NAME", "new"), "model.py~": "draft"}
+        data = {".DS_Store": "", "deep/weights": "2"}
+        self.write({f"code/model/2.0/weights/{name}": text for name, text in data.items()})
+        self.write({f"code/model/3.0/{name}": text for name, text in heir.items()})
+        self.serve("--inherit")
+        for version in "2.0", "3.0":
+            self.order(f"rollout activate model {version}")
+        record = {"format": 1, "own_sha256": sha256_of(heir), "origin": "2.0", "sha256": sha256_of(data)}
+        self.assertEqual(self.execute("UPDATE troupe_settings SET value = ? WHERE name LIKE '%inherits.model.3.0'",
+                                      json.dumps(record).encode()), 1)
+        self.serve()
+        self.assertEqual(self.call(), "new 2")
+        self.assertNotIn("changed since", self.order("rollout status"))
+        self.write({"code/model/3.0/model.py": CODE})
+        for arguments, response in (["--inherit"], "NAME 2"), ([], "NAME 1"):
+            self.serve(*arguments)
+            self.assertEqual(self.call(), response)
+            self.assertIn("changed since it inherited from 2.0", self.order("rollout status"))
+
+    def is_ready(self):
+        with contextlib.suppress(urllib.error.HTTPError), urllib.request.urlopen(f"{self.url}/health/ready", timeout=90):
+            return True
+        return False
+
+    def test_a_node_that_cannot_read_postgresql_is_ready_only_after_the_ready_time(self):
+        store = "--set", f"store.postgresql=host={self.home}/absent dbname=troupe", "--set", "store.timeout=1s"
+        self.serve(*store, "--set", "rollouts.ready_time=1h")
+        self.assertFalse(self.is_ready())
+        self.serve(*store, "--set", "rollouts.ready_time=1s")
+        self.wait_until(self.is_ready)
+
+    def test_a_folder_of_its_own_has_the_hidden_files_of_the_first_data(self):
+        self.write({"next/model.py": CODE, "data/deep/weights": "1", "data/deep/.zarray": "{}", "data/.git/HEAD": ""})
+        self.serve("--run-in", "runs", data="data")
+        self.deploy("next", "2.0")
+        self.assertEqual((self.read("data/deep/.zarray"), self.call("os.listdir('data')")), (["{}"], ["deep"]))
 
     def test_a_deployed_tree_has_all_its_modules(self):
         for tree, value in (".", "1"), ("next", "2"):
@@ -323,6 +420,19 @@ class Versions(unittest.TestCase):
                 self.kill_worker()
                 self.assertEqual(self.call(), 3)
                 self.assertEqual(index.execute("SELECT COUNT(*) FROM entries").fetchall(), [(3,)])
+
+    def test_a_restarted_worker_that_only_reads_its_database_gets_the_old_one_until_a_handler_writes(self):
+        self.write({"model.py": INDEX.replace("model, isolation_level=None", "f'file:{model}?mode=ro', uri=True")})
+        count = "self.index.execute('SELECT COUNT(*) FROM entries').fetchone()[0]"
+        with contextlib.closing(sqlite3.connect(self.home / "index.db", isolation_level=None)) as index:
+            index.execute("CREATE TABLE entries (x)")
+            self.serve(data="index.db")
+            index.execute("INSERT INTO entries VALUES (1)")
+        self.kill_worker()
+        self.assertEqual(self.call(count), 0)
+        self.call("sqlite3.connect('index.db', isolation_level=None).execute('INSERT INTO entries VALUES (2)').lastrowid")
+        self.kill_worker()
+        self.assertEqual(self.call(count), 2)
 
     def test_a_restarted_worker_reads_what_a_handler_has_written_into_its_folder_of_data(self):
         self.write({"data/deep/weights": "1"})

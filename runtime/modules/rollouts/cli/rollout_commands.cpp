@@ -79,6 +79,18 @@ exit_code watch(invocation& call, console& io) {
   }
 }
 
+exit_code await_local_rollback(invocation& call, json overview, console& io) {
+  const std::string service = overview.at("services").at(0).at("name");
+  const auto progress = [&overview]() -> std::string {
+    return overview.at("services").at(0).value("local_rollback", "done");
+  };
+  while (progress() == "loading") overview = read_again(call, service, 100);
+  call.present(overview, print_rollouts);
+  if (progress() == "done") return exit_code::done;
+  io.err << "the node has not rolled back yet, and goes on trying\n";
+  return exit_code::some_rejected;
+}
+
 void add_orders(const command_adder& add) {
   const auto add_order = [&](const std::string& order, const char* description,
                              const char* examples, const parameter_list& more) {
@@ -153,8 +165,9 @@ exit_code order_rollout(invocation& call, const std::string& order, const http_f
                         console& io) {
   json overview = call.ask("POST", concat({"/v1/rollouts/", order}), parameters);
   const std::string service = overview.at("services").at(0).at("name");
-  const bool is_local = order == "rollback" && call.has("--local");
-  const bool has_waited = !is_local && phase_of(rollout_in(overview)) == "loading";
+  if (order == "rollback" && call.has("--local"))
+    return await_local_rollback(call, std::move(overview), io);
+  const bool has_waited = phase_of(rollout_in(overview)) == "loading";
   for (int round = 1; has_waited && phase_of(rollout_in(overview)) == "loading"; ++round) {
     if (const std::string problem = problem_in(overview); !problem.empty())
       throw_if({errc::unavailable, concat({"the order is stored, but ", problem})});
