@@ -1,9 +1,11 @@
 """Runs a handler in the process of a test, without a node. Requests and results pass the code of a real worker."""
 from __future__ import annotations
 
+import asyncio
 import atexit
 import contextlib
 import functools
+import inspect
 import os
 import struct
 import sys
@@ -18,6 +20,7 @@ from .answers import failure, response
 from .calls import TEXTS, read_error, running
 from .channel import CALL, CHUNK, ERROR, RESPONSE, U32, Channel, read_sized, sized, text
 from .errors import Error
+from .event_loop import cancel, event_loop
 from .loading import adapt, find, is_own_code
 from .replies import Reply
 from .uploads import Form, Upload
@@ -33,6 +36,52 @@ def _frames(data: bytes) -> Iterator[tuple[int, int, bytes]]:
         size, kind, identifier = struct.unpack_from("<IB3xQ", data)
         yield kind, identifier, data[16:16 + size]
         data = data[20 + size:]
+
+
+@contextlib.contextmanager
+def _outside_of_loop() -> Iterator[None]:
+    """Lets another loop run while that of an async caller waits. A thread would break objects such as those of sqlite3."""
+    loop = asyncio._get_running_loop()
+    task = asyncio.current_task() if loop else None
+    if loop and task:
+        asyncio._leave_task(loop, task)
+    asyncio._set_running_loop(None)
+    try:
+        yield
+    finally:
+        asyncio._set_running_loop(loop)
+        if loop and task:
+            asyncio._enter_task(loop, task)
+
+
+def _call_service(service: Callable[[Any], Any], request: Any) -> Any:
+    with _outside_of_loop():
+        result = service(request)
+        if not inspect.iscoroutine(result):
+            return result
+        with contextlib.closing(asyncio.new_event_loop()) as loop:
+            return loop.run_until_complete(result)
+
+
+_loops_of_callers: dict[str, asyncio.AbstractEventLoop] = {}
+
+
+@contextlib.contextmanager
+def _loop_of_caller(handler: Any) -> Iterator[None]:
+    """Its services may be other handlers, which cannot run in the loop that waits for them."""
+    named = handler if hasattr(handler, "__qualname__") else type(handler)
+    name = handler if isinstance(handler, str) else f"{named.__module__}:{named.__qualname__}"
+    if name not in _loops_of_callers:
+        _loops_of_callers[name] = asyncio.new_event_loop()
+        atexit.register(_loops_of_callers[name].close)
+    shared = event_loop()
+    asyncio.set_event_loop(_loops_of_callers[name])
+    event_loop()
+    try:
+        yield
+    finally:
+        asyncio.set_event_loop(shared)
+        event_loop()
 
 
 class _LocalChannel(Channel):
@@ -68,7 +117,7 @@ class _LocalChannel(Channel):
             if name.decode() not in self._services:
                 raise Error("unavailable", f"the test has no service {name.decode()}; add it to `services`")
             value, has_tensors = payload.decode(content)
-            return response(self, identifier, self._services[name.decode()](value), has_tensors)
+            return response(self, identifier, _call_service(self._services[name.decode()], value), has_tensors)
         except Error as error:
             return failure(identifier, error)
 
@@ -136,16 +185,19 @@ def _request(value: Any, *, headers: Mapping[str, str] = {}, timeout: float = 10
 
 @functools.lru_cache(maxsize=None)
 def _cancel_tasks_at_exit(loop: Any) -> None:
-    import asyncio
-    from .event_loop import cancel
-    atexit.register(lambda: cancel(set() if loop.is_closed() else asyncio.all_tasks(loop)))
+    def cancel_tasks() -> None:
+        if not loop.is_closed():
+            asyncio.set_event_loop(loop)
+            cancel(asyncio.all_tasks(loop))
+
+    atexit.register(cancel_tasks)
 
 
 class Served:
     """A handler, loaded as `troupe serve` would. Use it on one thread, and from tests that are no `async def`.
 
     `handler` is a function, a class, an object, or a text such as "model.py:Scorer". `arguments` and `typed` are those
-    of the command. `services` has a function for each service that the handler calls.
+    of the command. `services` has a plain or an async function for each service that the handler calls.
 
     Each method takes `headers`, `timeout` in seconds, `caller`, `method`, `path` and `path_parameters`.
     """
@@ -155,7 +207,7 @@ class Served:
         self._services = services
         file = handler.rpartition(":")[0] if isinstance(handler, str) else ""
         self._imports: Any = _Neighbours(file).visible if os.path.isfile(file) else contextlib.nullcontext
-        with self._channel():
+        with self._channel(), _loop_of_caller(handler) if services else contextlib.nullcontext():
             self._handler = adapt(find(handler, {key: str(value) for key, value in arguments.items()}), typed, False)
         single, loop = self._handler.single, self._handler.loop
         if loop is not None:

@@ -46,6 +46,33 @@ class WithoutNode(unittest.TestCase):
         self.assertRaisesRegex(troupe.Error, "^bad_input: .* status 404: x", served.call, ["inner", 404])
         self.assertRaisesRegex(troupe.Error, "^unavailable: .* no service other", served.call, ["other", 0])
 
+    def test_an_async_handler_calls_async_handlers_and_async_mocks(self):
+        class Catalog:
+            @troupe.setup
+            async def open(self):
+                self.loop = asyncio.get_running_loop()
+
+            async def __call__(self, request):
+                await asyncio.sleep(0)
+                return self.loop is asyncio.get_running_loop()
+
+        async def price(request):
+            await asyncio.sleep(0)
+            return request + 1
+
+        async def middle(request):
+            return troupe.context().call("catalog", request)
+
+        async def front(request):
+            task, context = asyncio.current_task(), troupe.context()
+            answers = [await context.start_call("middle", request), context.call("price", request)]
+            await asyncio.sleep(0)
+            return [*answers, task is asyncio.current_task()]
+
+        services = {"middle": Served(middle, services={"catalog": Served(Catalog).call}).call, "price": price}
+        self.assertEqual(Served(front, services=services).call(1), [True, 2, True])
+        self.assertEqual(Served(lambda request: troupe.context().call("price", request), services=services).call(2), 3)
+
     def test_two_versions_each_import_their_own_neighbours_also_late(self):
         with tempfile.TemporaryDirectory() as home:
             versions = []
