@@ -289,16 +289,18 @@ handler_runner::~handler_runner() {
     set_timer();
 }
 
+// A request that waits for the failed one would cause the exception again if it ran again. So may those that wait for
+// their own calls, if these lead to background work; they are spared only where that holds up no successor.
 // Another kept reply may wait for a request that only the successor gets, so the worker ends with its last call.
 [[gnu::noinline]] bool handler_runner::lives_on_for_calls(const service_job& failed,
                                                           std::uint64_t failed_key) {
   constexpr duration period = std::chrono::milliseconds(10);
   const std::size_t others =
       responses_.open().size() - (responses_.open().deadline_of(failed_key) ? 1 : 0);
-  if (failed.origin.source == call_origin::kind::caller || others == 0 ||
-      queue_->awaited_calls < others || scope_->has_failed_task ||
-      dynamic_cast<isolating_worker*>(worker_.get()) != nullptr)
-    return false;
+  if (others == 0 || dynamic_cast<isolating_worker*>(worker_.get()) != nullptr) return false;
+  const bool may_recur = failed.origin.source != call_origin::kind::caller &&
+                         queue_->awaited_calls >= others && ending_.may_make_way();
+  if (!failed.origin.is_admitted && !may_recur) return false;
   const auto end_if_answered = [this](call_context&) {
     if (queue_->awaited_calls == 0) static_cast<void>(ending_.drain({}, duration{0}));
   };
@@ -338,10 +340,8 @@ std::optional<any_result> handler_runner::handle_request(const service_job& job,
     return worker_->handle(job.request, context, std::cref(later));
   } catch (...) {
     const bool is_of_request = !screen_.take_seam_failure();
-    // If the request that waits for this one ran again, it would cause the exception again.
-    // So may those that wait for their own calls, if these lead to background work.
-    scope_->has_failed_task |=
-        is_of_request && (job.origin.is_admitted || lives_on_for_calls(job, key));
+    if (is_of_request && !scope_->has_failed_task)
+      scope_->has_failed_task = lives_on_for_calls(job, key);
     fail(key != 0 ? key : responses_.open().add(responses_.target_of(job, ticket), job.deadline),
          job.id, is_of_request);
     return std::nullopt;

@@ -26,6 +26,7 @@ class worker_ending {
   void allow_overlap(const caf::actor_addr& supervisor) {
     if (overlap_) supervisor_ = supervisor;
   }
+  [[nodiscard]] bool may_make_way() const noexcept { return static_cast<bool>(supervisor_); }
   void make_way();
   /// For a worker that was replaced, after the last code of the program.
   void leave_overlap() { overlap_->leave(); }

@@ -110,6 +110,41 @@ TEST_F(a_limited_service, tries_another_kept_reply_again_at_once_when_a_send_thr
   EXPECT_GT(std::ranges::count(handled_, 1), 1);
 }
 
+TEST_F(a_limited_service, restarts_at_once_when_a_send_throws_and_its_workers_cannot_overlap) {
+  const auto forward = [sleeper = add_sleeper()](const int& value, call_context& context,
+                                                 const troupe::reply<int>& respond) {
+    if (value < 0) throw std::runtime_error("negative");
+    sleeper.call(value, context, [respond](const result<int>& response) { respond(response); });
+  };
+  const int_service front = services_.add_workers("front", [&](worker_context& context) {
+    static_cast<void>(context.heir.get<int>(0));
+    return forward;
+  });
+  send(front, 3000);
+  EXPECT_FALSE(front.send(-1));
+  pass(100ms);
+  const auto response = send(front, 1);
+  pass(500ms);
+  EXPECT_EQ(*response, "1");
+}
+
+TEST_F(a_limited_service, tries_a_kept_reply_again_when_a_call_to_its_own_service_throws) {
+  const auto handle = [this](const int& value, call_context& context,
+                             const troupe::reply<int>& respond) {
+    handled_.push_back(value);
+    if (value < 0) throw std::runtime_error("negative");
+    if (value == 1) return held_.push_back(respond);
+    relay_.call(-1, context, [respond](const result<int>&) { respond(2); });
+  };
+  relay_ = services_.add_function("room", handle, {.retries = {.attempts = 3}});
+  send(relay_, 1);
+  const auto outer = send(relay_, 2);
+  pass(1s);
+  EXPECT_EQ(*outer, "2");
+  EXPECT_EQ(std::ranges::count(handled_, 2), 1);
+  EXPECT_GT(std::ranges::count(handled_, 1), 1);
+}
+
 TEST_F(a_limited_service, runs_nested_calls_on_the_probe_of_their_request) {
   add_countdown({.breaker = {.probes = 1}});
   burst(countdown_, 30, 100, 1ms);
