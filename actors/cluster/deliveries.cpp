@@ -314,7 +314,7 @@ void deliveries::begin_send(const lane_id& id, const std::shared_ptr<key_entry>&
   set_origin(prepared.call, {.source = detail::call_origin::kind::outbox,
                              .is_repeated = id.history != record::untried});
   parts_.calls.start({.call = std::move(prepared.call),
-                      .deadline = parts_.context.now + attempt_time,
+                      .deadline = parts_.context.now + std::max(attempt_time, prepared.deadline),
                       .done = std::move(done),
                       .has_one_attempt = true});
 }

@@ -2,6 +2,7 @@
 
 #include <xxhash.h>
 #include <troupe/support/text.hpp>
+#include <troupe/time_limit.hpp>
 
 #include "actors/cluster/key_lease.hpp"
 
@@ -55,7 +56,8 @@ outbox_call make_outbox_call(const cluster_parts& parts, const std::string& serv
                              const std::string& key, const wire::KeyTimers::Send& send) {
   const result<provider> receiver = find_receiver_of(parts.directory, send);
   if (!receiver) return {.problem = receiver.error()};
-  outbox_call prepared;
+  outbox_call prepared{
+      .deadline = time_limit(std::chrono::milliseconds(receiver->offer->deadline_ms())).value};
   wire::Call& call = prepared.call;
   call.set_service(send.service());
   call.set_signature(receiver->offer->signature());

@@ -18,6 +18,7 @@ struct outbox_call {
   error problem = {};  // There is no call then.
   wire::Call call = {};
   receiver_kind receiver = receiver_kind::plain;
+  duration deadline{0};  // of the receiving service, if it has told it
 };
 
 /// For a send of this key of this service.

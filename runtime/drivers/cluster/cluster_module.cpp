@@ -66,6 +66,8 @@ void add_service(const std::shared_ptr<cluster_hub>& hub, const detail::service_
   added.offer.set_service(service_name_of(path));
   added.offer.set_repeatable(options.retries.attempts > 1);
   added.offer.set_attempts(options.retries.attempts);
+  added.offer.set_deadline_ms(
+      std::chrono::duration_cast<std::chrono::milliseconds>(options.deadline).count());
   if (definition.codecs.is_serializable()) added.offer.set_signature(definition.codecs.signature());
   hub->offer(std::move(added));
 }

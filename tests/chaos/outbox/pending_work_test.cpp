@@ -91,6 +91,18 @@ TEST_F(pending_work_of_keys, a_cycle_of_full_outboxes_rejects_only_callers) {
   EXPECT_LT(confirmed_[""], 60);
 }
 
+TEST_F(pending_work_of_keys, a_send_has_the_deadline_of_its_receiver_if_that_is_longer) {
+  options_.service.deadline = 20s;
+  start_keys(1, [this](const note& step, const key_context& key) {
+    cost_ = 15s;
+    if (step.text == "p") key.send("keys", "b", note{"r"});
+    return error{};
+  });
+  ask("keys", "a", "p");
+  wait(20s);
+  EXPECT_EQ(ask("keys", "b"), "r");
+}
+
 TEST_F(pending_work_of_keys, a_cycle_of_full_backlogs_makes_room_by_dead_letters) {
   options_.max_backlog = 0;
   cost_ = 1ms;
