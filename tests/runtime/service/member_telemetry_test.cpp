@@ -106,7 +106,7 @@ TEST_F(member_health, is_degraded_for_ten_seconds_by_five_failures_and_the_node_
   EXPECT_EQ(complaints(), texts{});
 }
 
-TEST(starved_calls, arrive_over_five_seconds_in_which_only_older_calls_succeed) {
+TEST(starved_calls, arrive_over_five_seconds_in_which_mostly_older_calls_succeed) {
   detail::starved_calls starved;
   const time_point start = time_point{} + 1h;
   for (int count = 0; count < 5; ++count) starved.add(start, 0, start + 6s);
@@ -118,7 +118,8 @@ TEST(starved_calls, arrive_over_five_seconds_in_which_only_older_calls_succeed) 
   EXPECT_TRUE(starved.summary(2, start + 16s - 1ns));
   EXPECT_FALSE(starved.summary(2, start + 16s));
   starved.add_success(start);
-  EXPECT_FALSE(starved.summary(3, start + 6s));
+  EXPECT_EQ(starved.summary(3, start + 6s).value_or(detail::recent_failures::summary{}).calls, 8U);
+  EXPECT_FALSE(starved.summary(4, start + 6s));
 }
 
 TEST_F(member_health, is_degraded_by_callers_that_leave_after_a_second) {
