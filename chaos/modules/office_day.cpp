@@ -53,8 +53,7 @@ class office_days {
     if (hour >= 12 && open_visits_ == 0 && !is_erasing_ && !to_erase_.empty())
       erase(node, *to_erase_.begin());
     if (is_workday && hour == 5) untried_.insert("2.0");
-    if (second >= 5 && !untried_.empty() && !is_ordering_) order(node, *untried_.begin());
-    if (hour >= 45 && hour % 2 == 0) repeat_paused_canary(node);
+    steer_rollouts(node, second);
     set_doors(is_workday && hour >= 20 && hour < 50);
     outages_ += is_workday && hour == 20 ? 1 : 0;
   }
@@ -72,6 +71,12 @@ class office_days {
   }
 
  private:
+  void steer_rollouts(const std::string& node, std::int64_t second) {
+    const std::int64_t hour = second % day_seconds;
+    if (second >= 5 && !untried_.empty() && !is_ordering_) order(node, *untried_.begin());
+    if (hour >= 45 && hour % 2 == 0) repeat_paused_canary(node);
+  }
+
   void check_state(const json& state) {
     const json& findings = state.at("findings");
     for (const std::string& address : acknowledged_) {

@@ -128,7 +128,8 @@ TEST_F(a_streamed_call, whose_reader_stalls_is_cancelled_and_does_not_count_agai
 TEST_F(a_streamed_call, that_is_quiet_sends_its_head_early_to_a_client_that_takes_only_events) {
   is_quiet_ = true;
   EXPECT_EQ(by_http(add_counter(), 1, "text/event-stream"),
-            "text/event-stream|data: 1\n\nevent: end\ndata: null\n\n<finished>");
+            "text/event-stream|: Troupe-Version: 1.0\n\ndata: 1\n\n"
+            "event: end\ndata: null\n\n<finished>");
   EXPECT_TRUE(by_http({}, 1, "text/event-stream").starts_with("text/event-stream|event: error\n"));
   EXPECT_EQ(by_http({}, 1, "application/json, text/event-stream"), "503");
 }
