@@ -307,7 +307,7 @@ error fit_to_nodes(const node_reports& nodes, const std::string& service, rollou
   if (started.options.kind == rollout_kind::shadow && !is_safe_to_shadow) {
     return {errc::bad_input, concat({service,
                                      " does not say on all nodes that it is safe to "
-                                     "shadow; see service_options::shadow"})};
+                                     "shadow; see service_options::shadow, or `serve --shadow`"})};
   }
   if (auto problem = check_older_nodes(nodes, started)) return problem;
   const readiness ready = readiness_of(nodes, service, started);

@@ -33,6 +33,16 @@ bool is_binary(const fs::path& file) {
   return start == "\177ELF";
 }
 
+file_sets::file_paths take_litter(file_sets::file_paths& files,
+                                  const file_sets::file_listing& listed) {
+  file_sets::file_paths litter;
+  for (const auto& [name, file] : files) {
+    if (file_sets::is_litter(name) && !listed.files.contains(name)) litter.emplace(name, file);
+  }
+  for (const auto& [name, file] : litter) files.erase(name);
+  return litter;
+}
+
 }  // namespace
 
 code_folders::code_folders(const std::vector<std::string>& folders, fs::path state_folder)
@@ -123,11 +133,7 @@ result<std::shared_ptr<const fixed_code>> code_folders::fix(const code_entry& en
   fixed->is_sealed = entry.is_folder && files.contains(file_sets::listing_name);
   if (fixed->is_sealed)
     fixed->listing = file_listing::read(files.extract(file_sets::listing_name).mapped());
-  for (const auto& [name, file] : files) {
-    if (entry.is_folder && file_sets::is_litter(name) && !fixed->listing.files.contains(name))
-      fixed->litter.emplace(name, file);
-  }
-  for (const auto& [name, file] : fixed->litter) files.erase(name);
+  if (entry.is_folder) fixed->litter = take_litter(files, fixed->listing);
   const std::uint64_t bytes = file_sets::total_bytes_of(files);
   const bool stays = entry.is_folder ? fixed->is_sealed && bytes > file_sets::max_copied_bytes
                                      : is_binary(entry.path);

@@ -29,9 +29,8 @@ http_parameter service_parameter(bool is_required = true) {
           .required = is_required};
 }
 
-result<json> overview(const rollouts_module& module, const std::string& only,
+result<json> overview(const rollouts_module& module, const node_view& view, const std::string& only,
                       json (*describe)(const std::string&, const node_view&)) {
-  const node_view view = module.versions().view();
   if (!only.empty() && !view.services.contains(only)) return unknown_service(only, view.nodes);
   json out{{"services", json::array()},
            {"judge", module.follower().judge()},
@@ -115,7 +114,7 @@ void add_orders(rollouts_module& module, std::vector<http_route>& routes) {
     const auto answer = [&module, execute](const http_request& request) -> result<json> {
       const std::string service = parameter_of(request, "service");
       if (auto problem = execute(module, service, request)) return problem;
-      return overview(module, service, service_json);
+      return overview(module, module.versions().view(), service, service_json);
     };
     routes.push_back(order_route(concat({"/v1/rollouts/", name}), "rollout_order", description,
                                  std::move(parameters), answer));
@@ -157,7 +156,8 @@ void add_orders(rollouts_module& module, std::vector<http_route>& routes) {
 std::vector<http_route> rollout_routes(rollouts_module& module) {
   const auto shown_by = [&module](json (*describe)(const std::string&, const node_view&)) {
     return json_handler([&module, describe](const http_request& request) {
-      return overview(module, parameter_of(request, "service"), describe);
+      return overview(module, module.view_with_workers(), parameter_of(request, "service"),
+                      describe);
     });
   };
   std::vector<http_route> routes{

@@ -97,6 +97,16 @@ prometheus::Counter& changes_of(metric_registry& metrics, const std::string& act
                          {{"action", action}});
 }
 
+// The roster of the services begins its reason with "BRANCH is down".
+void mark_if_down(version_report& version, const std::string& branch,
+                  const std::vector<component_health>& parts) {
+  for (const component_health& part : parts) {
+    if (!part.reason.starts_with(branch + " is down")) continue;
+    version.state = version_state::failed;
+    version.problem = clean_text(std::string_view(part.reason).substr(0, 500));
+  }
+}
+
 }  // namespace
 
 error unknown_service(const std::string& service, const node_reports& nodes) {
@@ -257,9 +267,21 @@ error rollouts_module::change_plan(const std::string& service, const order_note&
   return {};
 }
 
+// A new version would inherit from the one that this node has left, and be compared with it.
+error rollouts_module::check_follows_store(const std::string& service) const {
+  const node_view view = versions_->view();
+  const auto found = view.services.find(service);
+  if (found == view.services.end() || found->second.local_progress.empty()) return {};
+  return {errc::bad_input, concat({service,
+                                   " is rolled back on this node alone; first roll it back "
+                                   "in the store: troupe rollout rollback ",
+                                   service})};
+}
+
 error rollouts_module::start(const std::string& service, const std::vector<std::string>& versions,
                              const rollout_options& options, const order_note& note) {
   if (auto problem = check_versions(versions)) return problem;
+  if (auto problem = check_follows_store(service)) return problem;
   if (auto problem = check_bindings(node_, options)) return problem;
   return change_plan(service, note, [&](plan& target, const step_tally&, order_moment moment) {
     return rollouts::start(target, versions, options, moment);
@@ -269,6 +291,7 @@ error rollouts_module::start(const std::string& service, const std::vector<std::
 error rollouts_module::activate(const std::string& service, const std::string& version,
                                 const order_note& note) {
   if (auto problem = check_versions({version})) return problem;
+  if (auto problem = check_follows_store(service)) return problem;
   return change_plan(service, note, [&](plan& target, const step_tally&, order_moment moment) {
     return rollouts::activate(target, version, moment);
   });
@@ -369,6 +392,20 @@ error rollouts_module::reward(const std::string& service, request_id call, doubl
     return {};
   }
   return {errc::overloaded, "too many rewards wait for the store"};
+}
+
+node_view rollouts_module::view_with_workers() const {
+  node_view view = versions_->view();
+  std::optional<std::vector<component_health>> parts;
+  for (auto& [name, service] : view.nodes.at(versions_->node().id).services) {
+    for (auto& [version, own] : service.versions) {
+      if (own.state != version_state::ready || !own.contents.contains("python")) continue;
+      if (!parts) parts = node_.health_report();
+      mark_if_down(own, concat({"services/", name, "@", version}), *parts);
+      if (version == service.first_version) mark_if_down(own, "services/" + name, *parts);
+    }
+  }
+  return view;
 }
 
 std::vector<std::string> rollouts_module::silent_members(const node_reports& nodes) const {

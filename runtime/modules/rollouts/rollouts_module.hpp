@@ -93,12 +93,16 @@ class rollouts_module final : public node_module,
   [[nodiscard]] const gate_table& gates() const noexcept { return gates_; }
   /// The members of the cluster that take no part, because they report to no store that this node reads.
   [[nodiscard]] std::vector<std::string> silent_members(const node_reports& nodes) const;
+  /// The view for a status. A version in Python counts as failed on this node while none of its workers can
+  /// start. Orders and the judge do not see that. It blocks like `node::health_report`.
+  [[nodiscard]] node_view view_with_workers() const;
 
  private:
   using plan_order = std::function<result<change>(plan&, const step_tally&, order_moment)>;
 
   [[nodiscard]] error change_plan(const std::string& service, const order_note& note,
                                   const plan_order& order);
+  [[nodiscard]] error check_follows_store(const std::string& service) const;
   void report_change(std::string_view kind, const std::string& subject,
                      const change& happened) const;
   [[nodiscard]] rollout_settings settings() const { return *settings_.get(); }

@@ -47,6 +47,10 @@ bool is_set_within(const thread_clock& clock, const awaited_value<error>& outcom
   return outcome.wait_until(clock.prepare_wait(is_set, clock.now() + time)).has_value();
 }
 
+bool is_out_of_reach(const readiness& version) {
+  return !version.is_anywhere || !version.failure.empty();
+}
+
 }  // namespace
 
 version_table::version_table(const module_context& context, group services, identity node,
@@ -266,8 +270,7 @@ bool version_table::has_joined(const std::string& name, row& service,
       !have_members_reported(*cluster, *state_.others, name))
     return false;
   if (service.versions.problem().empty()) return true;
-  const readiness active = readiness_of(nodes, name, {.versions = {plan_of(name, nodes).primary}});
-  return !active.is_anywhere || !active.failure.empty();
+  return is_out_of_reach(readiness_of(nodes, name, {.versions = {plan_of(name, nodes).primary}}));
 }
 
 result<std::string> version_table::roll_back_locally(const std::string& name) {

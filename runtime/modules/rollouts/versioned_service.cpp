@@ -54,6 +54,11 @@ version_report report_of(const auto& entry, bool is_first) {
   return out;
 }
 
+void add_warning(version_report& report, const std::string& warning) {
+  std::string& shown = report.contents["warning"];
+  shown = concat({shown, shown.empty() ? "" : "; ", warning});
+}
+
 void forget_old_failure(auto& branch, time_point now) {
   if (branch.is_down() && (!branch.is_wanted || now - branch.failed > retry_pause))
     branch.failure.clear();
@@ -352,13 +357,10 @@ service_report versioned_service::report() const {
     if (!each.is_removed) out.versions[version] = report_of(each, version == first_);
     if (!each.is_removed && each.origin != version_origin::code && code_ &&
         code_->contains(version))
-      out.versions[version].contents["warning"] =
-          "its namesake in rollouts.code_folders is ignored";
+      add_warning(out.versions[version], "its namesake in rollouts.code_folders is ignored");
   }
-  if (const std::string warning = first_warning_(); !warning.empty()) {
-    std::string& shown = out.versions[first_].contents["warning"];
-    shown = concat({shown, shown.empty() ? "" : "; ", warning});
-  }
+  if (const std::string warning = first_warning_(); !warning.empty())
+    add_warning(out.versions[first_], warning);
   router_->split().visit_figures([&](const std::string& version, const version_figures& figures) {
     const auto found = out.versions.find(version);
     if (found == out.versions.end()) return;

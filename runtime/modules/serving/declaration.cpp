@@ -85,6 +85,16 @@ void set_version(declaration& entry, const std::string& text) {
   entry.options.version = text;
 }
 
+void set_run_in(declaration& entry, const std::string& text) {
+  entry.run_in = absolute_path(text);
+  std::error_code unknown;
+  std::filesystem::path existing = entry.run_in;
+  while (existing.has_relative_path() && !std::filesystem::exists(existing, unknown))
+    existing = existing.parent_path();
+  require_field(std::filesystem::is_directory(existing, unknown),
+                existing.string() + " is no folder; name one in which versions may run");
+}
+
 void set_warm_up(declaration& entry, const std::string& text) {
   require_field(nlohmann::json::accept(text), "it is a request in JSON, written as one text");
   entry.options.warm_up = warm_up_by<payload>({{payload::form::json, text}});
@@ -184,7 +194,7 @@ void set_field(declaration& entry, const std::string& field, const std::string& 
       {"shadow", set_shadow},
       {"inherit", [](declaration& into, text truth) { into.inherits = truth_in(truth); }},
       {"reload", [](declaration& into, text truth) { into.reloads = truth_in(truth); }},
-      {"run_in", [](declaration& into, text path) { into.run_in = absolute_path(path); }},
+      {"run_in", set_run_in},
       {"trees", set_trees},
       {"typed", [](declaration& into, text truth) { into.handler.is_typed = truth_in(truth); }},
       {"concurrency", set_concurrency},

@@ -3,6 +3,7 @@
 #include <troupe/request_batch.hpp>
 #include <troupe/store.hpp>
 #include <troupe/support/clean_text.hpp>
+#include <troupe/support/sha256.hpp>
 #include <troupe/support/text.hpp>
 
 #include <nlohmann/json.hpp>
@@ -45,6 +46,39 @@ std::filesystem::path store_file_of(const module_context& node) {
 // Versions from folders inherit the first data, and are often made by changing it in place.
 bool keeps_first_data(const module_context& node, const declaration& declared) {
   return declared.run_in.empty() && !node.settings<rollout_settings>().code_folders.empty();
+}
+
+// For a version without data. In a folder of its own its other files are in place, so only one that looks like
+// data is doubtful.
+std::string misnamed_data_warning(const declaration& declared, const code_part& code,
+                                  const data_part& first_data) {
+  const std::filesystem::path data = namesake_of(declared.data);
+  const bool is_folder = std::filesystem::is_directory(declared.data);
+  const auto has_such_file = [&](const std::filesystem::path& name) {
+    return std::ranges::any_of(first_data.listing.files, [&](const auto& file) {
+      return file.first.filename() == name.filename();
+    });
+  };
+  for (const std::string& other : code.other_files()) {
+    const std::filesystem::path name = other;
+    if (declared.run_in.empty()) {
+      return concat({"it has no ", data.native(), ", so `model` ignores its other files, such as ",
+                     name.native()});
+    }
+    const bool looks_like_data =
+        is_folder ? has_such_file(name) : name.extension() == data.extension();
+    if (looks_like_data && code.file_of_node(name).empty()) {
+      return concat({"`model` is the ", data.native(), " of an earlier version; if ", name.native(),
+                     " is new data, deploy it ", is_folder ? "in " : "as ", data.native()});
+    }
+  }
+  return {};
+}
+
+bool has_file_like(const file_sets::file_listing& listing, const model_file& wanted) {
+  const std::string sha256 = http::sha256_hex(wanted.bytes);
+  return std::ranges::any_of(listing.files,
+                             [&](const auto& file) { return file.second.sha256 == sha256; });
 }
 
 }  // namespace
@@ -92,11 +126,52 @@ void python_versions::describe_first() const {
                         *stored->value, "; to get that version back, restore them and restart"});
     }
   }
+  if (has_other_namesake()) {
+    warning = concat({warning, warning.empty() ? "" : "; ", "the files of this start answer as ",
+                      first_code_.origin, " in place of the other files that were deployed as ",
+                      first_code_.origin, "; to serve those, start with another --version"});
+  }
   describe(first_code_.origin, contents, clean_text(warning));
   watch_first_data(first_data_);
   // A local rollback needs this record when the store is down.
   const result<rollout_status> status = node_.find<rollouts_handle>().status(declared_.model.name);
   if (status && !status->previous.empty()) static_cast<void>(recall_inheritance(status->previous));
+}
+
+// The first version hides a folder or a model of its name.
+bool python_versions::has_other_namesake() const {
+  const std::string& name = declared_.model.name;
+  const std::string& version = first_code_.origin;
+  const result<file_sets::fixed_code_ptr> folder = rollouts_.open_version(name, version);
+  if (folder && !is_copy_of_first(declared_, **folder)) return true;
+  if (!node_.find<version_source_handle>().uses_store()) return false;
+  if (!folder) {
+    const model_registry& registry = node_.find<model_registry>();
+    const result<model_listing> listed = registry.list(name);
+    if (!listed || std::ranges::count(listed->versions, version) == 0) return false;
+    const result<model_version> stored = registry.fetch(name, version);
+    if (!stored || !std::ranges::all_of(stored->files, [this](const model_file& file) {
+          return has_file_like(first_data_.listing, file);
+        }))
+      return true;
+  }
+  const result<std::optional<inheritance>> record = read_inheritance(version);
+  return record && *record && !first_code_.has_sha256((*record)->sha256) &&
+         !first_data_.has_sha256((*record)->sha256);
+}
+
+void python_versions::report_lost_folders() const {
+  const auto watched = watched_runs_.get();
+  for (const auto& named : *watched) {
+    const std::shared_ptr<const run_folder> folder = named.second.folder.lock();
+    if (std::error_code unknown; !folder || std::filesystem::exists(folder->path(), unknown))
+      continue;
+    watched_runs_.update([&](auto& by_version) { by_version.erase(named.first); });
+    describe(named.first, named.second.contents,
+             clean_text(concat({"its working directory ", folder->path().native(),
+                                " is gone with what it wrote there, so no further worker can "
+                                "start; restart the node to make it anew"})));
+  }
 }
 
 void python_versions::watch_first_data(const data_part& data) const {
@@ -170,14 +245,14 @@ service_definition python_versions::from_folder(const std::string& version,
                               const std::filesystem::path& name = file.first;
                               return name.stem() == "README" || name.stem() == "LICENSE" ||
                                      name == "requirements.txt" ||
+                                     is_journal_of(folder->path / name, parts.data->path) ||
                                      file_sets::lies_in(folder->path / name, parts.data->path);
                             });
   if (!is_only_data || !parts.inherits)
     parts.code = code_in_folder(declared_, *package_, version, folder);
-  if (!parts.data && !declared_.data.empty() && !parts.code->other_files().empty()) {
-    parts.warnings.push_back(concat({"it has no ", namesake_of(declared_.data).native(),
-                                     ", so `model` ignores its other files, such as ",
-                                     parts.code->other_files().front()}));
+  if (!parts.data && !declared_.data.empty()) {
+    std::string warning = misnamed_data_warning(declared_, *parts.code, first_data_);
+    if (!warning.empty()) parts.warnings.push_back(std::move(warning));
   }
   return finish(parts).workers;
 }
@@ -195,7 +270,9 @@ loaded_model python_versions::finish(composition& parts) {
                       {data.listing.total_bytes()},
                       clean_text(join(parts.warnings, "; "))};
   if (parts.is_trial) return loaded;
-  describe(parts.version, contents_of(code, data), loaded.warning);
+  const watched_run run{code.run, contents_of(code, data)};
+  describe(parts.version, run.contents, loaded.warning);
+  if (code.run) watched_runs_.update([&](auto& by_version) { by_version[parts.version] = run; });
   loaded_.update([&](auto& by_version) { by_version[parts.version] = origins::of(code, data); });
   return loaded;
 }

@@ -28,6 +28,9 @@ class python_versions {
   /// Empty unless workers have loaded different states of the user's `model`.
   [[nodiscard]] std::string data_disagreement() const;
 
+  /// Warns once of each loaded version whose `run_folder` is gone.
+  void report_lost_folders() const;
+
   [[nodiscard]] const code_part& first_code() const noexcept { return first_code_; }
   /// Reads the files of the first version anew, and gives its calls to workers with the name `version`.
   [[nodiscard]] code_part reload_first(const std::string& version) const;
@@ -56,6 +59,10 @@ class python_versions {
     std::string origin;
     std::string sha256;
   };
+  struct watched_run {
+    std::weak_ptr<const run_folder> folder;
+    file_sets::version_contents contents;
+  };
 
   void complete(composition& parts) const;
   [[nodiscard]] bool is_active_or_previous(const std::string& version) const;
@@ -72,6 +79,7 @@ class python_versions {
       const std::string& version) const;
   void warn_of_older_parts(composition& parts) const;
   [[nodiscard]] bool is_first_active() const;
+  [[nodiscard]] bool has_other_namesake() const;
   [[nodiscard]] std::string first_id_setting() const;
   void watch_first_data(const data_part& data) const;
   void record_first_id(composition& successor) const;
@@ -89,6 +97,7 @@ class python_versions {
   const data_part first_data_;
   published<std::map<std::string, origins>> loaded_;
   mutable published<std::map<std::string, std::optional<inheritance>>> known_records_;
+  mutable published<std::map<std::string, watched_run>> watched_runs_;
   mutable published<std::shared_ptr<const loaded_data>> watched_data_;  // A reload replaces it.
 };
 

@@ -67,6 +67,8 @@ void remove_unused_runs(const fs::path& kept, const fs::path& staged) {
 }
 
 void fill_run(const fs::path& folder, const run_folder::contents& files) try {
+  if (!files.late_file.empty())
+    throw std::runtime_error(files.late_file.string() + " has writes that a copy would lack");
   fs::create_directory(folder);
   const file_sets::file_paths copies = file_sets::copy_files(files.sources, folder);
   files.listing.verify(copies);
@@ -135,7 +137,8 @@ run_folder::run_folder(const fs::path& parent, const std::string& version, const
   } else if (!is_unwritten(path_)) {
     warning_ = changes_in_run(path_, files.listing);
   }
-  if (warning_.empty()) warning_ = writes_in_earlier_run(path_);
+  if (const std::string earlier = writes_in_earlier_run(path_); !earlier.empty())
+    warning_ = concat({warning_, warning_.empty() ? "" : "; ", earlier});
   lock_ = lock_on(path_ / stamp_name, LOCK_SH);  // Without a stamp, nobody removes the folder.
 }
 

@@ -15,6 +15,8 @@ class run_folder {
     file_sets::file_listing listing;
     file_sets::file_paths sources;  // of the listed files
     file_sets::file_paths links;    // to data that has no listing
+    // A file that has joined the sources since they were listed. With one, no new folder is made.
+    std::filesystem::path late_file = {};
   };
 
   /// It is `parent`/`version`-HASH. Blocks, and throws std::runtime_error.

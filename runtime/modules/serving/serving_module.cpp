@@ -26,6 +26,13 @@ result<service_definition> define_version(const std::shared_ptr<const model_work
   return error{errc::bad_input, failure.what()};
 }
 
+struct folder_watcher {
+  void tick() const { workers->python()->report_lost_folders(); }
+  void operator()(const success& /*never_sent*/) const {}
+
+  std::shared_ptr<const model_workers> workers;
+};
+
 class model_server final : public node_module, public serving_handle {
  public:
   explicit model_server(const module_context& node) : node_(node) {
@@ -53,8 +60,13 @@ class model_server final : public node_module, public serving_handle {
     std::set<std::string> begun;
     for (const served_model& model : models_) add_model(services, model.name, begun);
     for (const auto& [name, workers] : workers_) {
+      if (workers->python() != nullptr && !workers->declared().run_in.empty()) {
+        watchers_["folders-" + name].start(
+            node_, root, "folders-" + name, {.period = std::chrono::seconds(1)},
+            [watcher = folder_watcher{workers}](worker_context&) { return watcher; });
+      }
       if (!workers->declared().reloads || !deferred_.contains(name)) continue;
-      watchers_[name].start(
+      watchers_["reload-" + name].start(
           node_, root, "reload-" + name, {.period = std::chrono::milliseconds(300)},
           [watcher = edit_watcher(workers, node_.parts.log)](worker_context&) { return watcher; });
     }

@@ -11,6 +11,7 @@
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <array>
 #include <fstream>
 #include <set>
 #include <stdexcept>
@@ -27,6 +28,7 @@ using file_sets::private_folder;
 
 constexpr std::size_t max_visited_entries = 10'000;
 constexpr std::uint64_t max_source_bytes = 16U << 20U;
+constexpr std::array journal_suffixes{"-wal", "-journal", "-shm"};
 
 fs::path follow_any_link(const fs::path& path) { return fs::canonical(path); }
 
@@ -150,14 +152,29 @@ void list_first_data(data_part& data, const python_package& package, bool keeps_
   data.checks = checks_for(data);
 }
 
-// Formats such as Zarr keep a part of the data in them. Hidden folders are those of tools.
-file_listing hidden_files_of(const data_part& data) {
-  if (!fs::is_directory(data.path)) return {};
+// They lie beside the target of a link, and are named here after the link.
+file_paths journals_of(const fs::path& database) {
+  file_paths journals;
+  for (const char* suffix : journal_suffixes) {
+    const fs::path file = fs::weakly_canonical(database).native() + suffix;
+    if (std::error_code absent; fs::is_regular_file(file, absent))
+      journals[database.filename().native() + suffix] = file;
+  }
+  return journals;
+}
+
+// Formats such as Zarr keep a part of the data in hidden files. Hidden folders are those of tools.
+file_paths present_files_of(const data_part& data) {
+  if (!fs::is_directory(data.path)) return journals_of(data.path);
   const auto is_no_data = [](const fs::path& path) {
     return file_sets::is_litter(path.filename()) ||
            (file_sets::is_tooling(path) && !fs::is_regular_file(path));
   };
-  file_paths files = file_sets::find_files(data.root, {is_no_data, follow_any_link});
+  return file_sets::find_files(data.root, {is_no_data, follow_any_link});
+}
+
+file_listing hidden_files_of(const data_part& data) {
+  file_paths files = present_files_of(data);
   if (file_sets::total_bytes_of(files) > file_sets::max_copied_bytes)
     throw std::runtime_error("it has more than 256 MiB");
   std::erase_if(files, [&](const auto& file) { return data.listing.files.contains(file.first); });
@@ -185,6 +202,56 @@ fs::path name_of_data_in_run(const declaration& declared, const code_part& code,
   if (fs::is_regular_file(data.path) && name.has_extension() && fs::path(data.path).has_extension())
     name.replace_extension(fs::path(data.path).extension());
   return name;
+}
+
+// A reader of a database makes these files, and they hold none of its rows.
+bool is_left_by_reader(const fs::path& name, std::uint64_t bytes, const file_listing& listing) {
+  const fs::path database = name.native().substr(0, name.native().rfind('-'));
+  return is_journal_of(name, database) && listing.files.contains(database) &&
+         (bytes == 0 || name.native().ends_with("-shm"));
+}
+
+void add_to_run(run_folder::contents& files, const fs::path& name, const fs::path& source,
+                const file_listing::file& file) {
+  files.listing.files[name.lexically_normal()] = file;
+  files.sources[name.lexically_normal()] = source;
+}
+
+void add_data_to_run(run_folder::contents& files, const data_part& data,
+                     const fs::path& data_name) {
+  const bool is_folder = fs::is_directory(data.path);
+  const std::size_t own_name_bytes = data.listing.files.begin()->first.native().size();
+  const auto name_in_run = [&](const fs::path& name) -> fs::path {
+    if (is_folder) return (data_name / name).lexically_normal();
+    return data_name.native() + name.native().substr(own_name_bytes);
+  };
+  const fs::path real = fs::weakly_canonical(data.path);
+  file_listing all = data.listing;
+  all.files.insert(data.hidden.files.begin(), data.hidden.files.end());
+  for (const auto& [name, file] : all.files) {
+    if (is_left_by_reader(name, file.bytes, all)) continue;
+    const fs::path source =
+        is_folder ? real / name : fs::path(real.native() + name.native().substr(own_name_bytes));
+    add_to_run(files, name_in_run(name), source, file);
+  }
+  if (!data.loaded) return;
+  for (const auto& [name, path] : present_files_of(data)) {
+    std::error_code gone;
+    const std::uint64_t bytes = fs::file_size(path, gone);
+    if (!gone && bytes > 0 && !files.sources.contains(name_in_run(name)) &&
+        !is_left_by_reader(name, bytes, all))
+      files.late_file = path;
+  }
+}
+
+// A journal of `database`, which may be empty, belongs to the data. It would damage that of another version.
+void add_code_to_run(run_folder::contents& files, const code_part& code, const fs::path& code_name,
+                     const fs::path& database) {
+  const fs::path sources = code.source ? code.root : code.copies() / code.root.relative_path();
+  for (const auto& [name, file] : code.listing.files) {
+    if (database.empty() || !is_journal_of(name, database))
+      add_to_run(files, code_name / name, sources / name, file);
+  }
 }
 
 // All that stands between quotes and slashes, and so each part of a path in a string.
@@ -237,6 +304,12 @@ bool version_part::has_sha256(const std::string& sha256) const {
   file_listing with_litter = file_listing::of(litter);
   with_litter.files.insert(listing.files.begin(), listing.files.end());
   return with_litter.sha256() == sha256;
+}
+
+bool is_journal_of(const fs::path& file, const fs::path& database) {
+  return std::ranges::any_of(journal_suffixes, [&](const char* suffix) {
+    return file.native() == database.native() + suffix;
+  });
 }
 
 void require_file(const std::string& path) {
@@ -366,6 +439,10 @@ std::optional<data_part> data_in_folder(const declaration& declared, const std::
   };
   select_data(folder->listing.files, data.listing.files);
   select_data(folder->litter, data.litter);
+  for (const auto& [listed, file] : folder->listing.files) {
+    if (is_journal_of(listed, name) && fs::is_regular_file(data.path))
+      data.hidden.files[listed.filename()] = file;
+  }
   if (!folder->copy) data.checks = checks_for(data);
   return data;
 }
@@ -394,26 +471,28 @@ data_part data_in_registry(const declaration& declared, const python_package& pa
   return data;
 }
 
+bool is_copy_of_first(const declaration& declared, const file_sets::fixed_code& folder) {
+  const fs::path data = fs::path(declared.data).lexically_normal();
+  const std::array places{fs::current_path(), root_of_code(declared),
+                          (data.has_filename() ? data : data.parent_path()).parent_path()};
+  return std::ranges::all_of(folder.listing.files, [&](const auto& listed) {
+    return std::ranges::any_of(places, [&](const fs::path& place) {
+      const fs::path file = place / listed.first;
+      return ::access(file.c_str(), R_OK) == 0 && fs::is_regular_file(file) &&
+             file_listing::of({{listed.first, file}}).files.at(listed.first) == listed.second;
+    });
+  });
+}
+
 void move_to_run_folder(const declaration& declared, const std::string& version, code_part& code,
                         data_part& data) {
   run_folder::contents files;
-  const auto add = [&files](const fs::path& name, const fs::path& source,
-                            const file_listing::file& file) {
-    files.listing.files[name.lexically_normal()] = file;
-    files.sources[name.lexically_normal()] = source;
-  };
   const fs::path data_name = name_of_data_in_run(declared, code, data);
-  const bool is_folder = fs::is_directory(data.path);
-  for (const auto& [name, file] : data.listing.files)
-    add(is_folder ? data_name / name : data_name, data.root / name, file);
+  if (!data.listing.files.empty()) add_data_to_run(files, data, data_name);
   const bool is_linked = !data.path.empty() && data.listing.files.empty();
   if (is_linked && data_name != ".") files.links[data_name] = data.path;
-  for (const auto& [name, file] : data.hidden.files) {
-    if (!is_linked) add(data_name / name, data.root / name, file);
-  }
   const fs::path code_name = code.source ? fs::path() : name_within(code.root, fs::current_path());
-  const fs::path sources = code.source ? code.root : code.copies() / code.root.relative_path();
-  for (const auto& [name, file] : code.listing.files) add(code_name / name, sources / name, file);
+  add_code_to_run(files, code, code_name, fs::is_regular_file(data.path) ? data_name : "");
 
   try {
     code.run = std::make_shared<const run_folder>(fs::path(declared.run_in) / declared.model.name,

@@ -49,6 +49,10 @@ struct data_part : version_part {
   file_sets::file_listing hidden = {};  // its files that a run folder needs besides `listing`
 };
 
+/// Whether SQLite keeps `file` beside `database`, as a part of it.
+[[nodiscard]] bool is_journal_of(const std::filesystem::path& file,
+                                 const std::filesystem::path& database);
+
 void require_file(const std::string& path);
 /// The last part of a path, also if that ends with a slash.
 [[nodiscard]] std::filesystem::path namesake_of(const std::filesystem::path& path);
@@ -67,6 +71,10 @@ void require_file(const std::string& path);
                                                       const file_sets::fixed_code_ptr& folder);
 [[nodiscard]] data_part data_in_registry(const declaration& declared, const python_package& package,
                                          const detail::model_content& content);
+
+/// Whether each file of the folder has an equal one where the first version would have it.
+[[nodiscard]] bool is_copy_of_first(const declaration& declared,
+                                    const file_sets::fixed_code& folder);
 
 /// Gives both parts their paths in one `run_folder`.
 void move_to_run_folder(const declaration& declared, const std::string& version, code_part& code,

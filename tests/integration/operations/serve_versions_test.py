@@ -39,6 +39,18 @@ class Model:
     def __call__(self, request):
         return eval(request) if request else self.index.execute("INSERT INTO entries VALUES (1)").lastrowid
 """
+ROWS = """
+import os, sqlite3
+
+class Model:
+    def __init__(self, model):
+        self.rows = sqlite3.connect(model + "/i.db" if os.path.isdir(model) else model, isolation_level=None)
+
+    def __call__(self, request):
+        if request:
+            self.rows.execute("INSERT INTO entries VALUES (?)", [request])
+        return [name for name, in self.rows.execute("SELECT * FROM entries")]
+"""
 STREAM = """
 import asyncio
 
@@ -186,6 +198,111 @@ class Versions(unittest.TestCase):
         self.assertIn("deploy only weights", self.rejection("deploy model typo --version 3.0"))
         self.assertIn(f"leaves out {self.home}/own.db", self.deploy(".", "4.0"))
         self.assertEqual(list(self.home.glob("code/model/4.0/own.db*")), [])
+
+    def create_database(self, name):
+        self.write({"model.py": ROWS, "next/model.py": ROWS, name: ""})
+        with contextlib.closing(sqlite3.connect(self.home / name)) as database:
+            database.executescript("PRAGMA journal_mode=wal; CREATE TABLE entries (name)")
+
+    def greeting(self):
+        self.node.terminate()
+        text = self.node.stdout.read()
+        self.node.wait(60)
+        return text
+
+    def test_rows_in_the_log_of_the_first_database_are_a_change_of_the_data(self):
+        for data, name in ("i.db", "i.db"), ("data", "data/i.db"):
+            self.create_database(name)
+            self.serve("--run-in", "runs", "--workers", "1", data=data)
+            self.call("a")
+            self.assertIn("i.db-wal has writes", self.rejection(f"deploy model next --version {data} --skip-analysis"))
+            self.assertEqual(self.call(), ["a"])
+
+    def test_a_reader_of_the_first_database_changes_no_folder_of_a_version(self):
+        self.create_database("data/i.db")
+        with contextlib.closing(sqlite3.connect(self.home / "data/i.db")) as reader:
+            reader.execute("SELECT * FROM entries").fetchall()
+            self.serve("--run-in", "runs", "--workers", "1", data="data")
+            self.call()
+            self.deploy("next", "2.0")
+            self.call("b")
+            self.stop()
+        self.node = None
+        self.serve("--run-in", "runs", "--workers", "1", data="data")
+        self.assertEqual(self.call(), ["b"])
+
+    def test_the_log_of_a_deployed_database_goes_with_the_data_and_not_with_the_code(self):
+        for name in "i.db", "all/i.db", "empty/i.db":
+            self.create_database(name)
+        self.write({"all/model.py": ROWS})
+        self.serve("--run-in", "runs", "--workers", "1", data="i.db")
+        with contextlib.closing(sqlite3.connect(self.home / "all/i.db", isolation_level=None)) as writer:
+            writer.execute("INSERT INTO entries VALUES ('a')")
+            self.deploy("all", "2.0")
+        self.deploy("next", "3.0")
+        self.assertEqual(self.call(), ["a"])
+        self.order("rollout activate model 2.0")
+        self.deploy("empty", "4.0")
+        self.assertEqual(self.call(), [])
+
+    def test_the_start_says_what_its_options_hide_of_a_deployed_version(self):
+        self.write({"next/model.py": CODE, "next/weights": "2"})
+        self.serve("--run-in", "runs")
+        self.deploy("next", "2.0")
+        self.serve("--version", "2.0")
+        self.assertIn("in place of the other files that were deployed as 2.0", self.greeting())
+        self.assertIn("that were deployed as 2.0", (self.home / "log").read_text())
+        self.serve("--version", "2.0", code="next/model.py", data="next/weights")
+        self.assertNotIn("other files", self.greeting())
+        self.serve()
+        self.assertIn("without --run-in", self.greeting())
+        self.serve(versions=())
+        self.assertIn("--versions FOLDER", self.greeting())
+
+    def test_the_start_says_that_its_version_hides_other_data_in_the_registry(self):
+        self.write({"second": "2"})
+        self.serve()
+        self.order("models add model second --version 2.0")
+        self.serve("--version", "2.0")
+        self.assertIn("in place of the other files", self.greeting())
+
+    def test_a_node_that_has_rolled_back_alone_starts_no_rollout(self):
+        self.write({"data/weights": "2", "next/model.py": CODE})
+        self.serve("--run-in", "runs")
+        self.deploy("data", "2.0")
+        self.order("rollout rollback model --local")
+        for line in "deploy model next --version 3.0", "rollout activate model 3.0":
+            self.assertIn("troupe rollout rollback model", self.rejection(line))
+        self.order("rollout rollback model")
+        self.deploy("next", "3.0")
+        self.assertEqual(self.call(), "NAME 1")
+
+    def test_the_status_names_a_lost_folder_and_a_version_without_workers(self):
+        self.write({"next/model.py": CODE})
+        self.serve("--run-in", "runs", "--workers", "1")
+        self.deploy("next", "2.0")
+        pid = self.call("os.getpid()")
+        shutil.rmtree(self.home / "runs")
+        self.wait_until(lambda: "its working directory" in (self.home / "log").read_text())
+        self.kill_worker(pid)
+        self.wait_until(lambda: "is down" in self.order("rollout status"))
+        self.assertRegex(self.order("rollout status"), r"(?s)2\.0 +primary[^\n]* failed.*restart the node")
+
+    def test_in_a_folder_of_its_own_only_a_file_that_looks_like_data_is_doubtful(self):
+        self.write({"data/deep/weights": "1", "next/model.py": CODE, "next/app/tool.sh": "", "next/config.json": ""})
+        self.serve("--run-in", "runs", data="data")
+        self.assertNotIn("warning", self.deploy("next", "2.0"))
+        self.write({"next/date/deep/weights": "2"})
+        self.assertIn("if date/deep/weights is new data", self.deploy("next", "3.0"))
+
+    def test_a_wrong_option_is_named_before_it_has_an_effect(self):
+        self.write({"next/model.py": CODE})
+        self.serve()
+        for steps in "5x", "500":
+            self.rejection(f"deploy model next --steps {steps}")
+        self.assertEqual(list(self.home.glob("code/model/*")), [])
+        self.assertIn("serve --shadow", self.rejection("deploy model next --shadow"))
+        self.assertIn("model.py is no folder", self.troupe("serve model.py:Model --port 0 --run-in model.py", fails=True))
 
     def test_a_canary_fails_by_the_status_of_its_replies(self):
         self.serve("--run-in", "runs")

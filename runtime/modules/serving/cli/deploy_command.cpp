@@ -7,6 +7,7 @@
 
 #include <fstream>
 
+#include "actors/rollouts/plan.hpp"
 #include "messages/versions.hpp"
 #include "runtime/modules/rollouts/cli/rollout_commands.hpp"
 #include "runtime/modules/rollouts/order_parameters.hpp"
@@ -136,10 +137,19 @@ bool is_name_taken(const nlohmann::json& versions, const fs::path& target,
   });
 }
 
+// The node would reject them only after the version has taken its name.
+void check_rollout_options(const http_fields& order) {
+  const rollout_options options = value_or_throw(rollouts::options_in({.parameters = order}));
+  rollouts::plan trial{"active"};
+  static_cast<void>(value_or_throw(rollouts::start(trial, {"next"}, options, {})));
+}
+
 exit_code deploy_folder(invocation& call, console& io) {
   const std::string service = call.value("service");
   if (!is_plain_file_name(service) || !is_version_name(call.value("--version", "1")))
     call.reject(concat({"for the service and the version, ", plain_name_rule}));
+  http_fields order = call.query({"folder", "--version", "--versions", "--python"});
+  check_rollout_options(order);
   const nlohmann::json overview = call.ask("GET", "/v1/rollouts", {{"service", service}});
   const fs::path code_folder = code_folder_for(call);
   file_sets::file_paths files = files_to_deploy(call, code_folder);
@@ -160,7 +170,6 @@ exit_code deploy_folder(invocation& call, console& io) {
   if (!fs::exists(target)) write_sealed_copy(files, listing, target);
   throw_if_signalled(io);
   if (!call.as_json()) io.out << clean_text(target.native()) << ": " << listing.summary() << "\n\n";
-  http_fields order = call.query({"folder", "--version", "--versions", "--python"});
   order.emplace_back("version", version);
   return order_rollout(call, "start", order, io);
 }

@@ -11,6 +11,7 @@
 #include "messages/versions.hpp"
 #include "runtime/cli/command_line.hpp"
 #include "runtime/cli/node_access.hpp"
+#include "runtime/modules/rollouts/rollouts_module.hpp"
 #include "runtime/modules/serving/cli/deploy_command.hpp"
 
 namespace troupe::cli {
@@ -100,6 +101,29 @@ void leave_out_traffic(std::vector<module_definition>& modules) {
   }
 }
 
+// The warning of the version that answers, and the options that this start seems to lack.
+std::string doubts_of_start(const node& running, const options& settings, const std::string& name,
+                            const std::string& serving, const std::string& active) {
+  const rollouts::node_report own =
+      running.find_module<rollouts::rollouts_module>().versions().report();
+  const auto service = own.services.find(name);
+  if (service == own.services.end() || !service->second.versions.contains(serving)) return {};
+  const auto& contents = service->second.versions.at(serving).contents;
+  std::string text;
+  if (!service->second.versions.contains(active) &&
+      settings.of<rollout_settings>().code_folders.empty())
+    text += concat({"  if ", active, " was deployed, start with its --versions FOLDER\n"});
+  if (serving != service->second.first_version && contents.contains("python") &&
+      !settings.of<serving_settings>().services.contains(name + ".run_in")) {
+    text += concat({"  without --run-in FOLDER, ", serving,
+                    " has no folder of its own: it may read the files of this start, and lacks "
+                    "what it wrote in such a folder\n"});
+  }
+  if (contents.contains("warning"))
+    text += concat({"  warning for ", serving, ": ", contents.at("warning"), "\n"});
+  return text;
+}
+
 // Says why another version answers than the store or the command line names.
 std::string version_notes(const node& running, const options& settings, const std::string& name,
                           const std::string& serving) {
@@ -109,9 +133,11 @@ std::string version_notes(const node& running, const options& settings, const st
   const auto named = fields.find(name + ".version");
   const std::string first = named == fields.end() ? std::string(default_version) : named->second;
   std::string text = status->problem.empty() ? "" : concat({"  ", status->problem, "\n"});
-  if (serving == first || status->active == first) return text;
-  return concat({text, "  the files of this start are version ", first, ", but ", status->active,
-                 " is active; to serve them: troupe rollout activate ", name, " ", first, "\n"});
+  if (serving != first && status->active != first) {
+    text += concat({"  the files of this start are version ", first, ", but ", status->active,
+                    " is active; to serve them: troupe rollout activate ", name, " ", first, "\n"});
+  }
+  return text + doubts_of_start(running, settings, name, serving, status->active);
 }
 
 std::string list_served_models(const node& running, const options& settings, const console&) {
