@@ -22,6 +22,12 @@ bool counts_as_failed(const error& failure) {
   return verdict_on(failure).counts_against != blame::nobody;
 }
 
+// A call also expires before an interceptor, or in the nested calls that wait behind a backlog.
+bool has_expired(const error& failure) {
+  return failure.code == errc::deadline_exceeded ||
+         is_caused_by(failure_cause::too_little_time, failure);
+}
+
 // Callers with a timeout of their own leave a stuck service before its deadline. Readers leave a stream at any time.
 bool has_caller_given_up(const intercepted_call& call) {
   return call.now() - call.arrival() >= long_call && !call.attributes().stream;
@@ -48,7 +54,7 @@ interception service_metrics::after(const intercepted_call& call, const call_res
   const errc code = response.failure().code;
   if (code == errc::cancelled && has_caller_given_up(call)) count_for_health(code);
   if (code != errc::none && !counts_as_failed(response.failure())) return interception::pass();
-  if (is_caused_by(failure_cause::too_little_time, response.failure())) {
+  if (has_expired(response.failure())) {
     const time_point now = now_();
     const std::lock_guard hold(backlog_->lock);
     starved_.add(now - (call.now() - call.arrival()), successes(), now);

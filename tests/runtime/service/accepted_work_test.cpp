@@ -111,8 +111,8 @@ TEST_F(a_limited_service, tries_another_kept_reply_again_at_once_when_a_send_thr
 }
 
 TEST_F(a_limited_service, restarts_at_once_when_a_send_throws_and_its_workers_cannot_overlap) {
-  const auto forward = [sleeper = add_sleeper()](const int& value, call_context& context,
-                                                 const troupe::reply<int>& respond) {
+  auto forward = [sleeper = add_sleeper()](const int& value, call_context& context,
+                                           const troupe::reply<int>& respond) {
     if (value < 0) throw std::runtime_error("negative");
     sleeper.call(value, context, [respond](const result<int>& response) { respond(response); });
   };
