@@ -268,10 +268,15 @@ error rollouts_module::change_plan(const std::string& service, const order_note&
 }
 
 // A new version would inherit from the one that this node has left, and be compared with it.
-error rollouts_module::check_follows_store(const std::string& service) const {
+// A local rollback that has failed has left nothing, and must not keep out the repair.
+error rollouts_module::follow_store(const std::string& service) {
   const node_view view = versions_->view();
   const auto found = view.services.find(service);
   if (found == view.services.end() || found->second.local_progress.empty()) return {};
+  if (found->second.local_progress == "failed") {
+    versions_->end_local_rollback(service);
+    return {};
+  }
   return {errc::bad_input, concat({service,
                                    " is rolled back on this node alone; first roll it back "
                                    "in the store: troupe rollout rollback ",
@@ -281,7 +286,7 @@ error rollouts_module::check_follows_store(const std::string& service) const {
 error rollouts_module::start(const std::string& service, const std::vector<std::string>& versions,
                              const rollout_options& options, const order_note& note) {
   if (auto problem = check_versions(versions)) return problem;
-  if (auto problem = check_follows_store(service)) return problem;
+  if (auto problem = follow_store(service)) return problem;
   if (auto problem = check_bindings(node_, options)) return problem;
   return change_plan(service, note, [&](plan& target, const step_tally&, order_moment moment) {
     return rollouts::start(target, versions, options, moment);
@@ -291,7 +296,7 @@ error rollouts_module::start(const std::string& service, const std::vector<std::
 error rollouts_module::activate(const std::string& service, const std::string& version,
                                 const order_note& note) {
   if (auto problem = check_versions({version})) return problem;
-  if (auto problem = check_follows_store(service)) return problem;
+  if (auto problem = follow_store(service)) return problem;
   return change_plan(service, note, [&](plan& target, const step_tally&, order_moment moment) {
     return rollouts::activate(target, version, moment);
   });

@@ -290,6 +290,13 @@ result<std::string> version_table::roll_back_locally(const std::string& name) {
   return ordered->text(name);
 }
 
+void version_table::end_local_rollback(const std::string& name) {
+  const std::lock_guard hold(lock_);
+  if (const auto found = services_.find(name); found != services_.end())
+    found->second.rollback.reset();
+  apply_locked();
+}
+
 // An objection stays until its rollout has ended.
 void version_table::renew_objections() {
   std::map<std::string, std::string> earlier = std::exchange(objections_, {});

@@ -96,6 +96,7 @@ class version_table final : public version_keeper {
   void apply();
   /// See `local_rollback`. Returns its text.
   [[nodiscard]] result<std::string> roll_back_locally(const std::string& name);
+  void end_local_rollback(const std::string& name);
   /// Whether a node that joins a cluster or a store in PostgreSQL might still answer with the wrong version. Takes no lock.
   [[nodiscard]] bool is_joining() const noexcept { return is_joining_; }
   /// Ends the use of the node.
