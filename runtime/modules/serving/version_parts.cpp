@@ -235,7 +235,13 @@ void add_data_to_run(run_folder::contents& files, const data_part& data,
     add_to_run(files, name_in_run(name), source, file);
   }
   if (!data.loaded) return;
-  for (const auto& [name, path] : present_files_of(data)) {
+  file_paths present;
+  try {
+    present = present_files_of(data);
+  } catch (const std::runtime_error&) {  // It could be listed at the start, so it has changed.
+    files.late_file = data.path;
+  }
+  for (const auto& [name, path] : present) {
     std::error_code gone;
     const std::uint64_t bytes = fs::file_size(path, gone);
     if (!gone && bytes > 0 && !files.sources.contains(name_in_run(name)) &&

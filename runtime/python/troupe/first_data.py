@@ -36,10 +36,19 @@ def _stamp_of(files: Iterable[str]) -> int:
     return stamp
 
 
-def _is_database(path: str) -> bool:
+def _header_of(path: str) -> bytes:
     with contextlib.suppress(OSError), open(path, "rb") as file:
-        return file.read(16) == b"SQLite format 3\0"
-    return False
+        return file.read(19)
+    return b""
+
+
+def _is_database(path: str) -> bool:
+    return _header_of(path).startswith(b"SQLite format 3\0")
+
+
+def _has_write_ahead_log(database: str) -> bool:
+    """Such a database has rows in a second file, so a copy of the first one is not whole."""
+    return _header_of(database)[18:] == b"\2"
 
 
 class FirstData:
@@ -99,7 +108,7 @@ class FirstData:
 
     def _may_be_written(self, path: str) -> bool:
         """SQLite writes past Python, so a change of its file may be the handler's, unless that is known to only read."""
-        return _is_database(path) and not os.path.exists(self._read_only_mark_of(path))
+        return _is_database(path) and (_has_write_ahead_log(path) or not os.path.exists(self._read_only_mark_of(path)))
 
     def _report(self, state: int) -> None:
         try:

@@ -67,10 +67,11 @@ _loops_of_callers: dict[str, asyncio.AbstractEventLoop] = {}
 
 
 @contextlib.contextmanager
-def _loop_of_caller(handler: Any) -> Iterator[None]:
+def _loop_of_caller(handler: Any, depth: int) -> Iterator[None]:
     """Its services may be other handlers, which cannot run in the loop that waits for them."""
     named = handler if hasattr(handler, "__qualname__") else type(handler)
     name = handler if isinstance(handler, str) else f"{named.__module__}:{named.__qualname__}"
+    name += f" {depth}"
     if name not in _loops_of_callers:
         _loops_of_callers[name] = asyncio.new_event_loop()
         atexit.register(_loops_of_callers[name].close)
@@ -205,9 +206,11 @@ class Served:
     def __init__(self, handler: Any, *, arguments: Mapping[str, object] = {}, typed: bool = False,
                  services: Services = {}) -> None:
         self._services = services
+        callees = (getattr(service, "__self__", None) for service in services.values())
+        self._depth: int = max((callee._depth + 1 for callee in callees if isinstance(callee, Served)), default=0)
         file = handler.rpartition(":")[0] if isinstance(handler, str) else ""
         self._imports: Any = _Neighbours(file).visible if os.path.isfile(file) else contextlib.nullcontext
-        with self._channel(), _loop_of_caller(handler) if services else contextlib.nullcontext():
+        with self._channel(), _loop_of_caller(handler, self._depth) if services else contextlib.nullcontext():
             self._handler = adapt(find(handler, {key: str(value) for key, value in arguments.items()}), typed, False)
         single, loop = self._handler.single, self._handler.loop
         if loop is not None:

@@ -429,6 +429,9 @@ class Versions(unittest.TestCase):
         self.serve("--set", "rollouts.keep_previous=0s")
         self.assertIn("has not rolled back", self.rejection("rollout rollback model --local"))
         self.assertEqual(self.call(), "NAME 2")
+        self.write({"fifth/model.py": CODE.replace("NAME", "repaired")})
+        self.deploy("fifth", "5.0")
+        self.assertEqual(self.call(), "repaired 2")
 
     def test_an_heir_keeps_its_data_if_its_record_counts_litter_and_warns_after_an_edit(self):
         heir = {".DS_Store": "", "model.py": CODE.replace("NAME", "new"), "model.py~": "draft"}
@@ -550,6 +553,26 @@ class Versions(unittest.TestCase):
         self.call("sqlite3.connect('index.db', isolation_level=None).execute('INSERT INTO entries VALUES (2)').lastrowid")
         self.kill_worker()
         self.assertEqual(self.call(count), 2)
+
+    def test_a_restarted_reader_of_a_database_with_a_log_gets_no_copy_which_would_lack_rows(self):
+        self.write({"model.py": INDEX.replace("model, isolation_level=None", "f'file:{model}?mode=ro', uri=True")})
+        with contextlib.closing(sqlite3.connect(self.home / "index.db", isolation_level=None)) as index:
+            index.executescript("PRAGMA journal_mode=wal; CREATE TABLE entries (x)")
+            self.serve(data="index.db")
+            index.execute("INSERT INTO entries VALUES (1)")
+        self.kill_worker()
+        self.assertEqual(self.call("self.index.execute('SELECT COUNT(*) FROM entries').fetchone()[0]"), 1)
+
+    def test_a_version_loads_from_its_folder_although_the_first_data_can_no_longer_be_listed(self):
+        self.write({"data/deep/weights": "1", "next/model.py": CODE.replace("NAME", "new"), "last/model.py": CODE})
+        self.serve("--run-in", "runs", "--set", "rollouts.keep_previous=0s", data="data")
+        self.deploy("next", "2.0")
+        self.call("pathlib.Path('own').write_text('keeps the folder')")
+        self.deploy("last", "3.0")
+        self.serve("--run-in", "runs", "--set", "rollouts.keep_previous=0s", data="data")
+        self.write({f"data/cache/{number}": "x" for number in range(1001)})
+        self.order("rollout rollback model")
+        self.assertEqual(self.call(), "new 1")
 
     def test_a_restarted_worker_reads_what_a_handler_has_written_into_its_folder_of_data(self):
         self.write({"data/deep/weights": "1"})

@@ -73,6 +73,13 @@ class WithoutNode(unittest.TestCase):
         self.assertEqual(Served(front, services=services).call(1), [True, 2, True])
         self.assertEqual(Served(lambda request: troupe.context().call("price", request), services=services).call(2), 3)
 
+    def test_an_async_handler_calls_another_instance_of_itself(self):
+        async def proxy(request):
+            return troupe.context().call("next", request + 1)
+
+        inner = Served(proxy, services={"next": lambda request: request})
+        self.assertEqual(Served(proxy, services={"next": inner.call}).call(0), 2)
+
     def test_two_versions_each_import_their_own_neighbours_also_late(self):
         with tempfile.TemporaryDirectory() as home:
             versions = []
