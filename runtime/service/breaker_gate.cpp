@@ -168,7 +168,7 @@ void breaker_gate::count(const breaker_permit& permit, const call_origin& origin
 bool breaker_gate::is_repeated(const any_value& request) {
   const auto* keyed = envelope_of<key_envelope>(request);
   if (keyed == nullptr) return false;
-  if (keyed->depends_on_key) return true;
+  if (keyed->open_key_calls > 0 || keyed->depends_on_key) return true;
   std::erase_if(bad_keys_,
                 [this](const auto& bad) { return bad.second + rules_.calls <= counted_calls_; });
   return !bad_keys_.emplace(std::hash<std::string>()(keyed->key), counted_calls_).second;

@@ -35,6 +35,7 @@ struct key_envelope {
   bool is_timer = false;
   // Its last call to another key is open or has failed. A failure then counts for that key only.
   mutable std::atomic<bool> depends_on_key = false;
+  mutable std::atomic<int> open_key_calls = 0;  // on this node; `when_all` makes several
 };
 
 /// A worker in which each request has an object of its own, so that an exception ends only that.

@@ -27,7 +27,7 @@ bool have_same_times(const key_timers& a, const key_timers& b) {
 void note_waiter(key_message& call, const std::shared_ptr<const keyed_request>& waiter) {
   call.is_awaited = true;
   call.awaiting = waiter;
-  waiter->depends_on_key = true;
+  ++waiter->open_key_calls;
   if (key_turn* const turn = turn_of(*waiter)) turn->has_awaited_key = true;
 }
 
@@ -123,6 +123,7 @@ std::optional<error> local_keys::call(const std::string& key, outgoing_request& 
   done.swap(message.done);
   if (outcome) note_rejection(key, message, *outcome);
   if (!outcome) awaiting_key::of_thread = session;
+  if (!outcome && waiter) --waiter->open_key_calls;
   return outcome;
 }
 
@@ -299,8 +300,12 @@ error read_saved_response(const any_result& response, const key_turn& turn, key_
 
 void local_keys::note_outcome(const std::string& key, const key_message& message,
                               const error& problem) const {
-  if (const auto waiter = message.awaiting.lock())
-    waiter->depends_on_key = evidence_in(problem) == call_outcome::failed;
+  if (const auto waiter = message.awaiting.lock()) {
+    // The waiter may expire with its call, before it can pass on an error that excuses both.
+    waiter->depends_on_key =
+        problem.code == errc::deadline_exceeded || evidence_in(problem) == call_outcome::failed;
+    --waiter->open_key_calls;
+  }
   if (problem && deps_.setup->cluster) deps_.setup->cluster->report(key, problem);
 }
 

@@ -21,10 +21,14 @@ struct puppet {
   struct ask {
     std::string key;
   };
+  struct ask_both {
+    std::string first;
+    std::string second;
+  };
   struct stash {
     bool releases = true;
   };
-  using requests = one_of<int, action, read, nap, ask, stash>;
+  using requests = one_of<int, action, read, nap, ask, ask_both, stash>;
 
   int operator()(const int& digit) {
     for (const troupe::reply<int>& respond : std::exchange(stashed, {})) respond(digit);
@@ -40,6 +44,12 @@ struct puppet {
     co_await context.sleep(1ms);
     const actor_ref<puppet> other = this_service<puppet>(context).for_key(request.key);
     co_return co_await other.call(read{});
+  }
+  task<int> operator()(const ask_both& request, call_context& context) const {
+    const actor_ref<puppet> first = this_service<puppet>(context).for_key(request.first);
+    const actor_ref<puppet> second = this_service<puppet>(context).for_key(request.second);
+    const auto [left, right] = co_await when_all(first.call(read{}), second.call(read{}));
+    co_return left ? right : left;
   }
   void operator()(const stash& request, call_context& context, const troupe::reply<int>& respond) {
     stashed.push_back(respond);
@@ -384,6 +394,28 @@ TEST_F(a_local_key, gets_its_sends_while_those_of_a_limited_caller_pause) {
     keys_.new_key().with_attributes({.caller = "eager"}).send(1);
   key.send(7);
   EXPECT_EQ(*begin(key, 1), "71");
+}
+
+TEST_F(a_local_key, keeps_its_sends_and_timers_for_as_long_as_the_breaker_is_open) {
+  const actor_ref<puppet> key = add();
+  ASSERT_TRUE(key.call(timer(1s, 2), 1s));
+  const action failure = [](int&, call_context&) { return error{errc::unavailable, "down"}; };
+  std::vector<actor_ref<puppet>> healthy;
+  for (int index = 0; index < 300; ++index) {
+    keys_.new_key().send(failure);
+    if (index % 3 == 0) healthy.emplace_back(keys_.new_key()).send(1);
+    pass(1ms);
+  }
+  pass(1h);
+  EXPECT_EQ(number_of(key), 2);
+  EXPECT_EQ(std::ranges::count(healthy, 1, number_of<puppet>), 100);
+}
+
+TEST_F(a_local_key, opens_no_breaker_by_expiring_while_one_of_several_keys_keeps_it_waiting) {
+  add().send(puppet::stash{.releases = false});
+  for (int index = 0; index < 100; ++index) begin(keys_.new_key(), puppet::ask_both{"a", "b"}, 1s);
+  pass(1s);
+  EXPECT_EQ(*begin(keys_.for_key("c"), 1), "1");
 }
 
 TEST_F(a_local_key, survives_its_lane_unless_its_handler_is_suspended_there) {
