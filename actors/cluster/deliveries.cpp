@@ -13,6 +13,8 @@ namespace troupe::cluster {
 namespace {
 
 constexpr std::size_t slots_for_sends = 64;
+constexpr std::size_t min_slots_for_sends = 8;
+constexpr duration max_send_wait = std::chrono::milliseconds(100);
 constexpr std::size_t slots_for_turns = 32;  // They leave half of a group commit to calls.
 constexpr std::size_t max_waiting_names =
     100'000;  // in a lane; in the schedule, beyond the keys in memory
@@ -152,7 +154,7 @@ void deliveries::begin_waiting() {
   for (bool has_begun = true; std::exchange(has_begun, false);) {
     for (auto& [id, queue] : lanes_) {
       const std::size_t slots = id.kind == turn_kind::call ? slots_for_sends : slots_for_turns;
-      if (queue.waiting.empty() || queue.open + queue.failed >= slots) continue;
+      if (queue.waiting.empty() || queue.open + queue.failed + queue.withheld >= slots) continue;
       const std::string name = std::move(queue.waiting.front());
       queue.waiting.pop_front();
       queue.names.erase(name);
@@ -175,6 +177,18 @@ void deliveries::release(const slot& taken, bool has_failed) {
   if (found == lanes_.end() || found->second.round != taken.round) return;
   --found->second.open;
   if (has_failed && taken.id.history == record::keeps_failing) ++found->second.failed;
+}
+
+// A send holds its receiving key while it waits for a worker, and so delays each call to that key.
+void deliveries::pace(const lane_id& id, const wire::ServiceLoad& receiver, duration elapsed) {
+  const auto found = lanes_.find(id);
+  if (found == lanes_.end()) return;
+  std::size_t& withheld = found->second.withheld;
+  if (elapsed > max_send_wait && receiver.calls() > 2 * receiver.workers()) {
+    withheld = std::min(withheld + 1, slots_for_sends - min_slots_for_sends);
+  } else if (withheld > 0) {
+    --withheld;
+  }
 }
 
 void deliveries::begin(const lane_id& id, const std::string& name) {
@@ -300,12 +314,13 @@ void deliveries::begin_send(const lane_id& id, const std::shared_ptr<key_entry>&
   target->is_open = true;
   const key_outbox::send& first = target->first();
   outbox_call prepared = make_outbox_call(parts_, keys_.service(), key->name, first);
-  auto done = [this, taken = acquire(id), receiver = prepared.receiver,
+  auto done = [this, taken = acquire(id), receiver = prepared.receiver, start = parts_.context.now,
                sent = open_send{key,
                                 key->claim->fencing,
                                 {first.service(), first.key()},
                                 first.position()}](const wire::Reply& reply) {
     release(taken, !reply.error_code().empty());
+    pace(taken.id, reply.load(), parts_.context.now - start);
     end_send(sent, reply, is_refusal_by(receiver, error_in(reply)));
     begin_waiting();
   };

@@ -62,6 +62,7 @@ class deliveries {
     std::set<std::string> names;  // of those
     std::size_t open = 0;         // in this round
     std::size_t failed = 0;       // They keep their slots until the next second.
+    std::size_t withheld = 0;     // slots; see `pace`
     std::uint64_t round = 0;
     time_point last_start;
   };
@@ -84,6 +85,7 @@ class deliveries {
   [[nodiscard]] time_point review_outbox(const key_entry& key);
   [[nodiscard]] slot acquire(const lane_id& id);
   void release(const slot& taken, bool has_failed);
+  void pace(const lane_id& id, const wire::ServiceLoad& receiver, duration elapsed);
   void begin(const lane_id& id, const std::string& name);
   void begin_turn(const lane_id& id, const std::shared_ptr<key_entry>& key);
   [[nodiscard]] key_outbox::receiver* next_receiver(const lane_id& id, const key_entry& key) const;

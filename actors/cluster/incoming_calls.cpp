@@ -127,13 +127,16 @@ void incoming_calls::serve(wire::Call&& call, const std::stop_token& cancel, rep
   context.count(event::call_served);
   const wire::Offer& offer = *parts_.directory.own_offer(call.service());
   const bool reports_load = offer.kind() == wire::Offer::STATELESS && call.key().empty();
-  auto respond = [this, reports_load, service = call.service(), slot = call_slots::slot_of(call),
-                  is_send = !call.identity().outbox().empty(), is_one_way = call.one_way(),
+  const bool is_send = !call.identity().outbox().empty();
+  auto respond = [this, reports_load, paces_sender = is_send && is_keyed(offer), is_send,
+                  service = call.service(), slot = call_slots::slot_of(call),
+                  is_one_way = call.one_way(),
                   done = std::move(done)](wire::Reply&& reply, const key_state& = {}) {
     slots_.release(slot);
     if (is_send) adapt_to_outbox(reply);
     if (is_one_way) reply.clear_payload();
-    if (reports_load) *reply.mutable_load() = parts_.context.services.load_of(service);
+    if (reports_load || (paces_sender && reply.error_code().empty()))
+      *reply.mutable_load() = parts_.context.services.load_of(service);
     done(std::move(reply));
   };
   if (!is_keyed(offer)) {

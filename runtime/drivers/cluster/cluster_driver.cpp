@@ -185,7 +185,9 @@ wire::ServiceLoad cluster_driver::load_of(const std::string& name) const {
   report.set_workers(desired_->workers_of(name).count);
   const auto ejection = ejection_of(name);
   report.set_failing(ejection ? ejection->reports_failure() : service->is_resting());
-  report.set_calls(static_cast<std::uint32_t>(service->client->open_requests()));
+  std::uint64_t calls = service->client->open_requests();
+  if (is_keyed(service->offer)) calls -= std::min(calls, service->client->suspended_requests());
+  report.set_calls(static_cast<std::uint32_t>(calls));
   return report;
 }
 
