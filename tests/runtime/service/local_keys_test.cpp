@@ -397,18 +397,16 @@ TEST_F(a_local_key, gets_its_sends_while_those_of_a_limited_caller_pause) {
 }
 
 TEST_F(a_local_key, keeps_its_sends_and_timers_for_as_long_as_the_breaker_is_open) {
-  const actor_ref<puppet> key = add();
+  const actor_ref<puppet> key = add({.service = {.breaker = {.open_time = 10min}}});
   ASSERT_TRUE(key.call(timer(1s, 2), 1s));
   const action failure = [](int&, call_context&) { return error{errc::unavailable, "down"}; };
-  std::vector<actor_ref<puppet>> healthy;
-  for (int index = 0; index < 300; ++index) {
-    keys_.new_key().send(failure);
-    if (index % 3 == 0) healthy.emplace_back(keys_.new_key()).send(1);
-    pass(1ms);
-  }
-  pass(1h);
+  for (int index = 0; index < 50; ++index) begin(keys_.new_key(), failure);
+  const actor_ref<puppet> other = keys_.for_key("b");
+  ASSERT_EQ(*begin(other, 1), "unavailable");
+  other.send(3);
+  pass(11min);
   EXPECT_EQ(number_of(key), 2);
-  EXPECT_EQ(std::ranges::count(healthy, 1, number_of<puppet>), 100);
+  EXPECT_EQ(number_of(other), 3);
 }
 
 TEST_F(a_local_key, opens_no_breaker_by_expiring_while_one_of_several_keys_keeps_it_waiting) {
