@@ -121,7 +121,7 @@ void dispatcher::transport::answered(const routing::dispatch& sent, any_value&& 
     owner_.breaker_->count(record.permit, record.job.origin, record.job.request,
                            call_outcome::succeeded, now - record.routed, now);
   owner_.metrics_->count(errc::none, now - std::min(record.job.sent, record.routed),
-                         record.job.origin.is_admitted);
+                         record.job.origin);
   router_.succeed(sent, now);
   std::exchange(calls_[*index], {})->respond(std::move(value));
   if (router_.waiting() > 0) router_.continue_sending(now);

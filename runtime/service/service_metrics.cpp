@@ -22,6 +22,8 @@ bool counts_as_failed(const error& failure) {
   return verdict_on(failure).counts_against != blame::nobody;
 }
 
+bool is_background(const call_origin& origin) { return origin.source != call_origin::kind::caller; }
+
 // A call also expires before an interceptor, or in the nested calls that wait behind a backlog.
 bool has_expired(const error& failure) {
   return failure.code == errc::deadline_exceeded ||
@@ -59,35 +61,42 @@ interception service_metrics::after(const intercepted_call& call, const call_res
     const std::lock_guard hold(backlog_->lock);
     starved_.add(now - (call.now() - call.arrival()), successes(), now);
   }
+  if (code != errc::none && !is_background(call.origin())) {
+    const time_point now = now_();
+    const std::lock_guard hold(backlog_->lock);
+    of_callers_.add(code, successes() - background_successes_, now);
+  }
   if (code == errc::none || response.was_accepted()) {
-    count(code, call.now() - call.arrival(), call.is_admitted());
+    count(code, call.now() - call.arrival(), call.origin());
   } else {
     count_failure(code);
   }
   return interception::pass();
 }
 
-void service_metrics::count(errc code, duration elapsed, bool is_admitted) {
+void service_metrics::count(errc code, duration elapsed, const call_origin& origin) {
   if (code == errc::none && elapsed <= max_quick_time_) {
     std::unique_lock hold(backlog_->lock);
     backlog_->times.observe(elapsed);
-    if (is_admitted) starved_.add_nested_success();
+    if (origin.is_admitted) starved_.add_nested_success();
+    if (is_background(origin)) ++background_successes_;
     if (++backlog_->calls > 1) return;
     hold.unlock();
     return hand_over_later();
   }
-  count_slow_or_failed(code, elapsed, is_admitted);
+  count_slow_or_failed(code, elapsed, origin);
 }
 
 [[gnu::noinline]] void service_metrics::count_slow_or_failed(errc code, duration elapsed,
-                                                             bool is_admitted) {
+                                                             const call_origin& origin) {
   if (code != errc::none && !counts_as_failed({code, {}})) return;
   seconds_.Observe(std::chrono::duration<double>(elapsed).count());
   if (code != errc::none) return count_failure(code);
   (promised_latency_ > duration{0} && elapsed > promised_latency_ ? late_ : good_).Increment();
   const time_point arrival = now_() - elapsed;
   const std::lock_guard hold(backlog_->lock);
-  is_admitted ? starved_.add_nested_success() : starved_.add_success(arrival);
+  if (is_background(origin)) ++background_successes_;
+  origin.is_admitted ? starved_.add_nested_success() : starved_.add_success(arrival);
   ++backlog_->other_successes;
 }
 
@@ -105,7 +114,8 @@ void service_metrics::count_for_health(errc code) {
 std::optional<recent_failures::summary> service_metrics::failing_majority() const {
   const time_point now = now_();
   const std::lock_guard hold(backlog_->lock);
-  const auto majority = recent_.majority(successes(), now);
+  std::optional<recent_failures::summary> majority = recent_.majority(successes(), now);
+  if (!majority) majority = of_callers_.majority(successes() - background_successes_, now);
   return majority ? majority : starved_.summary(successes(), now);
 }
 

@@ -20,7 +20,7 @@ class service_metrics final : public interceptor {
 
   interception after(const intercepted_call& call, const call_response& response) override;
 
-  void count(errc code, duration elapsed, bool is_admitted = false);
+  void count(errc code, duration elapsed, const call_origin& origin = {});
   /// Counts a request that was rejected before any work, so that its time says nothing.
   void count_failure(errc code = errc::none);
 
@@ -36,7 +36,7 @@ class service_metrics final : public interceptor {
     std::uint64_t other_successes = 0;  // slow, or handed over
   };
 
-  void count_slow_or_failed(errc code, duration elapsed, bool is_admitted);
+  void count_slow_or_failed(errc code, duration elapsed, const call_origin& origin);
   void count_for_health(errc code);
   void hand_over_later();
   /// Needs the lock of the backlog.
@@ -53,7 +53,9 @@ class service_metrics final : public interceptor {
   prometheus::Counter& late_;
   prometheus::Counter& failed_;
   const std::function<time_point()> now_;
-  recent_failures recent_;  // These two are under the lock of the backlog.
+  recent_failures recent_;      // These four are under the lock of the backlog.
+  recent_failures of_callers_;  // Background work that succeeds must not hide that they all fail.
+  std::uint64_t background_successes_ = 0;
   starved_calls starved_;
 };
 
