@@ -12,7 +12,11 @@ std::size_t printable_size(std::string_view text, std::size_t offset) {
   if (size == 1 && is_control(text[offset])) return 0;
   // U+0080 to U+009F are control characters, too (C1).
   if (size == 2 && text[offset] == '\xc2' && as_bytes(text)[offset + 1] < 0xa0) return 0;
-  return size;
+  // Embeddings, overrides and isolates (Unicode's annex 9) can reverse the rest of a line.
+  const std::string_view character = text.substr(offset, size);
+  const bool sets_direction = (character >= "\xe2\x80\xaa" && character <= "\xe2\x80\xae") ||
+                              (character >= "\xe2\x81\xa6" && character <= "\xe2\x81\xa9");
+  return sets_direction ? 0 : size;
 }
 
 }  // namespace
