@@ -11,6 +11,7 @@
 #include <set>
 
 #include "actors/models/minisign.hpp"
+#include "messages/printable_text.hpp"
 #include "messages/versions.hpp"
 
 namespace troupe::models {
@@ -61,7 +62,7 @@ result<manifest> checked(manifest described) {
     return error{errc::too_large, "metadata has 32 entries at most"};
   for (const auto& [key, value] : described.metadata) {
     if (!is_plain_file_name(key)) return bad_name("an entry of the metadata", key);
-    if (value.size() > 256 || clean_text(value) != value)
+    if (value.size() > 256 || !is_printable_text(value))
       return error{errc::bad_input,
                    concat({"the metadata ", key, " is one line of 256 bytes at most"})};
   }

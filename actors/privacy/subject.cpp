@@ -1,10 +1,11 @@
 #include "actors/privacy/subject.hpp"
 
-#include <troupe/support/clean_text.hpp>
 #include <troupe/support/hex.hpp>
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
+
+#include "messages/printable_text.hpp"
 
 namespace troupe::privacy {
 namespace {
@@ -134,7 +135,7 @@ void visit_candidates_in_bytes(std::string_view bytes, const subject_sizes& size
 
 result<std::string> canonical_subject(std::string_view text) {
   text = trimmed(text);
-  if (text.empty() || text.size() > 256 || clean_text(text) != text) {
+  if (text.empty() || text.size() > 256 || !is_printable_text(text)) {
     return error{errc::bad_input,
                  "a subject is an IP address, or a name of 1 to 256 bytes of UTF-8 in one line"};
   }

@@ -1,6 +1,5 @@
 #include "actors/rollouts/gate_rule.hpp"
 
-#include <troupe/support/clean_text.hpp>
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
 
@@ -8,13 +7,14 @@
 
 #include "actors/rollouts/answer_changes.hpp"
 #include "actors/rollouts/buckets.hpp"
+#include "messages/printable_text.hpp"
 
 namespace troupe::rollouts {
 namespace {
 
 error check_order(const gate_rule& rule, const gate_order& order) {
   const auto is_tenant = [](const std::string& name) {
-    return !name.empty() && name.size() <= max_caller_bytes && clean_text(name) == name;
+    return !name.empty() && name.size() <= max_caller_bytes && is_printable_text(name);
   };
   if (!std::ranges::all_of(order.tenants, is_tenant))
     return {errc::bad_input, "the name of a tenant is 1 to 256 bytes of text"};

@@ -6,6 +6,8 @@
 #include <memory>
 #include <string>
 
+#include "messages/failure_rules.hpp"
+
 // What services know of keys, so that the trouble of one key stays with it.
 
 namespace troupe::detail {
@@ -33,9 +35,16 @@ const Envelope* envelope_of(const any_value& content) {
 struct key_envelope {
   std::string key;
   bool is_timer = false;
-  // Its last call to another key is open or has failed. A failure then counts for that key only.
+  // While a call to another key is open, or after the last one has failed, a failure counts for that key only.
   mutable std::atomic<bool> depends_on_key = false;
-  mutable std::atomic<int> open_key_calls = 0;  // on this node; `when_all` makes several
+  mutable std::atomic<int> open_key_calls = 0;  // `when_all` makes several.
+
+  void end_key_call(const error& problem) const {
+    // It may expire with its call, before it can pass on an error that excuses both.
+    depends_on_key =
+        problem.code == errc::deadline_exceeded || evidence_in(problem) == call_outcome::failed;
+    --open_key_calls;
+  }
 };
 
 /// A worker in which each request has an object of its own, so that an exception ends only that.

@@ -54,17 +54,19 @@ service_metrics::service_metrics(const std::string& service, duration promised_l
 interception service_metrics::after(const intercepted_call& call, const call_response& response) {
   if (has_missed_short_deadline(call, response, promised_latency_)) return interception::pass();
   const errc code = response.failure().code;
-  if (code == errc::cancelled && has_caller_given_up(call)) count_for_health(code);
-  if (code != errc::none && !counts_as_failed(response.failure())) return interception::pass();
+  const bool is_given_up = code == errc::cancelled && has_caller_given_up(call);
+  const bool has_failed = code != errc::none && counts_as_failed(response.failure());
+  if (is_given_up) count_for_health(code);
+  if ((is_given_up || has_failed) && !is_background(call.origin())) {
+    const time_point now = now_();
+    const std::lock_guard hold(backlog_->lock);
+    of_callers_.add(code, successes() - background_successes_, now);
+  }
+  if (code != errc::none && !has_failed) return interception::pass();
   if (has_expired(response.failure())) {
     const time_point now = now_();
     const std::lock_guard hold(backlog_->lock);
     starved_.add(now - (call.now() - call.arrival()), successes(), now);
-  }
-  if (code != errc::none && !is_background(call.origin())) {
-    const time_point now = now_();
-    const std::lock_guard hold(backlog_->lock);
-    of_callers_.add(code, successes() - background_successes_, now);
   }
   if (code == errc::none || response.was_accepted()) {
     count(code, call.now() - call.arrival(), call.origin());

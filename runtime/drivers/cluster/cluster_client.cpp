@@ -141,7 +141,7 @@ void deliver_reply(const cluster_client::target& target, const wire::Reply& repl
 std::weak_ptr<const detail::keyed_request> link_to_awaiting_key(wire::Call& call) {
   const auto awaiting = detail::take_awaiting_request();
   if (!awaiting || call.key().empty()) return {};
-  awaiting->depends_on_key = true;
+  ++awaiting->open_key_calls;
   call.set_allocated_awaited_by(key_hold_of(*awaiting).release());
   return awaiting;
 }
@@ -181,8 +181,7 @@ void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target
                    detail::watched_callback(target->hub->watch.get(), request.deadline,
                                             std::move(done))](const wire::Reply& reply) mutable {
     auto problem = error_in(reply);
-    if (const auto job = awaiting.lock())
-      job->depends_on_key = evidence_in(problem) == call_outcome::failed;
+    if (const auto job = awaiting.lock()) job->end_key_call(problem);
     if (spans) spans->finish(problem.code);
     auto callback = caller.take();
     // Without a callback, the caller has had its response, and may use the receipt again.

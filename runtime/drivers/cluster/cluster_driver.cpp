@@ -182,11 +182,12 @@ wire::ServiceLoad cluster_driver::load_of(const std::string& name) const {
   wire::ServiceLoad report;
   const local_service* service = desired_->find(name);
   if (service == nullptr || !service->client) return report;
-  report.set_workers(desired_->workers_of(name).count);
+  const service_workers workers = desired_->workers_of(name);
+  report.set_workers(workers.count);
   const auto ejection = ejection_of(name);
   report.set_failing(ejection ? ejection->reports_failure() : service->is_resting());
   std::uint64_t calls = service->client->open_requests();
-  if (is_keyed(service->offer)) calls -= std::min(calls, service->client->suspended_requests());
+  if (is_keyed(service->offer)) calls -= std::min(calls, workers.suspended);
   report.set_calls(static_cast<std::uint32_t>(calls));
   return report;
 }

@@ -110,6 +110,7 @@ service_workers desired_state::workers_of(const std::string& name) const {
     all.capacity = std::max(all.capacity, version.calls->capacity());
     all.are_busy |= !workers.has_brisk_one &&
                     open >= counted_elsewhere + workers.suspended + std::max(workers.count, 1U);
+    all.suspended += workers.suspended;
     in_versions += open;
   };
   const auto first = services.find(name);

@@ -25,7 +25,8 @@ void post_to(const caf::actor_addr& actor, cluster_task task);
 struct service_workers {
   std::uint32_t count = 0;
   std::uint64_t capacity = 0;  // see `dispatcher::capacity`
-  bool are_busy = false;       // A further call would wait for longer than a quick handler takes.
+  std::uint64_t suspended = 0;
+  bool are_busy = false;  // A further call would wait for longer than a quick handler takes.
 };
 
 /// What the node wants of the cluster's actor. An actor that is restarted finds it all again.

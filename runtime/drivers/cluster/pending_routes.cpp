@@ -1,7 +1,6 @@
 #include "runtime/drivers/cluster/pending_routes.hpp"
 
 #include <troupe/personal_data.hpp>
-#include <troupe/support/clean_text.hpp>
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/setting_text.hpp>
 #include <troupe/support/text.hpp>
@@ -10,6 +9,7 @@
 
 #include "actors/cluster/key_lease.hpp"
 #include "actors/cluster/key_rows.hpp"
+#include "messages/printable_text.hpp"
 #include "runtime/drivers/cluster/pending_orders.hpp"
 #include "runtime/http/http_rules.hpp"
 #include "runtime/shared/utc_time.hpp"
@@ -54,8 +54,7 @@ result<pending_search> search_in(const http_request& request, std::int64_t now_m
                         .is_for_dead = request.parameter("dead") == "true",
                         .cursor = text_parameter(request, "after")};
   pending_filter& filter = search.filter;
-  if (filter.service.size() > incoming_calls::max_key_bytes ||
-      clean_text(filter.service) != filter.service)
+  if (filter.service.size() > incoming_calls::max_key_bytes || !is_printable_text(filter.service))
     return error{errc::bad_input, "`service` must be a name of at most 512 bytes"};
   if (const auto key = request.parameter("key")) {
     filter.key = http::percent_decoded(*key, '+');

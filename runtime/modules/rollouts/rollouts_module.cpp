@@ -269,36 +269,40 @@ error rollouts_module::change_plan(const std::string& service, const order_note&
 
 // A new version would inherit from the one that this node has left, and be compared with it.
 // A local rollback that has failed has left nothing, and must not keep out the repair.
-error rollouts_module::follow_store(const std::string& service) {
+error rollouts_module::replace_version(const std::string& service,
+                                       const std::function<error()>& order) {
   const node_view view = versions_->view();
   const auto found = view.services.find(service);
-  if (found == view.services.end() || found->second.local_progress.empty()) return {};
-  if (found->second.local_progress == "failed") {
-    versions_->end_local_rollback(service);
-    return {};
+  if (found == view.services.end() || found->second.local_progress.empty()) return order();
+  if (found->second.local_progress != "failed") {
+    return {errc::bad_input, concat({service,
+                                     " is rolled back on this node alone; first roll it back "
+                                     "in the store: troupe rollout rollback ",
+                                     service})};
   }
-  return {errc::bad_input, concat({service,
-                                   " is rolled back on this node alone; first roll it back "
-                                   "in the store: troupe rollout rollback ",
-                                   service})};
+  error problem = order();
+  if (!problem) versions_->end_local_rollback(service);
+  return problem;
 }
 
 error rollouts_module::start(const std::string& service, const std::vector<std::string>& versions,
                              const rollout_options& options, const order_note& note) {
   if (auto problem = check_versions(versions)) return problem;
-  if (auto problem = follow_store(service)) return problem;
   if (auto problem = check_bindings(node_, options)) return problem;
-  return change_plan(service, note, [&](plan& target, const step_tally&, order_moment moment) {
-    return rollouts::start(target, versions, options, moment);
+  return replace_version(service, [&] {
+    return change_plan(service, note, [&](plan& target, const step_tally&, order_moment moment) {
+      return rollouts::start(target, versions, options, moment);
+    });
   });
 }
 
 error rollouts_module::activate(const std::string& service, const std::string& version,
                                 const order_note& note) {
   if (auto problem = check_versions({version})) return problem;
-  if (auto problem = follow_store(service)) return problem;
-  return change_plan(service, note, [&](plan& target, const step_tally&, order_moment moment) {
-    return rollouts::activate(target, version, moment);
+  return replace_version(service, [&] {
+    return change_plan(service, note, [&](plan& target, const step_tally&, order_moment moment) {
+      return rollouts::activate(target, version, moment);
+    });
   });
 }
 

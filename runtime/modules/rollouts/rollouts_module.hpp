@@ -102,7 +102,8 @@ class rollouts_module final : public node_module,
 
   [[nodiscard]] error change_plan(const std::string& service, const order_note& note,
                                   const plan_order& order);
-  [[nodiscard]] error follow_store(const std::string& service);
+  [[nodiscard]] error replace_version(const std::string& service,
+                                      const std::function<error()>& order);
   void report_change(std::string_view kind, const std::string& subject,
                      const change& happened) const;
   [[nodiscard]] rollout_settings settings() const { return *settings_.get(); }

@@ -191,10 +191,7 @@ bool key_ledger::pause(key_turn& turn, const error& problem, key_steps& steps) {
     return false;
   const duration backoff = resilience::exponential_backoff(1ms, 1s, ++turn.rejections);
   const time_point due = steps.now + std::clamp<duration>(problem.retry_after, backoff, 1s);
-  time_point& deadline = turn.message().request.deadline;
-  // Other keys may have opened the breaker, so the wait for it takes none of this message's time.
-  if (is_caused_by(failure_cause::breaker, problem)) deadline += due - turn.start;
-  if (due >= deadline) return false;
+  if (due >= turn.message().request.deadline) return false;
   // Other keys go on. Further turns stay active, so that a service which rejects everything gets few attempts.
   constexpr std::size_t max_set_aside = 1024;
   if (turn.window->open - turn.window->active < max_set_aside) suspend(turn);

@@ -229,6 +229,9 @@ void local_keys::end_handler(key_turn& turn) {
   const std::shared_ptr<local_keys> alive = turn.keys;  // Another thread may end the turn at once.
   bool is_paused = false;
   change([&](key_ledger& ledger, key_steps& steps) {
+    // Other keys may have opened the breaker, so the wait for it takes none of this message's time.
+    if (is_caused_by(failure_cause::breaker, problem))
+      turn.message().request.deadline = steps.now + deps_.runners->send_time();
     is_paused = ledger.pause(turn, problem, steps);
   });
   return is_paused;
@@ -300,12 +303,7 @@ error read_saved_response(const any_result& response, const key_turn& turn, key_
 
 void local_keys::note_outcome(const std::string& key, const key_message& message,
                               const error& problem) const {
-  if (const auto waiter = message.awaiting.lock()) {
-    // The waiter may expire with its call, before it can pass on an error that excuses both.
-    waiter->depends_on_key =
-        problem.code == errc::deadline_exceeded || evidence_in(problem) == call_outcome::failed;
-    --waiter->open_key_calls;
-  }
+  if (const auto waiter = message.awaiting.lock()) waiter->end_key_call(problem);
   if (problem && deps_.setup->cluster) deps_.setup->cluster->report(key, problem);
 }
 

@@ -18,6 +18,8 @@
 #include <stdexcept>
 #include <vector>
 
+#include "messages/printable_text.hpp"
+
 namespace troupe::file_sets {
 namespace {
 
@@ -53,7 +55,7 @@ void check_listed_name(const fs::path& name) {
   const auto is_odd = [](const fs::path& part) {
     return part.empty() || part == "." || part.native().starts_with("..");
   };
-  if (text.empty() || text.size() > max_name_bytes || clean_text(text) != text ||
+  if (text.empty() || text.size() > max_name_bytes || !is_printable_text(text) ||
       name.is_absolute() || std::ranges::any_of(name, is_odd)) {
     reject_file(text.substr(0, max_name_bytes),
                 "cannot be listed: a name is a relative path in UTF-8 of up to 512 bytes");

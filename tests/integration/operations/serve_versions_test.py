@@ -429,6 +429,8 @@ class Versions(unittest.TestCase):
         self.serve("--set", "rollouts.keep_previous=0s")
         self.assertIn("has not rolled back", self.rejection("rollout rollback model --local"))
         self.assertEqual(self.call(), "NAME 2")
+        self.rejection("rollout activate model 9.9")
+        self.assertIn("local_rollback", self.order("rollout status --json"))
         self.write({"fifth/model.py": CODE.replace("NAME", "repaired")})
         self.deploy("fifth", "5.0")
         self.assertEqual(self.call(), "repaired 2")

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "messages/printable_text.hpp"
+
 namespace troupe::wire {
 namespace {
 
@@ -20,6 +22,8 @@ TEST(clean_text, characters_that_reverse_text_become_escapes_and_their_neighbour
   EXPECT_EQ(cleaned('\x81', '\xa9'), "\\xe2\\x81\\xa9");
   EXPECT_EQ(cleaned('\x80', '\xaf'), "\xe2\x80\xaf");
   EXPECT_EQ(cleaned('\x81', '\xaa'), "\xe2\x81\xaa");
+  EXPECT_TRUE(is_printable_text(std::string{'\xe2', '\x80', '\xaa'})) << "stored names may have it";
+  EXPECT_FALSE(is_printable_text("a\x1b"));
   EXPECT_EQ(clean_text("שלום"), "שלום");
 }
 
