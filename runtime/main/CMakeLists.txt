@@ -20,8 +20,8 @@ foreach(library IN LISTS merged)
 endforeach()
 
 set(topics alerts anomalies assessment cluster detection detection_node detection_rules explanations formats
-           gates inputs jobs kafka learning models operations privacy ranking retraining rollouts serving store
-           tracing trees troubleshooting versions)
+           gates inputs jobs kafka learning models new-code operations privacy ranking retraining rollouts serving store
+           tracing trees troubleshooting)
 list(TRANSFORM topics REPLACE ".+" "guides/\\0")
 list(APPEND topics reference/configuration reference/guarantees reference/http reference/limits reference/metrics
                    reference/serving-details)

@@ -20,7 +20,7 @@ def yielding(*items):
 
 class WithoutNode(unittest.TestCase):
     def test_the_example_of_the_guide_passes(self):
-        guide = (pathlib.Path(__file__).resolve().parents[3] / "docs/guides/handlers.md").read_text()
+        guide = (pathlib.Path(__file__).resolve().parents[3] / "docs/guides/python.md").read_text()
         scope = {"__name__": "example"}
         exec(re.search(r"```python\n(# test_model.py\n.*?)```", guide, re.DOTALL)[1], scope)
         scope["test_a_greeting_has_the_name_of_its_user"]()
