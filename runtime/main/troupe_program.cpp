@@ -38,6 +38,16 @@ void add_dead_letter_commands(cli::command_table& table) {
   for (const command& each : dead_letter_commands()) table.commands.push_back({each, {}});
 }
 
+// Releases have had these topics, whose pages are parts of others.
+std::map<std::string_view, std::string_view> help_topics() {
+  std::map<std::string_view, std::string_view> topics = topic_files();
+  topics["versions.md"] = topics.at("new-code.md");
+  topics["cluster-details.md"] = topics.at("cluster.md");
+  topics["operations-details.md"] = topics.at("operations.md");
+  topics["rollout-details.md"] = topics.at("rollouts.md");
+  return topics;
+}
+
 }  // namespace
 
 program troupe_program() {
@@ -64,8 +74,8 @@ program troupe_program() {
                       {privacy_module(), privacy_commands},
                       {cluster_module(when_unconfigured::alone), cluster_commands},
                       {store_module(), store_commands}},
-          .examples = "  troupe demo\n  troupe discover capture.pcap",
-          .topics = topic_files(),
+          .examples = "  troupe demo\n  troupe discover capture.pcap\n  troupe-chaos --help",
+          .topics = help_topics(),
           .commands = {demo_command()}};
 }
 

@@ -1,4 +1,4 @@
-// `./dev check rollouts` gives the figures of docs/guides/answers.md, and TROUPE_SEED plays other rollouts.
+// `./dev check rollouts` gives the figures of docs/guides/rollouts.md, and TROUPE_SEED plays other rollouts.
 
 #include <cmath>
 #include <functional>
