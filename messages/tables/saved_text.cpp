@@ -8,6 +8,7 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
+#include <filesystem>
 #include <memory>
 
 #include "messages/codecs/utf8.hpp"
@@ -147,7 +148,8 @@ result<std::string> read_file(const std::string& path, std::size_t max_bytes,
   const std::unique_ptr<std::FILE, decltype(close)> file(std::fopen(path.c_str(), "rbe"), close);
   std::string bytes;
   std::array<char, 16'384> block{};
-  bool fits = true;
+  std::error_code no_size;  // of a pipe
+  bool fits = !file || std::filesystem::file_size(path, no_size) <= max_bytes || no_size;
   for (std::size_t size = block.size(); file && fits && size == block.size();) {
     size = std::fread(block.data(), 1, block.size(), file.get());
     fits = size <= max_bytes - bytes.size();

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <filesystem>
 
 namespace troupe::ingest {
 namespace {
@@ -122,7 +123,11 @@ result<std::string> read_text_input(const std::string& path, std::size_t max_byt
   result<std::unique_ptr<byte_source>> source = open_file(path, {}, {});
   if (!source) return source.error();
   const unpacked_input input = unpack(*std::move(source), {.limits_expansion = false});
-  result<std::string> text = text_of_all(*input.reader, max_bytes, kind);
+  std::error_code no_size;  // of a pipe
+  const bool is_oversized = path != "-" && std::filesystem::file_size(path, no_size) > max_bytes &&
+                            !no_size && input.packing.empty() && packing_of(*input.reader).empty();
+  result<std::string> text = is_oversized ? result<std::string>(too_large_for(kind, max_bytes))
+                                          : text_of_all(*input.reader, max_bytes, kind);
   if (!text) text.error().text = concat({name_of_input(path), ": ", text.error().text});
   return text;
 }

@@ -1,11 +1,16 @@
 """What a reader leaves over is said: other bytes, shortened values, and times that were guessed."""
 import json
+import os
+import pathlib
 import random
+import re
+import subprocess
 import unittest
 
-from columns import HEXES, Log, b64, bits, lines
-from harness import column
+from columns import HEXES, MESSAGES, Log, b64, bits, lines
+from harness import TROUPE, column, troupe
 
+SEED = int(os.environ.get("TROUPE_SEED", "1"))
 RNG = random.Random(11)
 LONG = [b"\xc4\x09" + RNG.randbytes(size) for size in [18, 43, 29, 50, 18, 37, 29, 43]]
 LONG_HEXES = [message.hex() for message in LONG]
@@ -125,6 +130,140 @@ class Late(Log):
     def test_other_words_and_prose_are_no_change_of_form(self):
         for write in [lambda _, data: f"pump (left) RX {data.hex(' ')}", lambda index, _: f"waiting for pump, try {index}"]:
             self.check_late(write, "174 lines", code=0)
+
+
+class Marks(Log):
+    def test_frequent_errors_of_an_analyser_get_a_warning_and_rare_ones_a_note(self):
+        for heading, yes, no in [("Parity Error", "Error", ""), ("error", "framing", ""), ("RxErr", "true", "false")]:
+            for marked, code in [(2, 0), (30, 1)]:
+                table = f"Time [s],Value,{heading}\n" + lines(
+                    lambda index, byte: f"{index // 6 + index % 6 / 1000},0x{byte:02X},{yes if index < marked else no}",
+                    b"".join(MESSAGES))
+                self.messages(table, code=code)
+                self.assertIn(f'line 2: "{heading}" marks {marked} of 118 lines', self.remarks)
+        self.messages(table, "--columns", "time,data,remark")
+        self.messages(lines(lambda _, data: f"uart-1: {data[2]:02X}\nuart-1: {data[3]:02X}\nuart-1: Frame error"), code=1)
+        self.assertIn('"Frame error" marks 12 of 36 lines', self.remarks)
+
+    def test_tags_that_may_name_wires_get_a_warning_until_columns_settle_it(self):
+        def log(*tags):
+            return lines(lambda index, data: f"09:00:{index:02}.250 {tags[index % len(tags)]} RX {data.hex(' ')}")
+
+        for tags in [("[meter]", "[pump]"), ("uart1", "uart2", "uart3"), ("line_x", "line_y")]:
+            self.check(log(*tags), code=1)
+            self.assertIn(f'"{tags[-1].strip("[]")}" may name wires', self.remarks)
+            self.check(log(*tags), "--columns", "time,remark,data")
+        for tags in [("[INFO]", "[DEBUG]"), ("status", "reading")]:
+            self.check(log(*tags))
+            self.assertIn(f'"{tags[0].strip("[]")}" (line 1, 6 x)', self.remarks)
+
+    def test_words_that_all_lines_of_a_direction_have_are_not_named(self):
+        self.check(lines(lambda index, data: f"[pump] {('TX command', 'RX reply')[index % 2]} {data.hex(' ')}"))
+        self.assertNotIn("vary", self.remarks)
+
+    def test_rows_of_bits_among_hex_get_a_warning_until_the_encoding_is_stated(self):
+        log = lines(lambda _, data: f"{data[:4].hex()}\n{bits(data[:4])}")
+        self.messages(log, code=1)
+        self.assertRegex(self.remarks, "warning: line 2: 12 x lines of bits .*--encoding")
+        self.check(log, "--encoding", "bits", hexes=[digits[:8] for digits in HEXES])
+
+    def test_the_marks_of_downloads_are_no_messages_and_late_names_give_directions(self):
+        os.mkdir("saved")
+        for index in range(140):
+            name = f"saved/{('request', 'response')[index // 70]}_{index}.bin"
+            pathlib.Path(name).write_bytes(MESSAGES[index % 12])
+            pathlib.Path(name + ":Zone.Identifier").write_text("[ZoneTransfer]\r\nZoneId=3\r\n")
+        found = map(json.loads, troupe("messages", "saved").stdout.splitlines())
+        self.assertEqual(sorted(column(found, "direction")), ["c2s"] * 70 + ["s2c"] * 70)
+
+
+FLOW = {"ts": 1700000000, "id.orig_h": "10.0.0.1", "id.orig_p": 40000, "id.resp_h": "192.0.2.7", "id.resp_p": 443,
+        "proto": "tcp", "conn_state": "SF"}
+
+
+class Anywhere(Log):
+    """Each file is larger than the sample of its reader. `write` gets an index, bytes, and whether the entry is rare."""
+    COUNT = 1500
+    DETECT = ("detect", "--only", "indicators", "flows", "--indicators")
+
+    def setUp(self):
+        super().setUp()
+        pathlib.Path("flows").write_text(json.dumps(FLOW) + "\n")
+
+    def check_account(self, write, named, frame="{}", separator="\n", command=("messages", "--keep-lines")):
+        rng = random.Random(SEED)
+        payloads = [b"\xc4\x09" + rng.randbytes(30) for _ in range(self.COUNT)]
+        accounts = {}
+        for position in [1, rng.randrange(2, self.COUNT - 1), self.COUNT - 1]:
+            entries = (write(index, data, index == position) for index, data in enumerate(payloads))
+            pathlib.Path("input").write_text(frame.replace("{}", separator.join(entries)) + "\n")
+            done = troupe(*command, "input")
+            accounts[position] = done.returncode, done.stdout.count("\n"), re.sub(r"line \d+", "line N", done.stderr)
+            self.assertIn(named, done.stderr, f"seed {SEED}, position {position}")
+        self.assertEqual(len(set(accounts.values())), 1, f"seed {SEED}: {accounts}")
+
+    def test_a_rare_word_of_a_log(self):
+        self.check_account(lambda _, data, is_rare: f"RX {data.hex(' ')}{' retry' * is_rare}", '"retry"')
+
+    def test_a_rare_mark_of_a_table(self):
+        self.check_account(lambda _, data, is_rare: f"{data.hex()},{'yes' * is_rare}", '"Resent"', "data,Resent\n{}")
+
+    def test_a_rare_key_of_json(self):
+        for value in [False, 7, "b4" * 9]:
+            def write(_, data, is_rare):
+                return json.dumps({"payload": data.hex()} | ({"valid": value} if is_rare else {}))
+
+            self.check_account(write, '"valid"', "[{}]", ",\n")
+        self.check_account(write, '"valid"')
+
+    def test_a_rare_response_of_json(self):
+        self.check_account(lambda _, data, is_rare: json.dumps({("tx", "rx")[is_rare]: data.hex()}),
+                           'bytes in "tx" and "rx"', "[{}]", ",\n")
+
+    def test_a_rare_field_of_flow_records(self):
+        self.check_account(lambda index, _, is_rare: json.dumps(FLOW | {"ts": 1700000000 + 999 * index}
+                                                                | ({"vlan": 7} if is_rare else {})),
+                           '"vlan"', command=("detect", "--format", "jsonl"))
+
+    def test_a_rare_mark_of_a_table_of_flows(self):
+        self.check_account(lambda index, _, is_rare: f"{1700000000 + 999 * index} 10.0.0.1 192.0.2.7 17 "
+                                                     + ("ACCEPT", "DROP")[is_rare],
+                           '"action=DROP"', "start srcaddr dstaddr protocol action\n{}", command=("detect", "--format", "jsonl"))
+
+    def test_a_rare_mark_or_indicator_of_a_list(self):
+        for heading, cell, named in [("revoked", "soon", '"revoked=soon"'), ("relay", "192.0.2.7", 'column "relay" are not')]:
+            self.check_account(lambda index, _, is_rare: f"host{index}.example,{cell * is_rare}", named,
+                               f"domain,{heading}\n{{}}", command=self.DETECT)
+
+    def test_a_side_that_begins_behind_the_sample_is_read_and_other_bytes_get_a_warning(self):
+        first, second = ([RNG.randbytes(32).hex() for _ in range(self.COUNT)] for _ in range(2))
+        for keys, sides in [(("tx", "rx"), ["c2s", "s2c"]), (("responses", "requests"), ["s2c", "c2s"])]:
+            found = self.messages(json.dumps(dict(zip(keys, [first, second])), indent=1), "--keep-lines")
+            self.assertEqual(column(found, "hex"), first + second)
+            self.assertEqual(column(found[::self.COUNT], "direction"), sides)
+        self.messages(json.dumps({"frames": first, "later": second}, indent=1), code=1)
+        self.assertIn('"later" looks like bytes too', self.remarks)
+
+    def peak_kibibytes(self, *arguments):
+        process = self.start(TROUPE, *arguments, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        return os.wait4(process.pid, 0)[2].ru_maxrss
+
+    @unittest.skipIf(os.environ.get("TROUPE_SANITIZE"), "sanitizers keep freed memory")
+    def test_an_attachment_in_a_list_costs_no_memory(self):
+        peaks = []
+        for blocks in [0, 24]:
+            with open("event", "w") as event:
+                event.write('{"Event": {"Attribute": [{"type": "attachment", "value": "a.bin", "data": "')
+                event.writelines("QUJD" * 250_000 for _ in range(blocks))
+                event.write('"}, {"type": "ip-dst", "to_ids": true, "value": "192.0.2.7"}]}}')
+            peaks.append(self.peak_kibibytes(*self.DETECT, "event"))
+        self.assertLess(peaks[1] - peaks[0], 24_000)
+        self.assertIn("192.0.2.7", troupe(*self.DETECT, "event").stdout)
+
+    def test_an_oversized_list_is_rejected_before_it_is_read(self):
+        with open("list", "wb") as sparse:
+            sparse.truncate((2 << 30) + 1)  # Its zeros would be another error.
+        self.assertIn("list: it has more than 2 GiB", troupe(*self.DETECT, "list").stderr)
 
 
 class Shortened(Log):

@@ -27,13 +27,7 @@ void indicator_list::add_to(indicator_table& table, const result<indicator>& ent
 }
 
 void indicator_list::skip(std::string_view reason, std::string_view text, line_number line) {
-  const auto known = std::ranges::find(skipped_, reason, &skipped_entries::reason);
-  if (known != skipped_.end()) {
-    ++known->count;
-    return;
-  }
-  skipped_.push_back({std::string(reason),
-                      concat({"line ", std::to_string(line), ": ", tables::quoted_cell(text)}), 1});
+  skipped_.add(reason, 1, 0, concat({ingest::line_label(line), ": ", tables::quoted_cell(text)}));
 }
 
 void indicator_list::skip_on_purpose(std::string_view reason, std::string_view text,
@@ -58,11 +52,12 @@ void indicator_list::seal() {
 
 std::vector<std::string> indicator_list::warnings() const {
   std::vector<std::string> sentences;
-  sentences.reserve(skipped_.size() + doubts_.size());
-  for (const skipped_entries& each : skipped_) {
+  sentences.reserve(skipped_.records().size() + doubts_.size());
+  for (const unused_input& each : skipped_.records()) {
     const std::string more =
-        each.count == 1 ? " is" : concat({" and ", std::to_string(each.count - 1), " more are"});
-    sentences.push_back(concat({name_, ": ", each.first, more, " left out: ", each.reason}));
+        each.messages == 1 ? " is"
+                           : concat({" and ", std::to_string(each.messages - 1), " more are"});
+    sentences.push_back(concat({name_, ": ", each.first_place, more, " left out: ", each.reason}));
   }
   for (const std::string& doubt : doubts_) sentences.push_back(concat({name_, ": ", doubt}));
   return sentences;

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "actors/apps/detection/outside/indicator_table.hpp"
+#include "actors/apps/packets/tally.hpp"
 
 namespace troupe::detection {
 
@@ -48,12 +49,6 @@ class indicator_list {
   [[nodiscard]] std::vector<std::string> warnings() const;
 
  private:
-  struct skipped_entries {
-    std::string reason;
-    std::string first;
-    std::size_t count;
-  };
-
   void add_to(indicator_table& table, const result<indicator>& entry, std::string_view text,
               line_number line);
 
@@ -62,7 +57,7 @@ class indicator_list {
   indicator_table exceptions_;
   std::set<line_number> removed_lines_;  // until `seal`
   bool withdraws_ = false;
-  std::vector<skipped_entries> skipped_;
+  ingest::tally skipped_;
   std::vector<std::string> doubts_;
   std::string columns_;
 };

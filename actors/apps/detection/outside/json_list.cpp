@@ -96,8 +96,8 @@ class json_dispatcher {
 /// Takes the events of the JSON parser, so that no tree is built.
 class json_collector {
  public:
-  json_collector(const list_text& text, json_dispatcher& objects)
-      : text_(text), objects_(objects) {}
+  json_collector(const list_text& text, json_dispatcher& objects, const column_choice& choice)
+      : text_(text), objects_(objects), has_choice_(!choice.empty()) {}
 
   static bool null() { return true; }
   static bool binary(const nlohmann::json::binary_t& /*bytes*/) { return false; }
@@ -176,35 +176,62 @@ class json_collector {
                              "indicators iocs"));
   }
 
-  void add_member(json_object& object, const std::string& key, const std::string& value) const {
-    if (!object.members.empty() && object.members.back().key == key) {
-      object.members.back().text.append("\n").append(value);
-    } else if (object.members.size() < tables::max_columns) {
-      object.members.push_back({key, value, text_.line()});
-    }
+  [[nodiscard]] bool may_be_used(std::string_view key) const {
+    const column_role role = role_of_heading(key);
+    return has_choice_ || key == "pattern" || key == "list" ||
+           (role != column_role::other && role != column_role::remark);
+  }
+
+  // Of a member that no reader uses, the first 64 KiB are kept.
+  void add_member(json_object& object, const std::string& key, std::string_view value) const {
+    constexpr std::size_t kept_bytes = list_text::max_line_bytes;
+    const bool goes_on = !object.members.empty() && object.members.back().key == key;
+    if (!goes_on && object.members.size() == tables::max_columns) return;
+    if (!goes_on) object.members.push_back({key, {}, text_.line()});
+    json_object::member& member = object.members.back();
+    const bool was_short = member.text.size() <= kept_bytes;
+    if (member.is_cut) return;
+    member.text.append(goes_on ? "\n" : "").append(value);
+    member.is_cut = was_short && member.text.size() > kept_bytes && !may_be_used(key);
+    if (member.is_cut) member.text.substr(0, kept_bytes).swap(member.text);
   }
 
   const list_text& text_;
   json_dispatcher& objects_;
+  bool has_choice_;
   std::vector<container> open_;  // objects and arrays, the innermost last
   std::string key_;
   bool has_objects_ = false;
 };
 
-/// Shows a `list_text` as a stream, byte by byte, so that its line is that of the parser.
+/// Shows a `list_text` as a stream, in single bytes and whole strings, so that its line is that of the parser.
 class list_bytes : public std::streambuf {
  public:
   explicit list_bytes(list_text& text) : text_(text) {}
 
  private:
   int_type underflow() override {
-    return text_.has_more() ? traits_type::to_int_type(text_.buffered().front())
-                            : traits_type::eof();
-  }
-  int_type uflow() override {
-    return text_.has_more() ? traits_type::to_int_type(text_.take_byte()) : traits_type::eof();
+    if (!text_.has_more()) return traits_type::eof();
+    token_.assign(1, text_.take_byte());
+    if (token_[0] == '"') take_string();
+    setg(token_.data(), token_.data(), token_.data() + token_.size());
+    return traits_type::to_int_type(token_[0]);
   }
 
+  // The parser holds several copies of a string. An attachment may have any size, and no indicator is that long.
+  void take_string() {
+    constexpr std::size_t max_string_bytes = std::size_t{4} << 20U;
+    for (bool is_escaped = false; text_.has_more();) {
+      const char byte = text_.take_byte();
+      const bool ends = (byte == '"' && !is_escaped) || byte == '\n' || byte == '\r';
+      if (ends && token_.size() > max_string_bytes) token_ = "\"(a text of more than 4 MiB)";
+      if (token_.size() <= max_string_bytes) token_ += byte;
+      if (ends) return;
+      is_escaped = byte == '\\' && !is_escaped;
+    }
+  }
+
+  std::string token_;
   list_text& text_;
 };
 
@@ -214,7 +241,7 @@ error read_json_list(list_text& text, indicator_list& list, const column_choice&
   list_bytes bytes(text);
   std::istream input(&bytes);
   json_dispatcher objects(list, choice);
-  json_collector collector(text, objects);
+  json_collector collector(text, objects, choice);
   // Some tools write one object a line.
   while ((input >> std::ws).good()) {
     if (!nlohmann::json::sax_parse(input, &collector, nlohmann::json::input_format_t::json, false))

@@ -15,6 +15,7 @@ struct json_object {
     std::string key;
     std::string text;
     std::uint32_t line;
+    bool is_cut = false;
   };
 
   /// Returns null if it has no such member.

@@ -22,12 +22,10 @@ bool is_site_of(std::string_view site, std::string_view host) {
   return concat({".", tables::lower_case(site)}).ends_with(concat({".", name}));
 }
 
-/// Empty cells do not count.
-bool has_mostly_indicators(std::span<const tables::table_row> sample, std::size_t index) {
-  std::ptrdiff_t balance = 0;
-  for (const tables::table_row& row : sample)
-    if (!row[index].empty() && row[index] != "-") balance += is_usable_cell(row[index]) ? 1 : -1;
-  return balance > 0;
+/// Returns 1 for an indicator, 0 for an empty cell and -1 for any other.
+int indicator_vote(std::string_view cell) {
+  if (cell.empty() || cell == "-") return 0;
+  return cell.find_first_of(".:") != std::string_view::npos && is_usable_cell(cell) ? 1 : -1;
 }
 
 // Beside an address, "prefix" names the network of its provider.
@@ -65,12 +63,18 @@ bool list_columns::is_named(std::size_t index, std::string_view name) const {
 }
 
 void list_columns::settle(std::span<const tables::table_row> sample) {
-  for (std::size_t index = 0; index < columns_.size(); ++index)
-    columns_[index].has_indicators = has_mostly_indicators(sample, index);
   settle_prefixes(sample);
   settle_possible_columns();
   settle_links(sample);
   is_settled_ = true;
+}
+
+void list_columns::count_indicators(const tables::table_row& row) {
+  for (std::size_t index = 0; column & each : columns_) {
+    const std::string& cell = row[index++];
+    if (!each.is_used && each.role != column_role::remark && each.role != column_role::source)
+      each.indicator_lead += indicator_vote(cell);
+  }
 }
 
 void list_columns::settle_prefixes(std::span<const tables::table_row> sample) {
@@ -78,7 +82,9 @@ void list_columns::settle_prefixes(std::span<const tables::table_row> sample) {
     const auto has_length = [&](const tables::table_row& row) {
       return prefix_length(row[index]).has_value();
     };
-    if (columns_[index].has_indicators || std::ranges::none_of(sample, has_length))
+    int lead = 0;
+    for (const tables::table_row& row : sample) lead += indicator_vote(row[index]);
+    if (lead > 0 || std::ranges::none_of(sample, has_length))
       columns_[index].role = role_of_networks(columns_[index].heading);
   }
 }
@@ -132,6 +138,11 @@ std::optional<std::size_t> list_columns::first_with_role(column_role role) const
   return static_cast<std::size_t>(found - columns_.begin());
 }
 
+std::string_view list_columns::heading_of(column_role role) const {
+  const std::optional<std::size_t> index = first_with_role(role);
+  return index ? std::string_view(columns_[*index].heading) : std::string_view();
+}
+
 std::optional<std::string> list_columns::missing_choice() const {
   for (const std::string& name : choice_)
     if (std::ranges::none_of(chosen_, [&](std::size_t index) { return is_named(index, name); }))
@@ -160,16 +171,14 @@ std::string list_columns::all_names() const {
 std::string list_columns::description() const {
   const std::string used = names_where([](const column& c) { return c.is_used; });
   const std::string left = names_where(
-      [](const column& c) { return !c.is_used && (!c.heading.empty() || c.has_indicators); });
+      [](const column& c) { return !c.is_used && (!c.heading.empty() || c.indicator_lead > 0); });
   if (used.empty()) return {};
   return concat({"columns used: ", used, left.empty() ? "" : "; left: ", left});
 }
 
 std::string list_columns::doubt() const {
-  const std::string names = names_where([](const column& c) {
-    return c.has_indicators && !c.is_used && c.role != column_role::remark &&
-           c.role != column_role::source;
-  });
+  const std::string names =
+      names_where([](const column& c) { return c.indicator_lead > 0 && !c.is_used; });
   if (names.empty() || has_choice()) return {};
   return concat({"addresses, domains or URLs in the column ", names, " are not used; ", advice});
 }

@@ -27,10 +27,14 @@ class list_columns {
   /// Returns the column of a member of JSON, which is added if it is new, or nothing if there are too many.
   [[nodiscard]] std::optional<std::size_t> find_or_add(const std::string& heading);
   void settle(std::span<const tables::table_row> sample);
+  /// Takes each row, to know the columns that are left although they hold indicators.
+  void count_indicators(const tables::table_row& row);
   void mark_used(std::size_t index) { columns_[index].is_used = true; }
 
   [[nodiscard]] std::vector<std::size_t> with_role(column_role role) const;
   [[nodiscard]] std::optional<std::size_t> first_with_role(column_role role) const;
+  /// Of the first column with this role; empty if there is none.
+  [[nodiscard]] std::string_view heading_of(column_role role) const;
   [[nodiscard]] bool is_settled() const { return is_settled_; }
   [[nodiscard]] bool has_choice() const { return !choice_.empty(); }
   [[nodiscard]] const std::vector<std::size_t>& chosen() const { return chosen_; }
@@ -47,7 +51,7 @@ class list_columns {
   struct column {
     std::string heading;
     column_role role = column_role::other;
-    bool has_indicators = false;  // in most of its cells of the sample
+    std::int64_t indicator_lead = 0;  // over its other cells, until it is used
     bool is_used = false;
   };
 

@@ -97,6 +97,8 @@ result<list_ptr> list_file::read() {
     return error{errc::bad_input, concat({path_, ": it is a folder; name the lists in it"})};
   for (int attempt = 0; attempt < 2; ++attempt) {
     loaded_ = stamp();
+    if (loaded_.second > list_text::max_bytes)
+      return error{errc::too_large, concat({path_, ": ", list_text::too_large})};
     result<std::unique_ptr<ingest::byte_source>> source = open_(path_);
     if (!source) return source.error();
     result<list_ptr> content = read_indicators(*std::move(source), path_, choice_);

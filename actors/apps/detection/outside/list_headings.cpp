@@ -120,12 +120,12 @@ bool is_network_type(std::string_view type) {
 // Spreadsheets write these words in their own language, and numbers as 1.0.
 bool means_yes(std::string_view cell) {
   return tables::is_among(tables::lower_case(trimmed(cell)),
-                          "1 1.0 1,0 t true y yes wahr vrai verdadero vero");
+                          "1 1.0 1,0 t true y yes wahr vrai verdadero vero ja oui si x ✓ ✔");
 }
 
 bool means_no(std::string_view cell) {
   return tables::is_among(tables::lower_case(trimmed(cell)),
-                          "0 0.0 0,0 f false n no falsch faux falso");
+                          "0 0.0 0,0 f false n no falsch faux falso nein non");
 }
 
 }  // namespace troupe::detection

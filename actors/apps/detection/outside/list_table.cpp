@@ -4,11 +4,14 @@
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
 #include <troupe/tables/saved_text.hpp>
+#include <troupe/tables/written_time.hpp>
 
 #include <algorithm>
 
 namespace troupe::detection {
 namespace {
+
+constexpr std::string_view ignored_marks = "marks that are neither yes nor no were ignored";
 
 std::string_view take_part(std::string_view& text, std::string_view separators) {
   const std::string_view part = text.substr(0, text.find_first_of(separators));
@@ -59,6 +62,8 @@ void list_table::end_rows() {
 
 error list_table::finish() {
   end_rows();
+  if (const std::string text = left_.describe(ignored_marks); !text.empty())
+    list_.add_doubt(concat({text, "; write true or false"}));
   const std::optional<std::string> absent = columns_.missing_choice();
   if (!absent) return {};
   const std::string names = columns_.all_names();
@@ -72,6 +77,26 @@ std::string_view list_table::use_cell(const tables::table_row& row, column_role 
   if (!index) return {};
   columns_.mark_used(*index);
   return trimmed(row[*index]);
+}
+
+// A row is also withdrawn by the date on which that happened.
+std::optional<bool> list_table::use_mark(const tables::table_row& row, column_role role,
+                                         indicator_list::line_number line) {
+  const std::string_view cell = use_cell(row, role);
+  if (is_empty_cell(cell)) return std::nullopt;
+  if (means_yes(cell)) return true;
+  if (means_no(cell)) return false;
+  if (tables::is_among(heading_word(cell), "na nan none null")) return std::nullopt;
+  if (role == column_role::removal || role == column_role::deleted) {
+    // Databases write a day before 1971 for none.
+    constexpr std::chrono::sys_days first_day = std::chrono::year(1971) / 1 / 1;
+    const std::optional<tables::written_time> time = tables::read_written_time(cell);
+    if (time && (time->date(tables::date_order::day_first, 2000) >= first_day ||
+                 time->date(tables::date_order::month_first, 2000) >= first_day))
+      return true;
+  }
+  left_.add(ignored_marks, concat({columns_.heading_of(role), "=", cell}), {}, line);
+  return std::nullopt;
 }
 
 // Beside a column `data`, a column `indicator` may hold the type.
@@ -103,6 +128,7 @@ std::vector<std::size_t> list_table::indicator_columns(const tables::table_row& 
 }
 
 void list_table::read_row(const tables::table_row& row, indicator_list::line_number line) {
+  columns_.count_indicators(row);
   const std::vector<std::size_t> indices = indicator_columns(row);
   if (indices.empty())
     return list_.skip("its column of indicators is empty", join(row.cells, ","), line);
@@ -112,7 +138,7 @@ void list_table::read_row(const tables::table_row& row, indicator_list::line_num
   for (const std::size_t index : indices) columns_.mark_used(index);
   if (is_foreign_type(type) || (is_of_misp && !is_network_type(type)))
     return list_.skip("its type is no address, domain or URL", text, line);
-  const row_context context{row, line, means_yes(use_cell(row, column_role::exception))};
+  const row_context context{row, line, use_mark(row, column_role::exception, line) == true};
   if (is_withdrawn(context, text)) return;
   for (const std::size_t index : indices) {
     if (index == columns_.first_with_role(column_role::first)) {
@@ -127,12 +153,12 @@ void list_table::read_row(const tables::table_row& row, indicator_list::line_num
 
 // As in Zeek, a removal takes back what the same source has said of the value in the lines above.
 bool list_table::is_withdrawn(const row_context& context, std::string_view text) {
-  if (means_no(use_cell(context.row, column_role::to_ids))) {
+  if (use_mark(context.row, column_role::to_ids, context.line) == false) {
     list_.skip_on_purpose("its to_ids says that it is not for detection", text, context.line);
     return true;
   }
-  const bool is_removal = means_yes(use_cell(context.row, column_role::removal));
-  if (is_removal || means_yes(use_cell(context.row, column_role::deleted))) {
+  const bool is_removal = use_mark(context.row, column_role::removal, context.line) == true;
+  if (is_removal || use_mark(context.row, column_role::deleted, context.line) == true) {
     list_.skip_on_purpose("the list has withdrawn it", text, context.line);
     if (!is_removal) return true;
   }

@@ -4,6 +4,7 @@
 
 #include "actors/apps/detection/outside/indicator_list.hpp"
 #include "actors/apps/detection/outside/list_columns.hpp"
+#include "actors/apps/packets/leftovers.hpp"
 
 namespace troupe::detection {
 
@@ -36,6 +37,9 @@ class list_table {
   void read_row(const tables::table_row& row, indicator_list::line_number line);
   /// Returns the cell of the first column with this role, which then counts as used.
   [[nodiscard]] std::string_view use_cell(const tables::table_row& row, column_role role);
+  /// Returns what the cell of this role says, or `nullopt` if it is empty or neither yes nor no.
+  [[nodiscard]] std::optional<bool> use_mark(const tables::table_row& row, column_role role,
+                                             indicator_list::line_number line);
   [[nodiscard]] std::vector<std::size_t> indicator_columns(const tables::table_row& row) const;
   [[nodiscard]] std::string_view use_type(const tables::table_row& row);
   [[nodiscard]] bool is_withdrawn(const row_context& context, std::string_view text);
@@ -45,6 +49,7 @@ class list_table {
 
   indicator_list& list_;
   list_columns columns_;
+  ingest::leftovers left_;
   // The first rows wait here until the columns are settled.
   std::vector<tables::table_row> sample_;
   std::vector<indicator_list::line_number> sample_lines_;

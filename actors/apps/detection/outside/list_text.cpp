@@ -20,7 +20,6 @@ list_text::list_text(std::unique_ptr<ingest::byte_source> source)
 }
 
 bool list_text::read_more() {
-  constexpr std::uint64_t max_list_bytes = std::uint64_t{2} << 30U;
   rest_ = {};
   if (problem_) return false;
   reader_->skip(peeked_bytes_);
@@ -28,7 +27,7 @@ bool list_text::read_more() {
   peeked_bytes_ = rest_.size();
   const std::uint64_t bytes = reader_->position() + peeked_bytes_;
   if (!reader_->problem().empty()) problem_ = {errc::bad_input, reader_->problem()};
-  if (bytes > max_list_bytes) problem_ = {errc::too_large, "it has more than 2 GiB; divide it"};
+  if (bytes > max_bytes) problem_ = {errc::too_large, std::string(too_large)};
   return !rest_.empty();
 }
 

@@ -21,6 +21,8 @@ class list_text {
  public:
   static constexpr std::size_t max_line_bytes = 1U << 16U;
   static constexpr std::string_view too_long = "a line has at most 64 KiB";
+  static constexpr std::uint64_t max_bytes = std::uint64_t{2} << 30U;
+  static constexpr std::string_view too_large = "it has more than 2 GiB; divide it";
 
   explicit list_text(std::unique_ptr<ingest::byte_source> source);
 

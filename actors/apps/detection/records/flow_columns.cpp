@@ -134,6 +134,18 @@ class flow_columns::row {
     return sensed;
   }
 
+  void add_unknown_marks(other_fields& others) {
+    const auto check = [&](column name, bool is_known) {
+      if (!is_known && has(name))
+        others.add(concat({name_of_column(name), "=", (*this)[name]}), (*this)[name],
+                   other_fields::unknown_marks);
+    };
+    const std::string_view action = (*this)[column::action];
+    check(column::action, action == "ACCEPT" || action == "REJECT");
+    check(column::status, (*this)[column::status] == "OK");
+    check(column::transport, transport_named((*this)[column::transport]).has_value());
+  }
+
   error problem;
 
  private:
@@ -291,6 +303,7 @@ bool flow_columns::read_header(std::string_view line) {
     // Columns that blanks align cannot be split, since cells may be empty.
     if (name.empty() && next.separator_ == ' ') return false;
     next.columns_.push_back(column_named(name));
+    next.headings_.emplace_back(name);
     next.names_.at(static_cast<std::size_t>(next.columns_.back())) = name;
   }
   for (const column needed : {column::start, column::source, column::target, column::transport})
@@ -301,7 +314,7 @@ bool flow_columns::read_header(std::string_view line) {
 }
 
 result<flow_log::line_kind> flow_columns::read_row(std::string_view line, const time_zone& zone,
-                                                   const sensed_sink& sink) {
+                                                   const sensed_sink& sink, other_fields& others) {
   if (separator_ == ' ' && start_name_ == "start") line = cloudwatch::without_time(line);
   // nfdump ends with "Summary", the names of its sums, and these.
   const bool has_sums = std::exchange(is_in_summary_, line.starts_with("flows,bytes,"));
@@ -313,7 +326,9 @@ result<flow_log::line_kind> flow_columns::read_row(std::string_view line, const 
   std::size_t count = ends_with_separator ? 1 : 0;
   for (std::size_t index = 0; !line.empty(); ++index, ++count) {
     const std::string_view cell = take_table_cell(line, separator_);
-    if (index < columns_.size() && cell != "-") cells[columns_[index]] = cell;
+    if (index >= columns_.size() || cell == "-") continue;
+    cells[columns_[index]] = cell;
+    if (columns_[index] == column::other) others.add(headings_[index], cell);
   }
   if (count != columns_.size() && (count != columns_.size() + 1 || !ends_with_separator)) {
     return error{errc::bad_input,
@@ -323,6 +338,7 @@ result<flow_log::line_kind> flow_columns::read_row(std::string_view line, const 
   if (!cells.is_about_ip()) return flow_log::line_kind::other_event;
   sensed_flow sensed = cells.read();
   if (cells.problem) return cells.problem;
+  cells.add_unknown_marks(others);
   sink(std::move(sensed));
   return flow_log::line_kind::record;
 }

@@ -43,13 +43,14 @@ class flow_columns {
   [[nodiscard]] bool has_header() const noexcept { return !columns_.empty(); }
   /// `zone` is that of the dates that name none.
   [[nodiscard]] result<flow_log::line_kind> read_row(std::string_view line, const time_zone& zone,
-                                                     const sensed_sink& sink);
+                                                     const sensed_sink& sink, other_fields& others);
   [[nodiscard]] static flow_columns of_default_vpc();
 
  private:
   class row;
 
   std::vector<column> columns_;
+  std::vector<std::string> headings_;
   std::array<std::string, column_count> names_;  // as they are written; empty if absent
   std::string start_name_;                       // in lower case; it tells the three programs apart
   char separator_ = ',';

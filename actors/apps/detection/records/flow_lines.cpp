@@ -19,6 +19,7 @@ void flow_lines::begin_cloudwatch() {
 
 result<flow_log::line_kind> flow_lines::read(std::string_view line, const sensed_sink& sink) {
   const std::string_view content = line.substr(0, line.find_last_not_of("\r ") + 1);
+  others_.clear();
   if (content.starts_with("#fields")) {
     table_ = {};
     is_cloudwatch_ = false;
@@ -35,10 +36,10 @@ result<flow_log::line_kind> flow_lines::read(std::string_view line, const sensed
   if (may_be_row && !table_.has_header() && !is_log_ && cloudwatch::is_header(content))
     begin_cloudwatch();
   if (may_be_row && table_.has_header() && !is_cloudwatch_)
-    return table_.read_row(content, zone_, sink);
+    return table_.read_row(content, zone_, sink, others_);
   if (is_line && is_cloudwatch_) return read_cloudwatch(content, sink);
-  result<flow_log::line_kind> kind =
-      log_.read_line(line, [&sink](flow_record&& flow) { sink({.flow = std::move(flow)}); });
+  result<flow_log::line_kind> kind = log_.read_line(
+      line, [&sink](flow_record&& flow) { sink({.flow = std::move(flow)}); }, others_);
   is_log_ |= kind && *kind != flow_log::line_kind::header;
   if (kind || is_log_ || !is_line || !cloudwatch::has_record(content)) return kind;
   begin_cloudwatch();
@@ -57,7 +58,7 @@ result<flow_log::line_kind> flow_lines::read_cloudwatch(std::string_view line,
   }
   result<flow_log::line_kind> outcome = flow_log::line_kind::other_event;
   for (; !record.empty(); record = cloudwatch::take_record(line)) {
-    result<flow_log::line_kind> kind = table_.read_row(record, zone_, sink);
+    result<flow_log::line_kind> kind = table_.read_row(record, zone_, sink, others_);
     if (outcome && (!kind || *kind == flow_log::line_kind::record)) outcome = std::move(kind);
   }
   return outcome;

@@ -14,6 +14,8 @@ class flow_lines {
   void expect(std::string_view head);
   /// A line without its line break. An error leaves the reader usable for the next.
   [[nodiscard]] result<flow_log::line_kind> read(std::string_view line, const sensed_sink& sink);
+  /// Of the latest line, if it was a record.
+  [[nodiscard]] const other_fields& others() const { return others_; }
 
  private:
   void begin_cloudwatch();
@@ -23,6 +25,7 @@ class flow_lines {
   time_zone zone_;
   flow_log log_;
   flow_columns table_;
+  other_fields others_;
   bool is_cloudwatch_ = false;
   bool is_log_ = false;  // Zeek or Suricata has written a line, so others may quote anything.
 };

@@ -275,12 +275,13 @@ std::string_view flow_log::sniff(std::string_view head) {
   return has("\"event_type\"") && (has("\"dest_ip\"") || has("\"stats\"")) ? "Suricata EVE" : "";
 }
 
-result<flow_log::line_kind> flow_log::read_line(std::string_view line, const record_sink& sink) {
-  return read_content(line, sink, false);
+result<flow_log::line_kind> flow_log::read_line(std::string_view line, const record_sink& sink,
+                                                other_fields& others) {
+  return read_content(line, sink, others, false);
 }
 
 result<flow_log::line_kind> flow_log::read_content(std::string_view line, const record_sink& sink,
-                                                   bool is_unwrapped) {
+                                                   other_fields& others, bool is_unwrapped) {
   if (error problem = check_log_layout(trimmed(without_byte_order_mark(line)))) return problem;
   if (line.size() > max_line_bytes) return error{errc::too_large, "the line has more than 1 MiB"};
   line = without_byte_order_mark(line);
@@ -291,10 +292,12 @@ result<flow_log::line_kind> flow_log::read_content(std::string_view line, const 
     return line_kind::header;
   }
   fields_.clear();
-  if (error problem = content.starts_with('{') ? fields_.read_json(content) : read_columns(line))
+  others.clear();
+  if (error problem = content.starts_with('{') ? fields_.read_json(content, others)
+                                               : read_columns(line, others))
     return problem;
   if (!is_unwrapped && wraps_a_line(fields_))
-    return read_content(std::string(fields_.text("message")), sink, true);
+    return read_content(std::string(fields_.text("message")), sink, others, true);
   fields_.adopt_shipped_times();
   const bool is_eve = fields_.has("event_type");
   if (!is_eve && !fields_.has("ts"))
@@ -315,14 +318,16 @@ void flow_log::read_header(std::string_view line) {
   if (name == "#empty_field") empty_ = take_log_cell(line);
   if (name != "#fields") return;
   columns_.clear();
-  while (!line.empty()) columns_.push_back(log_fields::index_of(std::string(take_log_cell(line))));
+  headings_.clear();
+  while (!line.empty())
+    columns_.push_back(log_fields::index_of(headings_.emplace_back(take_log_cell(line))));
   const auto has = [&](log_field_id field) {
     return std::ranges::count(columns_, field.index) > 0;
   };
   has_content_columns_ = has("server_name") || (has("user_agent") && has("referrer"));
 }
 
-error flow_log::read_columns(std::string_view line) {
+error flow_log::read_columns(std::string_view line, other_fields& others) {
   if (columns_.empty() && is_splunk_csv_header(line))
     return {errc::bad_input, "it is the header of Splunk's CSV; export the search as JSON"};
   if (columns_.empty())
@@ -333,9 +338,11 @@ error flow_log::read_columns(std::string_view line) {
             concat({"it has ", std::to_string(cells), " columns, and #fields names ",
                     std::to_string(columns_.size())})};
   }
-  for (const std::optional<std::size_t>& index : columns_) {
+  for (std::size_t column = 0; const std::optional<std::size_t>& index : columns_) {
+    const std::string& heading = headings_[column++];
     const std::string_view cell = take_log_cell(line);
-    if (index && cell != unset_ && cell != empty_) fields_.set(*index, cell);
+    if (cell == unset_ || cell == empty_) continue;
+    index ? fields_.set(*index, cell) : others.add(heading, cell);
   }
   return {};
 }

@@ -20,16 +20,18 @@ class flow_log {
   [[nodiscard]] static std::string_view sniff(std::string_view head);
 
   /// A line without its line break. An error leaves the reader usable for the next.
-  [[nodiscard]] result<line_kind> read_line(std::string_view line, const record_sink& sink);
+  [[nodiscard]] result<line_kind> read_line(std::string_view line, const record_sink& sink,
+                                            other_fields& others);
 
  private:
   [[nodiscard]] result<line_kind> read_content(std::string_view line, const record_sink& sink,
-                                               bool is_unwrapped);
+                                               other_fields& others, bool is_unwrapped);
   void read_header(std::string_view line);
-  [[nodiscard]] error read_columns(std::string_view line);
+  [[nodiscard]] error read_columns(std::string_view line, other_fields& others);
 
   std::vector<std::optional<std::size_t>> columns_;  // indices of fields
-  bool has_content_columns_ = false;                 // those in which an absent value is a fact
+  std::vector<std::string> headings_;
+  bool has_content_columns_ = false;  // those in which an absent value is a fact
   std::string unset_ = "-";
   std::string empty_ = "(empty)";
   log_fields fields_;

@@ -38,7 +38,8 @@ std::optional<double> seconds_since_1970(std::string_view text) {
 /// Takes the events of the JSON parser, so that no tree is built.
 class json_field_collector {
  public:
-  explicit json_field_collector(std::span<std::string> values) : values_(values) {}
+  json_field_collector(std::span<std::string> values, other_fields& others)
+      : values_(values), others_(others) {}
 
   static bool null() { return true; }
   static bool binary(const nlohmann::json::binary_t& /*bytes*/) { return false; }
@@ -49,8 +50,11 @@ class json_field_collector {
   bool string(const std::string& text) {
     constexpr std::size_t max_name_bytes = 64;
     if (const auto index =
-            path_.size() < max_name_bytes ? log_fields::index_of(path_) : std::nullopt)
+            path_.size() < max_name_bytes ? log_fields::index_of(path_) : std::nullopt) {
       add(*index, text);
+    } else {
+      others_.add(path_, text);
+    }
     return true;
   }
 
@@ -98,6 +102,7 @@ class json_field_collector {
   }
 
   std::span<std::string> values_;
+  other_fields& others_;
   int arrays_ = 0;  // that are open
   std::string path_;
   std::vector<std::size_t> parents_;  // the sizes of their paths
@@ -116,7 +121,7 @@ std::optional<std::string_view> take_plain_value(codecs::json_scanner& json) {
 
 // Reads the usual line faster than the parser: one object of strings, unsigned numbers and booleans. For any
 // other line it returns false, and `values` may have a part of it.
-bool read_flat_json(std::string_view line, std::span<std::string> values) {
+bool read_flat_json(std::string_view line, std::span<std::string> values, other_fields& others) {
   codecs::json_scanner json(line);
   if (!json.take('{')) return false;
   std::string name;
@@ -127,6 +132,7 @@ bool read_flat_json(std::string_view line, std::span<std::string> values) {
     const std::optional<std::string_view> value = take_plain_value(json);
     if (!value || (index && !values[*index].empty())) return false;
     if (index) values[*index] = *value;
+    if (!index) others.add(name, *value);
   } while (json.take(','));
   return json.take('}') && json.at_end();
 }
@@ -197,6 +203,18 @@ std::unordered_map<std::string, std::size_t> log_field_indices() {
 
 }  // namespace
 
+void other_fields::add(std::string_view name, std::string_view value, std::string_view kind) {
+  constexpr std::size_t max_fields = 1024;
+  constexpr std::size_t max_bytes = 128;
+  // The ids of records are understood, and say nothing about the traffic.
+  if (value.empty() || size_ == max_fields || name == "uid" || name == "flow_id") return;
+  field& slot = size_ < slots_.size() ? slots_[size_] : slots_.emplace_back();
+  ++size_;
+  slot.kind = kind;
+  slot.name = name.substr(0, max_bytes);
+  slot.value = value.substr(0, max_bytes);
+}
+
 std::optional<std::size_t> log_fields::index_of(const std::string& name) {
   static const auto indices = log_field_indices();
   const auto found = indices.find(name);
@@ -208,10 +226,11 @@ void log_fields::clear() {
   problem_ = {};
 }
 
-error log_fields::read_json(std::string_view line) {
-  if (read_flat_json(line, values_)) return {};
+error log_fields::read_json(std::string_view line, other_fields& others) {
+  if (read_flat_json(line, values_, others)) return {};
   for (std::string& value : values_) value.clear();
-  json_field_collector collector(values_);
+  others.clear();
+  json_field_collector collector(values_, others);
   if (nlohmann::json::sax_parse(line, &collector)) return {};
   return {errc::bad_input,
           collector.problem.empty() ? "the JSON has more than 32 levels" : collector.problem};

@@ -2,6 +2,8 @@
 
 #include <troupe/error.hpp>
 
+#include <span>
+
 #include "actors/apps/detection/base/flow_record.hpp"
 
 namespace troupe::detection {
@@ -115,6 +117,27 @@ struct log_field_id {
 /// Reads seconds. An empty text is 0.
 [[nodiscard]] std::optional<traffic_time> parse_log_interval(std::string_view text);
 
+/// What a line has beside the values that were read. It keeps its memory from line to line.
+class other_fields {
+ public:
+  static constexpr std::string_view unknown_names = "fields that vary and were not read";
+  static constexpr std::string_view unknown_marks = "values without a known meaning";
+
+  struct field {
+    std::string_view kind;
+    std::string name;
+    std::string value;
+  };
+
+  void clear() { size_ = 0; }
+  void add(std::string_view name, std::string_view value, std::string_view kind = unknown_names);
+  [[nodiscard]] std::span<const field> fields() const { return std::span(slots_).first(size_); }
+
+ private:
+  std::vector<field> slots_;
+  std::size_t size_ = 0;
+};
+
 /// The values of one line of a log, whether it has tabs or is JSON. An absent value is an empty text. The
 /// functions that convert a value remember the first that is invalid.
 class log_fields {
@@ -126,7 +149,7 @@ class log_fields {
   /// Takes the time and the duration from the fields of a shipper, if the record has none of its own.
   void adopt_shipped_times();
   /// Nested names are joined by dots, and the items of an array by commas.
-  [[nodiscard]] error read_json(std::string_view line);
+  [[nodiscard]] error read_json(std::string_view line, other_fields& others);
 
   [[nodiscard]] std::string_view text(log_field_id field) const { return values_[field.index]; }
   [[nodiscard]] bool has(log_field_id field) const { return !text(field).empty(); }

@@ -38,14 +38,18 @@ std::string file_label(const fs::path& file) {
   return concat({"file ", clean_text(file.filename().string())});
 }
 
+// Windows marks a download with a stream beside its content, which a copy to another system turns into a file.
+bool is_hidden_file(std::string_view name) {
+  return name.starts_with('.') || name.ends_with("Zone.Identifier");
+}
+
 result<std::vector<fs::path>> list_folder(const std::string& folder) {
   std::multimap<std::string, fs::path> sorted;
   std::error_code failure;
   for (fs::directory_iterator entry(folder, failure); !failure && entry != fs::end(entry);
        entry.increment(failure)) {
     const std::string name = entry->path().filename().string();
-    if (!name.starts_with('.'))
-      sorted.emplace(concat({natural_order_key(name), "/", name}), *entry);
+    if (!is_hidden_file(name)) sorted.emplace(concat({natural_order_key(name), "/", name}), *entry);
     if (sorted.size() > max_folder_entries)
       return error{errc::too_large,
                    "it has more than 100,000 files, the limit of a folder; split it"};
@@ -60,16 +64,24 @@ result<std::vector<fs::path>> list_folder(const std::string& folder) {
 }
 
 // Notes and scripts often lie beside the messages. Extensions such as ".tx" and ".001" may differ, though.
-bool is_text_beside_messages(const fs::path& file, std::span<const fs::path> files) {
-  constexpr std::string_view extensions =
-      ".md .txt .rst .py .sh .json .yaml .yml .csv .log .ini .db";
-  const std::string extension = tables::lower_case(file.extension().string());
-  if (!tables::is_among(extension, extensions) && file.filename() != "README") return false;
-  const auto first = files.first(std::min(files.size(), sample_files));
-  return std::ranges::count(first, file.extension(), &fs::path::extension) * 2 <
-             std::ssize(first) ||
-         file.filename() == "README";
-}
+class text_beside_messages {
+ public:
+  explicit text_beside_messages(std::span<const fs::path> files) : files_(files.size()) {
+    for (const fs::path& file : files) ++counts_[file.extension()];
+  }
+
+  [[nodiscard]] bool contains(const fs::path& file) const {
+    constexpr std::string_view extensions =
+        ".md .txt .rst .py .sh .json .yaml .yml .csv .log .ini .db";
+    return file.filename() == "README" ||
+           (tables::is_among(tables::lower_case(file.extension().string()), extensions) &&
+            counts_.at(file.extension()) * 2 < files_);
+  }
+
+ private:
+  std::size_t files_;
+  std::map<fs::path, std::size_t> counts_;  // by extension
+};
 
 // The error is the reason why the file is not used, and does not name it.
 result<std::string> content_of(const fs::path& file) {
@@ -149,14 +161,15 @@ class message_folder final : public framed_file {
  private:
   void learn() {
     std::vector<std::string> names;
-    std::size_t hex_files = 0;
-    for (const fs::path& file : std::span(files_).first(std::min(files_.size(), sample_files))) {
-      const result<std::string> content = content_of(file);
-      if (!content || is_text_beside_messages(file, files_)) continue;
+    std::ptrdiff_t hex_lead = 0;
+    for (const fs::path& file : files_) {
+      if (other_files_.contains(file)) continue;
       names.push_back(file.filename().string());
-      if (!bytes_of_hex_file(*content).empty()) ++hex_files;
+      if (names.size() > sample_files) continue;
+      if (const result<std::string> content = content_of(file))
+        hex_lead += bytes_of_hex_file(*content).empty() ? -1 : 1;
     }
-    is_hex_ = hex_files * 2 > names.size();
+    is_hex_ = hex_lead > 0;
     directions_ = logs::direction_reader(names);
   }
 
@@ -172,7 +185,7 @@ class message_folder final : public framed_file {
   }
 
   void read_file(const fs::path& file) {
-    if (is_text_beside_messages(file, files_)) {
+    if (other_files_.contains(file)) {
       has_other_files_ = true;
       return;
     }
@@ -203,6 +216,7 @@ class message_folder final : public framed_file {
   }
 
   std::vector<fs::path> files_;
+  text_beside_messages other_files_{files_};
   log_framer framer_;
   progress_callback on_progress_;
   std::stop_token stop_;

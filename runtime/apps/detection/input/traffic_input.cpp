@@ -131,6 +131,7 @@ class traffic_reading {
     } while (!options_.stop.stop_requested() && reader.read_more());
     report_.bytes = reader.position();
     add_unused(file.finish(), report_);
+    report_.notes = file.notes();
     report_.problem = reader.problem();
     if (report_.format.ends_with("sFlow"))
       report_.notes.emplace_back(

@@ -71,7 +71,10 @@ struct contacts : testing::Test {
       send(std::exchange(key, opposite_of(key)), tcp_ack, segment);
     packets.finish();
   }
-  void read(const std::string& line) { ASSERT_TRUE(log.read_line(line, sink)) << line; }
+  void read(const std::string& line) {
+    other_fields others;
+    ASSERT_TRUE(log.read_line(line, sink, others)) << line;
+  }
   void zeek(int peer, int port, std::string_view members) {
     read(fmt::format(R"({{"ts":9,"id.orig_h":"10.0.0.1","id.orig_p":50000,"proto":"tcp",)"
                      R"("id.resp_h":"203.0.113.{}","id.resp_p":{},{}}})",

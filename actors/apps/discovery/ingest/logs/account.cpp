@@ -50,6 +50,17 @@ std::vector<std::uint64_t> numbers_of(sample_lines sample) {
 
 }  // namespace
 
+void report_error_marks(std::string_view mark, std::uint64_t first_line, std::uint64_t count,
+                        std::uint64_t entries, log_output& output) {
+  const std::string text = concat({tables::quoted_cell(mark), " marks ", std::to_string(count),
+                                   " of ", std::to_string(entries), " lines"});
+  if (!is_frequent(count, entries))
+    return output.note(concat({"line ", std::to_string(first_line), ": ", text}));
+  output.warn(first_line, concat({text,
+                                  ", so the bytes may be wrong; check the baud rate, the parity "
+                                  "and the polarity of the recording"}));
+}
+
 sample_reading::sample_reading(const parser_ptr& parser, sample_lines sample) {
   if (!parser) return;
   for (std::uint64_t number = 0; const std::string& line : sample) add(*parser, line, ++number);

@@ -40,6 +40,15 @@ struct account_findings {
   bool has_warning = false;
 };
 
+/// Reports that so many entries have a mark of an error, such as "Parity Error". A few are usual on any wire.
+void report_error_marks(std::string_view mark, std::uint64_t first_line, std::uint64_t count,
+                        std::uint64_t entries, log_output& output);
+
+/// Whether so many of the entries are too many for a note, and need a warning.
+[[nodiscard]] inline bool is_frequent(std::uint64_t count, std::uint64_t entries) {
+  return count >= 3 && count * 50 >= entries;
+}
+
 /// Returns the reader that the account chooses for the sample, or null. It keeps no account itself.
 [[nodiscard]] parser_ptr make_best_reader(sample_lines sample, const parser_options& options);
 

@@ -258,6 +258,21 @@ std::string csv_layout::heading(std::size_t column) const {
   return column < table.headings.size() ? table.headings[column] : "";
 }
 
+bool csv_layout::is_used(std::size_t column) const {
+  const std::array roles{response_data,
+                         time,
+                         sender,
+                         flow,
+                         transfer,
+                         event,
+                         i2c_read,
+                         address,
+                         can_id,
+                         is_extended,
+                         can_id == none ? none : can_length};
+  return std::ranges::count(data, column) + std::ranges::count(roles, column) > 0;
+}
+
 std::string csv_layout::data_of(const tables::table_row& row) const {
   const std::string text = join(data, " ", [&](std::size_t column) { return row[column]; });
   return data.size() > 1 ? std::string(trimmed(text)) : text;

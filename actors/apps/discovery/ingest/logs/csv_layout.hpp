@@ -47,6 +47,7 @@ struct csv_layout {
   std::vector<bad_line> doubts = {};
 
   [[nodiscard]] std::string heading(std::size_t column) const;
+  [[nodiscard]] bool is_used(std::size_t column) const;
   [[nodiscard]] std::string data_of(const tables::table_row& row) const;
   /// Returns the cells of a column in the rows of the sample that have data.
   [[nodiscard]] std::vector<std::string> cells_of(std::size_t column) const;

@@ -5,15 +5,20 @@
 #include <algorithm>
 
 #include <troupe/tables/saved_text.hpp>
+#include "actors/apps/discovery/ingest/logs/account.hpp"
 #include "actors/apps/discovery/ingest/logs/byte_joiner.hpp"
 #include "actors/apps/discovery/ingest/logs/csv_layout.hpp"
 #include "actors/apps/discovery/ingest/logs/encodings.hpp"
 #include "actors/apps/discovery/ingest/logs/line_cells.hpp"
+#include "actors/apps/discovery/ingest/logs/re2_text.hpp"
+#include "actors/apps/packets/leftovers.hpp"
 
 namespace troupe::logs {
 namespace {
 
 using tables::table_row;
+
+constexpr std::string_view left_columns = "columns that vary and were not read";
 
 tables::time_reader time_reader_for(const csv_layout& layout, tables::notation_options options) {
   // SavvyCAN counts microseconds.
@@ -72,9 +77,39 @@ class csv_parser final : public log_parser {
     if (!open_row_.empty()) add_row(csv_row(open_row_, layout_.table.separator));
     open_row_.clear();
     joiner_.finish();
+    if (const std::string text = left_.describe(left_columns, rows_); !text.empty())
+      output_.note(text);
+    if (output_.evidence == data_evidence::option) return;
+    for (const ingest::left_part& column : left_.parts()) report_errors(column);
   }
 
  private:
+  // Analysers mark the bytes that they could not decode in a column such as "Framing Error".
+  void report_errors(const ingest::left_part& column) {
+    static const RE2 names_errors(R"((?i)err(?:ors?)?(?:$|[^a-z]))", RE2::Latin1);
+    static const RE2 no_error(R"((?i)0(?:[.,x]0+)?|false|no(?:ne| ?error)?|null|ok|n/?a|-)",
+                              RE2::Latin1);
+    if (column.has_more_values || !RE2::PartialMatch(column.name, names_errors)) return;
+    std::uint64_t count = 0;
+    std::uint64_t first_line = 0;
+    for (const ingest::left_part::value& value : column.values) {
+      if (RE2::FullMatch(value.text, no_error)) continue;
+      if (count == 0) first_line = value.first_line;
+      count += value.count;
+    }
+    if (count > 0) report_error_marks(column.name, first_line, count, rows_, output_);
+  }
+
+  void add_left_cells(const table_row& row) {
+    ++rows_;
+    for (std::size_t column = 0; column < row.cells.size(); ++column) {
+      if (row[column].empty() || layout_.is_used(column)) continue;
+      const std::string heading = layout_.heading(column);
+      left_.add(left_columns, heading.empty() ? std::to_string(column + 1) : heading, row[column],
+                first_line_);
+    }
+  }
+
   // The order of day and month changes no distance of times within one day.
   void report_time_doubt() {
     const std::optional<tables::doubt>& doubt = cell_times_.doubt();
@@ -112,6 +147,7 @@ class csv_parser final : public log_parser {
       ++output_.other_lines;
       return;
     }
+    add_left_cells(row);
     log_record record{
         .line = first_line_, .seconds = time_of(row[layout_.time]), .flow = row[layout_.flow]};
     if (layout_.response_data == csv_layout::none)
@@ -213,6 +249,8 @@ class csv_parser final : public log_parser {
   tables::time_reader cell_times_;
   time_reader times_;  // for the stamps that only logs have
   byte_joiner joiner_{output_};
+  ingest::leftovers left_;
+  std::uint64_t rows_ = 0;  // with data
   std::string open_row_;
   std::uint64_t first_line_ = 0;  // of `open_row_`
   std::string transfer_id_;

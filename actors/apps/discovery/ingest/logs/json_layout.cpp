@@ -20,6 +20,10 @@ namespace {
 
 using member_kind = json_member::kind;
 
+bool is_blank_member(const json_member& member) {
+  return member.value.empty() || member.type == member_kind::boolean;
+}
+
 // The first values of one key.
 struct key_column {
   std::string name;
@@ -51,7 +55,7 @@ std::vector<key_column> key_columns_of(std::span<const json_entry> sample, Test 
   std::map<std::string_view, std::size_t> indices;
   for (const json_entry& entry : sample | std::views::filter(takes_entry)) {
     for (const json_member& member : entry) {
-      if (member.value.empty() || (columns.size() == max_keys && !indices.contains(member.key)))
+      if (is_blank_member(member) || (columns.size() == max_keys && !indices.contains(member.key)))
         continue;
       const std::size_t index = indices.try_emplace(member.key, columns.size()).first->second;
       if (index == columns.size()) columns.push_back({member.key});
@@ -146,6 +150,7 @@ class json_key_choice {
     if (keys_.empty()) return std::nullopt;
     json_layout layout{.data = {keys_[0]}, .takes_any_key = are_names_of_messages()};
     if (layout.takes_any_key) return layout;
+    for (const key_column& column : columns_) layout.sample_keys.insert(column.name);
     const auto other_side = std::ranges::find_if(keys_, [&](const json_data_key& key) {
       return keys_[0].dir && key.dir && key.dir != keys_[0].dir;
     });
@@ -190,8 +195,7 @@ class json_key_choice {
     if (layout.notes.size() + layout.doubts.size() >= max_rivals ||
         messages_of(rival) == messages_of(best))
       return;
-    std::string text = concat({key_in_quotes(rival.name), " looks like bytes too, but ",
-                               key_in_quotes(best.name), " was read; choose with --data-key"});
+    std::string text = layout.rival_text(rival.name);
     const std::size_t weight = rival.is_named == best.is_named ? 3 : 1;
     if (best.name != "hex" && rival.distinct_bytes * weight > best.distinct_bytes)
       return layout.doubts.push_back({0, std::move(text)});
@@ -350,7 +354,7 @@ byte_string json_data_key::parse(const json_member& member) const {
 
 const json_data_key* json_layout::data_key_of(const json_member& member) const {
   static const RE2 label(other_than_data_words, RE2::Latin1);
-  if (member.value.empty()) return nullptr;
+  if (is_blank_member(member)) return nullptr;
   if (!takes_any_key) {
     const auto found = std::ranges::find(data, member.key, &json_data_key::name);
     return found == data.end() ? nullptr : &*found;
@@ -366,6 +370,32 @@ const json_data_key* json_layout::data_key_of(const json_member& member) const {
   return has_bytes || evident_hex_bytes(member.value) >= 4 ? data.data() : nullptr;
 }
 
+bool json_layout::is_side_key(std::string_view key) const {
+  return !key.empty() &&
+         std::ranges::any_of(std::array{&time, &sender, &flow, &can_id, &length},
+                             [&](const json_side_key* side) { return side->name == key; });
+}
+
+bool json_layout::adopt_other_side(const json_member& member) {
+  constexpr std::size_t min_bytes = 3;
+  if (!awaits_other_side || is_blank_member(member) || sample_keys.contains(member.key))
+    return false;
+  json_data_key key{
+      .name = member.key, .notation = data[0].notation, .dir = direction_of_key(member.key)};
+  if (!key.dir || key.dir == data[0].dir || names_other_than_data(key.name) ||
+      key.parse(member).size() < min_bytes)
+    return false;
+  data.push_back(std::move(key));
+  length = {};  // It counts the bytes of one side only.
+  awaits_other_side = false;
+  return true;
+}
+
+std::string json_layout::rival_text(const std::string& key) const {
+  return concat({key_in_quotes(key), " looks like bytes too, but ", key_in_quotes(data[0].name),
+                 " was read; choose with --data-key"});
+}
+
 bool names_other_than_data(std::string_view key) {
   static const RE2 names(concat({"(?:.* )?", other_than_data_words}), RE2::Latin1);
   return key_matches(key, names);
@@ -377,6 +407,9 @@ std::optional<json_layout> find_json_layout(std::span<const json_entry> sample,
   std::optional<json_layout> layout = choice.layout();
   if (!layout || (!layout->takes_any_key && choice.has_bytes_in_text())) return std::nullopt;
   find_side_keys(sample, *layout);
+  layout->awaits_other_side = options.data_key.empty() && !layout->takes_any_key &&
+                              layout->data.size() == 1 && layout->data[0].dir &&
+                              layout->sender.name.empty() && layout->can_id.name.empty();
   if (options.data_key.empty() && !layout->data[0].is_named) doubt_number_lists(sample, *layout);
   return layout;
 }

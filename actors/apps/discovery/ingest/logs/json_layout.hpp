@@ -1,5 +1,7 @@
 #pragma once
 
+#include <set>
+
 #include "actors/apps/discovery/ingest/logs/csv_layout.hpp"
 #include "actors/apps/discovery/ingest/logs/json_scanner.hpp"
 
@@ -28,17 +30,24 @@ struct json_side_key {
 struct json_layout {
   std::vector<json_data_key> data = {};  // one, or one for each direction
   bool takes_any_key = false;            // The keys are the names of the messages.
+  bool awaits_other_side = false;        // The only key names a direction, so the other may follow.
   json_side_key time = {};
   json_side_key sender = {};
   json_side_key flow = {};
   json_side_key can_id = {};
   json_side_key length = {};
   int id_base = 16;
+  std::set<std::string> sample_keys = {};
   std::vector<std::string> notes = {};
   std::vector<bad_line> doubts = {};
 
   /// Returns null unless the member is meant to be a message.
   [[nodiscard]] const json_data_key* data_key_of(const json_member& member) const;
+  [[nodiscard]] bool is_side_key(std::string_view key) const;
+  /// Adds the member's key to `data` if it is the awaited one. Returns whether it is.
+  bool adopt_other_side(const json_member& member);
+  /// Says that this key has bytes too.
+  [[nodiscard]] std::string rival_text(const std::string& key) const;
 };
 
 /// Whether a key such as "id" or "sha256" has something else than messages, however it looks.

@@ -12,9 +12,23 @@
 #include "actors/apps/discovery/ingest/logs/json_line.hpp"
 #include "actors/apps/discovery/ingest/logs/line_cells.hpp"
 #include "actors/apps/discovery/ingest/logs/re2_text.hpp"
+#include "actors/apps/packets/leftovers.hpp"
 
 namespace troupe::logs {
 namespace {
+
+constexpr std::string_view left_keys = "keys that vary and were not read";
+constexpr std::string_view lost_keys = "keys with bytes in entries without a message";
+
+// Returns 0 unless the value can hardly be anything but bytes.
+std::size_t evident_bytes_of(const json_member& member) {
+  constexpr std::size_t min_bytes = 8;
+  if (member.type == json_member::kind::number || member.value.size() < min_bytes) return 0;
+  const std::size_t bytes = member.type == json_member::kind::bytes
+                                ? member.value.size()
+                                : evident_hex_bytes(member.value);
+  return bytes < min_bytes ? 0 : bytes;
+}
 
 // The values of one key in an entry. A message takes the one in its own object, or else the entry's first.
 class side_values {
@@ -39,18 +53,16 @@ class side_values {
 
 class json_messages {
  public:
-  /// `output` must outlive it.
+  /// `form` and `output` must outlive it.
   json_messages(json_layout layout, std::string_view form, const parser_options& options,
                 log_output& output)
       : layout_(std::move(layout)),
         directions_(layout_.sender.values),
         times_(layout_.time.values, layout_.time.name, {.options = options.times}),
-        output_(output) {
-    const std::string keys = join(layout_.data, " and ", [](const json_data_key& key) {
-      return key.name.empty() ? "an array" : tables::quoted_cell(key.name);
-    });
-    output.form = concat({form, " with bytes in ", layout_.takes_any_key ? "any key" : keys});
-    if (layout_.data.size() > 1) output.directions_from = "the keys";
+        output_(output),
+        form_(form),
+        has_stated_key_(!options.data_key.empty()) {
+    describe_keys();
     // Loggers write what each read returned, but the keys of `troupe messages` stand for whole messages.
     output.has_whole_messages =
         layout_.takes_any_key ||
@@ -63,18 +75,33 @@ class json_messages {
 
   /// Returns whether the entry had a message, or should have had one.
   bool add(const json_entry& entry) {
+    for (const json_member& member : entry)
+      if (layout_.adopt_other_side(member)) describe_keys();
     const side_keys beside{.time{entry, layout_.time},
                            .sender{entry, layout_.sender},
                            .flow{entry, layout_.flow},
                            .can_id{entry, layout_.can_id},
                            .length{entry, layout_.length}};
-    bool has_data = false;
+    std::vector<const json_member*> others;
     for (const json_member& member : entry) {
-      const json_data_key* key = layout_.data_key_of(member);
-      if (key != nullptr) add_message(member, *key, beside);
-      has_data = has_data || key != nullptr;
+      if (const json_data_key* key = layout_.data_key_of(member)) {
+        add_message(member, *key, beside);
+      } else {
+        others.push_back(&member);
+      }
     }
+    const bool has_data = others.size() < entry.size();
+    if (has_data) ++entries_;
+    for (const json_member* member : others) add_left(*member, has_data);
     return has_data;
+  }
+
+  /// Reports the keys that were not read. The layout comes from the beginning of the file, which may lack them.
+  void finish() {
+    if (const std::string text = left_.describe(left_keys, entries_); !text.empty())
+      output_.note(text);
+    for (const ingest::left_part& key : left_.parts())
+      if (!has_stated_key_ && is_rival(key)) output_.warn(0, layout_.rival_text(key.name));
   }
 
  private:
@@ -85,6 +112,35 @@ class json_messages {
     side_values can_id;
     side_values length;
   };
+
+  void describe_keys() {
+    const std::string keys = join(layout_.data, " and ", [](const json_data_key& key) {
+      return key.name.empty() ? "an array" : tables::quoted_cell(key.name);
+    });
+    output_.form = concat({form_, " with bytes in ", layout_.takes_any_key ? "any key" : keys});
+    if (layout_.data.size() > 1 ||
+        (layout_.awaits_other_side && layout_.data[0].dir == direction::server_to_client))
+      output_.directions_from = "the keys";
+  }
+
+  void add_left(const json_member& member, bool has_data) {
+    const auto is_key = [&](const json_data_key& key) { return key.name == member.key; };
+    if (member.value.empty() || layout_.is_side_key(member.key) ||
+        std::ranges::any_of(layout_.data, is_key))
+      return;
+    const std::size_t bytes = evident_bytes_of(member);
+    left_.add(left_keys, member.key, member.value, member.line).bytes += bytes;
+    if (bytes > 0 && !has_data) left_.add(lost_keys, member.key, {}, member.line);
+  }
+
+  // The layout has weighed the keys of the sample, and passes over those that repeat the data.
+  [[nodiscard]] bool is_rival(const ingest::left_part& key) const {
+    constexpr std::size_t min_lost_values = 3;
+    if (names_other_than_data(key.name)) return false;
+    if (key.kind == lost_keys) return key.count >= min_lost_values;
+    const std::size_t weight = layout_.sample_keys.contains(key.name) ? 1 : 3;
+    return layout_.data[0].name != "hex" && key.has_more_values && key.bytes * weight > bytes_;
+  }
 
   void note_time_unit() {
     const json_side_key& key = layout_.time;
@@ -99,12 +155,14 @@ class json_messages {
   }
 
   void add_message(const json_member& member, const json_data_key& key, const side_keys& beside) {
-    log_record record{.bytes = key.parse(member),
-                      .line = member.line,
-                      .dir = layout_.data.size() > 1 ? key.dir : std::nullopt,
-                      .flow = std::string(beside.flow.beside(member).substr(0, 256))};
+    log_record record{
+        .bytes = key.parse(member),
+        .line = member.line,
+        .dir = layout_.data.size() > 1 || layout_.awaits_other_side ? key.dir : std::nullopt,
+        .flow = std::string(beside.flow.beside(member).substr(0, 256))};
     if (record.bytes.empty())
       return reject(member, "its bytes are shortened, or not written like the others");
+    bytes_ += record.bytes.size();
     const std::size_t length =
         line_cell{.text = beside.length.beside(member)}.whole_number(10).value_or(0);
     if (length > record.bytes.size() && !is_can_length(length, record.bytes.size()))
@@ -146,6 +204,11 @@ class json_messages {
   direction_reader directions_;
   tables::time_reader times_;
   log_output& output_;
+  std::string_view form_;
+  bool has_stated_key_;
+  ingest::leftovers left_;
+  std::uint64_t entries_ = 0;  // with data
+  std::uint64_t bytes_ = 0;
   std::string client_;
   std::pair<std::uint64_t, std::uint64_t> rejected_array_;
 };
@@ -183,6 +246,8 @@ class json_lines_parser final : public log_parser {
     if (!has_data) ++output_.other_lines;
   }
 
+  void finish() override { messages_.finish(); }
+
  private:
   json_messages messages_;
 };
@@ -202,6 +267,7 @@ class scanning_parser final : public json_document_parser {
     is_finished_ = true;
     scanner_.finish();
     read_entries();
+    messages_.finish();
   }
 
   [[nodiscard]] std::uint64_t lines() const override {
@@ -219,33 +285,11 @@ class scanning_parser final : public json_document_parser {
 
  private:
   void read_entries() {
-    for (const json_entry& entry : scanner_.take_entries())
-      if (!messages_.add(entry)) check_left(entry);
-  }
-
-  // The layout comes from the beginning of the file, and its end may have other keys.
-  void check_left(const json_entry& entry) {
-    constexpr std::size_t min_bytes = 8;
-    for (const json_member& member : entry) {
-      if (has_warned_ || member.type == json_member::kind::number) continue;
-      const std::size_t bytes = member.type == json_member::kind::bytes
-                                    ? member.value.size()
-                                    : evident_hex_bytes(member.value);
-      if (bytes < min_bytes || names_other_than_data(member.key)) continue;
-      constexpr std::size_t min_entries = 3;
-      has_warned_ = ++left_entries_ == min_entries;
-      if (has_warned_)
-        output_.warn(member.line, concat({tables::quoted_cell(member.key),
-                                          " looks like bytes too, but was not read; choose with "
-                                          "--data-key"}));
-      return;
-    }
+    for (const json_entry& entry : scanner_.take_entries()) messages_.add(entry);
   }
 
   json_scanner scanner_;
   json_messages messages_;
-  std::size_t left_entries_ = 0;
-  bool has_warned_ = false;
   bool ends_line_ = false;
   bool is_finished_ = false;
 };
@@ -265,6 +309,7 @@ std::size_t count_json_members(std::span<const json_entry> entries,
 }
 
 bool has_key_or_text(const json_member& member) {
+  if (member.type == json_member::kind::boolean) return false;
   return member.type == json_member::kind::text || (!member.key.empty() && member.key[0] != '[');
 }
 

@@ -109,8 +109,10 @@ void json_scanner::add_punctuation(char c) {
 
 void json_scanner::end_word() {
   std::string word = std::exchange(text_, {});
-  // Python writes the last three.
-  if (tables::is_among(word, "null true false NaN Infinity -Infinity")) {
+  if (word == "true" || word == "false") {
+    add_scalar(std::move(word), json_member::kind::boolean);
+  } else if (tables::is_among(word,
+                              "null NaN Infinity -Infinity")) {  // Python writes the last three.
     if (!begin_value()) return;
     release_items();
     ++containers_.back().items;

@@ -4,10 +4,10 @@
 
 namespace troupe::logs {
 
-/// A string, a number or an array of bytes. The items of an array have the array's key, and those of an array
-/// in an array have their index behind it, as in "rows[2]".
+/// A string, a number, a boolean or an array of bytes. The items of an array have the array's key, and those of
+/// an array in an array have their index behind it, as in "rows[2]".
 struct json_member {
-  enum class kind : std::uint8_t { text, number, bytes };
+  enum class kind : std::uint8_t { text, number, bytes, boolean };
 
   std::string key;
   std::string value;  // For `bytes`, these are the bytes themselves.

@@ -128,7 +128,8 @@ std::optional<std::pair<std::string, std::string>> parties_of(std::string_view t
   return mark.back() == '>' ? std::pair(left, right) : std::pair(right, left);
 }
 
-// Returns the text's only word, unless that is a level of logging, a state or an interface.
+}  // namespace
+
 std::string sender_in(std::string_view text) {
   static const RE2 only_word(R"(\W*([A-Za-z][\w.-]{0,30}\w)\W*)", RE2::Latin1);
   static const RE2 no_sender(
@@ -139,8 +140,6 @@ std::string sender_in(std::string_view text) {
     return {};
   return word;
 }
-
-}  // namespace
 
 std::optional<double> time_reader::take(std::string& line) {
   // The characters around a clock tell it from bytes such as 10:20:30:40.

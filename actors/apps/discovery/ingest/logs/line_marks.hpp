@@ -47,6 +47,9 @@ class direction_reader {
 [[nodiscard]] std::array<std::size_t, 2> count_directions(direction_reader marks,
                                                           sample_lines texts);
 
+/// Returns the text's only word, unless that is a level of logging, a state or an interface.
+[[nodiscard]] std::string sender_in(std::string_view text);
+
 [[nodiscard]] bool is_blank_or_comment(std::string_view line);
 
 /// Returns the line without a comment at its end, which begins with " # " or " //".

@@ -100,6 +100,7 @@ void line_rest::read(std::string_view line, std::span<const log_record* const> m
                      const log_record* open) {
   split(line_ = line);
   left_.clear();
+  words_.clear();
   data_.clear();
   std::size_t next = 0;
   constexpr std::size_t max_messages = 64;
@@ -110,15 +111,27 @@ void line_rest::read(std::string_view line, std::span<const log_record* const> m
       !messages.empty() && messages.size() <= max_messages && std::ranges::all_of(messages, mark);
   if (open != nullptr && !is_found) mark_longest_row();
   may_hide_bytes_ = !is_found;
+  const auto data = std::ranges::find_if(tokens_, &token::is_data);
   for (std::size_t first = 0, last = 0; first < tokens_.size(); first = ++last) {
-    const token& word = tokens_[first];
-    if (word.is_data) continue;
-    // It may be base64.
-    if (word.digits.empty()) may_hide_bytes_ |= word.text.size() > 1 && !label_of(first).empty();
-    if (word.digits.empty()) continue;
+    if (tokens_[first].is_data) continue;
+    if (tokens_[first].digits.empty()) {
+      add_word(first, std::cmp_less(first, data - tokens_.begin()));
+      continue;
+    }
     while (continues_number(last + 1)) ++last;
     add_number(first, last, open);
   }
+}
+
+void line_rest::add_word(std::size_t index, bool is_before_data) {
+  const token& word = tokens_[index];
+  const std::string_view text = word.text;
+  // It may be base64.
+  may_hide_bytes_ |= text.size() > 1 && !label_of(index).empty();
+  if (class_of(text[0]) < 10 || (!is_before_data && is_shown_as_text(text, data_))) return;
+  const bool is_tag = word.gap.ends_with('[') || class_of(text.back()) < 10 ||
+                      (text.size() > 2 && text[text.size() - 2] == '_');
+  words_.push_back({text, is_before_data && is_tag});
 }
 
 void line_rest::split(std::string_view line) {
@@ -255,7 +268,7 @@ void line_rest::add_number(std::size_t first, std::size_t last, const log_record
   if (first == last && is_word(text)) return;
   // Prose has many numbers, and the line is counted as one without bytes.
   if (open == nullptr && may_be_prose(text, is_decimal, word.is_decimal)) return;
-  if (open == nullptr) return left_.push_back({token_reason::no_message, text});
+  if (open == nullptr) return left_.push_back({"stands in a line without a message", text});
   const std::string_view label = label_of(first);
   const bool is_in_text_column = label.empty() && is_shown_as_text(text, data_);
   const bool is_offset_of_dump = open->may_be_packet && last == 0 && text.size() >= 4 &&
@@ -264,9 +277,8 @@ void line_rest::add_number(std::size_t first, std::size_t last, const log_record
       (first == last && describes(word.digits, *open)))
     return;
   may_hide_bytes_ |= text.size() >= 8;
-  if (!label.empty())
-    return left_.push_back({token_reason::label, {label.begin(), text.end()}, label});
-  left_.push_back({is_decimal ? token_reason::decimal : token_reason::apart, text});
+  if (!label.empty()) return left_.push_back({labelled_token, {label.begin(), text.end()}, label});
+  left_.push_back({is_decimal ? "is a decimal number" : "stands apart from the data", text});
 }
 
 std::size_t line_rest::shape() const {

@@ -4,17 +4,22 @@
 
 namespace troupe::logs {
 
-/// Why a token that could be data is none.
-enum class token_reason : std::uint8_t { label, decimal, apart, no_message, comment };
-
 struct left_token {
-  token_reason reason = token_reason::apart;
-  std::string_view text = {};   // with its label
-  std::string_view label = {};  // as in "cmd=01"
+  std::string_view reason = {};  // why it is no data
+  std::string_view text = {};    // with its label
+  std::string_view label = {};   // as in "cmd=01"
 };
 
-/// Finds the numbers of a line that its messages do not explain. It sees every line of a log, so it uses no
-/// patterns. Its results refer to the line, and hold until the next one.
+inline constexpr std::string_view labelled_token = "has a label of its own";
+
+struct left_word {
+  std::string_view text;
+  bool is_tag =
+      false;  // It stands before the data, and is written as in "[meter]", "uart2" or "port_b".
+};
+
+/// Finds the numbers and words of a line that its messages do not explain. It sees every line of a log, so it uses
+/// no patterns. Its results refer to the line, and hold until the next one.
 class line_rest {
  public:
   /// `messages` begin in the line. `open` is the latest message, or null if the reader found no bytes here.
@@ -22,6 +27,7 @@ class line_rest {
             const log_record* open);
 
   [[nodiscard]] const std::vector<left_token>& tokens() const { return left_; }
+  [[nodiscard]] const std::vector<left_word>& words() const { return words_; }
   /// Whether so much is left that the line is worth a closer look.
   [[nodiscard]] bool may_hide_bytes() const { return may_hide_bytes_; }
   /// The same for lines whose first words and numbers are of the same kinds.
@@ -43,12 +49,14 @@ class line_rest {
   void mark_longest_row();
   [[nodiscard]] bool continues_number(std::size_t index) const;
   [[nodiscard]] std::string_view label_of(std::size_t index) const;
+  void add_word(std::size_t index, bool is_before_data);
   void add_number(std::size_t first, std::size_t last, const log_record* open);
 
   std::string_view line_;
   std::vector<token> tokens_;
   std::string data_;  // the bytes that the line shows
   std::vector<left_token> left_;
+  std::vector<left_word> words_;
   bool may_hide_bytes_ = false;
 };
 

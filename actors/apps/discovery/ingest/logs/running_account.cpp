@@ -3,7 +3,6 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
-#include <array>
 
 #include <troupe/tables/saved_text.hpp>
 #include "actors/apps/discovery/ingest/logs/line_marks.hpp"
@@ -16,6 +15,11 @@ constexpr std::size_t block_bytes = std::size_t{64} << 10U;
 constexpr std::size_t blocks_per_form_check = 8;  // A check costs as much as some blocks do.
 constexpr std::size_t min_strange_lines = 8;
 constexpr std::size_t max_strange_lines = 128;
+
+constexpr std::string_view left_words = "words that vary and were not read";
+constexpr std::string_view left_tags = "tags that vary and were not read";
+constexpr std::string_view error_lines = "lines of errors";
+constexpr std::string_view lines_of_bits = "lines of bits that were taken for hex";
 
 std::optional<std::size_t> stated_count(const std::string& line) {
   static const RE2 count(R"((?i)\b(?:len|length|size) ?[=: ] ?(\d{1,6})\b|\b(\d{1,6}) ?bytes?\b)",
@@ -43,6 +47,22 @@ bool is_another_form(const log_record& fresh, const log_record& own) {
          (fresh.seconds && !own.seconds) || (fresh.link_type && !own.link_type);
 }
 
+// Whether the digits of the message are bits, which were taken for hex.
+bool is_hex_of_bits(const log_record& message, std::string_view line) {
+  constexpr std::size_t min_bytes = 6;
+  const auto is_two_bits = [](std::uint8_t byte) { return (byte & 0xeeU) == 0; };
+  const auto begins_with_1 = [](std::uint8_t byte) { return byte > 1; };
+  return message.bytes.size() >= min_bytes && std::ranges::all_of(message.bytes, is_two_bits) &&
+         std::ranges::count_if(message.bytes, begins_with_1) >= 2 &&
+         count_bits(find_bits(line)) == 2 * message.bytes.size();
+}
+
+std::uint64_t sum_of_counts(const std::vector<const ingest::left_part*>& parts) {
+  std::uint64_t sum = 0;
+  for (const ingest::left_part* part : parts) sum += part->count;
+  return sum;
+}
+
 }  // namespace
 
 running_account::running_account(account_findings findings, std::size_t sample_size,
@@ -67,6 +87,8 @@ void running_account::add(log_parser& parser, std::string line, std::uint64_t nu
 void running_account::finish(log_parser& parser) {
   reading_.finish(parser);
   settle(reading_.first_line + lines_.size(), parser.output());
+  report_words(parser.output());
+  report_marks(reading_.first_line - 1, parser.output());
 }
 
 const std::string& running_account::line_at(std::uint64_t number) const {
@@ -99,7 +121,7 @@ bool running_account::add_tokens(std::uint64_t number, log_output& output) {
   if (trimmed(line).empty() || reading_.excused_lines.contains(number)) return false;
   const auto [begin, end] = reading_.messages.equal_range(number);
   if (begin == end && is_blank_or_comment(line)) {
-    count_token({token_reason::comment, trimmed(line)}, number);
+    tokens_.add("is a comment", {}, trimmed(line), number);
     return false;
   }
   std::vector<const log_record*> messages;
@@ -110,44 +132,94 @@ bool running_account::add_tokens(std::uint64_t number, log_output& output) {
   rest_.read(line, messages, is_other ? nullptr : &latest);
   follow_form(number, output);
   if (reading_.bad_lines.contains(number)) return false;
-  for (const left_token& token : rest_.tokens()) count_token(token, number);
+  for (const left_token& token : rest_.tokens())
+    tokens_.add(token.reason, token.label, token.text, number);
+  if (is_other) add_error_mark(number);
+  if (!messages.empty()) add_marks(number, *messages.front());
   if (reading_.evidence != data_evidence::signature)
     check_count(number, is_other ? nullptr : &latest);
   return rest_.may_hide_bytes();
 }
 
-void running_account::count_token(const left_token& token, std::uint64_t number) {
-  constexpr std::size_t max_labelled_kinds = 8;
-  const auto find = [&](std::string_view label) {
-    return std::ranges::find_if(tokens_, [&](const token_kind& kind) {
-      return kind.reason == token.reason && kind.label == label;
+void running_account::add_error_mark(std::uint64_t number) {
+  static const RE2 wire_error(R"((?i)\b((?:frame|framing|parity)[ _]?error))", RE2::Latin1);
+  if (std::string mark; RE2::PartialMatch(line_at(number), wire_error, &mark))
+    marks_.add(error_lines, mark, {}, number);
+}
+
+// Where headings, a signature or the user say what the parts of a line are, its words need no account.
+void running_account::add_marks(std::uint64_t number, const log_record& message) {
+  if (reading_.evidence != data_evidence::shape) return;
+  const std::string_view side = message.dir ? to_string(*message.dir) : "";
+  ++lines_by_direction_[std::string(side)];
+  // In a list without times, tags are captions.
+  const bool may_have_wires = message.seconds && !message.link_type;
+  for (const left_word& word : rest_.words())
+    if (message.flow.find(word.text) == std::string::npos)
+      words_.add(word.is_tag && may_have_wires ? left_tags : left_words, word.text, side, number);
+  if (!options_.encoding && is_hex_of_bits(message, line_at(number)))
+    marks_.add(lines_of_bits, {}, {}, number);
+}
+
+// A word that all lines of a direction have is the mark of that direction, or says nothing.
+void running_account::report_words(log_output& output) const {
+  const auto varies = [&](const ingest::left_part& word) {
+    return std::ranges::any_of(word.values, [&](const ingest::left_part::value& side) {
+      return side.count < lines_by_direction_.at(side.text);
     });
   };
-  const bool is_listed = tokens_.size() < max_labelled_kinds || find(token.label) != tokens_.end();
-  const std::string_view label = is_listed ? token.label : std::string_view();
-  if (find(label) == tokens_.end())
-    tokens_.push_back({.reason = token.reason,
-                       .label = std::string(label),
-                       .first_text = tables::quoted_cell(token.text),
-                       .first_line = number});
-  ++find(label)->count;
+  for (const std::string_view kind : {left_tags, left_words})
+    if (const auto words = words_.select(kind, varies); !words.empty())
+      output.note(describe_parts(words));
+  constexpr std::size_t max_wires = 8;
+  const std::uint64_t lines = message_lines();
+  auto wires = words_.select(left_tags, [&](const ingest::left_part& tag) {
+    return varies(tag) && is_frequent(tag.count, lines) && !sender_in(tag.name).empty();
+  });
+  const std::uint64_t tagged = sum_of_counts(wires);
+  if (wires.size() < 2 || wires.size() > max_wires || tagged > lines || tagged * 10 < lines * 9)
+    return;
+  std::ranges::sort(wires, {}, &ingest::left_part::name);
+  const auto name = [](const ingest::left_part* tag) { return tables::quoted_cell(tag->name); };
+  output.warn(0, concat({join(wires, " and ", name),
+                         " may name wires, but their lines were read as one stream; name this "
+                         "column in --columns, as direction or as remark"}));
+}
+
+void running_account::report_marks(std::uint64_t lines, log_output& output) const {
+  for (const ingest::left_part& mark : marks_.parts()) {
+    if (mark.kind == error_lines) {
+      report_error_marks(mark.name, mark.first_line(), mark.count, lines, output);
+      continue;
+    }
+    const std::string text = concat(
+        {std::to_string(mark.count), " x ", mark.kind, "; give --encoding hex or --encoding bits"});
+    if (is_frequent(mark.count, message_lines())) {
+      output.warn(mark.first_line(), text);
+    } else {
+      output.note(concat({"line ", std::to_string(mark.first_line()), ": ", text}));
+    }
+  }
+}
+
+std::uint64_t running_account::message_lines() const {
+  std::uint64_t lines = 0;
+  for (const auto& [side, count] : lines_by_direction_) lines += count;
+  return lines;
 }
 
 std::string running_account::tokens_note() const {
-  constexpr std::array reasons{"has a label of its own", "is a decimal number",
-                               "stands apart from the data", "stands in a line without a message",
-                               "is a comment"};
-  if (tokens_.empty()) return {};
-  const auto describe = [&](const token_kind& kind) {
-    const bool is_later = kind.first_line != tokens_[0].first_line;
-    const bool has_others = kind.reason == token_reason::label && kind.label.empty();
-    return concat({kind.first_text, has_others ? " and others (" : " (",
-                   is_later ? concat({"line ", std::to_string(kind.first_line), ", "}) : "",
-                   reasons[static_cast<std::size_t>(kind.reason)], ", ", std::to_string(kind.count),
-                   " x)"});
+  if (tokens_.parts().empty()) return {};
+  const std::uint64_t first_line = tokens_.parts()[0].first_line();
+  const auto describe = [&](const ingest::left_part& token) {
+    const bool is_later = token.first_line() != first_line;
+    const bool has_others = token.kind == labelled_token && token.name.empty();
+    return concat({tables::quoted_cell(token.values[0].text), has_others ? " and others (" : " (",
+                   is_later ? concat({"line ", std::to_string(token.first_line()), ", "}) : "",
+                   token.kind, ", ", std::to_string(token.count), " x)"});
   };
-  return concat({"line ", std::to_string(tokens_[0].first_line),
-                 ": not taken for data: ", join(tokens_, ", ", describe)});
+  return concat({"line ", std::to_string(first_line),
+                 ": not taken for data: ", join(tokens_.parts(), ", ", describe)});
 }
 
 // `record` is null in a line without bytes, whose count is that of the message below it.

@@ -4,12 +4,13 @@
 
 #include "actors/apps/discovery/ingest/logs/account.hpp"
 #include "actors/apps/discovery/ingest/logs/line_rest.hpp"
+#include "actors/apps/packets/leftovers.hpp"
 
 namespace troupe::logs {
 
-/// Keeps the account of a whole log, block by block. It gives each number beside the data a reason, and warns of
-/// bytes that are left or missing, and of lines that have another form than the sample. It keeps one block, and
-/// hands only the lines that `line_rest` cannot explain to the slower `account`.
+/// Keeps the account of a whole log, block by block. It gives each number beside the data a reason, names the words
+/// that vary, and warns of bytes that are left or missing, and of lines that have another form than the sample. It
+/// keeps one block, and hands only the lines that `line_rest` cannot explain to the slower `account`.
 class running_account {
  public:
   /// `findings` are those of the sample, which has `sample_size` lines.
@@ -21,14 +22,6 @@ class running_account {
   void finish(log_parser& parser);
 
  private:
-  struct token_kind {
-    token_reason reason = token_reason::apart;
-    std::string label = {};
-    std::string first_text = {};
-    std::uint64_t first_line = 0;
-    std::uint64_t count = 0;
-  };
-
   // Counts such as "len=40", and the sizes of their messages.
   struct count_check {
     std::optional<std::size_t> of_heading;
@@ -41,11 +34,15 @@ class running_account {
 
   void settle(std::uint64_t end, log_output& output);
   bool add_tokens(std::uint64_t number, log_output& output);
-  void count_token(const left_token& token, std::uint64_t number);
+  void add_marks(std::uint64_t number, const log_record& message);
+  void add_error_mark(std::uint64_t number);
+  void report_words(log_output& output) const;
+  void report_marks(std::uint64_t lines, log_output& output) const;
   void check_count(std::uint64_t number, const log_record* record);
   void follow_form(std::uint64_t number, log_output& output);
   void check_form(log_output& output);
   [[nodiscard]] const std::string& line_at(std::uint64_t number) const;
+  [[nodiscard]] std::uint64_t message_lines() const;
   [[nodiscard]] std::string tokens_note() const;
 
   account_findings findings_;
@@ -55,7 +52,11 @@ class running_account {
   std::size_t block_bytes_ = 0;     // that were added to it
   sample_reading reading_;          // of these lines
   line_rest rest_;
-  std::vector<token_kind> tokens_;
+  ingest::leftovers tokens_{8};
+  ingest::leftovers words_;  // Their values are the directions of their lines.
+  ingest::leftovers marks_;
+  std::map<std::string, std::uint64_t, std::less<>>
+      lines_by_direction_;  // in which a message begins
   count_check counts_;
   std::unordered_set<std::size_t> known_shapes_;
   std::vector<std::pair<std::uint64_t, std::size_t>> strange_lines_;  // in a row, with their shapes

@@ -301,6 +301,30 @@ std::string gzipped(std::string text) {
   return packed;
 }
 
+TEST(a_mark_of_a_row, may_be_a_cross_or_the_date_of_a_withdrawal) {
+  EXPECT_EQ(usual_matches("indicator,allowlist,revoked\nbad.test,,n/a\ngood.test,X,\n"
+                          "192.0.2.1,,2026-01-02\n192.0.2.9,no,1970-01-01\n"),
+            "bad.test 192.0.2.9");
+}
+
+TEST(a_mark_of_a_row, is_named_if_it_is_neither_yes_nor_no) {
+  const std::string text = "indicator,allowlist,deleted\nbad.test,,soon\ngood.test,maybe,\n";
+  EXPECT_EQ(usual_matches(text), "bad.test good.test");
+  EXPECT_TRUE(notes_of(text).ends_with(
+      R"(ignored: "allowlist=maybe" (line 3, 1 x), "deleted=soon" (line 2, 1 x); write true or false)"))
+      << notes_of(text);
+}
+
+TEST(a_string_of_json, is_left_out_if_it_is_too_long_for_an_indicator) {
+  std::string value = "good.test/";
+  while (value.size() <= std::size_t{4} << 20U) value += R"(\"\u00e4\\)";
+  const std::string text = concat({R"([{"url": ")", value, R"("}, {"url": "bad.test"}])"});
+  const result<list_ptr> list = read_list(text);
+  ASSERT_TRUE(list) << list.error().text;
+  EXPECT_EQ((*list)->size(), 1U);
+  EXPECT_NE((*list)->warnings().at(0).find("more than 4 MiB"), std::string::npos);
+}
+
 TEST(a_packed_list, is_read_whole_or_not_at_all) {
   std::string text = "ip,note\n";
   for (int row = 0; row < 30'000; ++row) text += "192.0.2.1,x\n";

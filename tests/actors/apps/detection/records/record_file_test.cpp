@@ -183,7 +183,7 @@ TEST(record_file, a_table_names_its_bad_cell_and_marks_what_was_rejected) {
 // All values, or none if the line is rejected.
 std::vector<std::string> json_values_of(const std::string& line) {
   log_fields fields;
-  if (fields.read_json(line)) return {};
+  if (other_fields others; fields.read_json(line, others)) return {};
   std::vector<std::string> values;
   for (log_field_id field("ts"); field.index < log_field_names.size(); ++field.index)
     values.emplace_back(fields.text(field));

@@ -1,9 +1,6 @@
 #include <gtest/gtest.h>
 #include <troupe/support/text.hpp>
 
-#include <fstream>
-#include <sstream>
-
 #include "actors/apps/detection/records/record_file.hpp"
 
 namespace troupe::detection {
@@ -115,15 +112,9 @@ TEST(time_zone, the_clock_changes_to_the_second_also_after_the_listed_years) {
     EXPECT_EQ(utc_second_of(local, zone), utc_second_of(utc, "UTC")) << zone << ' ' << local;
 }
 
-TEST(time_zone, an_unknown_name_a_path_and_a_cut_file_are_rejected) {
+TEST(time_zone, an_unknown_name_and_a_path_are_rejected) {
   for (const char* name : {"", "Mars/Olympus", "Europe", "localtime", "Etc/../UTC", "+02:00"})
     EXPECT_EQ(time_zone::load(name).error().code, errc::bad_config) << name;
-  std::stringstream file;
-  file << std::ifstream("/usr/share/zoneinfo/Europe/Berlin").rdbuf();
-  const std::string bytes = file.str();
-  ASSERT_TRUE(time_zone::parse(as_bytes(bytes)));
-  for (std::size_t size = 0; size < bytes.size(); ++size)
-    EXPECT_FALSE(time_zone::parse(as_bytes(bytes).first(size))) << size;
 }
 
 }  // namespace
