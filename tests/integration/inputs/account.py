@@ -208,6 +208,10 @@ class Anywhere(Log):
     def test_a_rare_mark_of_a_table(self):
         self.check_account(lambda _, data, is_rare: f"{data.hex()},{'yes' * is_rare}", '"Resent"', "data,Resent\n{}")
 
+    def test_a_rare_time_that_cannot_be_read(self):
+        self.check_account(lambda index, data, is_rare: f"{'n/a' if is_rare else index + 0.5},{data.hex()}",
+                           'could not be read: "time [s]"', "time [s],data\n{}")
+
     def test_a_rare_key_of_json(self):
         for value in [False, 7, "b4" * 9]:
             def write(_, data, is_rare):
@@ -228,10 +232,11 @@ class Anywhere(Log):
     def test_a_rare_mark_of_a_table_of_flows(self):
         self.check_account(lambda index, _, is_rare: f"{1700000000 + 999 * index} 10.0.0.1 192.0.2.7 17 "
                                                      + ("ACCEPT", "DROP")[is_rare],
-                           '"action=DROP"', "start srcaddr dstaddr protocol action\n{}", command=("detect", "--format", "jsonl"))
+                           '"action=DROP"', "start srcaddr dstaddr protocol action\n{}",
+                           command=("detect", "--format", "jsonl"))
 
     def test_a_rare_mark_or_indicator_of_a_list(self):
-        for heading, cell, named in [("revoked", "soon", '"revoked=soon"'), ("relay", "192.0.2.7", 'column "relay" are not')]:
+        for heading, cell, named in [("revoked", "soon", '"revoked=soon"'), ("relay", "192.0.2.7", '"relay" are not')]:
             self.check_account(lambda index, _, is_rare: f"host{index}.example,{cell * is_rare}", named,
                                f"domain,{heading}\n{{}}", command=self.DETECT)
 

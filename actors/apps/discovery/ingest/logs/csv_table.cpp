@@ -19,6 +19,7 @@ namespace {
 using tables::table_row;
 
 constexpr std::string_view left_columns = "columns that vary and were not read";
+constexpr std::string_view unread_times = "columns with times that could not be read";
 
 tables::time_reader time_reader_for(const csv_layout& layout, tables::notation_options options) {
   // SavvyCAN counts microseconds.
@@ -79,6 +80,7 @@ class csv_parser final : public log_parser {
     joiner_.finish();
     if (const std::string text = left_.describe(left_columns, rows_); !text.empty())
       output_.note(text);
+    if (const std::string text = left_.describe(unread_times); !text.empty()) output_.note(text);
     if (output_.evidence == data_evidence::option) return;
     for (const ingest::left_part& column : left_.parts()) report_errors(column);
   }
@@ -89,7 +91,9 @@ class csv_parser final : public log_parser {
     static const RE2 names_errors(R"((?i)err(?:ors?)?(?:$|[^a-z]))", RE2::Latin1);
     static const RE2 no_error(R"((?i)0(?:[.,x]0+)?|false|no(?:ne| ?error)?|null|ok|n/?a|-)",
                               RE2::Latin1);
-    if (column.has_more_values || !RE2::PartialMatch(column.name, names_errors)) return;
+    if (column.kind != left_columns || column.has_more_values ||
+        !RE2::PartialMatch(column.name, names_errors))
+      return;
     std::uint64_t count = 0;
     std::uint64_t first_line = 0;
     for (const ingest::left_part::value& value : column.values) {
@@ -150,6 +154,8 @@ class csv_parser final : public log_parser {
     add_left_cells(row);
     log_record record{
         .line = first_line_, .seconds = time_of(row[layout_.time]), .flow = row[layout_.flow]};
+    if (layout_.time != csv_layout::none && !record.seconds)
+      left_.add(unread_times, layout_.heading(layout_.time), {}, first_line_);
     if (layout_.response_data == csv_layout::none)
       read_direction(i2c_access_.empty() ? row[layout_.sender] : i2c_access_, record);
     if (!address_.empty()) {

@@ -192,14 +192,11 @@ class json_key_choice {
   void report_rival(const json_data_key& rival, json_layout& layout) const {
     constexpr std::size_t max_rivals = 4;
     const json_data_key& best = keys_[0];
-    if (layout.notes.size() + layout.doubts.size() >= max_rivals ||
-        messages_of(rival) == messages_of(best))
-      return;
-    std::string text = layout.rival_text(rival.name);
     const std::size_t weight = rival.is_named == best.is_named ? 3 : 1;
-    if (best.name != "hex" && rival.distinct_bytes * weight > best.distinct_bytes)
-      return layout.doubts.push_back({0, std::move(text)});
-    layout.notes.push_back(std::move(text));
+    if (layout.doubts.size() < max_rivals && best.name != "hex" &&
+        rival.distinct_bytes * weight > best.distinct_bytes &&
+        messages_of(rival) != messages_of(best))
+      layout.doubts.push_back({0, layout.rival_text(rival.name)});
   }
 
   void doubt_digits(json_layout& layout) const {

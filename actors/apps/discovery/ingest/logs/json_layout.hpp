@@ -38,7 +38,6 @@ struct json_layout {
   json_side_key length = {};
   int id_base = 16;
   std::set<std::string> sample_keys = {};
-  std::vector<std::string> notes = {};
   std::vector<bad_line> doubts = {};
 
   /// Returns null unless the member is meant to be a message.

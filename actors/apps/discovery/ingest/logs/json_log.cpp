@@ -69,7 +69,6 @@ class json_messages {
         (layout_.data[0].name == "hex" && (layout_.time.name.empty() || layout_.time.name == "t"));
     output.evidence = data_evidence::signature;
     output.doubts = layout_.doubts;
-    output.notes = layout_.notes;
     if (!options.times.unit) note_time_unit();
   }
 
