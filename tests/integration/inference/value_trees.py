@@ -97,6 +97,23 @@ class Others(InFolder):
         self.run_program(TROUPE, "discover", log, "--format", "proto", "-o", "found.proto", code=2)
         self.assertFalse((self.folder / "found.proto").exists())
 
+    def test_a_decimal_of_cbor_is_one_number_and_an_unknown_tag_is_named(self):
+        tenths = [self.rng.randint(2201, 2228) for _ in range(28)] + [2200, 2229]
+        log = self.save([b"\xa2\x65volts\xc4\x82\x20\x19" + value.to_bytes(2, "big") + b"\x65ratio\xd8\x1e\x82\x01\x03"
+                         for value in tenths])
+        self.assertRegex(self.troupe("discover", log), r"(?s)volts +float +220\.0 to 222\.9.*not applied.*30 at\s+ratio")
+        [tree] = json.loads(self.troupe("discover", log, "--json"))["results"][0]["encodings"]
+        self.assertEqual(tree["unapplied_tags"], [{"path": "ratio", "tag": 30}])
+        best = self.locate(log, [value / 10 for value in tenths])[0]
+        self.assertEqual((best["path"], best["factor"]), ("volts", 1))
+
+    def test_the_times_of_cbor_and_messagepack_are_dates_in_the_report_and_seconds_in_json(self):
+        for head in [b"\xa2\x64unit\x64pump\x64seen\xc1\x1a", b"\x82\xa4unit\xa4pump\xa4seen\xd6\xff"]:
+            log = self.save([head + (1700000000 + second).to_bytes(4, "big") for second in range(30)])
+            self.assertRegex(self.troupe("discover", log), "seen +time +2023-11-14T22:13:20Z to 2023-11-14T22:13:49Z")
+            [tree] = json.loads(self.troupe("discover", log, "--json"))["results"][0]["encodings"]
+            self.assertEqual((tree["values"][1]["kind"], tree["values"][1]["minimum"]), ("time", "1700000000"))
+
     def test_compare_names_the_path_that_tells_the_states(self):
         for state in ["heat", "off"]:
             reports = [{"rssi": self.rng.randint(-110, -40), "unit": {"mode": state}} for _ in range(12)]

@@ -43,6 +43,9 @@ nlohmann::ordered_json encoded_type_json(const encodings::encoded_type& type,
                              {"decoded", type.decoded.size()},
                              {"evidence_bits", type.evidence_bits},
                              {"is_cut", type.tree.is_cut()}};
+  for (const encodings::tree_node& node : type.tree.nodes())
+    if (node.unapplied_tag)
+      out["unapplied_tags"].push_back({{"path", node.path}, {"tag", *node.unapplied_tag}});
   if (type.where.varint_offset) out["varint_offset"] = *type.where.varint_offset;
   if (const encodings::tag_shape& shape = type.where.shape;
       type.where.kind == encodings::encoding::tag_list)

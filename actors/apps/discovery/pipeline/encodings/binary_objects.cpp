@@ -7,6 +7,7 @@
 #include <array>
 #include <set>
 
+#include "actors/apps/discovery/pipeline/encodings/tagged_objects.hpp"
 #include "actors/apps/discovery/pipeline/parser/numbers.hpp"
 
 namespace troupe::encodings {
@@ -20,6 +21,7 @@ struct object_head {
   std::uint32_t size = 1;
   bool is_indefinite = false;
   bool is_tag = false;
+  bool is_extension = false;
 };
 
 /// Reads the number of `width` bytes behind the first byte into `count`.
@@ -78,6 +80,14 @@ std::optional<object_head> messagepack_integer_head(byte_span bytes, std::uint32
   return head;
 }
 
+/// The type of an extension counts as the first of its bytes.
+std::optional<object_head> extension_head(std::optional<object_head> head) {
+  if (!head) return head;
+  ++head->count;
+  head->is_extension = true;
+  return head;
+}
+
 /// The formats c0 to df, most of which come in runs whose widths double.
 std::optional<object_head> messagepack_wide_head(byte_span bytes) {
   const unsigned code = bytes[0];
@@ -85,14 +95,11 @@ std::optional<object_head> messagepack_wide_head(byte_span bytes) {
   if (code == 0xc1) return std::nullopt;
   if (code <= 0xc3) return boolean_head(code == 0xc3);
   if (code <= 0xc6) return counted_head(bytes, value_kind::bytes, 1U << (code - 0xc4));
-  if (code <= 0xc9) {
-    auto extension = counted_head(bytes, value_kind::bytes, 1U << (code - 0xc7));
-    if (extension) ++extension->count;
-    return extension;
-  }
+  if (code <= 0xc9)
+    return extension_head(counted_head(bytes, value_kind::bytes, 1U << (code - 0xc7)));
   if (code <= 0xcb) return real_head(bytes, 4U << (code - 0xca));
   if (code <= 0xd3) return messagepack_integer_head(bytes, 1U << (code & 3U), code >= 0xd0);
-  if (code <= 0xd8) return object_head{value_kind::bytes, 1 + (1U << (code - 0xd4))};
+  if (code <= 0xd8) return extension_head(object_head{value_kind::bytes, 1U << (code - 0xd4)});
   if (code <= 0xdb) return counted_head(bytes, value_kind::text, 1U << (code - 0xd9));
   return counted_head(bytes, code <= 0xdd ? value_kind::list : value_kind::record,
                       2U << (code & 1U));
@@ -124,11 +131,13 @@ class object_reader {
   }
 
  private:
-  std::optional<object_head> take_head() {
+  /// Adds the tags before the head to `tags`.
+  std::optional<object_head> take_head(std::vector<std::uint64_t>& tags) {
     while (offset_ < bytes_.size()) {
       auto head = read_head_(bytes_.subspan(offset_));
       if (head) offset_ += head->size;
       if (!head || !head->is_tag) return head;
+      tags.push_back(head->count);
     }
     return std::nullopt;
   }
@@ -140,7 +149,8 @@ class object_reader {
   }
 
   bool read(value& out, std::size_t depth) {
-    auto head = take_head();
+    std::vector<std::uint64_t> tags;
+    auto head = take_head(tags);
     if (!head) return false;
     out.kind = head->kind;
     out.offset = offset_;
@@ -154,7 +164,12 @@ class object_reader {
       out.offset -= std::max(head->size - 1, 1U);
     }
     out.size = offset_ - out.offset;
-    return is_whole;
+    if (!is_whole) return false;
+    if (head->is_extension) apply_messagepack_extension(out);
+    // A text, such as a date or a URI, reads the same with any tag.
+    for (; !tags.empty() && head->kind != value_kind::text; tags.pop_back())
+      apply_cbor_tag(tags.back(), out);
+    return true;
   }
 
   bool append_chunk(value& out, std::uint64_t size) {
@@ -166,8 +181,8 @@ class object_reader {
 
   bool read_string(value& out, const object_head& head) {
     if (!append_chunk(out, head.count)) return false;
-    while (head.is_indefinite && !take_break()) {
-      const auto chunk = take_head();
+    for (std::vector<std::uint64_t> tags; head.is_indefinite && !take_break();) {
+      const auto chunk = take_head(tags);
       if (!chunk || chunk->kind != head.kind || chunk->is_indefinite ||
           !append_chunk(out, chunk->count))
         return false;
@@ -179,10 +194,10 @@ class object_reader {
 
   bool read_key(value& child, std::set<std::string>& keys) {
     value key;
-    if (!read(key, limit::depth) ||
-        (key.kind != value_kind::text && key.kind != value_kind::integer))
-      return false;
-    if (key.kind == value_kind::integer) child.tag = parse_number<std::int64_t>(key.text);
+    if (!read(key, limit::depth)) return false;
+    const bool is_integer = key.kind == value_kind::integer || key.kind == value_kind::time;
+    if (!is_integer && key.kind != value_kind::text) return false;
+    if (is_integer) child.tag = parse_number<std::int64_t>(key.text);
     child.key = key.text;
     return keys.insert(std::move(key.text)).second;
   }

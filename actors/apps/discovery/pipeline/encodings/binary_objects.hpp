@@ -7,10 +7,10 @@
 
 namespace troupe::encodings {
 
-/// Tags are passed over, and a string of indefinite length is joined.
+/// Tags are applied (tagged_objects.hpp), and a string of indefinite length is joined.
 [[nodiscard]] std::optional<value> decode_cbor(byte_span bytes);
 
-/// The value of an extension is bytes, the first of which is its type.
+/// A timestamp is a time. The value of any other extension is bytes, the first of which is its type.
 [[nodiscard]] std::optional<value> decode_messagepack(byte_span bytes);
 
 }  // namespace troupe::encodings

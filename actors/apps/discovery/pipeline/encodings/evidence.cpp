@@ -65,6 +65,7 @@ class evidence_counter {
     switch (child.kind) {
       case value_kind::record:
       case value_kind::list: return child.children.empty() ? 0 : 2;
+      case value_kind::time:
       case value_kind::integer: return kind_ != encoding::protobuf && child.size > 1 ? 2 : 0;
       case value_kind::real:
         return is_usual_real(parse_number<double>(child.text).value_or(0)) ? 4 : 0;

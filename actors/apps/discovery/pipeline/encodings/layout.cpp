@@ -45,13 +45,16 @@ trailer_set layout::trailers_of(byte_span message) const {
   return root ? trailer_set(1) << (bytes->size() - root->offset - root->size) : trailer_set();
 }
 
-std::string describe(const layout& where) {
+std::string name_of(const layout& where) {
   constexpr auto names =
       std::to_array<std::string_view>({"JSON", "Protocol Buffers", "CBOR", "MessagePack"});
-  std::string text = where.kind == encoding::tag_list
-                         ? describe(where.shape)
-                         : std::string(names.at(static_cast<std::size_t>(where.kind)));
-  text += concat({" from byte ", std::to_string(where.begin)});
+  return where.kind == encoding::tag_list
+             ? describe(where.shape)
+             : std::string(names.at(static_cast<std::size_t>(where.kind)));
+}
+
+std::string describe(const layout& where) {
+  std::string text = concat({name_of(where), " from byte ", std::to_string(where.begin)});
   if (where.varint_offset)
     text += concat(
         {" (later if the varint at byte ", std::to_string(*where.varint_offset), " is longer)"});

@@ -28,6 +28,9 @@ struct layout {
   friend bool operator==(const layout&, const layout&) = default;
 };
 
+/// Returns the name of its encoding for people, for example "Protocol Buffers".
+[[nodiscard]] std::string name_of(const layout& where);
+
 /// Returns for example "Protocol Buffers from byte 4, before the last 2 bytes".
 [[nodiscard]] std::string describe(const layout& where);
 

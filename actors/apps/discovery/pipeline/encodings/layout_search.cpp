@@ -202,6 +202,26 @@ std::optional<layout> find_layout(std::span<const byte_span> sample) {
   return with_outer_messages(*best, sample);
 }
 
+std::optional<layout> find_binary_rest(std::span<const byte_span> sample, std::uint32_t max_begin) {
+  std::optional<layout> best;
+  double best_rank = 0;
+  std::size_t weighed_bytes = 0;
+  for (std::uint32_t begin = 0; begin <= max_begin && weighed_bytes < max_screened_bytes; ++begin) {
+    for (const auto kind : {encoding::protobuf, encoding::cbor, encoding::messagepack}) {
+      const layout where{.kind = kind, .begin = begin};
+      const auto fills = [&](byte_span message) { return where.trailers_of(message).test(0); };
+      if (!std::ranges::all_of(sample, fills)) continue;
+      weighed_bytes += total_size(sample);
+      const evidence found = weigh(where, sample);
+      if (found.failed > 0 || found.bits < min_bits || rank_of(where, found) <= best_rank) continue;
+      best = where;
+      best_rank = rank_of(where, found);
+    }
+  }
+  if (!best) return std::nullopt;
+  return with_outer_messages(*best, sample);
+}
+
 std::optional<layout> choose_layout(std::span<const layout> proven,
                                     std::span<const byte_span> sample) {
   constexpr double preference_bits = 10;

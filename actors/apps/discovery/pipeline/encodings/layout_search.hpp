@@ -16,4 +16,9 @@ namespace troupe::encodings {
 [[nodiscard]] std::optional<layout> choose_layout(std::span<const layout> proven,
                                                   std::span<const byte_span> sample);
 
+/// Finds Protocol Buffers, CBOR or MessagePack that begin at or before `max_begin` and fill every message to its end.
+/// No message may fail and no trailer is tried, so the evidence need not pay for the header.
+[[nodiscard]] std::optional<layout> find_binary_rest(std::span<const byte_span> sample,
+                                                     std::uint32_t max_begin);
+
 }  // namespace troupe::encodings

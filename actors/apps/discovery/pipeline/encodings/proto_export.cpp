@@ -26,6 +26,12 @@ std::string_view obstacle_to(const protobuf_field& entry, const protobuf_schema&
   return same.size() > 1 ? "it has several wire types" : "";
 }
 
+std::string packed_comment(const protobuf_field& entry) {
+  if (!entry.packed_range) return "";
+  return concat({"  // or packed numbers from ", std::to_string(entry.packed_range->first), " to ",
+                 std::to_string(entry.packed_range->second)});
+}
+
 /// Nested messages follow at the top level, since protoc limits how deeply declarations nest.
 std::string message_text(const std::string& name, const protobuf_schema& fields) {
   std::string text = concat({"message ", name, " {\n"});
@@ -44,7 +50,7 @@ std::string message_text(const std::string& name, const protobuf_schema& fields)
       if (!entry.has_other_content) type = inner;
     }
     text += concat({entry.is_repeated ? "  repeated " : "  optional ", type, " field_", number,
-                    " = ", number, ";\n"});
+                    " = ", number, ";", packed_comment(entry), "\n"});
   }
   return concat({text, "}\n", nested});
 }

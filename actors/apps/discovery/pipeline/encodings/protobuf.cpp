@@ -79,11 +79,29 @@ void infer_fixed(protobuf_field& entry, std::span<const byte_span> contents) {
   entry.is_signed = is_small && has_negative;
 }
 
+/// Packed numbers from 32 to 126 have the same bytes as a text.
+void infer_packed_range(protobuf_field& entry, std::span<const byte_span> contents) {
+  const auto is_like_first = [&](byte_span bytes) {
+    return std::ranges::equal(bytes, contents[0]);
+  };
+  if (entry.is_repeated || std::ranges::all_of(contents, is_like_first)) return;
+  std::pair<std::uint64_t, std::uint64_t> range{UINT64_MAX, 0};
+  for (byte_span rest : contents) {
+    while (const auto item = read_varint(rest)) {
+      range = {std::min(range.first, item->number), std::max(range.second, item->number)};
+      rest = rest.subspan(item->size);
+    }
+    if (!rest.empty()) return;
+  }
+  entry.packed_range = range;
+}
+
 protobuf_schema infer_fields(std::span<const byte_span> messages, std::size_t depth);
 
 void infer_delimited(protobuf_field& entry, std::span<const byte_span> contents,
                      std::size_t depth) {
   entry.kind = std::ranges::all_of(contents, is_string) ? value_kind::text : value_kind::bytes;
+  if (entry.kind == value_kind::text) infer_packed_range(entry, contents);
   if (entry.kind == value_kind::text || depth == limit::depth) return;
   const auto filled =
       std::ranges::count_if(contents, [](byte_span bytes) { return !bytes.empty(); });

@@ -26,6 +26,8 @@ struct protobuf_field {
   bool is_signed = false;                   // for a fixed integer
   bool has_other_content = false;           // for a record: some of its values are no messages
   std::vector<protobuf_field> fields = {};  // of a record
+  /// For a text that varies and also reads as packed varints: the least and the greatest of these.
+  std::optional<std::pair<std::uint64_t, std::uint64_t>> packed_range = {};
 };
 
 /// Ordered by number and wire type.

@@ -27,7 +27,7 @@ double half_precision(std::uint64_t bits) {
 
 std::string_view to_string(value_kind kind) {
   constexpr auto names = std::to_array<std::string_view>(
-      {"record", "list", "varint", "integer", "float", "boolean", "null", "text", "bytes"});
+      {"record", "list", "varint", "time", "integer", "float", "boolean", "null", "text", "bytes"});
   return names.at(static_cast<std::size_t>(kind));
 }
 

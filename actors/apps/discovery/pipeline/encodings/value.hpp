@@ -29,6 +29,7 @@ enum class value_kind : std::uint8_t {
   record,  // its children have keys
   list,
   varint,  // of Protocol Buffers, read as int64; the wire does not say whether it is in zigzag
+  time,    // in seconds since 1970
   integer,
   real,
   boolean,
@@ -44,7 +45,8 @@ enum class value_kind : std::uint8_t {
 }
 
 [[nodiscard]] constexpr bool is_number(value_kind kind) {
-  return kind == value_kind::varint || kind == value_kind::integer || kind == value_kind::real;
+  return kind == value_kind::varint || kind == value_kind::time || kind == value_kind::integer ||
+         kind == value_kind::real;
 }
 
 /// What every decoder gives: one value with all that it contains.
@@ -58,6 +60,8 @@ struct value {
   std::uint32_t offset = 0;
   std::uint32_t size = 0;
   std::vector<value> children = {};
+  /// A tag of CBOR that the decoder does not know, and that may give the value another meaning.
+  std::optional<std::uint64_t> unapplied_tag = {};
 };
 
 /// Whether bytes are UTF-8 without other control characters than tabs and line ends.

@@ -105,6 +105,7 @@ void value_tree::add_at(std::uint32_t index, const value& source, const std::str
     return;
   }
   nodes_[index].kind = more_general(nodes_[index].kind, source.kind);
+  if (source.unapplied_tag) nodes_[index].unapplied_tag = source.unapplied_tag;
   nodes_[index].occurrences.push_back({.message = origin.message,
                                        .offset = origin.offset + source.offset,
                                        .size = source.size,

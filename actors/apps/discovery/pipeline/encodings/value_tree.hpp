@@ -25,6 +25,7 @@ struct tree_node {
   std::vector<std::uint32_t> children =
       {};  // ordered by their tags, or else as they were first seen
   std::vector<occurrence> occurrences = {};
+  std::optional<std::uint64_t> unapplied_tag = {};  // the last one that a value had
 };
 
 /// The values of many messages by their path. The first node is the root, whose path is empty.

@@ -7,6 +7,5 @@ troupe_discovery_core(grammar
     partition.cpp predictor.cpp prefixed_text.cpp record_lists.cpp scopes.cpp score_names.cpp status_codes.cpp
     stored_frame.cpp tagged_values.cpp text_records.cpp text_shape.cpp value_coverage.cpp wire_encodings.cpp xor_key.cpp
     checksum_ranking.cpp rare_checksums.cpp type_checksums.cpp format_fitting.cpp effort_limits.cpp
-  LIBRARIES troupe_core_statistics troupe_core_parser troupe_xxhash Eigen3::Eigen protobuf::libprotobuf
-    nlohmann_json::nlohmann_json troupe_codecs)
+  LIBRARIES troupe_core_statistics troupe_core_parser troupe_xxhash Eigen3::Eigen troupe_core_encodings troupe_codecs)
 troupe_own_units(ber_shape.cpp record_lists.cpp choices.cpp opaque_tail.cpp)

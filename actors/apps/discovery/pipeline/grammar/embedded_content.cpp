@@ -1,14 +1,11 @@
-// This is the only file of the folder that uses Protobuf and nlohmann::json.
 #include "actors/apps/discovery/pipeline/grammar/embedded_content.hpp"
-
-#include <google/protobuf/unknown_field_set.h>
 
 #include <algorithm>
 #include <array>
-#include <nlohmann/json.hpp>
 
 #include <troupe/support/hex.hpp>
 #include <troupe/support/text.hpp>
+#include "actors/apps/discovery/pipeline/encodings/layout_search.hpp"
 #include "actors/apps/discovery/pipeline/grammar/entropy.hpp"
 #include "actors/apps/discovery/pipeline/grammar/xor_key.hpp"
 
@@ -18,7 +15,6 @@ namespace troupe::grammar {
 
 namespace {
 
-/// The decoder of CBOR and MessagePack recurses once for each level, and a level can be one byte.
 constexpr std::size_t max_decoded_bytes = 1024;
 constexpr std::size_t max_example_bytes = 120;
 
@@ -26,57 +22,19 @@ std::string example_text(std::string_view bytes) {
   return std::ranges::all_of(bytes, is_text_byte) ? concat({"\"", bytes, "\""}) : to_hex(bytes);
 }
 
-/// Encoders write small field numbers in ascending order. Other bytes seldom look so.
-std::optional<std::string> decode_protobuf_fields(std::string_view bytes, int min_numbers,
-                                                  int depth) {
-  using google::protobuf::UnknownField;
-  google::protobuf::UnknownFieldSet fields;
-  if (depth > 4 || !fields.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())))
-    return std::nullopt;
-  std::vector<std::string> texts;
-  for (int i = 0, last_number = 0; i < fields.field_count(); ++i) {
-    const auto& entry = fields.field(i);
-    if (entry.number() < last_number || entry.number() > last_number + (i == 0 ? 3 : 16))
-      return std::nullopt;
-    min_numbers -= std::exchange(last_number, entry.number()) != entry.number() ? 1 : 0;
-    auto& text = texts.emplace_back(concat({std::to_string(last_number), ": "}));
-    switch (entry.type()) {
-      case UnknownField::TYPE_VARINT: text += std::to_string(entry.varint()); break;
-      case UnknownField::TYPE_FIXED32:
-        text += concat({"0x", hex_number(entry.fixed32(), 8)});
-        break;
-      case UnknownField::TYPE_FIXED64:
-        text += concat({"0x", hex_number(entry.fixed64(), 16)});
-        break;
-      case UnknownField::TYPE_LENGTH_DELIMITED:
-        text += decode_protobuf_fields(entry.length_delimited(), 1, depth + 1)
-                    .value_or(example_text(entry.length_delimited()));
-        break;
-      case UnknownField::TYPE_GROUP: return std::nullopt;
-    }
-  }
-  return min_numbers <= 0 ? std::optional(concat({"{", join(texts, ", "), "}"})) : std::nullopt;
-}
-
-std::optional<std::string> decode_protobuf(bytes_view bytes) {
-  const bool begins_with_tag = bytes[0] == 0x08 || bytes[0] == 0x0a || bytes[0] == 0x0d ||
-                               bytes[0] == 0x10 || bytes[0] == 0x12;
-  return begins_with_tag ? decode_protobuf_fields(as_text(bytes), 3, 0) : std::nullopt;
-}
-
-/// Only maps with text keys count. Nearly any small bytes are an array of numbers.
-std::optional<std::string> decode_map(bytes_view bytes, bool is_cbor) {
-  using nlohmann::json;
-  if (bytes[0] >> 4U != (is_cbor ? 0xa : 0x8) || bytes.size() > max_decoded_bytes)
-    return std::nullopt;
-  try {
-    const auto value = is_cbor ? json::from_cbor(bytes.begin(), bytes.end(), true, false)
-                               : json::from_msgpack(bytes.begin(), bytes.end(), true, false);
-    if (!value.is_object() || value.size() < 2) return std::nullopt;
-    return value.dump(-1, ' ', true, json::error_handler_t::replace);
-  } catch (const json::out_of_range&) {
-    return std::nullopt;  // An absurd size is reported so, and means that these are other bytes.
-  }
+/// Protocol Buffers are written with spaces, and the others like compact JSON.
+std::string decoded_text(const encodings::value& decoded, std::string_view space) {
+  using encodings::value_kind;
+  if (decoded.kind == value_kind::text || decoded.kind == value_kind::bytes)
+    return example_text(decoded.text);
+  if (!is_container(decoded.kind)) return decoded.text;
+  const bool is_list = decoded.kind == value_kind::list;
+  const auto child_text = [&](const encodings::value& child) {
+    const std::string key = concat({child.tag ? child.key : example_text(child.key), ":", space});
+    return concat({is_list ? "" : key, decoded_text(child, space)});
+  };
+  return concat({is_list ? "[" : "{", join(decoded.children, concat({",", space}), child_text),
+                 is_list ? "]" : "}"});
 }
 
 std::optional<std::string> decode_deflate(bytes_view bytes) {
@@ -90,20 +48,34 @@ std::optional<std::string> decode_deflate(bytes_view bytes) {
   return example_text(plain.bytes);
 }
 
-struct content_decoder {
-  std::string_view name;
-  std::optional<std::string> (*decode)(bytes_view);
-};
-
-constexpr auto content_decoders = std::to_array<content_decoder>(
-    {{"Protocol Buffers", decode_protobuf},
-     {"CBOR", [](bytes_view bytes) { return decode_map(bytes, true); }},
-     {"MessagePack", [](bytes_view bytes) { return decode_map(bytes, false); }},
-     {"compressed with deflate", decode_deflate}});
-
 embedded_content content_at(std::uint32_t begin, std::string_view name, std::string_view example) {
   return {begin, concat({name, ", for example ", example.substr(0, max_example_bytes),
                          example.size() > max_example_bytes ? "..." : ""})};
+}
+
+std::optional<embedded_content> find_encoded_values(std::span<const scope> examples,
+                                                    std::uint32_t max_begin) {
+  std::vector<encodings::byte_span> messages;
+  for (const scope& example : examples) messages.push_back(example.bytes);
+  const auto where = encodings::find_binary_rest(messages, max_begin);
+  if (!where) return std::nullopt;
+  const auto root = encodings::message_decoder(*where, messages).decode(messages.back());
+  if (!root) return std::nullopt;
+  const bool is_protobuf = where->kind == encodings::encoding::protobuf;
+  return content_at(where->begin, name_of(*where), decoded_text(*root, is_protobuf ? " " : ""));
+}
+
+std::optional<embedded_content> find_deflated(std::span<const scope> examples,
+                                              std::uint32_t max_begin) {
+  for (std::uint32_t begin = 0; begin <= max_begin; ++begin) {
+    std::optional<std::string> plain;
+    const auto inflates = [&](const scope& example) {
+      return (plain = decode_deflate(example.bytes.subspan(begin))).has_value();
+    };
+    if (std::ranges::all_of(examples, inflates))
+      return content_at(begin, "compressed with deflate", plain.value_or(""));
+  }
+  return std::nullopt;
 }
 
 }  // namespace
@@ -112,16 +84,10 @@ std::optional<embedded_content> find_embedded_content(std::span<const scope> sco
   constexpr std::uint32_t min_content_bytes = 8;
   const auto examples = subsample(without_duplicates(subsample(scopes, 32)), 8);
   if (examples.size() < 3) return std::nullopt;
-  for (std::uint32_t begin = 0; begin < 32 && begin + min_content_bytes <= min_size(examples);
-       ++begin) {
-    for (const auto& decoder : content_decoders) {
-      std::optional<std::string> example;
-      const auto decodes = [&](const scope& scope) {
-        return (example = decoder.decode(scope.bytes.subspan(begin))).has_value();
-      };
-      if (std::ranges::all_of(examples, decodes))
-        return content_at(begin, decoder.name, example.value_or(""));
-    }
+  if (const std::uint32_t size = min_size(examples); size >= min_content_bytes) {
+    const std::uint32_t max_begin = std::min(size - min_content_bytes, 31U);
+    if (auto found = find_encoded_values(examples, max_begin)) return found;
+    if (auto found = find_deflated(examples, max_begin)) return found;
   }
   const auto masked = find_xor_key(examples);
   if (!masked) return std::nullopt;

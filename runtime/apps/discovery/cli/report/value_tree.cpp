@@ -1,8 +1,11 @@
 #include "runtime/apps/discovery/cli/report/value_tree.hpp"
 
+#include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
+#include <array>
+#include <ctime>
 
 #include "runtime/apps/discovery/cli/report/formatting.hpp"
 #include "runtime/cli/table.hpp"
@@ -37,7 +40,25 @@ bool is_late_item(const encodings::value_tree& tree, const encodings::tree_node*
   return false;
 }
 
+/// Returns seconds since 1970 as in RFC 3339, or as they are if they lie outside of the years 1970 to 9999.
+std::string leaf_time_text(std::string_view seconds) {
+  constexpr double year_10000 = 253'402'300'800;
+  const bool has_exponent = seconds.find('e') != std::string_view::npos;
+  const std::size_t point =
+      has_exponent ? seconds.size() : std::min(seconds.find('.'), seconds.size());
+  const auto number = parse_number<double>(seconds.substr(0, point));
+  if (!number || seconds.starts_with('-') || !(*number < year_10000))
+    return concat({seconds, " s"});
+  const auto whole = static_cast<std::time_t>(*number);
+  std::tm parts{};
+  std::array<char, 32> text{};
+  const std::size_t size =
+      std::strftime(text.data(), text.size(), "%Y-%m-%dT%H:%M:%S", gmtime_r(&whole, &parts));
+  return concat({{text.data(), size}, seconds.substr(point, 4), "Z"});
+}
+
 std::string leaf_value_text(encodings::value_kind kind, std::string_view text) {
+  if (kind == encodings::value_kind::time) return leaf_time_text(text);
   if (kind == encodings::value_kind::text) return cli::quoted(text, 32);
   if (kind != encodings::value_kind::bytes) return std::string(text);
   if (text.empty()) return "empty";
@@ -51,7 +72,7 @@ std::string leaf_values_text(const leaf_row& row) {
   if (summary.distinct == 1)
     return concat({row.varies ? "" : "always ", text_of(summary.examples.front())});
   if (summary.distinct > 2 && !summary.minimum.empty())
-    return concat({summary.minimum, " to ", summary.maximum});
+    return concat({text_of(summary.minimum), " to ", text_of(summary.maximum)});
   if (summary.distinct == summary.examples.size()) return join(summary.examples, ", ", text_of);
   return concat({join(std::span(summary.examples).first(2), ", ", text_of), " and ",
                  std::to_string(summary.distinct - 2), " more"});
@@ -86,6 +107,23 @@ std::string tree_line(std::string_view text, ink meaning, const style& style) {
   for (const std::string& part : wrapped(std::string(text), style.width - 2))
     lines += concat({"  ", paint(style, meaning, part), "\n"});
   return lines;
+}
+
+std::string unapplied_tags_note(const encodings::value_tree& tree, const style& style) {
+  constexpr std::size_t max_tags = 8;
+  std::vector<std::string> tags;
+  for (const encodings::tree_node& node : tree.nodes())
+    if (node.unapplied_tag)
+      tags.push_back(concat({std::to_string(*node.unapplied_tag), " at ",
+                             node.path.empty() ? "the top" : node.path}));
+  if (tags.empty()) return "";
+  if (tags.size() > max_tags) {
+    tags[max_tags] = concat({"and ", std::to_string(tags.size() - max_tags), " more"});
+    tags.resize(max_tags + 1);
+  }
+  return tree_line(
+      "tags that are not applied, and may change what a value means: " + join(tags, ", "),
+      ink::doubtful, style);
 }
 
 }  // namespace
@@ -123,7 +161,8 @@ std::string value_tree_text(const encodings::encoded_type& type, const style& st
                                std::to_string(encodings::limit::tree_nodes), " paths and ",
                                std::to_string(encodings::limit::tree_occurrences), " values"}),
                        ink::doubtful, style);
-  return concat({text, leaf_table(type, rows, style), notes});
+  return concat(
+      {text, leaf_table(type, rows, style), notes, unapplied_tags_note(type.tree, style)});
 }
 
 std::string varying_paths_text(const encodings::encoded_type& type, std::size_t max_paths) {

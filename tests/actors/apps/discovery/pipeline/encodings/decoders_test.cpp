@@ -41,6 +41,43 @@ TEST(cbor, has_integers_floats_strings_tags_and_indefinite_lengths) {
       "a=bc -1[0]=1 -1[1]=true -1[2]=null -1[3]=0x00ff");
 }
 
+TEST(cbor, tags_make_decimals_and_big_numbers) {
+  EXPECT_EQ(decoded_hex(encoding::cbor, "85 c48220190898 c4822224 c4820307 c4820007 c482381e01"),
+            "[0]=220.0 [1]=-0.005 [2]=7e3 [3]=7 [4]=1e-31");
+  EXPECT_EQ(
+      decoded_hex(encoding::cbor, "84 c249010000000000000000 c34203e7 c5822003 c48221c2420100"),
+      "[0]=18446744073709551616 [1]=-1000 [2]=1.5 [3]=2.56");
+}
+
+value first_item(encoding kind, std::string_view digits) {
+  const std::string bytes = unhex(digits);
+  const auto root = message_decoder({.kind = kind}, {}).decode(as_bytes(bytes));
+  return root ? root->children.at(0) : value{};
+}
+
+TEST(cbor, a_tag_that_is_unknown_or_has_the_wrong_content_is_reported) {
+  EXPECT_EQ(first_item(encoding::cbor, "81 d81e 820103").unapplied_tag, 30U);
+  EXPECT_EQ(first_item(encoding::cbor, "81 c4 8101").unapplied_tag, 4U);
+  EXPECT_EQ(first_item(encoding::cbor, "81 c4 82 1b7fffffffffffffff 01").unapplied_tag, 4U);
+  EXPECT_EQ(first_item(encoding::cbor, "81 d864 c1 01").unapplied_tag, 100U);
+  for (const auto* digits : {"81 d9d9f7 01", "81 c0 6161", "81 c4 820101"})
+    EXPECT_FALSE(first_item(encoding::cbor, digits).unapplied_tag) << digits;
+}
+
+TEST(binary_objects, times_are_seconds_since_1970) {
+  EXPECT_EQ(first_item(encoding::cbor, "81 c1 1a514b67b0").kind, value_kind::time);
+  EXPECT_EQ(first_item(encoding::messagepack, "91 d6ff514b67b0").kind, value_kind::time);
+  EXPECT_EQ(decoded_hex(encoding::messagepack,
+                        "93 d6ff514b67b0 d7ff0ee6b280514b67b0 c70cff0ee6b280ffffffffffffffff"),
+            "[0]=1363896240 [1]=1363896240.0625 [2]=-0.75");
+}
+
+TEST(messagepack, other_extensions_and_invalid_timestamps_stay_bytes) {
+  EXPECT_EQ(decoded_hex(encoding::messagepack,
+                        "94 d601514b67b0 d5ff0102 d7ffee6b280000000000 c405ff00000001"),
+            "[0]=0x01514b67b0 [1]=0xff0102 [2]=0xffee6b280000000000 [3]=0xff00000001");
+}
+
 TEST(messagepack, has_each_format_of_its_specification) {
   EXPECT_EQ(decoded_hex(encoding::messagepack,
                         "98 7f e0 ccff cd0100 ce00010000 d080 d1ff00 d3ffffffffffffffff"),

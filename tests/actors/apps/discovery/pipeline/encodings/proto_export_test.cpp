@@ -24,5 +24,18 @@ TEST(proto_export, nests_messages_and_leaves_out_what_protoc_would_reject) {
     EXPECT_NE(text.find(part), std::string::npos) << part << '\n' << text;
 }
 
+TEST(proto_export, says_of_a_varying_string_that_it_may_be_packed_numbers) {
+  const std::string name = test::delimited_field(1, "battery");
+  const std::string first = name + test::delimited_field(2, "<Kb") + test::delimited_field(3, "a");
+  const std::string second =
+      name + test::delimited_field(2, "=J`") + test::delimited_field(3, "\xc3\xa9");
+  proto_message message{.group = "UDP/1", .type = {.where = {.kind = encoding::protobuf}}};
+  message.type.schema = infer_protobuf_schema(std::vector{as_bytes(first), as_bytes(second)});
+  const std::string text = export_proto({&message, 1});
+  for (const auto* part : {"string field_1 = 1;\n", "string field_3 = 3;\n",
+                           "string field_2 = 2;  // or packed numbers from 60 to 98\n"})
+    EXPECT_NE(text.find(part), std::string::npos) << part << '\n' << text;
+}
+
 }  // namespace
 }  // namespace troupe::encodings

@@ -237,6 +237,17 @@ TEST(embedded_content, known_encodings_are_named_with_a_decoded_example) {
             R"(compressed with deflate, for example "zzzzzzzz")");
 }
 
+TEST(embedded_content, is_decoded_and_weighed_like_a_tree_of_values) {
+  EXPECT_EQ(content_behind_header([](unsigned i) {
+              return payload{0xa3, 1, 0xf5, 2, 0xc4, 0x82, 0x20, 0x18, 215, 3} + big(i, 1);
+            }),
+            "CBOR, for example {1:true,2:21.5,3:7}");
+  // Nearly any small bytes are an array of numbers.
+  EXPECT_EQ(content_behind_header(
+                [](unsigned i) { return payload{0x88, 1, 2, 3, 4, 5, 6, 7} + big(i, 1); }),
+            "none");
+}
+
 TEST(embedded_content, the_key_of_masked_text_is_recovered) {
   const auto masked = [](unsigned i) {
     auto bytes = text(concat({R"({"method":"report","serial":)", std::to_string(1U << 3 * i),
