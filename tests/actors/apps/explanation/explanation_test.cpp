@@ -97,23 +97,42 @@ TEST_F(convolutional_gradients, add_up_and_equal_the_integral_over_a_thousand_po
   EXPECT_LT(gap.norm() / length, 0.02);
 }
 
-TEST(recurrent_gradients, agree_with_finite_differences) {
+void expect_exact_gradients(classifier::cell_kind cell) {
   rng random(2);
-  classifier::recurrent_network net(2);
-  net.recurrence = random_matrix(64, 64, random, 0.4);
+  classifier::recurrent_network net(2, cell);
+  net.recurrence = random_matrix(net.recurrence.rows(), 64, random, 0.4);
   net.query = random_matrix(64, 1, random);
-  const MatrixXf embedded = random_matrix(64, 4, random, 2);
+  const MatrixXf embedded = random_matrix(net.embedding.rows(), 4, random, 2);
   const Eigen::VectorXf weights = random_matrix(64, 1, random);
   const auto output_at = [&](const MatrixXf& point) {
     return weights.dot(classifier::recurrent_pass(net, point).pooled);
   };
-  const auto derived = classifier::recurrent_pass(net, embedded).derive(net, weights);
+  const classifier::recurrent_pass pass(net, embedded);
+  const auto derived = pass.derive(net, weights);
   EXPECT_LT(gradient_error(derived.by_embedded, embedded, output_at), 0.01);
+  // Two columns have weights of every gate, and take less time than all.
+  const MatrixXf columns = net.recurrence.leftCols(2);
+  const auto output_with_columns = [&](const MatrixXf& changed) {
+    net.recurrence.leftCols(2) = changed;
+    return output_at(embedded);
+  };
+  EXPECT_LT(gradient_error(pass.by_recurrence(derived.by_embedded).leftCols(2), columns,
+                           output_with_columns),
+            0.02);
+  net.recurrence.leftCols(2) = columns;
   const auto output_with_query = [&](const MatrixXf& query) {
     net.query = query;
     return output_at(embedded);
   };
   EXPECT_LT(gradient_error(derived.by_query, net.query, output_with_query), 0.01);
+}
+
+TEST(recurrent_gradients, of_lstm_cells_agree_with_finite_differences) {
+  expect_exact_gradients(classifier::cell_kind::lstm);
+}
+
+TEST(recurrent_gradients, of_elman_cells_agree_with_finite_differences) {
+  expect_exact_gradients(classifier::cell_kind::elman);
 }
 
 explanation_context shipped_context() {

@@ -20,6 +20,8 @@ namespace {
 constexpr std::array<char, 8> magic{'T', 'R', 'O', 'U', 'P', 'E', 'C', 'L'};
 // The body of this layout has name, labels, kind of network, weights and calibration.
 constexpr std::uint32_t network_file_version = 3;
+// The same for a recurrent network with LSTM cells. In layout 3 it has Elman cells.
+constexpr std::uint32_t lstm_file_version = 4;
 constexpr std::size_t header_bytes = 36;
 constexpr std::size_t max_stored_labels = 255;
 
@@ -103,7 +105,8 @@ bool get_services(model_reader& reader, std::size_t labels, ensemble_model& ense
 
 bool get_calibration(model_reader& reader, std::size_t labels, classifier_model& model) {
   model.ensemble.expected_votes = reader.get_all<float>(labels);
-  model.calibrator.weights = reader.get_all<double>(model.network ? 1 : label_candidate::input_count);
+  model.calibrator.weights =
+      reader.get_all<double>(model.network ? 1 : label_candidate::input_count);
   model.calibrator.bias = reader.get<double>();
   model.rule = reader.get<decision_rule>();
   return reader.good() &&
@@ -160,7 +163,14 @@ void put_network(model_writer& writer, const classifier_model& model) {
   writer.put_all(std::span<const float>(model.network->weights()));
 }
 
-result<classifier_model> decode_network(std::span<const std::uint8_t> bytes) {
+std::uint32_t file_version_of(const flow_network& net) {
+  const auto* recurrent = std::get_if<recurrent_network>(&net.body);
+  return recurrent != nullptr && recurrent->cell == cell_kind::lstm ? lstm_file_version
+                                                                    : network_file_version;
+}
+
+result<classifier_model> decode_network(std::span<const std::uint8_t> bytes,
+                                        std::uint32_t version) {
   model_reader reader(bytes);
   classifier_model model;
   model.name = reader.get_text();
@@ -171,10 +181,11 @@ result<classifier_model> decode_network(std::span<const std::uint8_t> bytes) {
       std::ranges::adjacent_find(labels, std::ranges::greater_equal{}) != labels.end())
     return invalid_model("classifier model: its labels do not hold");
   const auto kind = reader.get<std::uint8_t>();
+  const cell_kind cell = version == lstm_file_version ? cell_kind::lstm : cell_kind::elman;
   flow_network net = kind == 0 ? flow_network{convolution::network_for(count)}
-                               : flow_network{recurrent_network(count)};
+                               : flow_network{recurrent_network(count, cell)};
   const auto weights = reader.get_all<float>(net.weights().size());
-  if (kind > 1 || !reader.good() ||
+  if (kind > 1 || file_version_of(net) != version || !reader.good() ||
       !std::ranges::all_of(weights, [](float weight) { return std::abs(weight) < 1000; }))
     return invalid_model("classifier model: its network does not hold");
   net.set_weights(weights);
@@ -215,7 +226,7 @@ std::vector<std::uint8_t> encode_model(const classifier_model& model) {
   const XXH128_hash_t hash = hash_of(bytes);
   model_writer file;
   file.put(magic);
-  file.put(model.network ? network_file_version : model_file_version);
+  file.put(model.network ? file_version_of(*model.network) : model_file_version);
   file.put(static_cast<std::uint64_t>(bytes.size()));
   file.put(static_cast<std::uint64_t>(hash.low64));
   file.put(static_cast<std::uint64_t>(hash.high64));
@@ -231,10 +242,10 @@ result<classifier_model> decode_model(std::span<const std::uint8_t> file) {
   const auto low = header.get<std::uint64_t>();
   const auto high = header.get<std::uint64_t>();
   if (!header.good()) return invalid_model("classifier model: cut off in its header");
-  if (version != model_file_version && version != network_file_version) {
+  if (version < model_file_version || version > lstm_file_version) {
     return invalid_model("classifier model of layout " + std::to_string(version) +
-                         ", this program reads " + std::to_string(model_file_version) + " and " +
-                         std::to_string(network_file_version) + ": train it again");
+                         ", this program reads " + std::to_string(model_file_version) + " to " +
+                         std::to_string(lstm_file_version) + ": train it again");
   }
   const auto bytes = file.subspan(header_bytes);
   if (size != bytes.size()) {
@@ -245,7 +256,7 @@ result<classifier_model> decode_model(std::span<const std::uint8_t> file) {
   if (hash.low64 != low || hash.high64 != high) {
     return invalid_model("classifier model: damaged, its bytes do not have the hash in its header");
   }
-  return version == network_file_version ? decode_network(bytes) : decode_body(bytes);
+  return version == model_file_version ? decode_body(bytes) : decode_network(bytes, version);
 }
 
 result<classifier_model> load_model(const std::string& path) {

@@ -19,7 +19,7 @@ namespace troupe::classifier {
 //   16       XXH3-128 of the body
 //   body     name, labels, vocabulary, votes, ridge, forest, ports, calibration (model_file.cpp)
 
-/// The layout of an ensemble. A network has layout 3, and other versions are rejected.
+/// The layout of an ensemble. A network has layout 3, or 4 if it has LSTM cells. Other versions are rejected.
 inline constexpr std::uint32_t model_file_version = 2;
 
 /// Larger files are rejected.

@@ -6,21 +6,34 @@
 
 namespace troupe::classifier {
 
-/// A recurrent network (Elman, 1990) with one step for each packet, and attention over the steps:
+enum class cell_kind : std::uint8_t {
+  lstm,
+  elman,  // is not trained, but files of layout 3 have it
+};
+
+/// A recurrent network with one step for each packet, and attention over the steps:
 ///
-///   state[t] = tanh(embeddings of the symbols of packet t + recurrence * state[t - 1])
+///   sums[t] = embeddings of the symbols of packet t + recurrence * state[t - 1]
 ///   attention = softmax over t of (query . state[t])
 ///   scores = output * sum of (attention[t] * state[t])
+///
+/// An LSTM cell with a forget gate divides the sums into four parts, i, f, o and g:
+///
+///   memory[t] = sigmoid(f + 1) * memory[t - 1] + sigmoid(i) * tanh(g)
+///   state[t] = sigmoid(o) * tanh(memory[t])
+///
+/// The state of an Elman cell is tanh(sums[t]). The embedding of the transport serves as the bias. So without
+/// symbols all scores are zero, which explanations rely on.
 struct recurrent_network {
   static constexpr Eigen::Index state_size = 64;
   static constexpr Eigen::Index symbols_per_packet = 24;
 
   /// All weights are zero.
-  explicit recurrent_network(std::size_t labels)
-      : output(Eigen::MatrixXf::Zero(static_cast<Eigen::Index>(labels), state_size)) {}
+  explicit recurrent_network(std::size_t labels, cell_kind kind = cell_kind::lstm);
 
-  Eigen::MatrixXf embedding = Eigen::MatrixXf::Zero(state_size, 256 * symbols_per_packet);
-  Eigen::MatrixXf recurrence = Eigen::MatrixXf::Zero(state_size, state_size);
+  cell_kind cell;
+  Eigen::MatrixXf embedding;
+  Eigen::MatrixXf recurrence;
   Eigen::VectorXf query = Eigen::VectorXf::Zero(state_size);
   Eigen::MatrixXf output;
 };
@@ -49,6 +62,11 @@ struct recurrent_pass {
   [[nodiscard]] derivatives derive(const recurrent_network& net,
                                    const Eigen::VectorXf& by_pooled) const;
 
+  /// Returns the derivative of that function by the network's `recurrence`.
+  [[nodiscard]] Eigen::MatrixXf by_recurrence(const Eigen::MatrixXf& by_embedded) const;
+
+  Eigen::MatrixXf gates;     // of LSTM cells: the four parts of the sums, after sigmoid or tanh
+  Eigen::MatrixXf memories;  // of LSTM cells; column t + 1 is that of step t, and the first is zero
   Eigen::MatrixXf states;
   Eigen::VectorXf attention;
   Eigen::VectorXf pooled;

@@ -16,7 +16,7 @@ using member_trainer = member_model (*)(std::span<const opening_example> example
 [[nodiscard]] member_model train_convolutional(std::span<const opening_example> examples,
                                                std::size_t label_count, rng& random);
 
-/// A recurrent network (Elman, 1990) with one step for each packet, and attention over them.
+/// A network of LSTM cells with one step for each packet, and attention over them.
 [[nodiscard]] member_model train_recurrent(std::span<const opening_example> examples,
                                            std::size_t label_count, rng& random);
 

@@ -5,6 +5,7 @@ namespace troupe::classifier {
 namespace {
 
 constexpr std::size_t epochs = 60;
+constexpr float first_rate = 0.1F;
 
 // One step of gradient descent through time, on the cross entropy.
 void learn(recurrent_network& net, std::span<const symbol_list> packets, std::size_t label,
@@ -16,11 +17,10 @@ void learn(recurrent_network& net, std::span<const symbol_list> packets, std::si
   const auto [by_embedded, by_query] = pass.derive(net, net.output.transpose() * residual);
   net.output.noalias() -= rate * residual * pass.pooled.transpose();
   net.query -= rate / 10 * by_query;
+  const Eigen::MatrixXf clipped = by_embedded.array().min(1).max(-1);
+  if (packets.size() > 1) net.recurrence -= rate / 10 * pass.by_recurrence(clipped);
   for (Eigen::Index step = 0; const symbol_list& symbols : packets) {
-    const Eigen::VectorXf gradient = by_embedded.col(step).array().min(1).max(-1);
-    if (step > 0)
-      net.recurrence.noalias() -= rate / 10 * gradient * pass.states.col(step - 1).transpose();
-    for (const auto symbol : symbols) net.embedding.col(symbol) -= rate * gradient;
+    for (const auto symbol : symbols) net.embedding.col(symbol) -= rate * clipped.col(step);
     ++step;
   }
 }
@@ -30,7 +30,6 @@ void learn(recurrent_network& net, std::span<const symbol_list> packets, std::si
 member_model train_recurrent(std::span<const opening_example> examples, std::size_t label_count,
                              rng& random) {
   recurrent_network net(label_count);
-  net.recurrence.diagonal().setConstant(0.5F);
   for (auto& weight : net.output.reshaped()) weight = static_cast<float>(random.uniform() - 0.5);
   const auto steps = epochs * examples.size();
   for (auto remaining = steps; remaining > 0; --remaining) {
@@ -40,7 +39,7 @@ member_model train_recurrent(std::span<const opening_example> examples, std::siz
     for (auto& symbols : packets)
       std::erase_if(symbols, [&](Eigen::Index) { return random.chance(0.3); });  // dropout
     learn(net, packets, example.label,
-          0.02F * static_cast<float>(remaining) / static_cast<float>(steps));
+          first_rate * static_cast<float>(remaining) / static_cast<float>(steps));
   }
   return std::make_shared<const flow_network>(flow_network{std::move(net)});
 }
