@@ -221,7 +221,7 @@ class Devices(unittest.TestCase):
         messages = [bytes([0xC4, i % 256, 0x21, 9 if i in (1234, 3333) else 7, 0x66, i // 97, 200 if i == 77 else i % 5])
                     for i in range(6000)]
         for mode in ("fast", "balanced", "accurate"):
-            self.assertIn("6000 of 6000 messages fit", self.troupe("discover", self.log(messages), "--mode", mode), mode)
+            self.assertEqual(self.discover(self.log(messages), "--mode", mode)["validation"]["valid"], "6000", mode)
 
     def test_compare_finds_a_state_that_only_the_commands_among_the_polls_carry(self):
         rng = random.Random(SEED)

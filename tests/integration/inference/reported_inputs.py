@@ -71,7 +71,8 @@ class Reported(WithInputs):
                                          640 - 6 * min(index // 14, 40), 0x6601)) for index in range(2400)]
         self.assert_gives(hex_log(messages), messages)
         report = self.output("discover", "input")
-        self.assertIn("2400 of 2400 messages fit", report)
+        self.assertIn("2400 of 2400 messages", report)
+        self.assertNotIn("Violations", report)
         self.assertRegex(report, r"(?m)^ +4 +2 +number_4 +u16 le")
 
     def test_a_state_is_found_among_polls_and_beside_a_counter(self):

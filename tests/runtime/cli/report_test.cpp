@@ -124,6 +124,13 @@ TEST(report, tells_how_much_of_the_bytes_the_format_explains) {
   EXPECT_TRUE(contains(group_report(view, plain(140)), "explains 75 % of the bytes"));
 }
 
+TEST(report, shows_no_figure_that_a_wrong_format_reaches_as_well) {
+  const auto text = group_report(example_group(), plain(140));
+  EXPECT_TRUE(contains(text, "message type")) << text;
+  EXPECT_FALSE(contains(text, "self-check")) << text;
+  EXPECT_FALSE(contains(text, "% confidence")) << text;
+}
+
 TEST(report, the_bar_of_a_stage_begins_when_the_stage_did) {
   const auto line_of_stage = [](duration started) {
     discovery_result result;

@@ -32,10 +32,7 @@ group_summary_row summary_of(const wire::group_result& group) {
     row.protocol = clean_text(*found.protocol->overall.label);
     row.protocol_confidence = found.protocol->overall.confidence;
   }
-  if (found.grammar) {
-    row.types = found.grammar->types.size();
-    row.format_confidence = found.grammar->confidence;
-  }
+  if (found.grammar) row.types = found.grammar->types.size();
   row.state = time_span(result->elapsed) + (result->partial ? ", partial" : "");
   if (group.input->messages.empty())
     row.state = group.input->opening_bytes.empty() ? "no payload" : "all cut";
@@ -67,10 +64,10 @@ std::string group_summary(const std::vector<group_summary_row>& rows, const styl
                                    columns_of(row.input->name) + other_columns_width > style.width;
                           }) &&
       std::ranges::all_of(rows, &group_summary_row::has_result);
-  std::vector<column> columns{
-      {"group", false, false}, {"flows", true, false},    {"messages", true, false},
-      {"bytes", true, false},  {"protocol", false, true}, {"sure", true, false},
-      {"types", true, false},  {"sure", true, false},     {"took", false, true}};
+  std::vector<column> columns{{"group", false, false},   {"flows", true, false},
+                              {"messages", true, false}, {"bytes", true, false},
+                              {"protocol", false, true}, {"sure", true, false},
+                              {"types", true, false},    {"took", false, true}};
   if (is_narrow) columns.resize(5);
   table groups(std::move(columns));
   for (const auto& row : rows) {
@@ -81,11 +78,7 @@ std::string group_summary(const std::vector<group_summary_row>& rows, const styl
       protocol_sure = {percent(row.protocol_confidence), score_ink(row.protocol_confidence)};
     }
     cell types;
-    cell format_sure;
-    if (row.types > 0) {
-      types.text = std::to_string(row.types);
-      format_sure = {percent(row.format_confidence), score_ink(row.format_confidence)};
-    }
+    if (row.types > 0) types.text = std::to_string(row.types);
     groups.add({{clean_text(row.input->name), ink::strong},
                 {std::to_string(row.input->flows.size())},
                 {std::to_string(row.input->messages.size())},
@@ -93,7 +86,6 @@ std::string group_summary(const std::vector<group_summary_row>& rows, const styl
                 protocol,
                 protocol_sure,
                 types,
-                format_sure,
                 {row.state, row.has_result ? ink::plain : ink::doubtful}});
   }
   return heading("Groups of this input", "", style) + groups.text(style, 2);

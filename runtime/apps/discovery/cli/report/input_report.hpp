@@ -15,7 +15,6 @@ struct group_summary_row {
   std::string protocol;  // empty if unknown
   double protocol_confidence = 0;
   std::size_t types = 0;
-  double format_confidence = 0;
   std::string state;  // "12 ms", "no payload", "no result"
   bool has_result = false;
 };

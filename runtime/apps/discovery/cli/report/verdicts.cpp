@@ -96,7 +96,6 @@ std::size_t leaves_in(const body& elements) {
   return count;
 }
 
-/// The confidence of the format is that of its fields, so it says nothing where trees replace them.
 line trees_line(const format& grammar, const group_facts& facts) {
   const auto trees = std::ranges::count_if(facts.encoded, &encodings::encoded_type::explains_type);
   std::size_t others = 0;
@@ -117,8 +116,6 @@ line format_line(const findings& found, const group_facts& facts) {
   out.pieces.emplace_back(counted(grammar.types.size(), "message type") + ", " +
                               counted(fields, "field") + (grammar.is_text ? ", text" : ""),
                           ink::strong);
-  out.pieces.emplace_back("  " + percent(grammar.confidence) + " confidence",
-                          score_ink(grammar.confidence));
   if (found.parse) {
     out.pieces.emplace_back(
         "   explains " + percent(found.parse->explained_share) + " of the bytes", ink::dim);
@@ -136,25 +133,8 @@ line parse_line(const parse_report& parse) {
            {"  " + counted(parse.fields, "field value"), ink::dim}}};
 }
 
-line validity_line(const validation& checked) {
-  const double ratio = checked.messages == 0 ? 0
-                                             : static_cast<double>(checked.valid) /
-                                                   static_cast<double>(checked.messages);
-  std::uint64_t broken = 0;
-  for (const auto count : checked.violations_by_level) broken += count;
-  std::string unfamiliar;
-  if (checked.unfamiliar > 0)
-    unfamiliar.append(", ").append(std::to_string(checked.unfamiliar)).append(" unfamiliar");
-  return {"self-check",
-          {{std::to_string(checked.valid) + " of " + counted(checked.messages, "message") + " fit",
-            ratio < 1 ? ink::doubtful : ink::plain},
-           {"  level " + std::string(to_string(checked.level)) + ", " +
-                counted(broken, "violation") + unfamiliar,
-            ink::dim}}};
-}
-
-// The confidence of the whole result is left out. It is a mean of figures in the lines above, and
-// readers took it for a statement about the answers of the protocol.
+// The confidences of the format and of the whole result are left out, and so is the number of messages that fit the
+// format that was learned from them. None of these tells a right format from a wrong one.
 line analysis_line(const discovery_result& result) {
   line out{"analysis", {}};
   out.pieces.emplace_back(concat({"mode ", to_string(result.mode)}), ink::plain);
@@ -184,10 +164,6 @@ std::vector<line> lines_of(const discovery_result& result, const group_facts& fa
   if (found.stats) lines.push_back(content_line(*found.stats));
   lines.push_back(format_line(found, facts));
   if (found.parse && !facts.has_only_trees) lines.push_back(parse_line(*found.parse));
-  if (found.validity && !facts.has_only_trees) {
-    lines.push_back(validity_line(*found.validity));
-    lines.push_back({"", {{"no evidence: the format was learned from them", ink::dim}}});
-  }
   lines.push_back(analysis_line(result));
   return lines;
 }
