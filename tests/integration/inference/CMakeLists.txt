@@ -1,5 +1,5 @@
 # Scores of the program on labelled and made-up protocols. The data and the scorers are outside of the repository.
-foreach(script floors questions encoding_claims)
+foreach(script floors questions chance encoding_claims)
   add_test(NAME inference.${script}
     COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${script}.py --troupe $<TARGET_FILE:troupe> --shared ${PROJECT_SOURCE_DIR}/../shared)
   set_tests_properties(inference.${script} PROPERTIES LABELS data SKIP_RETURN_CODE 77 TIMEOUT 600)

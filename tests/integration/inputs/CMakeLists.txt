@@ -7,7 +7,7 @@ endforeach()
 set_tests_properties(inputs.labelled PROPERTIES LABELS data)
 
 # Limits, and files as people save them. These need only Python's own library.
-foreach(script limits layers inner_groups saved_files frames device_logs first_screen reported_files reported_devices reported_layers)
+foreach(script reported_readings limits layers inner_groups saved_files frames device_logs first_screen reported_files reported_devices reported_layers)
   add_test(NAME inputs.${script} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${script}.py -v)
   set_tests_properties(inputs.${script} PROPERTIES LABELS integration SKIP_RETURN_CODE 77 TIMEOUT 600 ENVIRONMENT
     "TROUPE=$<TARGET_FILE:troupe>;TROUPE_CHAOS=$<TARGET_FILE:troupe-chaos>;TROUPE_SANITIZE=${TROUPE_SANITIZE}")

@@ -2,11 +2,14 @@
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
 
+#include <set>
+
 #include "actors/apps/discovery/pipeline/grammar/clocks.hpp"
 #include "actors/apps/discovery/pipeline/parser/export_text.hpp"
 #include "actors/apps/discovery/pipeline/parser/numbers.hpp"
 #include "actors/apps/discovery/pipeline/questions/bus_locate.hpp"
 #include "actors/apps/discovery/pipeline/questions/hint_text.hpp"
+#include "actors/apps/discovery/pipeline/questions/unrelated_readings.hpp"
 #include "runtime/apps/discovery/cli/commands.hpp"
 #include "runtime/apps/discovery/cli/hints.hpp"
 #include "runtime/apps/discovery/cli/question.hpp"
@@ -18,20 +21,35 @@
 namespace troupe::cli {
 namespace {
 
-/// When the messages of some groups were captured.
+const traffic_group& outermost(const traffic_group& group) {
+  return group.layers.outer ? outermost(*group.layers.outer) : group;
+}
+
+bool is_same_traffic(const traffic_group& left, const traffic_group& right) {
+  return left.l4 == transport::can ? right.l4 == transport::can
+                                   : outermost(left).name == outermost(right).name;
+}
+
+/// When the messages of some groups were captured. Seconds count from the first group and the rest of its traffic,
+/// so that stray packets of others do not move them.
 struct capture_time {
   explicit capture_time(const std::vector<traffic_group_ptr>& groups)
-      : start(std::ranges::min(groups, {}, &traffic_group::start_time)->start_time) {
+      : start(groups.front()->start_time) {
+    for (const traffic_group_ptr& group : groups)
+      if (is_same_traffic(*groups.front(), *group)) start = std::min(start, group->start_time);
     for (const traffic_group_ptr& group : groups) {
+      const std::chrono::duration<double> offset = group->start_time - start;
       const duration last =
           std::ranges::max(group->messages, {}, &message::since_start).since_start;
-      span_seconds = std::max(
-          span_seconds, std::chrono::duration<double>(group->start_time - start + last).count());
+      first_seconds = std::min(first_seconds, offset.count());
+      last_seconds =
+          std::max(last_seconds, offset.count() + std::chrono::duration<double>(last).count());
     }
   }
 
   duration start;
-  double span_seconds = 0;
+  double first_seconds = 0;
+  double last_seconds = 0;
 };
 
 /// Says on the error stream what was guessed or left out.
@@ -41,7 +59,7 @@ result<std::vector<questions::readings>> read_readings(const invocation& call,
       call.value("--decimal-mark"), call.value("--date-order"), call.value("--time-unit"));
   if (!options) return options.error();
   const double start = std::chrono::duration<double>(time.start).count();
-  const auto context = questions::context_of_capture({start, start + time.span_seconds}, *options);
+  const auto context = questions::context_of_capture({start, start + time.last_seconds}, *options);
   const std::string file = call.value("--values");
   const bool has_file = !file.empty();
   const auto text = has_file ? read_small_file(file) : std::string();
@@ -60,24 +78,49 @@ error keep_within(questions::readings& measured, const capture_time& time, doubl
                   console& io) {
   if (measured.seconds.empty()) return {};
   const auto start = std::chrono::duration<double>(time.start).count();
-  const double span = time.span_seconds;
-  if (span == 0)
+  if (time.first_seconds == time.last_seconds)
     return {errc::bad_input,
-            "the messages have no times; --value without --at looks in all of them"};
-  const auto begin =
-      std::ranges::lower_bound(measured.seconds, -max_shift) - measured.seconds.begin();
-  const auto end =
-      std::ranges::upper_bound(measured.seconds, span + max_shift) - measured.seconds.begin();
+            "the messages have no times; give --values a first column `line` in place of the "
+            "times, or use --value without --at"};
+  const auto begin = std::ranges::lower_bound(measured.seconds, time.first_seconds - max_shift) -
+                     measured.seconds.begin();
+  const auto end = std::ranges::upper_bound(measured.seconds, time.last_seconds + max_shift) -
+                   measured.seconds.begin();
   const auto outside = measured.seconds.size() - static_cast<std::size_t>(end - begin);
   const auto text = concat({measured.title, ": ", counted(outside, "reading"),
-                            " outside of the capture, which runs from ", grammar::date_text(start),
-                            " to ", grammar::date_text(start + span), " UTC"});
+                            " outside of the capture, which runs from ",
+                            grammar::date_text(start + time.first_seconds), " to ",
+                            grammar::date_text(start + time.last_seconds), " UTC"});
   if (begin == end)
     return {errc::bad_input,
             text + "; set TZ to the time zone of the readings, or raise --max-shift"};
   if (outside > 0) print_error(io, "not used: " + text);
   for (auto* column : {&measured.seconds, &measured.values})
     *column = {column->begin() + begin, column->begin() + end};
+  return {};
+}
+
+/// Removes the readings in whose lines no message begins, and says so. It is an error if none is left.
+error keep_known_lines(questions::readings& measured, const std::vector<traffic_group_ptr>& groups,
+                       console& io) {
+  std::set<double> known;
+  for (const traffic_group_ptr& group : groups)
+    for (const message& entry : group->messages) known.insert(static_cast<double>(entry.source));
+  const auto is_unknown = [&](double line) { return !known.contains(line); };
+  const auto first = std::ranges::find_if(measured.lines, is_unknown);
+  if (first == measured.lines.end()) return {};
+  const std::string first_text = exact_number(*first);
+  std::vector<double> values;
+  for (std::size_t i = 0; i < measured.lines.size(); ++i)
+    if (!is_unknown(measured.lines[i])) values.push_back(measured.values[i]);
+  measured.values = std::move(values);
+  const std::size_t unknown = std::erase_if(measured.lines, is_unknown);
+  const std::string text =
+      concat({measured.title, ": ", counted(unknown, "reading"),
+              " for lines in which no message begins, such as line ", first_text,
+              "; the lines of a log and the packets of a capture count from 1"});
+  if (measured.lines.empty()) return {errc::bad_input, text};
+  print_error(io, "not used: " + text);
   return {};
 }
 
@@ -113,6 +156,40 @@ void add_notes(table& rows, const traffic_group& group, const questions::locatio
     rows.note("close to the readings, but not equal", 1);
 }
 
+/// Whether unrelated readings match as well in more than 5 % of the trials.
+bool is_chance(const questions::location& found) {
+  return found.chance_matches.value_or(0) > questions::chance_meter::max_matches;
+}
+
+/// Returns why a location is not sure and what to record next, or nothing if no trial has matched as well.
+std::string advice_for(const questions::readings& measured, const questions::location& found) {
+  if (!found.chance_matches)
+    return "One or two readings prove nothing. Record five or more while the value changes.";
+  if (*found.chance_matches == 0) return {};
+  const std::optional<std::size_t> steps = questions::step_count(questions::thinned(measured));
+  const std::string reason =
+      steps ? concat({"Readings with ", counted(*steps, "step")}) : "These readings";
+  return concat(
+      {reason, " cannot decide: unrelated ones of the same shape match as well in ",
+       std::to_string(*found.chance_matches), " of ",
+       std::to_string(questions::chance_meter::trials), " trials. Record again, and ",
+       steps ? "change the value more often, at uneven intervals and to several levels."
+             : "take more readings while the value rises and falls several times.",
+       std::abs(found.clock_shift) >= 1 ? " If the clocks agree, lower --max-shift." : ""});
+}
+
+std::string chance_text(const questions::location& found) {
+  if (!found.chance_matches) return "untested";
+  return concat({std::to_string(*found.chance_matches), " of ",
+                 std::to_string(questions::chance_meter::trials)});
+}
+
+std::string shift_text(const questions::readings& measured, const questions::location& found) {
+  if (!measured.lines.empty()) return {};
+  return concat(
+      {found.clock_shift >= 0.5 ? "+" : "", std::to_string(std::lround(found.clock_shift)), " s"});
+}
+
 std::string locations_text(const questions::readings& measured, const location_list& locations,
                            bool has_several_groups, const style& style) {
   auto text = paint(style, ink::heading, measured.title) + "  " +
@@ -139,14 +216,17 @@ std::string locations_text(const questions::readings& measured, const location_l
     rows.add({{std::string(trimmed(concat({is_can ? group->name : "", " ", type})))},
               {position, ink::strong},
               {notation, ink::strong},
-              {(found.clock_shift >= 0.5 ? "+" : "") +
-               std::to_string(std::lround(found.clock_shift)) + " s"},
+              {shift_text(measured, found)},
               {short_number(found.error < measured.resolution / 100 ? 0 : found.error, 2)},
               {percent(found.confidence), score_ink(found.confidence)},
-              {percent(std::max(found.p_value, 1e-9))}});
+              {chance_text(found)}});
     add_notes(rows, *group, found, has_several_groups);
   }
-  return text + rows.text(style, 2);
+  text += rows.text(style, 2);
+  if (const std::string advice = advice_for(measured, locations.front().found); !advice.empty())
+    for (const std::string& line : wrapped(advice, style.width - 2))
+      text += concat({"  ", line, "\n"});
+  return text;
 }
 
 /// A hint holds in all messages of its type. If only some of them followed the readings, its name says so.
@@ -165,7 +245,8 @@ std::string bits_hint(const traffic_group& group, const signals::bit_signal& sou
   return questions::signal_hint_text(group.l4 == transport::can ? group.name : "", source);
 }
 
-nlohmann::ordered_json locations_json(const location_list& locations) {
+nlohmann::ordered_json locations_json(const questions::readings& measured,
+                                      const location_list& locations) {
   auto out = nlohmann::ordered_json::array();
   for (const auto& [group, found] : locations) {
     auto& entry = out.emplace_back(hint_json(hint_of(found), found.path));
@@ -176,7 +257,11 @@ nlohmann::ordered_json locations_json(const location_list& locations) {
                   {"confidence", found.confidence},
                   {"p_value", found.p_value},
                   {"group", group->name},
-                  {"match", std::string(to_string(found.match.kind))}});
+                  {"match", std::string(to_string(found.match.kind))},
+                  {"advice", advice_for(measured, found)}});
+    if (found.chance_matches)
+      entry.update({{"chance_matches", *found.chance_matches},
+                    {"chance_trials", questions::chance_meter::trials}});
     if (found.bits)
       entry.update(
           {{"signal", signals::bits_text(*found.bits)}, {"hint", bits_hint(*group, *found.bits)}});
@@ -219,13 +304,16 @@ class located_hints {
   signals::stated_signals stated_;
 };
 
+/// Returns fewer groups if a signal has come.
 std::vector<questions::parsed_group> parse_groups(const std::vector<traffic_group_ptr>& groups,
                                                   const question_request& request, console& io) {
   const auto infer = inference_for(request, io);
   std::vector<questions::parsed_group> parsed;
   parsed.reserve(groups.size());
-  for (const traffic_group_ptr& group : groups)
+  for (const traffic_group_ptr& group : groups) {
+    if (io.poll_signal()) break;
     parsed.push_back({group, questions::parsed_traffic(*group, infer(*group))});
+  }
   return parsed;
 }
 
@@ -233,26 +321,32 @@ exit_code answer_locate(question_request& request, console& io) {
   const invocation& call = request.call;
   request.log.date_order = request.log.time_unit = "";  // Here they describe the readings.
   const auto max_shift = call.number<double>("--max-shift");
-  const auto groups = read_related_groups(call.value("file"), call.value("--group"), request, io);
+  const auto groups = read_all_groups(call.value("file"), call.value("--group"), request, io);
   const capture_time time(groups);
   auto quantities = value_or_throw(read_readings(call, time, io));
+  if (time.first_seconds < -max_shift && !quantities.front().seconds.empty())
+    print_error(io, concat({"times in plain seconds count from the first message of ",
+                            clean_text(groups.front()->name), "; other groups begin ",
+                            std::to_string(std::lround(-time.first_seconds)), " s earlier"}));
   const auto parsed = parse_groups(groups, request, io);
+  if (parsed.size() < groups.size()) return exit_code::too_late;
   nlohmann::ordered_json json;
   located_hints hints;
   auto code = exit_code::not_found;
   for (auto& measured : quantities) {
-    if (const auto error = keep_within(measured, time, max_shift, io)) {
+    if (const auto error = measured.lines.empty() ? keep_within(measured, time, max_shift, io)
+                                                  : keep_known_lines(measured, groups, io)) {
       print_error(io, error.text);
       if (code != exit_code::done) code = exit_code::bad_input;
       continue;
     }
     if (io.poll_signal()) return exit_code::too_late;
     const auto locations = questions::locate_in_groups(parsed, measured, time.start, max_shift);
-    json[measured.title] = locations_json(locations);
+    json[measured.title] = locations_json(measured, locations);
     if (!call.as_json())
       io.out << locations_text(measured, locations, groups.size() > 1, style_for(io, "auto"))
              << std::flush;
-    if (locations.empty()) continue;
+    if (locations.empty() || is_chance(locations.front().found)) continue;
     code = exit_code::done;
     hints.add(measured, locations, io);
   }
@@ -281,16 +375,18 @@ void add_locate_command(command_table& program) {
        option("--time-unit", "ns|us|ms|s|min|h|days",
               "What times in plain numbers count; days are those of spreadsheets"),
        save_hints_option()},
-      answer_locate);
+      answer_locate, "all that are no carriers");
   locate.notes =
       concat({"readings.csv has a column for each quantity. Times are local, or seconds since the "
               "first message:\n"
               "  time,temperature,power\n  12:03:10,23.5,1480\n  12:05:00,24.1,\n\n"
-              "In the answer, `clock` is what must be added to these times, and `by chance` the "
-              "chance that unrelated\n"
-              "readings would match so well. `sure` is low for a value that only moves with the "
-              "readings.\n"
-              "All CAN identifiers, topics and layers are tried unless --group names one.\n\n",
+              "A first column `line` in place of the times names the message of each reading by "
+              "its line or packet.\n"
+              "In the answer, `clock` is what must be added to the times, and `by chance` how many "
+              "unrelated\n"
+              "readings of the same shape matched as well. `sure` is low then, and for a value "
+              "that only moves with\n"
+              "the readings. All groups are tried unless --group names one.\n\n",
               locate.notes});
 }
 

@@ -18,21 +18,22 @@ namespace troupe::cli {
 command& add_question(command_table& program, const std::string& name,
                       const std::string& description, const std::string& examples,
                       const parameter_list& parameters,
-                      exit_code (*answer)(question_request&, console&)) {
-  return program.add(
-      {.notes = "Exit codes: 0 found, 1 nothing found or a warning, 2 usage, 3 the "
-                "input cannot be used.",
-       .reads_settings = true},
-      name, description, examples,
-      joined({parameters,
-              {option("--group", "NAME", "Such as UDP/53; else the largest that is no carrier")},
-              log_parameters()}),
-      [answer](invocation& call, console& io) {
-        question_request request{call};
-        const exit_code code = answer(request, io);
-        return code == exit_code::done && request.has_doubtful_input ? exit_code::some_rejected
-                                                                     : code;
-      });
+                      exit_code (*answer)(question_request&, console&),
+                      const std::string& default_groups) {
+  return program.add({.notes = "Exit codes: 0 found, 1 nothing found or a warning, 2 usage, 3 the "
+                               "input cannot be used.",
+                      .reads_settings = true},
+                     name, description, examples,
+                     joined({parameters,
+                             {option("--group", "NAME", "Such as UDP/53; else " + default_groups)},
+                             log_parameters()}),
+                     [answer](invocation& call, console& io) {
+                       question_request request{call};
+                       const exit_code code = answer(request, io);
+                       return code == exit_code::done && request.has_doubtful_input
+                                  ? exit_code::some_rejected
+                                  : code;
+                     });
 }
 
 parameter save_hints_option() {
@@ -56,15 +57,6 @@ ingest_result read_for_question(const std::string& path, const question_request&
   return *std::move(read);
 }
 
-const traffic_group* outermost(const traffic_group& group) {
-  return group.layers.outer ? outermost(*group.layers.outer) : &group;
-}
-
-bool are_related(const traffic_group& left, const traffic_group& right) {
-  return left.l4 == transport::can ? right.l4 == transport::can
-                                   : outermost(left)->name == outermost(right)->name;
-}
-
 traffic_group_ptr group_named(const std::vector<traffic_group_ptr>& groups,
                               const std::string& name) {
   if (name.empty()) return default_group(groups);
@@ -77,8 +69,7 @@ traffic_group_ptr group_named(const std::vector<traffic_group_ptr>& groups,
 }
 
 std::vector<traffic_group_ptr> choose_groups(const ingest_result& read, const std::string& path,
-                                             const std::string& name, bool takes_related,
-                                             console& io) {
+                                             const std::string& name, bool takes_all, console& io) {
   const auto name_of = [](const traffic_group_ptr& group) { return group->name; };
   const std::string names = truncated(join(read.groups, ", ", name_of), 200);
   const traffic_group_ptr first = group_named(read.groups, name);
@@ -87,24 +78,22 @@ std::vector<traffic_group_ptr> choose_groups(const ingest_result& read, const st
                                      name, "; the groups are ", names}));
   std::vector<traffic_group_ptr> chosen{first};
   if (!name.empty()) return chosen;
-  if (takes_related)
-    std::ranges::copy_if(
-        read.groups, std::back_inserter(chosen), [&](const traffic_group_ptr& entry) {
-          return entry != first && !entry->messages.empty() && are_related(*first, *entry) &&
-                 !is_background(*entry, read.groups) && !is_ciphertext(*entry);
-        });
-  const bool is_bus = takes_related && first->l4 == transport::can;
-  if (!is_bus && read.groups.size() > chosen.size())
+  if (takes_all)
+    std::ranges::copy_if(read.groups, std::back_inserter(chosen),
+                         [&](const traffic_group_ptr& entry) {
+                           return entry != first && !entry->messages.empty() &&
+                                  !is_background(*entry, read.groups) && !is_ciphertext(*entry);
+                         });
+  if (read.groups.size() > chosen.size())
     print_error(io, concat({path, ": using ", truncated(join(chosen, ", ", name_of), 200),
                             "; --group chooses among ", names}));
   return chosen;
 }
 
 std::vector<traffic_group_ptr> read_groups(const std::string& path, const std::string& name,
-                                           bool takes_related, question_request& request,
-                                           console& io) {
+                                           bool takes_all, question_request& request, console& io) {
   const ingest_result read = read_for_question(path, request, io);
-  std::vector<traffic_group_ptr> chosen = choose_groups(read, path, name, takes_related, io);
+  std::vector<traffic_group_ptr> chosen = choose_groups(read, path, name, takes_all, io);
   // The first note shows a line of the log, which is only of interest if there is a doubt.
   for (const std::string& note : read.report.notes)
     if (!read.report.warnings.empty() || !note.starts_with("line "))
@@ -126,8 +115,8 @@ traffic_group_ptr read_group(const std::string& path, const std::string& name,
   return read_groups(path, name, false, request, io).front();
 }
 
-std::vector<traffic_group_ptr> read_related_groups(const std::string& path, const std::string& name,
-                                                   question_request& request, console& io) {
+std::vector<traffic_group_ptr> read_all_groups(const std::string& path, const std::string& name,
+                                               question_request& request, console& io) {
   return read_groups(path, name, true, request, io);
 }
 

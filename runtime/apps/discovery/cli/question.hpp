@@ -8,7 +8,7 @@
 #include "actors/apps/discovery/pipeline/questions/value_series.hpp"
 #include "runtime/apps/discovery/cli/commands.hpp"
 
-// What `troupe checksum`, `locate` and `compare` share. Each answers one question about one group.
+// What `troupe checksum`, `locate` and `compare` share. Each answers one question.
 // These functions throw their errors.
 
 namespace troupe::cli {
@@ -24,19 +24,19 @@ struct question_request {
 command& add_question(command_table& program, const std::string& name,
                       const std::string& description, const std::string& examples,
                       const parameter_list& parameters,
-                      exit_code (*answer)(question_request&, console&));
+                      exit_code (*answer)(question_request&, console&),
+                      const std::string& default_groups = "the largest that is no carrier");
 [[nodiscard]] parameter save_hints_option();
 
 /// Reads one group of a capture. What is left out, changed or doubtful is said on the error stream.
 [[nodiscard]] traffic_group_ptr read_group(const std::string& path, const std::string& name,
                                            question_request& request, console& io);
 
-/// The same, but if no name is given it also returns the related groups: all those of CAN, or all those that
-/// were taken out of the same traffic, such as the other topics of MQTT.
-[[nodiscard]] std::vector<traffic_group_ptr> read_related_groups(const std::string& path,
-                                                                 const std::string& name,
-                                                                 question_request& request,
-                                                                 console& io);
+/// The same, but if no name is given it returns all groups but the background and ciphertext. That of `read_group` is first.
+[[nodiscard]] std::vector<traffic_group_ptr> read_all_groups(const std::string& path,
+                                                             const std::string& name,
+                                                             question_request& request,
+                                                             console& io);
 
 /// Loads the model once, for `infer_for_question` on several groups.
 [[nodiscard]] std::function<format(const traffic_group&)> inference_for(

@@ -17,8 +17,10 @@ struct group_location {
 };
 
 /// Like `locate`, in several groups of one capture, such as all identifiers of a CAN bus. The times of the
-/// readings count from `start`. Each group is one more chance of a match, which `p_value` includes. A binary
-/// number in a CAN message always has `location::bits`.
+/// readings count from `start`. A binary number in a CAN message always has `location::bits`.
+///
+/// With three readings or more, all groups are then searched for unrelated readings of the same shape, which gives
+/// `chance_matches`, raises `p_value` and lowers `confidence`. Only the first location may then have a chance above 5 %.
 [[nodiscard]] std::vector<group_location> locate_in_groups(const std::vector<parsed_group>& groups,
                                                            const readings& measured, duration start,
                                                            double max_shift);

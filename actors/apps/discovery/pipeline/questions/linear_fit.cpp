@@ -74,7 +74,25 @@ double linear_fitter::deviation_of(double squares, int free_parameters) const {
                    measured_.resolution * measured_.resolution / 16);
 }
 
-std::optional<linear_fit> linear_fitter::operator()(std::span<const double> numbers) const {
+/// It is negative if not even a perfect fit has this Bayes factor.
+double linear_fitter::max_residual_for(double log_bayes_factor) const {
+  static const double log_max_prior = std::log(usual_factors[0].second * usual_biases[0].second);
+  const double unit = measured_.resolution * measured_.resolution;
+  const double rounding = 0.26 * count_ * unit;
+  const double variance =
+      std::exp(2 * (log_max_prior - log_unrelated_ - log_bayes_factor) / count_);
+  return std::min(count_ < 3 ? rounding : std::max(rounding, squares_ / 2),
+                  count_ * (variance - unit / 16));
+}
+
+double linear_fitter::min_explained(double log_bayes_factor) const {
+  const double residual = max_residual_for(log_bayes_factor);
+  if (residual < 0) return std::numeric_limits<double>::infinity();
+  return residual < squares_ ? 1 - residual / squares_ : 0;
+}
+
+std::optional<linear_fit> linear_fitter::operator()(std::span<const double> numbers,
+                                                    double min_log_bayes_factor) const {
   const auto mean = std::accumulate(numbers.begin(), numbers.end(), 0.0) / count_;
   double squares = 0;
   double products = 0;
@@ -82,8 +100,7 @@ std::optional<linear_fit> linear_fitter::operator()(std::span<const double> numb
     squares += (numbers[i] - mean) * (numbers[i] - mean);
     products += (numbers[i] - mean) * (measured_.values[i] - mean_);
   }
-  const auto rounding = 0.26 * count_ * measured_.resolution * measured_.resolution;
-  const auto max_residual = count_ < 3 ? rounding : std::max(rounding, squares_ / 2);
+  const double max_residual = max_residual_for(min_log_bayes_factor);
   if (!std::isfinite(squares) ||
       squares_ - (squares > 0 ? products * products / squares : 0) > max_residual)
     return std::nullopt;
@@ -108,6 +125,7 @@ std::optional<linear_fit> linear_fitter::operator()(std::span<const double> numb
   };
   const bool can_be_free = count_ >= 4 && squares > 0;
   for (const auto& [factor, factor_prior] : usual_factors) {
+    if (squares_ - 2 * factor * products + factor * factor * squares > max_residual) continue;
     for (const auto& [bias, bias_prior] : usual_biases)
       consider(factor, bias, factor_prior * bias_prior, 0);
     if (can_be_free) consider(factor, std::nullopt, factor_prior * prior_of_free, 0);

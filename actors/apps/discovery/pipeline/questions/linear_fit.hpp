@@ -1,5 +1,6 @@
 #pragma once
 
+#include <limits>
 #include <optional>
 #include <span>
 
@@ -40,7 +41,13 @@ class linear_fitter {
   explicit linear_fitter(const readings& measured);
 
   /// Takes one number for each reading. Returns `nullopt` if no relation explains half of their variance.
-  [[nodiscard]] std::optional<linear_fit> operator()(std::span<const double> numbers) const;
+  /// Relations that cannot reach `min_log_bayes_factor` are passed over.
+  [[nodiscard]] std::optional<linear_fit> operator()(
+      std::span<const double> numbers,
+      double min_log_bayes_factor = -std::numeric_limits<double>::infinity()) const;
+
+  /// Returns the fraction of the variance that numbers must explain to reach this Bayes factor. It is above 1 if none can.
+  [[nodiscard]] double min_explained(double log_bayes_factor) const;
 
   /// Takes the numbers that gave the fit.
   [[nodiscard]] reading_match match_of(const linear_fit& fit,
@@ -48,6 +55,7 @@ class linear_fitter {
 
  private:
   [[nodiscard]] double deviation_of(double squares, int free_parameters) const;
+  [[nodiscard]] double max_residual_for(double log_bayes_factor) const;
 
   const readings& measured_;
   double count_;

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <map>
 #include <set>
 
 #include "actors/apps/discovery/pipeline/parser/export_text.hpp"
@@ -63,17 +64,37 @@ bool overlap(const location& left, const location& right) {
          share_bytes(first, left.path, second, right.path);
 }
 
-class locator {
+/// Weights count messages. As fractions they can be compared between groups.
+double log_weight_in(const traffic_group& group, double weight) {
+  return std::log(weight / static_cast<double>(group.messages.size()));
+}
+
+/// Takes each way to read bytes that the search comes to.
+class candidate_scorer {
  public:
-  locator(const traffic_group& group, const parsed_traffic& traffic, const readings& measured,
-          double max_shift)
+  /// Returns a figure that is higher for more promising values, or `impossible`. `weight` is their prior.
+  virtual double score(location found, const std::vector<double>& values,
+                       const std::vector<alignment>& alignments, double weight) = 0;
+  /// Takes the weight of a candidate that is not worth reading.
+  virtual void skip(double weight) = 0;
+  /// How many of the highest bits of numbers are tried with all lengths.
+  [[nodiscard]] virtual std::size_t max_tops() const = 0;
+
+  virtual ~candidate_scorer() = default;
+};
+
+/// Goes through all ways to read the messages of a group, and all shifts of the clock.
+class candidate_search {
+ public:
+  candidate_search(const traffic_group& group, const parsed_traffic& traffic,
+                   const readings& measured, double max_shift, candidate_scorer& scorer)
       : group_(group),
         traffic_(traffic),
         measured_(measured),
         max_shift_(max_shift),
-        fit_(measured) {}
+        scorer_(scorer) {}
 
-  std::vector<location> run() {
+  void run() {
     for (const auto& type : traffic_.types()) {
       const auto senders = senders_of(group_, traffic_, type);
       for (const auto& [condition, messages] : senders) {
@@ -93,22 +114,30 @@ class locator {
     condition_.clear();
     if (group_.l4 == transport::can || measured_.values.size() >= min_readings_for_bits)
       for (const bit_series& series : bit_series_of(group_, traffic_)) try_bits(series);
-    return ranked();
   }
 
  private:
-  struct candidate {
-    location found;
-    double log_posterior = impossible;
-  };
-
   static value_series sent_by(value_series series, const std::set<std::uint32_t>& messages) {
     std::erase_if(series.occurrences,
                   [&](const auto& value) { return !messages.contains(value.message); });
     return series;
   }
 
+  /// Like a time, a line stands for the last of these messages up to it.
+  [[nodiscard]] alignment align_lines(const occurrence_list& occurrences) const {
+    std::map<double, std::size_t> index_by_line;
+    for (std::size_t i = 0; i < occurrences.size(); ++i)
+      index_by_line[static_cast<double>(group_.messages[occurrences[i].message].source)] = i;
+    alignment exact{.prior = 1, .indices = {}};
+    for (const double line : measured_.lines) {
+      const auto next = index_by_line.upper_bound(line);
+      exact.indices.push_back((next == index_by_line.begin() ? next : std::prev(next))->second);
+    }
+    return exact;
+  }
+
   [[nodiscard]] std::vector<alignment> align(const occurrence_list& occurrences) const {
+    if (!measured_.lines.empty() && !occurrences.empty()) return {align_lines(occurrences)};
     std::vector<alignment> alignments;
     if (measured_.seconds.empty() || occurrences.empty()) {
       for (std::size_t i = 0; i < occurrences.size(); ++i)
@@ -204,15 +233,14 @@ class locator {
     for (const auto& source : series.inferred) try_signal(source, weight);
     if (measured_.values.size() < min_readings_for_bits) return;
     // The highest bits of a number decide how well it fits. So only the best tops get all their lengths.
-    constexpr std::size_t max_tops = 4;
     const double any_weight = count * window_weight / 50;
     std::multimap<double, signals::bit_signal, std::greater<>> tops;
     for (const auto& top : tops_of(series)) tops.emplace(try_signal(top, any_weight), top);
     for (std::size_t rank = 0; const auto& [log_posterior, top] : tops) {
-      const bool is_promising = rank++ < max_tops && log_posterior > impossible;
+      const bool is_promising = rank++ < scorer_.max_tops() && log_posterior > impossible;
       for (const auto& source : other_lengths(series, top)) {
         if (is_promising) try_signal(source, any_weight);
-        if (!is_promising) total_weight_ += any_weight;
+        if (!is_promising) scorer_.skip(any_weight);
       }
     }
   }
@@ -249,13 +277,33 @@ class locator {
           values, alignments, weight);
   }
 
-  /// Keeps the location if its values fit, and returns the logarithm of its posterior weight.
   double score(location found, const std::vector<double>& values,
                const std::vector<alignment>& alignments, double weight) {
     const auto is_constant = [](const auto& numbers) {
       return std::ranges::min(numbers) == std::ranges::max(numbers);
     };
     if (is_constant(values) && !is_constant(measured_.values)) return impossible;
+    return scorer_.score(std::move(found), values, alignments, weight);
+  }
+
+  const traffic_group& group_;
+  const parsed_traffic& traffic_;
+  const readings& measured_;
+  double max_shift_;
+  candidate_scorer& scorer_;
+  std::string condition_;  // of the sender that is being tried
+};
+
+/// Ranks the candidates by how well they follow the readings.
+class location_ranker final : public candidate_scorer {
+ public:
+  location_ranker(const traffic_group& group, const parsed_traffic& traffic,
+                  const readings& measured)
+      : group_(group), traffic_(traffic), measured_(measured), fit_(measured) {}
+
+  /// Keeps the location if its values fit, and returns the logarithm of its posterior weight.
+  double score(location found, const std::vector<double>& values,
+               const std::vector<alignment>& alignments, double weight) override {
     total_weight_ += weight;
     candidate out{std::move(found)};
     double best = impossible;
@@ -274,6 +322,7 @@ class locator {
         out.found.field.number.factor = fit->factor;
         out.found.field.number.bias = fit->bias;
         out.found.clock_shift = shift;
+        out.found.score = fit->log_bayes_factor + log_weight_in(group_, weight);
         out.found.error = fit->error;
         out.found.match = fit_.match_of(*fit, numbers);
       }
@@ -281,12 +330,8 @@ class locator {
     return best > impossible ? candidates_.emplace_back(std::move(out)).log_posterior : impossible;
   }
 
-  /// A DBC file knows no types and conditions, so a signal that fits as well stands for such bytes.
-  [[nodiscard]] bool replaces(const location& other, const location& kept) const {
-    if (group_.l4 != transport::can || kept.bits || !other.bits) return false;
-    return (kept.condition.empty() ? traffic_.types().size() > 1 : other.bits->page.has_value()) &&
-           other.error <= kept.error + measured_.resolution / 100;
-  }
+  void skip(double weight) override { total_weight_ += weight; }
+  [[nodiscard]] std::size_t max_tops() const override { return 4; }
 
   std::vector<location> ranked() {
     constexpr std::size_t max_locations = 20;
@@ -306,7 +351,9 @@ class locator {
           distinct, [&](const candidate& kept) { return overlap(kept.found, entry.found); });
       if (better != distinct.end()) {
         better->log_posterior = log_of_sum(better->log_posterior, entry.log_posterior);
+        const double best_score = std::max(better->found.score, entry.found.score);
         if (replaces(entry.found, better->found)) better->found = entry.found;
+        better->found.score = best_score;
       } else if (distinct.size() < max_locations) {
         distinct.push_back(entry);
       }
@@ -333,29 +380,75 @@ class locator {
     return locations;
   }
 
+ private:
+  struct candidate {
+    location found;
+    double log_posterior = impossible;
+  };
+
+  /// A DBC file knows no types and conditions, so a signal that fits as well stands for such bytes.
+  [[nodiscard]] bool replaces(const location& other, const location& kept) const {
+    if (group_.l4 != transport::can || kept.bits || !other.bits) return false;
+    return (kept.condition.empty() ? traffic_.types().size() > 1 : other.bits->page.has_value()) &&
+           other.error <= kept.error + measured_.resolution / 100;
+  }
+
   const traffic_group& group_;
   const parsed_traffic& traffic_;
   const readings& measured_;
-  double max_shift_;
   linear_fitter fit_;
-  std::string condition_;  // of the sender that is being tried
   double total_weight_ = 0;
   std::vector<candidate> candidates_;
+};
+
+/// Passes the candidates on to the trials with unrelated readings.
+class chance_scorer final : public candidate_scorer {
+ public:
+  chance_scorer(const traffic_group& group, chance_meter& meter) : group_(group), meter_(meter) {}
+
+  double score(location /*found*/, const std::vector<double>& values,
+               const std::vector<alignment>& alignments, double weight) override {
+    // Another length of a number hardly makes up for more than this fraction of the variance.
+    constexpr double max_shortfall = 0.25;
+    meter_.begin_candidate(log_weight_in(group_, weight));
+    double best = impossible;
+    std::vector<double> numbers;
+    std::vector<double> offered;
+    for (const alignment& entry : alignments) {
+      numbers.resize(entry.indices.size());
+      std::ranges::transform(entry.indices, numbers.begin(),
+                             [&](auto index) { return values[index]; });
+      if (numbers == offered) continue;
+      best = std::max(best, meter_.offer(numbers));
+      std::swap(numbers, offered);
+    }
+    return best < -max_shortfall ? impossible : best;
+  }
+
+  void skip(double /*weight*/) override {}
+  /// The trials share them, so those are taken with which any trial comes nearest to the real match.
+  [[nodiscard]] std::size_t max_tops() const override { return 12; }
+
+ private:
+  const traffic_group& group_;
+  chance_meter& meter_;
 };
 
 }  // namespace
 
 std::vector<location> locate(const traffic_group& group, const parsed_traffic& traffic,
                              const readings& measured, double max_shift) {
-  constexpr std::size_t max_readings = 64;
-  auto subset = measured;
-  for (auto* column : {&subset.seconds, &subset.values}) {
-    if (column->size() <= max_readings) continue;
-    for (std::size_t i = 0; i < max_readings; ++i)
-      (*column)[i] = (*column)[i * column->size() / max_readings];
-    column->resize(max_readings);
-  }
-  return locator(group, traffic, subset, max_shift).run();
+  const readings subset = thinned(measured);
+  location_ranker ranker(group, traffic, subset);
+  candidate_search(group, traffic, subset, max_shift, ranker).run();
+  return ranker.ranked();
+}
+
+void search_by_chance(const traffic_group& group, const parsed_traffic& traffic,
+                      const readings& measured, double max_shift, chance_meter& meter) {
+  const readings subset = thinned(measured);
+  chance_scorer scorer(group, meter);
+  candidate_search(group, traffic, subset, max_shift, scorer).run();
 }
 
 }  // namespace troupe::questions

@@ -5,7 +5,9 @@
 
 #include <algorithm>
 
+#include <troupe/tables/saved_text.hpp>
 #include <troupe/tables/series.hpp>
+#include <troupe/tables/table.hpp>
 #include "actors/apps/discovery/pipeline/parser/export_text.hpp"
 
 namespace troupe::questions {
@@ -29,7 +31,27 @@ readings readings_of(tables::series column, parser::unique_names& names) {
           .title = is_foreign ? concat({clean_text(heading), " (", name, ")"}) : name};
 }
 
+/// Beside a column of times, `line` is a quantity like any other.
+bool has_line_heading(std::string_view table) {
+  const auto text = tables::decode_text(table);
+  if (!text) return false;  // `read_series` reports this.
+  const std::vector<std::string> headings = tables::find_layout(*text).headings;
+  return !headings.empty() && equal_ignoring_case(headings.front(), "line") &&
+         std::ranges::none_of(headings, tables::names_time);
+}
+
 }  // namespace
+
+readings thinned(readings measured) {
+  constexpr std::size_t max_readings = 64;
+  for (auto* column : {&measured.seconds, &measured.values, &measured.lines}) {
+    if (column->size() <= max_readings) continue;
+    for (std::size_t i = 0; i < max_readings; ++i)
+      (*column)[i] = (*column)[i * column->size() / max_readings];
+    column->resize(max_readings);
+  }
+  return measured;
+}
 
 tables::time_context context_of_capture(tables::period capture,
                                         const tables::notation_options& options) {
@@ -38,7 +60,11 @@ tables::time_context context_of_capture(tables::period capture,
 }
 
 result<readings_table> parse_readings(std::string_view table, const tables::time_context& context) {
-  auto read = tables::read_series(table, context);
+  const bool may_have_lines = has_line_heading(table);
+  tables::time_context notation = context;
+  if (may_have_lines)
+    notation.options.unit = tables::time_unit::seconds;  // Numbers stay as they are.
+  auto read = tables::read_series(table, notation);
   if (!read) return read.error();
   if (read->columns.empty())
     return error{errc::bad_input,
@@ -50,8 +76,11 @@ result<readings_table> parse_readings(std::string_view table, const tables::time
                          " columns have numbers, the limit of quantities; leave some out"})};
   readings_table all{.warnings = std::move(read->warnings)};
   parser::unique_names names;
-  for (tables::series& column : read->columns)
-    all.quantities.push_back(readings_of(std::move(column), names));
+  const bool has_lines = may_have_lines && read->columns.front().column != 1;
+  for (tables::series& column : read->columns) {
+    readings& measured = all.quantities.emplace_back(readings_of(std::move(column), names));
+    if (has_lines) std::swap(measured.lines, measured.seconds);
+  }
   return all;
 }
 

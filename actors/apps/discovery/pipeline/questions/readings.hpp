@@ -13,11 +13,15 @@ namespace troupe::questions {
 struct readings {
   std::string name;  // as hints and exports can have it
   std::vector<double> seconds =
-      {};  // since the first message, ascending; empty for one value at any time
+      {};  // since the first message, ascending; empty for one value at any time, and with `lines`
   std::vector<double> values = {};
   double resolution = 1;   // of the last digit that was written
   std::string title = {};  // for people: the name, or a heading in a script that a name cannot have
+  std::vector<double> lines = {};  // in place of times: the `message::source` of each, ascending
 };
+
+/// Returns at most 64 of the readings, at even distances.
+[[nodiscard]] readings thinned(readings measured);
 
 struct readings_table {
   std::vector<readings> quantities = {};
@@ -28,7 +32,8 @@ struct readings_table {
 [[nodiscard]] tables::time_context context_of_capture(tables::period capture,
                                                       const tables::notation_options& options = {});
 
-/// Reads a saved table with times and a column for each quantity (docs/reference/tables.md).
+/// Reads a saved table with times and a column for each quantity (docs/reference/tables.md). A first
+/// column with the heading `line` may take the place of the times.
 [[nodiscard]] result<readings_table> parse_readings(std::string_view table,
                                                     const tables::time_context& context);
 

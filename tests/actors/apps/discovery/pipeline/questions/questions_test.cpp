@@ -1,10 +1,14 @@
 #include <gtest/gtest.h>
 
+#include <cmath>
+#include <set>
+
 #include "actors/apps/discovery/pipeline/parser/numbers.hpp"
 #include "actors/apps/discovery/pipeline/questions/bus_locate.hpp"
 #include "actors/apps/discovery/pipeline/questions/compare.hpp"
 #include "actors/apps/discovery/pipeline/questions/hint_text.hpp"
 #include "actors/apps/discovery/pipeline/questions/locate.hpp"
+#include "actors/apps/discovery/pipeline/questions/unrelated_readings.hpp"
 #include "tests/actors/apps/discovery/pipeline/grammar/device_traffic.hpp"
 #include "tests/support/contains.hpp"
 
@@ -125,6 +129,69 @@ TEST_F(locating, the_same_readings_in_another_order_find_nothing) {
 TEST_F(locating, one_reading_without_a_time_is_sought_in_all_messages) {
   EXPECT_TRUE(hint_text(find({.name = "cell", .values = {3.298}, .resolution = 0.001}).at(0).field)
                   .ends_with(" 4:2 = cell le /1000"));
+}
+
+TEST_F(locating, no_chance_is_lower_than_the_trials_can_show) {
+  const parsed_group parsed{std::make_shared<traffic_group>(group_), {group_, infer(group_)}};
+  const location found = locate_in_groups({parsed}, currents(0.1, 0), {}, 90).at(0).found;
+  EXPECT_EQ(found.chance_matches, 0U);
+  EXPECT_DOUBLE_EQ(found.p_value, 1.0 / (chance_meter::trials + 1));
+}
+
+readings each_second(std::vector<double> values, double resolution) {
+  readings measured{.name = "level", .values = std::move(values), .resolution = resolution};
+  while (measured.seconds.size() < measured.values.size())
+    measured.seconds.push_back(static_cast<double>(measured.seconds.size()));
+  return measured;
+}
+
+TEST(unrelated_readings, those_of_a_straight_line_are_often_straight_and_have_other_slopes) {
+  const readings ramp = each_second({20.3, 21.6, 22.9, 24.2, 25.5, 26.8}, 0.1);
+  std::mt19937_64 random(1);
+  std::set<long> slopes;
+  for (const readings& other : unrelated_readings(ramp, 64, random)) {
+    const std::vector<double>& values = other.values;
+    if (std::abs(values[5] - values[0] - 5 * (values[3] - values[2])) < 1e-9)
+      slopes.insert(std::lround(1000 * (values[1] - values[0])));
+  }
+  EXPECT_GT(slopes.size(), 15U);
+}
+
+TEST(unrelated_readings, those_of_a_switch_mostly_have_its_two_values_at_other_times) {
+  const readings lamp = each_second({0, 0, 0, 1, 1, 1, 1, 0, 0, 0, 0, 0}, 1);
+  ASSERT_EQ(step_count(lamp), 2U);
+  std::mt19937_64 random(1);
+  std::set<std::vector<double>> switched;
+  for (const readings& other : unrelated_readings(lamp, 64, random))
+    if (std::set(other.values.begin(), other.values.end()) == std::set{0.0, 1.0})
+      switched.insert(other.values);
+  EXPECT_GT(switched.size(), 20U);
+}
+
+TEST(chance_meter, counts_the_same_trials_as_fitting_each_of_them_would) {
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    SCOPED_TRACE(testing::Message() << "seed " << seed);
+    std::mt19937_64 random(seed);
+    const auto numbers = [&] {
+      std::vector<double> drawn(5);
+      std::ranges::generate(drawn, [&] { return static_cast<double>(random() % 12); });
+      return drawn;
+    };
+    const auto unrelated =
+        unrelated_readings(each_second(numbers(), 1), chance_meter::trials, random);
+    constexpr double score = 3;  // The meter lets 1 less count.
+    chance_meter meter(unrelated, {score});
+    std::set<const readings*> matched;
+    for (int candidate = 0; candidate < 100; ++candidate) {
+      const std::vector<double> offered = numbers();
+      meter.begin_candidate(-1);
+      meter.offer(offered);
+      for (const readings& other : unrelated)
+        if (linear_fitter(other)(offered).value_or(linear_fit{}).log_bayes_factor >= score)
+          matched.insert(&other);
+    }
+    EXPECT_EQ(meter.matches(), std::vector{matched.size()});
+  }
 }
 
 TEST(compare_states, a_steady_bit_beats_a_number_that_drifts_and_a_repeated_state_removes_that) {

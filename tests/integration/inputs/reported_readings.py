@@ -1,0 +1,110 @@
+"""Questions to `troupe locate` that were once answered wrongly or not at all, filled with made-up messages."""
+import json
+import pathlib
+import random
+import struct
+import unittest
+
+from capped import write
+from first_screen import hex_log, pcap, udp
+from harness import troupe
+from reported import WithInputs
+
+RNG = random.Random(1)
+LEVELS = [RNG.randrange(100, 900) for _ in range(12)]
+# Twelve readings of each load, in tenths
+LOADS = [[RNG.randrange(level - 3, level + 4) if first <= row < first + 3 + first % 2 else 0 for row in range(12)]
+         for first, level in enumerate([283, 147, 577, 325], 2)]
+
+
+def timed(messages, period):
+    return "".join(json.dumps({"hex": data.hex(), "direction": "c2s", "flow": 0, "t": period * index}) + "\n"
+                   for index, data in enumerate(messages))
+
+
+class Readings(WithInputs):
+    def setUp(self):
+        super().setUp()
+        write("loads.csv", "time,a,b,c,d\n" + "".join(
+            ",".join(map(str, [20 * row + 10, *(value / 10 for value in values)])) + "\n"
+            for row, values in enumerate(zip(*LOADS))))
+
+    def best(self, readings):
+        answers = json.loads(troupe("locate", "input", "--values", readings, "--json").stdout)
+        return [found[0] for found in answers.values() if found]
+
+    def test_switched_loads_are_not_found_in_the_moves_of_a_mouse(self):
+        rng = random.Random(2)
+        write("input", timed([struct.pack("xbbx", rng.randint(-7, 7), rng.randint(-7, 7)) for _ in range(900)], 0.266))
+        answers = self.best("loads.csv")
+        self.assertTrue(answers)
+        for found in answers:
+            self.assertLess(found["confidence"], 0.5, found)
+            self.assertGreater(found["p_value"], 0.01, found)
+
+    def test_switched_loads_are_found_in_their_meter(self):
+        write("input", timed([struct.pack("<BB4H", 0x44, index, *(load[index // 10] for load in LOADS))
+                              for index in range(120)], 2))
+        answers = self.best("loads.csv")
+        self.assertEqual([(found["offset"], found["p_value"] < 0.05) for found in answers],
+                         [(offset, True) for offset in (2, 4, 6, 8)])
+        # Now and then a trial has the very level and length of a load.
+        self.assertGreaterEqual(sum(found["confidence"] > 0.9 and not found["advice"] for found in answers), 3)
+
+    def test_one_step_cannot_decide_and_the_answer_says_what_to_record(self):
+        write("input", timed([bytes([0x44, index >= 50, 7]) for index in range(120)], 2))
+        write("readings.csv", "time,lamp\n" + "".join(f"{10 * row + 5},{int(row >= 10)}\n" for row in range(24)))
+        done = troupe("locate", "input", "--values", "readings.csv", "--save-hints", "hints")
+        self.assertEqual(done.returncode, 1, done.stderr)
+        self.assertRegex(" ".join(done.stdout.split()),
+                         r"with 1 step cannot decide.* in \d+ of 128 trials.*at uneven intervals")
+        self.assertFalse(pathlib.Path("hints").exists())
+
+    def test_many_uneven_steps_decide(self):
+        states = [int(state) for state in "001110100001101111001000111101100010"]
+        write("input", timed([bytes([0x44, states[index // 5], 7]) for index in range(5 * len(states))], 2))
+        write("readings.csv", "time,lamp\n" + "".join(f"{10 * row + 5},{state}\n" for row, state in enumerate(states)))
+        self.assertRegex(self.output("locate", "input", "--values", "readings.csv"), r"(?s) 0 of 128\n.*= lamp")
+
+    def test_a_ramp_is_not_taken_for_a_counter(self):
+        write("input", timed([struct.pack(">BH", 0x44, 900 + index) for index in range(120)], 2))
+        write("readings.csv", "time,level\n" + "".join(f"{20 * row + 10},{31.4 + 1.37 * row:.2f}\n" for row in range(12)))
+        [found] = self.best("readings.csv")
+        self.assertGreater(found["p_value"], 0.05)
+        self.assertIn("rises and falls", found["advice"])
+
+    def test_a_quiet_device_is_searched_beside_a_busier_one(self):
+        rng = random.Random(3)
+        write("input", pcap([packet for level in LEVELS for packet in [
+            udp(7001, struct.pack("<BBH", 0x31, 2, level)), *(udp(7002, rng.randbytes(6)) for _ in range(4))]]))
+        write("readings.csv", "time,volts\n" + "".join(f"{5 * row + 1},{level / 100}\n" for row, level in enumerate(LEVELS)))
+        self.assertRegex(self.output("locate", "input", "--values", "readings.csv"),
+                         r"--group UDP/7001 .*2:2 = volts le /100")
+        self.assertEqual(troupe("locate", "input", "--values", "readings.csv", "--group", "UDP/7002").returncode, 1)
+
+    def by_line(self, first_line, *options):
+        write("input", "# a thermometer\n" + hex_log(struct.pack(">BHB", 0x5c, level, 9) for level in LEVELS))
+        write("readings.csv", "line,level\n" + "".join(f"{line},{level / 10}\n"
+                                                       for line, level in enumerate(LEVELS, first_line)))
+        return troupe("locate", "input", "--values", "readings.csv", *options)
+
+    def test_readings_may_name_the_lines_of_their_messages(self):
+        for options in [(), ("--time-unit", "ms")]:
+            done = self.by_line(2, *options)
+            self.assertEqual(done.returncode, 0, done.stderr)
+            self.assertIn("1:2 = level /10", done.stdout)
+
+    def test_a_line_without_a_message_is_named_and_lines_are_not_shifted(self):
+        done = self.by_line(1)
+        self.assertIn("not used: level: 1 reading for lines in which no message begins, such as line 1", done.stderr)
+        self.assertEqual(done.returncode, 1, done.stdout)
+        self.assertEqual(self.by_line(100).returncode, 3)
+
+    def test_beside_times_a_column_line_is_a_quantity(self):
+        write("input", timed([struct.pack(">BH", 0x5c, level) for level in LEVELS], 2))
+        write("readings.csv", "line,time\n" + "".join(f"{level},{2 * row + 1}\n" for row, level in enumerate(LEVELS)))
+        self.assertIn("1:2 = line", self.output("locate", "input", "--values", "readings.csv"))
+
+
+if __name__ == "__main__":
+    unittest.main()
