@@ -4,6 +4,7 @@
 #include <cmath>
 #include <numbers>
 #include <numeric>
+#include <utility>
 
 #include "actors/tracing/comparison.hpp"
 
@@ -67,8 +68,11 @@ struct best_change {
 /// A fault may move all times or only the longest, so each threshold is tried.
 class slowdown_search {
  public:
-  slowdown_search(const comparison& compared, const visit_log& log)
-      : compared_(compared), log_(log), by_slowdown_(compared.visits.size()) {
+  slowdown_search(const comparison& compared, const visit_log& log, std::size_t min_visits)
+      : compared_(compared),
+        log_(log),
+        min_visits_(min_visits),
+        by_slowdown_(compared.visits.size()) {
     std::iota(by_slowdown_.begin(), by_slowdown_.end(), 0);
     std::ranges::sort(by_slowdown_, {},
                       [&](std::size_t position) { return at(position).slowdown; });
@@ -93,9 +97,19 @@ class slowdown_search {
   }
   [[nodiscard]] float highest() const { return at(by_slowdown_.back()).slowdown; }
 
+  /// Whether enough requests have waited so long. A single one is an outlier, however long it took.
+  [[nodiscard]] bool has_long_waits(float threshold, duration min_wait) const {
+    const auto is_long = [&](const visit* each) {
+      return each->slowdown >= threshold && each->delay != nullptr &&
+             each->delay->end - each->delay->start >= min_wait;
+    };
+    return std::cmp_greater_equal(std::ranges::count_if(compared_.visits, is_long), min_visits_);
+  }
+
   // One stall delays all requests that meet it, so they count once. One that is not brief counts enough to be weighed.
   [[nodiscard]] trial_list trials_for(float threshold) const {
     const duration part = std::max<duration>(1s, stall_time_of(log_)) / 2;
+    const duration::rep max_repeats = has_long_waits(threshold, part) ? 2 : 0;
     trial_list out;
     const noted_origin* counted = nullptr;
     for (std::size_t position = 0; position < compared_.visits.size(); ++position) {
@@ -107,7 +121,7 @@ class slowdown_search {
       out.add(position, outcome);
       if (delay == nullptr) continue;
       counted = delay;
-      const auto repeats = std::min<duration::rep>((delay->end - delay->start) / part, 2);
+      const auto repeats = std::min<duration::rep>((delay->end - delay->start) / part, max_repeats);
       for (duration::rep step = 0; step < repeats; ++step) out.add(position, outcome);
     }
     return out;
@@ -167,6 +181,7 @@ class slowdown_search {
     for (std::size_t position = found.first; position <= found.last; ++position) {
       if (is_slow(position)) slow.push_back(&at(position));
     }
+    if (slow.size() < min_visits_) return;
     const duration lasted = slow.back()->delay->end - slow.front()->delay->start;
     const bool is_brief = compared_.fixed_part == 0 && lasted < stall_time_of(log_);
     if (!best.is_beaten_by(surprise_with(found, highest()), is_brief)) return;
@@ -199,6 +214,7 @@ class slowdown_search {
 
   const comparison& compared_;
   const visit_log& log_;
+  std::size_t min_visits_;
   std::vector<std::size_t> by_slowdown_;
 };
 
@@ -311,7 +327,7 @@ std::vector<change> find_slowdowns(const visit_log& log, std::size_t min_rare_vi
     for (comparison& compared : comparisons_of(place, entries, &visit::slowdown)) {
       add_healthy_visits(compared, log);
       if (compared.visits.size() < compared.healthy_part + min_rare_visits) continue;
-      slowdown_search(compared, log).run(best);
+      slowdown_search(compared, log, min_rare_visits).run(best);
     }
     if (best.found) out.push_back(*std::move(best.found));
   }

@@ -34,7 +34,8 @@ struct change {
   std::vector<double> added = {};
 };
 
-/// An operation with too few visits for a scan needs `min_rare_visits`, all far beyond its baseline.
+/// A slowdown needs `min_rare_visits` slow requests even if they wait very long, or if their operation has too few
+/// visits for a scan and all lie far beyond its baseline.
 [[nodiscard]] std::vector<change> find_slowdowns(const visit_log& log, std::size_t min_rare_visits);
 [[nodiscard]] std::vector<change> find_failures(const visit_log& log);
 

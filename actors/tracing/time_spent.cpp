@@ -42,9 +42,7 @@ void describe_baseline(const visit_log& log, root_cause& out) {
   }
   const std::size_t given_traces = log.requests().size() - out.traces;
   if (unknown.size() == log.baseline_leads().size()) {
-    const bool has_good_time =
-        out.is_known() && (out.suspects.front().has_start || out.suspects.front().is_over);
-    if (out.traces == 0 || (has_good_time && given_traces == 0)) return;
+    if (out.traces == 0) return;
     out.comparison =
         concat({given_traces == 0 ? "There is no healthy period to compare with"
                                   : "The baseline has too few calls of these operations",

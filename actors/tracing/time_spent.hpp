@@ -11,7 +11,7 @@ namespace troupe::tracing {
 /// The five services, queues and links that requests wait for most.
 [[nodiscard]] std::vector<time_spent> largest_times(const visit_log& log);
 
-/// Sets `baseline_traces` and `comparison`, after the suspects.
+/// Sets `baseline_traces` and `comparison`.
 void describe_baseline(const visit_log& log, root_cause& out);
 
 }  // namespace troupe::tracing

@@ -128,19 +128,44 @@ TEST_F(a_traced_shop, a_slowdown_is_found_at_any_place_of_the_time) {
   }
 }
 
-TEST_F(a_traced_shop, one_slow_request_or_a_shared_link_is_a_cause_only_without_a_greater_one) {
+TEST_F(a_traced_shop, one_slow_request_is_no_cause_however_long_it_takes_but_two_are) {
+  for (const int request : {0, 150, 299}) {
+    for (const int work_ms : {6000, 11'000, 200'000}) {
+      const root_cause found = analyse(slow("bank", request, request + 1, work_ms));
+      EXPECT_TRUE(found.suspects.empty()) << found.summary;
+    }
+  }
+  EXPECT_EQ(first(slow("bank", 298, 300, 11'000)), "bank");
+}
+
+TEST_F(a_traced_shop, slow_requests_far_apart_do_not_make_each_other_a_cause) {
+  EXPECT_EQ(first([](planned_call& each) {
+              if (each.callee == "bank" && each.request % 299 == 0) each.work_ms = 11'000;
+            }),
+            "");
+}
+
+TEST_F(a_traced_shop, a_cause_with_a_start_does_not_hide_that_no_healthy_period_is_known) {
+  const root_cause found = analyse([](planned_call& each) {
+    slow("ads", 0, 300, 500)(each);
+    slow("cart", 100, 200)(each);
+  });
+  ASSERT_TRUE(found.is_known() && found.suspects[0].has_start);
+  EXPECT_TRUE(found.comparison.starts_with("There is no healthy period")) << found.comparison;
+  EXPECT_EQ(found.times.at(0).where, "ads");
+}
+
+TEST_F(a_traced_shop, a_shared_link_is_a_cause_only_without_a_greater_one) {
   const fault slow_link = [](planned_call& each) {
     if (each.callee == "bank" && each.request >= 150) each.way_ms = 300;
   };
-  for (const fault& minor : {slow("bank", 299, 300, 11'000), slow_link}) {
-    EXPECT_EQ(first(minor), "bank");
-    const root_cause found = analyse([&](planned_call& each) {
-      minor(each);
-      if (each.callee == "cart" && each.request >= 20) each.work_ms = 600;
-    });
-    EXPECT_EQ(found.suspects.at(0).service, "cart");
-    EXPECT_EQ(std::ranges::count(found.suspects, true, &suspect::is_cause), 1);
-  }
+  EXPECT_EQ(first(slow_link), "bank");
+  const root_cause found = analyse([&](planned_call& each) {
+    slow_link(each);
+    if (each.callee == "cart" && each.request >= 20) each.work_ms = 600;
+  });
+  EXPECT_EQ(found.suspects.at(0).service, "cart");
+  EXPECT_EQ(std::ranges::count(found.suspects, true, &suspect::is_cause), 1);
 }
 
 TEST_F(a_traced_shop, a_time_must_double_with_ten_milliseconds_added_to_both_sides) {
