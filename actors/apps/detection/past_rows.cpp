@@ -36,6 +36,7 @@ bool keep_sign(past_facts& facts, sign& kept) {
   facts("seen", kept.first_seen, kept.last_seen);
   facts("flows", kept.flows, kept.has_more_peers);
   facts("incident", kept.incident_id);
+  if (facts.has("target_name", !kept.target_name.empty())) facts("target_name", kept.target_name);
   flow_key& key = kept.flow.key;
   facts("example", kept.flow.start, key.transport, key.source_port, key.target_port,
         kept.flow.protocol);

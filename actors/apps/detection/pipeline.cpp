@@ -70,6 +70,7 @@ pipeline::pipeline(pipeline_options options)
 pipeline::~pipeline() = default;
 
 void pipeline::add(flow_record&& record) {
+  state_->incidents.learn_names(record);
   if (record.kind == record_kind::alert) {
     state_->add_alert(std::move(record));
     if (state_->alerts.size() == state::batch_flows) flush();

@@ -28,6 +28,8 @@ struct sign {
   float weight = 0;              // its points, before they decay
   float points = 0;              // what it adds to the score of its `story`
   std::string incident_id = {};  // empty below the alert
+  std::string target_name =
+      {};  // by which the source of `flow` has called its target; may be empty
 
   [[nodiscard]] const address& host() const { return subject_of(reason.kind, flow.key); }
   [[nodiscard]] const address& peer() const {
@@ -36,6 +38,7 @@ struct sign {
   [[nodiscard]] float weight_at(traffic_time time) const;
   /// Whether it has the weight of a whole incident, rather than adding to one.
   [[nodiscard]] bool is_alert() const { return weight >= alert_score && reason.facts.empty(); }
+  [[nodiscard]] bool is_in_incident() const { return !incident_id.empty(); }
 };
 
 struct counted_sign {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cmath>
 #include <map>
+#include <utility>
 
 #include "actors/apps/detection/statistics/host_score.hpp"
 
@@ -133,16 +134,37 @@ void add_pairs(std::vector<story>& pairs, const std::vector<sign>& signs, const 
 }  // namespace
 
 sign* story_book::room_for(std::vector<sign>& signs, const evidence& reason, float weight,
-                           traffic_time time) const {
-  const auto is_alike = [&](const sign& each) { return has_same_detector(each, reason); };
+                           traffic_time time, bool is_in_incident) const {
+  const auto is_rival = [&](const sign& each) { return each.is_in_incident() == is_in_incident; };
+  const auto is_alike = [&](const sign& each) {
+    return is_rival(each) && has_same_detector(each, reason);
+  };
   const bool has_enough =
       !keeps_all_ && std::ranges::count_if(signs, is_alike) >= max_signs_of_detector;
-  if (!has_enough && signs.size() < (keeps_all_ ? max_of_all_signs : max_signs))
+  if (!has_enough && std::cmp_less(std::ranges::count_if(signs, is_rival), sign_limit()))
     return &signs.emplace_back();
   sign& weakest = *std::ranges::min_element(signs, {}, [&](const sign& each) {
-    return std::pair(has_enough && !is_alike(each), each.weight_at(time));
+    return std::pair(!(has_enough ? is_alike(each) : is_rival(each)), each.weight_at(time));
   });
   return weakest.weight_at(time) < weight ? &(weakest = {}) : nullptr;
+}
+
+void story_book::drop_surplus(std::vector<sign>& signs, traffic_time time) const {
+  const auto rank_of = [&](const sign& each) {
+    return std::pair(!each.is_in_incident(), each.weight_at(time));
+  };
+  while (std::cmp_greater(std::ranges::count_if(signs, &sign::is_in_incident), sign_limit()))
+    signs.erase(std::ranges::min_element(signs, {}, rank_of));
+}
+
+// Zeek writes the names of a connection into another log, which may be read after it.
+void story_book::learn_names(const flow_record& record) {
+  names_.learn(record);
+  const std::string_view name = target_name_in(record);
+  std::vector<sign>* signs = name.empty() ? nullptr : hosts_.find(table_key(record.key.source));
+  if (signs == nullptr) return;
+  for (sign& each : *signs)
+    if (each.flow.key == record.key) each.target_name = name;
 }
 
 // Forged sources must not push out the stories that matter.
@@ -169,7 +191,9 @@ bool story_book::add(const evidence& reason, const flow_record& record, const fe
   std::vector<sign>& signs = signs_of(host);
   const auto found = std::ranges::find_if(
       signs, [&](const sign& each) { return is_continued_by(each, reason, record); });
-  sign* known = found != signs.end() ? &*found : room_for(signs, reason, weight, record.start);
+  sign* known = found != signs.end()
+                    ? &*found
+                    : room_for(signs, reason, weight, record.start, alert != nullptr);
   if (known == nullptr) return false;
   if (++known->flows == 1) {
     known->first_seen = record.start;
@@ -179,8 +203,17 @@ bool story_book::add(const evidence& reason, const flow_record& record, const fe
   }
   known->first_seen = std::min(known->first_seen, record.start);
   known->last_seen = std::max({known->last_seen, record.start, record.end});
+  const address earlier_target = known->flow.key.target;
   strengthen(*known, reason, record, weight);
-  if (alert != nullptr) known->incident_id = alert->id;
+  if (known->flow.key.target != earlier_target) known->target_name.clear();
+  if (const std::string_view name = names_.of_target(record);
+      !name.empty() && known->flow.key == record.key)
+    known->target_name = name;
+  if (alert != nullptr) {
+    known->incident_id = alert->id;
+    drop_surplus(signs, record.start);
+    return false;
+  }
   return known->incident_id.empty() && may_add_up(*known) &&
          (signs.size() > 1 || known->weight >= alert_score);
 }
@@ -215,14 +248,17 @@ void story_book::note_opened(const incident& alert, traffic_time time) {
   const std::vector<counted_sign> counted = signs_to_add_up(signs, time);
   for (sign& each : signs)
     if (std::ranges::count(counted, &each, &counted_sign::origin) > 0) each.incident_id = alert.id;
-  sign* place = room_for(signs, alert.reasons.front(), alert_score, time);
+  std::string target_name = counted.empty() ? "" : counted.front().origin->target_name;
+  drop_surplus(signs, time);
+  sign* place = room_for(signs, alert.reasons.front(), alert_score, time, true);
   if (place == nullptr) return;
   *place = {.reason = alert.reasons.front(),
             .flow = alert.examples.front(),
             .first_seen = time,
             .last_seen = time,
             .has_more_peers = alert.has_more_targets,
-            .incident_id = alert.id};
+            .incident_id = alert.id,
+            .target_name = std::move(target_name)};
 }
 
 void story_book::note_silenced(const incident& alert) {
@@ -263,7 +299,7 @@ void story_book::restore(sign kept) {
     return has_same_detector(each, kept.reason) && each.first_seen == kept.first_seen &&
            (each.peer() == kept.peer() || kept.has_more_peers);
   });
-  if (sign* room = room_for(signs, kept.reason, kept.weight, kept.last_seen))
+  if (sign* room = room_for(signs, kept.reason, kept.weight, kept.last_seen, kept.is_in_incident()))
     *room = std::move(kept);
   std::ranges::stable_sort(signs, {}, &sign::first_seen);
 }

@@ -325,15 +325,21 @@ void vote::forget(const erasure& request) {
   for (recent_table<open_incident>& table : open_) table.erase_if(request.removes);
   suspected_.erase_if(request.removes);
   scanned_.forget(request.hosts);
-  stories_.erase_if([&](sign& each) {
-    const flow_key& flow = each.flow.key;
+  // Each text is redacted as the summary of an incident between the same hosts would be.
+  const auto must_go = [&](const flow_key& flow, std::string& text) {
     incident alone{.source = flow.source,
                    .target = flow.target,
-                   .reasons = {each.reason},
-                   .examples = {each.flow}};
+                   .reasons = {{.summary = text}},
+                   .examples = {{.key = flow}}};
     if (request.hosts.has_either(flow.source, flow.target) || request.removes(alone)) return true;
-    each.reason = std::move(alone.reasons.front());
+    if (!text.empty()) text = std::move(alone.reasons.front().summary);
     return false;
+  };
+  stories_.erase_if([&](sign& each) {
+    return must_go(each.flow.key, each.reason.summary) || must_go(each.flow.key, each.target_name);
+  });
+  stories_.names().erase_if([&](peer_names::entry& each) {
+    return must_go({.source = each.client, .target = each.peer}, each.name);
   });
 }
 

@@ -27,6 +27,7 @@ class vote {
   explicit vote(const pipeline_options& options);
 
   void add(const evidence& reason, const suspected_flow& flow);
+  void learn_names(const flow_record& record) { stories_.learn_names(record); }
   /// Closes the incidents whose evidence has ceased.
   void advance(traffic_time now);
   /// Also takes the silenced signs out of the stories.

@@ -43,7 +43,8 @@ bool involves(const incident& alert, const host_filter& hosts) {
 hunt_result stories_about(const data_subject& subject, const host_filter& hosts,
                           const story_book& stories) {
   const auto is_about_others = [&](const sign& each) {
-    return !hosts.has_either(each.host(), each.peer()) && !subject.occurs_in(each.reason.summary);
+    return !hosts.has_either(each.host(), each.peer()) && !subject.occurs_in(each.reason.summary) &&
+           !subject.occurs_in(each.target_name);
   };
   hunt_result ranking = stories.hunt({.limit = pipeline_options{}.max_incidents});
   ranking.pairs.clear();
@@ -88,7 +89,8 @@ std::vector<data_declaration> host_data_declarations() {
            .kept = "while they are open or among the latest 1,000"},
           {.name = kept_stories,
            .medium = data_medium::memory,
-           .holds = "addresses, names and times of suspected flows, also below the alert",
+           .holds = "addresses, names and times of suspected flows, also below the alert, and the "
+                    "latest 50,000 names by which clients have called an address",
            .kept = "for 10,000 hosts of each input, until newer ones take their place"},
           {.name = kept_pasts,
            .medium = data_medium::memory,

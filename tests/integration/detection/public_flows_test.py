@@ -18,6 +18,12 @@ class PublicFlows(InFolder):
         [path] = FOLDER.glob("eve-order/*")
         self.assertEqual(incidents(path), {("scan", "193.46.255.92")})
 
+    def test_only_the_scanner_behind_a_translating_router_is_reported(self):
+        self.assertEqual(incidents(FOLDER.parent / "logs4/translating-router/input.csv"), {("scan", "10.0.0.66")})
+
+    def test_a_story_names_the_host_in_the_log_of_http(self):
+        self.assertIn("updates.example.net", troupe("hunt", FOLDER.parent / "logs4/peer-without-name/logs").stdout)
+
     def test_each_export_gives_its_flows(self):
         for pattern, count in FLOWS.items():
             self.assertEqual({len(flows(path)) for path in FOLDER.glob(pattern)}, {count}, pattern)

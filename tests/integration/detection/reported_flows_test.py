@@ -77,6 +77,15 @@ def netflow_5(pairs, gap_ms, flags=(0,), protocol=6, packets=1, sizes=(40,), dur
     return write("export.nf5", content)
 
 
+def nfdump_table(rows):
+    """A row has the second, the source and the target with their ports, the transport, the flags, packets and bytes."""
+    lines = ["ts,te,td,sa,da,sp,dp,pr,flg,ipkt,ibyt"]
+    for second, (source, source_port), (target, port), *rest in rows:
+        time = f"2025-02-07 09:{second // 60:02}:{second % 60:02}"
+        lines.append(",".join(map(str, [time, time, 0, source, target, source_port, port, *rest])))
+    return write("flows.csv", "\n".join(lines) + "\n")
+
+
 def incidents(path):
     """The kinds and hosts of those above low severity."""
     return {(each["kind"], each["target" if each["kind"] == "flood" else "source"])
@@ -258,6 +267,90 @@ class OrdinaryTraffic(InFolder):
         path = conn_log(rows + [connection(600 + 150 * peer, HOST, f"10.2.1.{peer}", 7680, sizes=(600, 10**6),
                                            packets=(300, 800)) for peer in range(1, 7)])
         self.assertEqual((len(flows(path)), incidents(path)), (41, set()))
+
+
+class BehindARouter(InFolder):
+    ROUTER, SCANNER = "192.0.2.1", "10.2.1.66"
+    FIRST_FLAGS, ALL_FLAGS, NO_FLAGS = ("......S.", "...A..S."), ("...AP.SF", "...AP.SF"), ("........", "........")
+    LOOKUP = [(0, (HOST, 40000), (INNER_SERVER, 53), "UDP", "........", 1, 70),
+              (0, (INNER_SERVER, 53), (HOST, 40000), "UDP", "........", 1, 100)]
+
+    def browsing(self, flags, outer, port_shift=0, transport="TCP", sizes=(140, 900)):
+        """The replies of 100 servers go to the address `outer`."""
+        rows = []
+        for index in range(100):
+            server, port = (f"198.51.100.{index + 1}", 443), 50000 + index
+            rows += [(3 * index, (HOST, port), server, transport, flags[0], 30, 30 * sizes[0] + index),
+                     (3 * index, server, (outer, port + port_shift), transport, flags[1], 40, 40 * sizes[1] + index)]
+        return self.LOOKUP + rows
+
+    def scan(self, transport, flags):
+        return [(100 + index, (self.SCANNER, 41000), (f"203.0.113.{index + 1}", 5060), transport, flags, 1, 60)
+                for index in range(80)]
+
+    def suspects(self, path):
+        return [each["host"] for each in json.loads(troupe("hunt", path, "--json").stdout)["hosts"]]
+
+    def test_replies_to_the_outer_address_are_joined_with_their_requests(self):
+        for flags, transport in (self.FIRST_FLAGS, "TCP"), (self.ALL_FLAGS, "TCP"), (self.NO_FLAGS, "UDP"):
+            path = nfdump_table(self.browsing(flags, self.ROUTER, transport=transport) + self.scan("UDP", "........"))
+            self.assertEqual(sum(row["received_packets"] == "40" for row in flows(path)), 100)
+            self.assertEqual((len(flows(path)), incidents(path), self.suspects(path)),
+                             (181, {("scan", self.SCANNER)}, [self.SCANNER]))
+            self.assertIn("across address translation: 100", troupe("detect", path).stderr)
+
+    def test_an_exporter_that_shows_both_sides_of_the_router_keeps_its_exact_pairs(self):
+        inside = self.browsing(self.ALL_FLAGS, HOST)[2:]
+        outside = [tuple((self.ROUTER, cell[1]) if isinstance(cell, tuple) and cell[0] == HOST else cell for cell in row)
+                   for row in inside]
+        # The request of one side and the reply of the other come first.
+        late = [(row[0] + 1, *row[1:]) for row in inside[1::2] + outside[::2]]
+        path = nfdump_table(inside[::2] + outside[1::2] + late)
+        self.assertEqual([float(row["sent_packets"]) + float(row["received_packets"]) for row in flows(path)], [70] * 200)
+
+    def test_a_missing_reply_is_no_failure_if_the_ports_are_translated_too(self):
+        for flags, transport, sizes in [(self.FIRST_FLAGS, "TCP", (140, 900)), (self.FIRST_FLAGS, "TCP", (56, 1400)),
+                                        (self.NO_FLAGS, "TCP", (140, 900)), (self.NO_FLAGS, "UDP", (140, 900))]:
+            path = nfdump_table(self.browsing(flags, self.ROUTER, 1000, transport, sizes) + self.scan("TCP", "......S."))
+            self.assertEqual((incidents(path), self.suspects(path)), ({("scan", self.SCANNER)}, [self.SCANNER]), flags)
+
+    def test_a_few_matched_replies_among_many_unmatched_ones_prove_nothing(self):
+        rows = self.browsing(self.ALL_FLAGS, self.ROUTER, 1000)
+        rows += [(0, (HOST, 123), (OUTSIDER, 123), "UDP", "........", 1, 76),
+                 (0, (OUTSIDER, 123), (self.ROUTER, 123), "UDP", "........", 1, 76)]
+        path = nfdump_table(rows + self.scan("UDP", "........"))
+        self.assertEqual(incidents(path), set())
+        self.assertIn("where replies cannot be matched", troupe("detect", path).stderr)
+
+    def test_an_upload_with_the_flags_of_its_first_packet_is_no_flood_but_syns_with_data_are(self):
+        upload = [(200, (HOST, 45000), (OUTSIDER, 443), "TCP", "......S.", 9000, 9000 * 1400),
+                  (200, (OUTSIDER, 443), (HOST, 45000), "TCP", "...A..S.", 4000, 4000 * 52)]
+        self.assertEqual(incidents(nfdump_table(self.browsing(self.FIRST_FLAGS, HOST) + upload)), set())
+        self.assertEqual(incidents(nfdump_table(self.browsing(self.ALL_FLAGS, HOST) + upload)), {("flood", OUTSIDER)})
+
+
+class Stories(InFolder):
+    def test_a_story_names_its_peer_and_says_malware_only_with_an_alert(self):
+        row = connection(0, HOST, OUTSIDER, 80, service="http")
+        request = {key: row[key] for key in row if key.startswith(("ts", "uid", "id."))} | {
+            "method": "GET", "host": "tools.example", "uri": "/install.exe", "user_agent": "Mozilla/5.0",
+            "status_code": 200, "resp_mime_types": ["application/x-dosexec"]}
+        json_log([row], "logs/conn.log")
+        json_log([request], "logs/http.log")
+        text = troupe("hunt", "logs").stdout
+        self.assertIn(f"traffic to {OUTSIDER} (tools.example)", text)
+        self.assertNotIn("malware", text)
+        self.assertEqual(first_suspect("logs")["signs"][0]["target_name"], "tools.example")
+        listed = troupe("hunt", "logs", "--indicators", write("list.txt", "tools.example\n")).stdout
+        self.assertIn(f"malware to {OUTSIDER} (tools.example)", listed)
+
+    def test_an_alert_on_records_without_names_cites_none(self):
+        path = nfdump_table(row for index in range(400) for row in (
+            (index, (HOST, 40000 + index), (INNER_SERVER, 53), "UDP", "........", 1, 220),
+            (index, (INNER_SERVER, 53), (HOST, 40000 + index), "UDP", "........", 1, 300)))
+        [alert] = alerts(path)
+        self.assertEqual([(each["detector"], "name" in each["summary"]) for each in alert["evidence"]],
+                         [("large_questions", False)])
 
 
 if __name__ == "__main__":

@@ -117,7 +117,7 @@ void domain_history::add_domain(const flow_record& record, std::string_view name
   row[feature::client_random_domains] = hour.random += one_if(looks_random(domain));
 }
 
-// Queries so large that the name must be long count as distinct names.
+// A query so large that it may carry data counts as a distinct name for what is usual.
 domain_history::domain_state* domain_history::add_unseen_questions(const flow_record& record) {
   const bool is_from_log = std::isnan(record.sent.data_packets);
   if (record.key.target_port != dns_port || record.key.transport != ip_udp || !is_from_log)
@@ -142,12 +142,13 @@ void domain_history::measure(const flow_record& record, feature_row& row, std::u
   latest_->serial = serial;
   const counts& hour = latest_->hour.counts;
   row[feature::domain_questions] = hour.questions;
+  row[feature::domain_usual_names] = latest_->usual_names.value();
+  if (!record.dns) return;  // It shows no names, so nothing may be said of them.
   row[feature::domain_names] = hour.names;
   row[feature::domain_lookups] = hour.lookups;
   row[feature::domain_name_bytes] = quotient(hour.name_bytes, hour.names);
   row[feature::domain_data_ratio] = quotient(hour.data_names, hour.typed_names);
   row[feature::domain_failed_ratio] = quotient(hour.failures, hour.responses);
-  row[feature::domain_usual_names] = latest_->usual_names.value();
 }
 
 void domain_history::keep(const address& client, past_facts& facts) {

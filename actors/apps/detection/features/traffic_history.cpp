@@ -291,7 +291,7 @@ void traffic_history::measure(measured_flow& measured) {
   if (record.dns || record.kind == record_kind::dns_message) roles_.measure(record, row, false);
   if (record.dns) contents_.learn(record);
   domains_.measure(record, row, records_);
-  if (row[feature::domain_names] > 0 && suspects_(measured).has(threat::tunnel))
+  if (row[feature::domain_questions] > 0 && suspects_(measured).has(threat::tunnel))
     domains_.mark_suspect();
   if (record.kind == record_kind::dns_message) {
     const std::uint64_t target = table_key(record.key.target);

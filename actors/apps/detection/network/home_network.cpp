@@ -6,21 +6,15 @@
 #include <algorithm>
 
 #include "actors/apps/detection/base/feature_math.hpp"
+#include "actors/apps/detection/base/private_networks.hpp"
 
 namespace troupe::detection {
 namespace {
 
-// RFC 1918, 6598, 3927 and 4193, the links of IPv6, and loopback.
-void add_private_ranges(std::vector<network>& out) {
-  for (const char* text : {"10.0.0.0/8", "192.168.0.0/16", "172.16.0.0/12", "100.64.0.0/10",
-                           "169.254.0.0/16", "127.0.0.0/8", "fc00::/7", "fe80::/10", "::1"})
-    if (const std::optional<network> range = network::parse(text)) out.push_back(*range);
-}
-
 error add_home_range(std::string_view text, std::vector<network>& out) {
   const std::optional<network> range = network::parse(text);
   if (text == "private") {
-    add_private_ranges(out);
+    out.insert(out.end(), private_networks().begin(), private_networks().end());
   } else if (!range) {
     return {errc::bad_input,
             fmt::format("detection.home: '{:.60}' is no network; write one such as 192.0.2.0/24 "
@@ -55,7 +49,7 @@ result<std::vector<network>> home_network::parse(std::span<const std::string> en
 }
 
 home_network::home_network(std::vector<network> ranges) : ranges_(std::move(ranges)) {
-  if (ranges_.empty()) add_private_ranges(ranges_);
+  if (ranges_.empty()) ranges_ = private_networks();
 }
 
 bool home_network::contains(const address& host) const {

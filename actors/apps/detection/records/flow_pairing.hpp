@@ -4,14 +4,15 @@
 #include <unordered_map>
 
 #include "actors/apps/detection/records/copy_filter.hpp"
+#include "actors/apps/detection/records/exporter_habits.hpp"
 #include "actors/apps/detection/records/slice_joiner.hpp"
 
 namespace troupe::detection {
 
 /// Turns what sensors wrote into one record for each flow. It drops copies, joins the two directions, which
 /// NetFlow exports as two records, adds up the samples of packets, decides who began the flow, and joins its slices.
-/// One that stays alone counts as unanswered only if its exporter has shown both directions of another flow
-/// and does not sample.
+/// The directions may differ in the address that a router has translated. One that stays alone counts as unanswered
+/// only if its exporter does not sample, and has shown that replies can be matched on that kind of path.
 class flow_pairing {
  public:
   /// AWS may give a record a start that is this late.
@@ -44,30 +45,31 @@ class flow_pairing {
   [[nodiscard]] std::vector<std::string> notes() const;
 
  private:
-  /// What the records of an exporter say about it.
-  struct exporter_habits {
-    bool is_two_way = false;
-    bool sees_all = false;  // It stays so, or a flood of ACKs would pass for sampling.
-    std::uint64_t whole_connections = 0;
-    std::uint64_t handshakes = 0;    // with the SYNs of both directions
-    std::uint64_t lone_packets = 0;  // from the middle of a connection
-    std::uint64_t lone_pushes = 0;   // those of them with data
-
-    void learn(const flow_side& side);
-    [[nodiscard]] bool seems_to_sample() const;
+  struct queued_flow : sensed_flow {
+    // A later record that is its other direction but for one address. They are joined if neither finds an exact one.
+    queued_flow* translation = nullptr;
+    std::uint64_t translation_key = 0;  // 0 if it is not in `untranslated_`
+    bool is_absorbed = false;           // by an earlier record
   };
+  using flow_index = std::unordered_map<std::uint64_t, queued_flow*>;
 
   void add_direction(sensed_flow&& sensed);
-  [[nodiscard]] sensed_flow* waiting_for(std::uint64_t key, const sensed_flow& next);
+  void link_translation(queued_flow& added);
+  void join_translation(queued_flow& earlier);
+  void join_directions(sensed_flow& joined, flow_record&& other);
+  [[nodiscard]] queued_flow* waiting_for(std::uint64_t key, const sensed_flow& next);
   [[nodiscard]] bool has_expired(const sensed_flow& waiting, const sensed_flow& next) const;
   [[nodiscard]] bool is_oldest_due(const sensed_flow& next);
+  void unlist(const queued_flow& queued);
   void release_oldest();
+  void settle(sensed_flow& sensed);
   void deliver(sensed_flow&& sensed);
 
   slice_joiner slices_;
   input_order order_;
-  std::deque<sensed_flow> waiting_;
-  std::unordered_map<std::uint64_t, sensed_flow*> unpaired_;
+  std::deque<queued_flow> waiting_;
+  flow_index unpaired_;
+  flow_index untranslated_;  // by all of the key but the address on the near side of the router
   recent_table<exporter_habits> exporters_{4096};
   copy_filter directions_;
   copy_filter flows_;
@@ -75,6 +77,9 @@ class flow_pairing {
   std::uint64_t released_ = 0;
   std::uint64_t copies_ = 0;
   std::uint64_t guessed_samples_ = 0;
+  std::uint64_t translations_ = 0;
+  // Lone directions whose exporter has pairs, but not reliably on their path.
+  std::uint64_t unmatched_ = 0;
 };
 
 }  // namespace troupe::detection

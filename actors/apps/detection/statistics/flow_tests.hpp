@@ -85,6 +85,7 @@ bool test_outage(flow_tests& flow);
 bool test_scan(flow_tests& flow);
 bool test_guessing(flow_tests& flow);
 bool test_tunnel(flow_tests& flow);
+bool test_large_questions(flow_tests& flow);
 bool test_beacon(flow_tests& flow);
 bool test_retries(flow_tests& flow);
 bool test_exhaustion(flow_tests& flow);

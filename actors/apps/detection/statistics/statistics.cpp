@@ -39,7 +39,8 @@ void run_tests(flow_tests& flow) {
   if (flow.is(feature::is_sampled)) flow.run(test_sampled_flood, feature::target_flows);
   if (flow.is(feature::failed)) flow.run(test_scan, feature::pair_flows);
   if (flow[feature::is_idle] == 0) flow.run(test_guessing, feature::pair_flows);
-  if (flow[feature::domain_names] > 0) flow.run(test_tunnel, feature::domain_questions);
+  if (flow[feature::domain_questions] > 0)
+    flow.run(flow.record().dns ? test_tunnel : test_large_questions, feature::domain_questions);
   // Without a SYN, a record is a piece of a long connection.
   if (!flow.is(feature::sent_syn) || flow.is(feature::is_continuation) ||
       flow.is(feature::is_housekeeping) || flow.is(feature::is_login))
@@ -54,7 +55,7 @@ findings evaluate_statistics(const flow_batch& batch) {
   findings found;
   for (std::size_t i = 0; i < batch.size(); ++i) {
     const feature_row& row = batch[i].features;
-    if (std::isnan(row[feature::is_idle]) && std::isnan(row[feature::domain_names]))
+    if (std::isnan(row[feature::is_idle]) && std::isnan(row[feature::domain_questions]))
       ++found.abstentions;
     flow_tests tests(batch[i], i, &found);
     run_tests(tests);

@@ -41,6 +41,14 @@ bool test_tunnel(flow_tests& flow) {
   return holds;
 }
 
+// A record without names shows only how large the questions were.
+bool test_large_questions(flow_tests& flow) {
+  return flow.test({threat::tunnel, severity::high, "large_questions",
+                    "it sends many large packets to the port of DNS, whose content these records "
+                    "do not show"},
+                   {flow.unusual(feature::domain_questions, 40, feature::domain_usual_names)});
+}
+
 // A tunnel that talks to its server directly needs no domain, so each of its names seems to have its own.
 bool test_scattered_tunnel(flow_tests& flow) {
   return flow.test(

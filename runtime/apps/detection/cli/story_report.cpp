@@ -11,13 +11,25 @@
 namespace troupe::detection {
 namespace {
 
+// The other kinds say what a host has done. This one is a verdict, which only an alert gives.
+std::string_view kind_text(const sign& each) {
+  return each.reason.kind == threat::malware && !each.is_in_incident() ? "traffic"
+                                                                       : name_of(each.reason.kind);
+}
+
+std::string target_text(const sign& each) {
+  std::string target = each.flow.key.target.text();
+  if (each.target_name.empty()) return target;
+  return fmt::format("{} ({})", target, clean_text(each.target_name));
+}
+
 std::string sign_heading(const sign& each, const address& host) {
   const flow_key& key = each.flow.key;
   const bool is_source = key.source == host;
   const bool has_more = each.has_more_peers && each.host() == host;
   std::string text =
-      fmt::format("{} {} {}{}", name_of(each.reason.kind), is_source ? "to" : "from",
-                  (is_source ? key.target : key.source).text(), has_more ? " and others" : "");
+      fmt::format("{} {} {}{}", kind_text(each), is_source ? "to" : "from",
+                  is_source ? target_text(each) : key.source.text(), has_more ? " and others" : "");
   if (each.last_seen - each.first_seen >= std::chrono::seconds(1))
     text += ", for " + long_span(each.last_seen - each.first_seen);
   if (!each.incident_id.empty()) text += each.is_alert() ? ", alert" : ", in an alert";

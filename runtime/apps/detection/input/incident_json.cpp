@@ -49,7 +49,9 @@ nlohmann::ordered_json sign_object(const sign& each) {
                                 {"target_port", each.flow.key.target_port},
                                 {"more_peers", each.has_more_peers},
                                 {"points", four_decimals(each.points)},
-                                {"incident", nullptr}};
+                                {"incident", nullptr},
+                                {"target_name", nullptr}};
+  if (!each.target_name.empty()) object["target_name"] = clean_text(each.target_name);
   if (!each.incident_id.empty()) object["incident"] = each.incident_id;
   object.update(evidence_object(each.reason));
   return object;

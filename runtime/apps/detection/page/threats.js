@@ -61,12 +61,16 @@ function incidentView(incident, position, expanded) {
     element('p', {}, 'To silence it, add this to detection.silences: ', element('code', {}, incident.silence)));
 }
 
+// Malware is a verdict, which only an alert gives.
+const kindOf = sign => sign.kind === 'malware' && sign.incident === null ? 'traffic' : sign.kind.replace('_', ' ');
+
 function signView(sign, subject) {
   const isSource = sign.source === subject;
   const peer = isSource ? sign.target : sign.source;
   return element('li', { class: sign.incident ? 'alerts' : undefined },
-    element('div', {}, muted(utc(sign.first_seen)), ' ', element('strong', {}, sign.kind.replace('_', ' ')), isSource ? ' to ' : ' from ',
-      linkTo('threats', { host: peer }, peer), sign.more_peers && sign.host === subject && ' and others',
+    element('div', {}, muted(utc(sign.first_seen)), ' ', element('strong', {}, kindOf(sign)), isSource ? ' to ' : ' from ',
+      linkTo('threats', { host: peer }, peer), isSource && Boolean(sign.target_name) && ` (${sign.target_name})`,
+      sign.more_peers && sign.host === subject && ' and others',
       utc(sign.last_seen) !== utc(sign.first_seen) && muted(`, until ${utc(sign.last_seen)}`), ' ', sign.incident !== null && badge('in an alert', 'bad')),
     element('div', {}, sign.summary),
     element('div', { class: 'muted' }, `${sign.engine} ${sign.detector}`,
@@ -76,7 +80,7 @@ function signView(sign, subject) {
 
 const storyView = (story, isOpen) => element('details', { class: 'story', ...isOpen && { open: '', 'data-opens': '' } },
   element('summary', {}, badge(story.alert ? 'alert' : 'no alert', story.alert ? 'bad' : 'warn'), ' ', element('strong', {}, story.host),
-    ` score ${story.score.toFixed(2)} `, muted([...new Set(story.signs.filter(each => each.points > 0).map(each => each.kind.replace('_', ' ')))].join(', '))),
+    ` score ${story.score.toFixed(2)} `, muted([...new Set(story.signs.filter(each => each.points > 0).map(kindOf))].join(', '))),
   element('ol', {}, story.signs.map(each => signView(each, story.host))),
   element('p', {}, linkTo('threats', { host: story.host }, `Only the story of ${story.host}`)));
 

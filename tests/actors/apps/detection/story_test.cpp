@@ -1,3 +1,4 @@
+#include "actors/apps/detection/network/network_past.hpp"
 #include "actors/apps/detection/story_book.hpp"
 #include "tests/actors/apps/detection/played_flows.hpp"
 
@@ -57,6 +58,87 @@ TEST_F(weak_signs, of_malware_are_a_kind_for_each_engine_and_an_alert_counts_onc
   show(threat::malware, 1, 5, 2, engine_kind::indicators);
   show(threat::beacon, 1, 5, 2);
   EXPECT_FLOAT_EQ(hunt().hosts.at(0).score, 2.25F);
+}
+
+TEST_F(weak_signs, that_have_raised_an_alert_are_not_displaced_by_later_ones) {
+  show(threat::scan, 0.85F);
+  ASSERT_EQ(show(threat::beacon, 0.85F, 1, 3), 1U);
+  for (const threat kind : {threat::beacon, threat::tunnel, threat::malware, threat::anomaly})
+    for (int target = 10; target < 20; ++target) show(kind, 0.95F, 1, target);
+  const std::vector<sign> signs = hunt({.host = host(1)}).hosts.at(0).signs;
+  EXPECT_EQ(std::ranges::count(signs, network.opened[0].id, &sign::incident_id), 3);
+  EXPECT_EQ(signs.size(), 3 + story_book::max_signs);
+}
+
+TEST(a_story_book, has_a_limit_for_the_signs_that_incidents_have_taken_over) {
+  story_book book(1);
+  const incident alert{.id = "first"};
+  for (int serial = 0; serial < 50; ++serial) {
+    const evidence reason{.detector = std::to_string(serial), .score = 0.5F};
+    book.add(reason, attempt(1, 2, 80), nullptr, nullptr);
+    book.add(reason, attempt(1, 2, 80), nullptr, &alert);
+  }
+  EXPECT_EQ(book.hunt({}).hosts.at(0).signs.size(), story_book::max_signs);
+}
+
+struct named_peers : weak_signs {
+  void resolve(int client, int peer, const std::string& name) {
+    network.flows.add({.key = {host(client), host(53), 50'000, 53, ip_udp},
+                       .kind = record_kind::context,
+                       .dns = dns_question{.name = name, .addresses = {host(peer)}}});
+  }
+  [[nodiscard]] std::string name_for(int source) const {
+    return hunt({.host = host(source)}).hosts.at(0).signs.at(0).target_name;
+  }
+};
+
+TEST_F(named_peers, have_the_name_that_dns_gave_to_the_same_client) {
+  resolve(1, 2, "shop.example");
+  show(threat::beacon, 0.5F, 1, 2);
+  show(threat::beacon, 0.5F, 3, 2);
+  EXPECT_EQ(name_for(1), "shop.example");
+  EXPECT_EQ(name_for(3), "");
+}
+
+TEST_F(named_peers, get_the_name_in_a_later_record_of_their_connection_unless_it_is_an_address) {
+  port = 80;
+  show(threat::beacon, 0.5F);
+  flow_record request{.key = attempt(1, 2, 80).key, .kind = record_kind::names};
+  request.http_host = "10.0.0.2:80";
+  network.flows.add(flow_record(request));
+  EXPECT_EQ(name_for(1), "");
+  request.http_host = "shop.example:80";
+  network.flows.add(flow_record(request));
+  EXPECT_EQ(name_for(1), "shop.example");
+}
+
+TEST_F(named_peers, lose_their_name_when_the_sign_moves_on_to_another_peer) {
+  resolve(1, 2, "shop.example");
+  show(threat::scan, 0.5F, 1, 2);
+  show(threat::scan, 0.6F, 1, 3);
+  EXPECT_EQ(name_for(1), "");
+}
+
+TEST_F(named_peers, keep_their_name_across_a_restart) {
+  resolve(1, 2, "shop.example");
+  show(threat::beacon, 0.5F);
+  traffic restarted;
+  restarted.flows.restore(network.flows.past());
+  EXPECT_EQ(restarted.flows.stories().hunt({}).hosts.at(0).signs.at(0).target_name, "shop.example");
+}
+
+TEST_F(named_peers, are_erased_with_their_client_and_redacted_for_the_others) {
+  for (const int client : {1, 3, 4}) resolve(client, 2, "shop.example");
+  show(threat::beacon, 0.5F, 3, 2);
+  network.flows.forget({{.host = host(1)}, [](incident& alert) {
+                          alert.reasons.front().summary = "erased";
+                          return false;
+                        }});
+  show(threat::beacon, 0.5F, 1, 2);
+  show(threat::beacon, 0.5F, 4, 2);
+  EXPECT_EQ(name_for(1), "");
+  EXPECT_EQ(name_for(3), "erased");
+  EXPECT_EQ(name_for(4), "erased");
 }
 
 TEST_F(weak_signs, of_a_flood_open_nothing_and_those_of_models_are_left_out) {

@@ -86,6 +86,18 @@ TEST(a_tunnel, needs_many_different_names_below_one_domain) {
             "");
 }
 
+TEST(a_tunnel, in_records_without_names_is_told_by_its_sizes_and_cites_no_names) {
+  const flow_record large{.key = {host(1), host(2), 50'000, 53, ip_udp},
+                          .sent = {.packets = 1, .bytes = 200},
+                          .received = {.packets = 1, .bytes = 200}};
+  traffic network;
+  EXPECT_EQ(network.play(39, 1s, large), "");
+  ASSERT_EQ(network.play(1, 1s, large), "large_questions");
+  EXPECT_EQ(network.opened.at(0).reasons.at(0).measurements.at(0).name, "domain_questions");
+  EXPECT_TRUE(std::isnan(network.row[feature::domain_names]));
+  EXPECT_TRUE(std::isnan(network.row[feature::domain_name_bytes]));
+}
+
 TEST(a_tunnel, is_reported_with_its_domain) {
   traffic network;
   const auto ask = [](int serial) {
@@ -115,9 +127,9 @@ TEST(requests_of_one_size, are_a_beacon_with_jitter_but_not_at_random_times) {
   EXPECT_EQ(detectors(std::geometric_distribution(1.0 / 300)), "");
 }
 
-TEST(failed_connections, are_no_beacon_and_count_only_on_uncommon_ports) {
-  expect_edge("endless_retries", 100, 1min, [](int) { return to_outside(attempt(1, 2, 4444)); });
-  EXPECT_EQ(traffic().play(500, 1min, to_outside(attempt(1, 2, 443))), "");
+TEST(failed_connections, are_no_beacon_and_count_on_low_ports_too) {
+  for (const int port : {80, 443, 666, 4444})
+    expect_edge("endless_retries", 100, 1min, [=](int) { return to_outside(attempt(1, 2, port)); });
 }
 
 /// Something that is an attack if a host does it `floor` times in one window.
