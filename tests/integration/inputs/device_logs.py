@@ -132,8 +132,7 @@ class DeviceLogs(InFolder):
         self.assertEqual(self.messages(log), frames)
         self.assertEqual(self.messages(log, "--framing", "start=c55c,length=u8@3+5"), frames)
         values = [b"\x16" + data for data in self.payloads(60, [19])]
-        for options in [[], ["--framing", "start=c55c,length=u8@3+5"]]:
-            self.assertEqual(self.messages(btsnoop(values), *options), values)
+        self.assertEqual(self.messages(btsnoop(values)), values)
 
 
 if __name__ == "__main__":

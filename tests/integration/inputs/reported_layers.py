@@ -6,6 +6,7 @@ import math
 import operator
 import pathlib
 import random
+import re
 import struct
 import unittest
 import zlib
@@ -13,7 +14,7 @@ import zlib
 from capped import write
 from device_logs import with_modbus_crc
 from first_screen import btsnoop, hex_log, notification, pcap, tcp
-from harness import column
+from harness import column, troupe
 from inner_groups import with_secrets
 from layers import CONNECT, counted, in_tls, packet, write_capture
 from reported import WithInputs, log_of
@@ -80,6 +81,22 @@ class Reported(WithInputs):
         write_capture("input", [(0, CONNECT), (1, packet(0x20, bytes(2))),
                                 *((0, first + second) for first, second in zip(packets[::2], packets[1::2]))])
         self.assert_opened("MQTT")
+
+    def test_an_opened_carrier_gives_no_schema(self):
+        write_capture("input", [(0, CONNECT), *(
+            (0, packet(0x30, counted(b"plant/pump/%d" % (index % 3)) + field(1, b"pump") + field(2, 1 + level) + field(3, 1 + index)
+                       + field(4, 300 + index))) for index, level in enumerate(LEVELS))])
+        schema = self.output("discover", "input", "--format", "proto")
+        self.assertEqual(set(re.findall(r"= (\d+);", schema)), set("1234"))
+        self.assertEqual(len(re.findall(r"(?m)^message ", schema)), 3)
+
+    def test_an_option_leaves_layers_closed(self):
+        write_capture("input", [(0, CONNECT), *((0, packet(0x30, counted(b"pump/state") + data)) for data in MESSAGES)])
+        for command in ["messages", "discover", "assess", "checksum"]:
+            for options in [[], ["--no-layers"]]:
+                done = troupe(command, "input", *options)
+                self.assertIn(done.returncode, [0, 1], done.stderr)
+                self.assertEqual("MQTT pump/state" in done.stdout + done.stderr, not options, command)
 
     def test_bodies_of_http_are_opened(self):
         head = (b"POST /state HTTP/1.1\r\nHost: pump.example\r\nContent-Type: application/octet-stream\r\n"

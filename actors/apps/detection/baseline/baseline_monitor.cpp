@@ -8,6 +8,7 @@
 #include "actors/apps/detection/baseline/learned_protocol.hpp"
 #include "actors/apps/detection/baseline/message_stream.hpp"
 #include "actors/apps/discovery/ingest/group_build.hpp"
+#include "actors/apps/discovery/ingest/input.hpp"
 #include "actors/apps/packets/link_type.hpp"
 #include "actors/apps/packets/packet_decoder.hpp"
 
@@ -58,8 +59,8 @@ result<baseline> baseline::learn(const ingest_result& recording,
 
 result<baseline> baseline::learn(const std::string& path, const grammar::grammar_model& model,
                                  const log_options& log) {
-  const auto recording =
-      read_capture(path, {.group_budget_messages = 1'000'000, .log = log, .opens_layers = false});
+  const auto recording = ingest::read_with_whole_packets(
+      path, {.group_budget_messages = 1'000'000, .log = log, .opens_layers = false});
   if (!recording) return recording.error();
   result<baseline> out = learn(*recording, model);
   if (!out) out.error().text = concat({path, ": ", out.error().text});

@@ -59,6 +59,9 @@ struct conversation {
   std::unique_ptr<tcp_state> tcp;
   std::unique_ptr<sctp_state> sctp;
   std::string_view tunnel_protocol;  // see `decoded_packet`
+  bool is_opened = false;            // A layer within it has messages.
+  /// The id of the flow that takes over its messages at the end. It must have the same key by then.
+  std::optional<std::uint32_t> merged_into;
 
   /// Bytes that wait because earlier or later ones are missing.
   [[nodiscard]] std::uint64_t held_bytes() const noexcept {

@@ -15,7 +15,6 @@ namespace {
 
 constexpr auto before_sync = "part of a message whose beginning was not seen";
 constexpr auto cut_end = "part of a message whose end was not seen";
-constexpr auto no_rule = "bytes that do not follow the group's framing";
 
 // Chance gives a length of 16 bits at least this value in 15 of 16 cases.
 constexpr std::uint64_t min_overrun_bytes = 4096;
@@ -62,7 +61,8 @@ stream_cutter::stream_cutter(const framing& rule, std::uint32_t message_limit_by
 void stream_cutter::drain_frames(bool from_a, bool is_last, const sink& on_message) {
   const auto deliver = [&](std::string_view bytes, part_kind kind, const piece_origin& first) {
     if (kind != part_kind::frame && !delivers_strays_)
-      return unused_.add(no_rule, 0, bytes.size(), packet_label(first.origin.packet));
+      return unused_.add(kind == part_kind::padding ? padding_reason : unframed_reason, 0,
+                         bytes.size(), packet_label(first.origin.packet));
     on_message({.bytes = at_most(as_bytes(bytes), limit_),
                 .order = first.order,
                 .origin = first.origin,
@@ -125,7 +125,7 @@ void stream_cutter::feed_by_packets(const stream_piece& piece, bool from_a,
     if (is_frame) return;
     side.order = first.order;
     has_impossible_length_ |= was_synced;
-    unused_.add(was_synced ? no_rule : before_sync, was_synced ? 1 : 0, bytes.size(),
+    unused_.add(was_synced ? unframed_reason : before_sync, was_synced ? 1 : 0, bytes.size(),
                 packet_label(first.origin.packet));
   });
   side.synced = side.frames->is_in_step();

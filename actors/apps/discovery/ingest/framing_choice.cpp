@@ -134,6 +134,11 @@ framing_choice choose_framing(const sender_samples& samples, const sender_rules&
   return choice;
 }
 
+void add_warning(ingest_report& report, std::string warning) {
+  report.notes.push_back(concat({"warning: ", warning}));
+  report.warnings.push_back(std::move(warning));
+}
+
 std::string framing_option(const framing& rule) {
   const bool needs_quotes = rule.text.find_first_of(" |*;") != std::string::npos;
   const std::string_view quote = needs_quotes ? "'" : "";

@@ -41,6 +41,9 @@ struct framing_choice {
 [[nodiscard]] framing_choice choose_framing(const sender_samples& samples,
                                             const sender_rules& stated);
 
+/// Adds a warning, and the note that shows it.
+void add_warning(ingest_report& report, std::string warning);
+
 /// Returns "--framing TEXT", with quotes if a shell needs them.
 [[nodiscard]] std::string framing_option(const framing& rule);
 

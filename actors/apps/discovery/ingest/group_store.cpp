@@ -6,7 +6,6 @@
 
 #include "actors/apps/discovery/ingest/framing_choice.hpp"
 #include "actors/apps/discovery/ingest/group_build.hpp"
-#include "actors/apps/discovery/ingest/packet_framing.hpp"
 
 namespace troupe::ingest {
 
@@ -140,13 +139,17 @@ void group_store::add_piece(conversation& flow, const stream_piece& piece, bool 
 void group_store::learn_rule(service_traffic& service) {
   tcp_samples streams;
   std::uint64_t total = 0;
+  std::uint64_t opened_bytes = 0;
   for (const auto id : service.flow_ids) {
     if (service.cutting || total > enough_to_learn_bytes) break;
     if (!flows_[id].tcp || flows_[id].tcp->held_pieces.empty()) continue;
     add_stream_samples(flows_[id], streams);
     total += flows_[id].tcp->held_bytes.size();
+    if (flows_[id].is_opened) opened_bytes += flows_[id].tcp->held_bytes.size();
   }
-  if (!service.cutting) service.cutting = choose_tcp_framing(streams, options_.log.framing);
+  // A stated rule is meant for what a carrier has in it.
+  const std::string stated = opened_bytes * 2 > total ? "" : options_.log.framing;
+  if (!service.cutting) service.cutting = choose_tcp_framing(streams, stated);
   streams = {};
   for (const auto id : service.flow_ids) {
     if (flows_[id].tcp) cut_held(service, flows_[id]);
@@ -234,7 +237,7 @@ void group_store::finish_cutting(service_traffic& service) {
         [&](const cut_message& message) { pool_message(service, flow, message); });
     service.unused.add(flow.tcp->cutter->unused().records());
     for (const unused_input& skipped : flow.tcp->cutter->unused().records())
-      service.cutting->rule.skipped_bytes += skipped.bytes;
+      if (skipped.reason != padding_reason) service.cutting->rule.skipped_bytes += skipped.bytes;
     service.cutting->flaws += flow.tcp->cutter->flaws();
     service.cutting->has_overrun_packets |= flow.tcp->cutter->has_overrun_packets();
     flow.tcp.reset();
@@ -264,33 +267,9 @@ void group_store::settle_rule(const service_key& key, service_traffic& service) 
     warnings_.push_back(concat({group_name(key), ": ", warning}));
 }
 
-void group_store::join_packets(const service_key& key, service_traffic& service,
-                               const service_census& census) {
-  const bool is_serial = key.channel.starts_with("ATT 0x") || key.channel.starts_with("RFCOMM ");
-  if (!is_serial || service.pool.dropped().messages > 0) return;
-  const sender_function sender_of = [&](const pooled_message& packet) -> std::size_t {
-    return packet.from_a == a_is_server(flows_[packet.flow], census) ? 1 : 0;
-  };
-  const framing_choice choice =
-      choose_packet_framing(service.pool, sender_of, *parse_sender_rules(options_.log.framing));
-  framing rule{.kind = framing::method::direction_and_pause, .delimiter = {}, .text = choice.text()};
-  if (const std::string warning = settle_framing(rule, 0, choice.doubt()); !warning.empty())
-    warnings_.push_back(concat({group_name(key), ": ", warning}));
-  if (rule.text.empty()) return;
-  service.pool = cut_packets(service.pool, sender_of, choice.rules, options_.seed);
-  for (const auto id : service.flow_ids) flows_[id].messages = 0;
-  for (const pooled_message& frame : service.pool.messages()) ++flows_[frame.flow].messages;
-  notes_.push_back(concat({group_name(key), ": the packets were joined and split into frames by ",
-                           choice.description(), " (", framing_option(rule), ")"}));
-  service.cutting = {.rule = std::move(rule)};
-}
-
 void group_store::describe(ingest_report& report) const {
   std::ranges::copy(notes_, std::back_inserter(report.notes));
-  for (const std::string& warning : warnings_) {
-    report.warnings.push_back(warning);
-    report.notes.push_back(concat({"warning: ", warning}));
-  }
+  for (const std::string& warning : warnings_) add_warning(report, warning);
 }
 
 // Moves flows to another group if their server is only known now. Flows that were already cut stay,
@@ -305,6 +284,13 @@ void group_store::regroup(const service_census& census) {
     service.unused.add(previous.unused.records());
   }
   for (auto& flow : flows_) {
+    if (flow.merged_into) {
+      conversation& heir = flows_[*flow.merged_into];
+      heir.packets += flow.packets;
+      heir.messages += flow.messages;
+      heir.bytes += flow.bytes;
+      continue;
+    }
     const bool is_cut = flow.tcp && flow.tcp->cutter;
     if (!is_cut && has_ports(flow.key.l4) && !is_inner(flow.key)) {
       flow.key.number = a_is_server(flow, census) ? flow.a.port : flow.b.port;
@@ -320,7 +306,8 @@ void group_store::regroup(const service_census& census) {
 
 void group_store::move_messages(service_map::value_type& entry) {
   auto& messages = entry.second.pool.messages();
-  for (const auto& message : messages) {
+  for (auto& message : messages) {
+    message.flow = flows_[message.flow].merged_into.value_or(message.flow);
     const auto& key = flows_[message.flow].key;
     if (key == entry.first) continue;
     services_[key].pool.add(message, entry.second.pool.bytes_of(message), options_.seed);
@@ -364,7 +351,6 @@ group_list group_store::finish(const service_census& census, tally& rejected) {
   notes_.clear();
   warnings_.clear();
   for (auto& [key, service] : services_) {
-    if (key.l4 == transport::bluetooth) join_packets(key, service, census);
     if (key.l4 != transport::tcp || !options_.keeps_messages) continue;
     if (is_inner(key) && (service.flow_ids.empty() || !flows_[service.flow_ids[0]].tcp)) continue;
     learn_rule(service);

@@ -67,7 +67,6 @@ class group_store {
   void cut_held(service_traffic& service, conversation& flow);
   void finish_cutting(service_traffic& service);
   void settle_rule(const service_key& key, service_traffic& service);
-  void join_packets(const service_key& key, service_traffic& service, const service_census& census);
   void release_held();
   void release_pending();
   void regroup(const service_census& census);

@@ -29,6 +29,8 @@ constexpr auto readable_forms =
     "tshark -x or -T json), CSV, JSON, a folder of messages, an export of candump, sigrok or Saleae, or raw bytes with "
     "--framing; see `troupe help inputs`";
 
+constexpr std::string_view unfit_framing = "--framing fits none of its groups";
+
 error reject(const std::string& name, const std::string& reason, const std::string& advice) {
   return {errc::bad_input, name + ": " + reason + "; " + advice};
 }
@@ -181,9 +183,9 @@ result<packet_input> open_folder(const std::string& path, const log_options& log
 }
 
 result<ingest_result> read_all(const result<packet_input>& input, const std::string& name,
-                               const ingest_options& options) {
+                               const ingest_options& options, bool cuts_packets = true) {
   if (!input) return input.error();
-  group_collector collector(name, options);
+  group_collector collector(name, options, cuts_packets);
   std::uint64_t count = 0;
   for (; const auto packet = input->packets->next(); ++count) collector.add(*packet);
   auto collected = collector.finish(input->report(count), input->frames());
@@ -199,7 +201,24 @@ result<ingest_result> read_source(std::unique_ptr<byte_source> source, const std
       options);
 }
 
+result<ingest_result> read_path(const std::string& path, const ingest_options& options,
+                                const progress_callback& on_progress, const std::stop_token& stop,
+                                bool cuts_packets) {
+  if (std::error_code unknown; path != "-" && std::filesystem::is_directory(path, unknown))
+    return read_all(open_folder(path, options.log, on_progress, stop), path, options, cuts_packets);
+  auto opened = open_file(path, on_progress, stop);
+  if (!opened) return opened.error();
+  const std::string name = name_of_input(path);
+  return read_all(open_input(*std::move(opened), name, options.input_limit_bytes, options.log),
+                  name, options, cuts_packets);
+}
+
 }  // namespace
+
+result<ingest_result> read_with_whole_packets(const std::string& path,
+                                              const ingest_options& options) {
+  return read_path(path, options, {}, {}, false);
+}
 
 void decode_wide_text(packet_input& input) {
   using enum tables::text_encoding;
@@ -257,8 +276,12 @@ ingest_report packet_input::report(std::uint64_t packet_count) const {
   return summary;
 }
 
-group_collector::group_collector(const std::string& name, const ingest_options& options)
-    : options_(within_limits(options)), builder_(options_), log_(log_name(name), options_) {}
+group_collector::group_collector(const std::string& name, const ingest_options& options,
+                                 bool cuts_packets)
+    : options_(within_limits(options)),
+      builder_(options_),
+      log_(log_name(name), options_),
+      cuts_packets_(cuts_packets) {}
 
 void group_collector::add(const raw_packet& packet) {
   if (packet.link_type == link_log_message) return log_.add(packet, builder_.rejected());
@@ -271,12 +294,13 @@ ingest_result group_collector::finish(ingest_report report, framing frames) {
   std::ranges::move(builder_.rejected().take(), std::back_inserter(report.rejected));
   std::ranges::move(builder_.notes(), std::back_inserter(report.notes));
   builder_.describe_framing(report);
-  const auto is_cut = [](const traffic_group_ptr& group) { return !group->frames.text.empty(); };
-  if (!options_.log.framing.empty() && options_.keeps_messages &&
-      std::ranges::none_of(groups, is_cut))
-    report.notes.emplace_back("--framing was not used: it cuts logs, recordings and TCP streams, and Bluetooth channels that it fits");
   ingest_result collected{std::move(groups), std::move(report)};
-  if (options_.opens_layers && options_.keeps_messages) add_packed_groups(collected, options_);
+  if (!options_.keeps_messages || collected.groups.empty()) return collected;
+  const bool is_applied = open_innermost_groups(collected, options_, cuts_packets_);
+  if (is_applied || trimmed(options_.log.framing).empty()) return collected;
+  const std::string names = join(std::exchange(collected.groups, {}), ", ",
+                                 [](const traffic_group_ptr& group) { return group->name; });
+  add_warning(collected.report, concat({unfit_framing, " (", names.substr(0, 200), ")"}));
   return collected;
 }
 
@@ -293,6 +317,10 @@ result<ingest_result> read_capture_in_time(byte_view bytes, const std::string& n
 error nothing_usable(const std::string& name, const ingest_report& report) {
   if (!report.problem.empty())
     return reject(name, report.problem, "capture it again or repair the file");
+  if (!report.warnings.empty() && report.warnings.back().starts_with(unfit_framing))
+    return reject(name, join(report.warnings, "; "),
+                  "a rule must explain half of what one side sends, within the innermost layer or "
+                  "with --no-layers; `troupe messages` without it shows the bytes");
   // Lines were read then, but the framing left nothing of them.
   for (const std::string& warning : report.warnings)
     if (warning.starts_with("the frames are in doubt"))
@@ -323,11 +351,7 @@ namespace troupe {
 result<ingest_result> read_capture(const std::string& path, const ingest_options& options,
                                    const progress_callback& on_progress,
                                    const std::stop_token& stop) {
-  if (std::error_code unknown; path != "-" && std::filesystem::is_directory(path, unknown))
-    return ingest::read_all(ingest::open_folder(path, options.log, on_progress, stop), path, options);
-  auto opened = ingest::open_file(path, on_progress, stop);
-  if (!opened) return opened.error();
-  return ingest::read_source(*std::move(opened), ingest::name_of_input(path), options);
+  return ingest::read_path(path, options, on_progress, stop, true);
 }
 
 result<ingest_result> read_capture(std::span<const std::uint8_t> bytes, const std::string& name,

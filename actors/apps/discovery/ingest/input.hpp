@@ -27,21 +27,27 @@ struct packet_input {
 /// Builds groups from packets and from the messages of logs. Call `add` for each, then `finish` once.
 class group_collector {
  public:
-  /// The group of a log is named after the input's `name`.
-  group_collector(const std::string& name, const ingest_options& options);
+  /// The group of a log is named after the input's `name`. Without `cuts_packets`, only logs and TCP are framed.
+  group_collector(const std::string& name, const ingest_options& options, bool cuts_packets = true);
 
   void add(const raw_packet& packet);
   /// See `traffic_builder::take_groups`. The messages of a log stay until `finish`.
   [[nodiscard]] std::vector<traffic_group_ptr> take_groups() { return builder_.take_groups(); }
   [[nodiscard]] std::size_t flow_count() const noexcept { return builder_.flow_count(); }
-  /// Returns the groups, and the input's report with additions. `frames` is for the group of a log.
+  /// Returns the groups, and the input's report with additions. `frames` is for the group of a log. If a stated
+  /// framing fits no group, there are none, and the last warning says so.
   [[nodiscard]] ingest_result finish(ingest_report report, framing frames = {});
 
  private:
   ingest_options options_;
   traffic_builder builder_;
   log_group log_;
+  bool cuts_packets_;
 };
+
+/// Is `read_capture` for a caller that goes on to look at single packets, so only logs and TCP are framed.
+[[nodiscard]] result<ingest_result> read_with_whole_packets(const std::string& path,
+                                                            const ingest_options& options);
 
 /// Explains why an input with this report gave no group.
 [[nodiscard]] error nothing_usable(const std::string& name, const ingest_report& report);

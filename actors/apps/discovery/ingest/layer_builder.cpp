@@ -106,6 +106,11 @@ void layer_builder::release_held(const packet_origin& origin) {
   }
 }
 
+void layer_builder::end_streams() {
+  for (const auto& layered : flows_)
+    if (layered) layered->finish();
+}
+
 // The server of a flow, and so its group, may only be known now. Streams that were cut stay in their group.
 std::map<std::string, layer_builder::group_facts> layer_builder::end_flows() {
   std::map<std::string, group_facts> groups;
@@ -124,7 +129,7 @@ std::map<std::string, layer_builder::group_facts> layer_builder::end_flows() {
   if (std::ranges::none_of(flows_, has_carrier)) return groups;
   for (const auto& layered : flows_) {
     if (!layered) continue;
-    layered->finish();
+    layered->merge_topics();
     groups[group_name(layered->flow().key)].found.add(layered->facts());
     layered->for_each_inner(add_inner);
   }
@@ -191,10 +196,7 @@ void layer_builder::describe(ingest_report& report) const {
         "--tls-keys decrypted nothing; it takes TLS 1.2 or 1.3 with a current cipher suite, and "
         "the "
         "key log that was written during this capture");
-  for (const std::string& warning : warnings) {
-    report.warnings.push_back(warning);
-    report.notes.push_back(concat({"warning: ", warning}));
-  }
+  for (const std::string& warning : warnings) add_warning(report, warning);
 }
 
 }  // namespace troupe::ingest

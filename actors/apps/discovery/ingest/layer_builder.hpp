@@ -14,6 +14,8 @@ class layer_builder {
   void add_keys(std::string_view key_log) { traffic_.shared.keys.add(key_log); }
   /// `flow` must live until `finish`.
   void add_piece(conversation& flow, const stream_piece& piece, bool from_a);
+  /// Ends the carriers, which may deliver further messages. Call it before the outer groups are finished.
+  void end_streams();
   /// Takes the finished outer groups. Returns them with their `layers`, and then the groups within them.
   [[nodiscard]] std::vector<traffic_group_ptr> finish(const group_list& outer_groups,
                                                       const service_census& census);

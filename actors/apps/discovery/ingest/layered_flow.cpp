@@ -44,6 +44,19 @@ std::size_t layered_flow::held_bytes() const {
   return bytes;
 }
 
+void layered_flow::merge_topics() {
+  for (layered_flow* inner : inner_streams_) inner->merge_topics();
+  if (topics_ == nullptr) return;
+  std::map<std::string, std::uint32_t> heirs;  // by layer
+  for (const auto& [layer, inner] : inner_) {
+    inner->layers_.back() = topics_->settled(layer);
+    conversation& flow = inner->flow_;
+    flow.key.channel = join(inner->layers_, " / ");
+    const auto [heir, is_first] = heirs.try_emplace(inner->layers_.back(), flow.id);
+    if (!is_first) flow.merged_into = heir->second;
+  }
+}
+
 void layered_flow::for_each_inner(const std::function<void(layered_flow&, layered_flow&)>& visit) {
   for (const auto& [layer, inner] : inner_) {
     visit(*this, *inner);
@@ -74,6 +87,7 @@ void layered_flow::add_message(std::string_view layer, const carriers::piece& me
   if (inner == nullptr) return;
   stream_piece whole = stream_piece_of(message, full_size);
   whole.origin.flow_packet = ++inner->flow_.packets;
+  if (topics_ != nullptr && inner->flow_.packets == 2) topics_->add_repeat(inner->layers_.back());
   traffic_.store.add_opening(inner->flow_, whole, message.side == 0);
   traffic_.store.add_cut_message(inner->flow_, {.bytes = whole.bytes,
                                                 .order = message.order,
@@ -93,15 +107,13 @@ void layered_flow::add_problem(std::string_view reason, const packet_origin& ori
   has_lost_.at(fed_side_) = true;
 }
 
-std::string_view layered_flow::within_topic_limit(std::string_view layer) {
-  if (!layer.starts_with(carriers::mqtt_layer)) return layer;
-  auto& topics = traffic_.topics[flow_.key];
-  if (topics.size() < inner_traffic::max_topics) topics.emplace(layer);
-  return topics.contains(layer) ? layer : "MQTT, other topics";
-}
-
 layered_flow* layered_flow::inner_flow(std::string_view layer, const packet_origin& origin) {
-  if (!inner_.contains(layer)) layer = within_topic_limit(layer);
+  std::string admitted;
+  if (layer.starts_with(carriers::mqtt_layer) && !inner_.contains(layer)) {
+    if (topics_ == nullptr) topics_ = &traffic_.topics[flow_.key];
+    admitted = topics_->admit(layer);
+    layer = admitted;
+  }
   if (const auto found = inner_.find(layer); found != inner_.end()) return found->second.get();
   if (layers_.size() == carriers::max_depth) {
     add_problem("a message was not opened, at the limit of 8 layers", origin);
@@ -111,6 +123,7 @@ layered_flow* layered_flow::inner_flow(std::string_view layer, const packet_orig
     add_problem("a message was not opened, at the limit of inner flows", origin);
     return nullptr;
   }
+  flow_.is_opened = true;
   std::vector<std::string> layers = layers_;
   layers.emplace_back(layer);
   conversation& flow = traffic_.flows.emplace_back();

@@ -2,25 +2,23 @@
 
 #include <deque>
 #include <map>
-#include <set>
 
 #include "actors/apps/discovery/ingest/carriers/stream_opener.hpp"
 #include "actors/apps/discovery/ingest/group_store.hpp"
+#include "actors/apps/discovery/ingest/topic_table.hpp"
 
 namespace troupe::ingest {
 
 /// Keeps the flows and messages within all connections. The key of such a flow is that of the outermost one, with
 /// the layers as its channel.
 struct inner_traffic {
-  static constexpr std::size_t max_topics = 64;  // within one group
-
   explicit inner_traffic(const ingest_options& limits) : options(limits), store(limits, flows) {}
 
   const ingest_options& options;
   carriers::context shared;
   std::deque<conversation> flows;
   group_store store;
-  std::map<service_key, std::set<std::string, std::less<>>> topics;
+  std::map<service_key, topic_table> topics;
 };
 
 /// What was found in the streams of one flow, or of all flows of a group.
@@ -48,6 +46,8 @@ class layered_flow final : public carriers::output {
   void finish();
   [[nodiscard]] std::size_t held_bytes() const;
 
+  /// Joins the inner flows whose topics turned out to differ only in the ids of their messages.
+  void merge_topics();
   /// Calls `visit(outer, inner)` for the flows within this one, at any depth, from the outside in.
   void for_each_inner(const std::function<void(layered_flow&, layered_flow&)>& visit);
   [[nodiscard]] conversation& flow() const { return flow_; }
@@ -63,13 +63,13 @@ class layered_flow final : public carriers::output {
  private:
   /// Returns null if a limit is reached.
   [[nodiscard]] layered_flow* inner_flow(std::string_view layer, const packet_origin& origin);
-  [[nodiscard]] std::string_view within_topic_limit(std::string_view layer);
 
   inner_traffic& traffic_;
   conversation& flow_;
   std::vector<std::string> layers_;
   carriers::stream_opener opener_;
   carrier_facts facts_;
+  topic_table* topics_ = nullptr;  // of its group, from its first topic on
   std::map<std::string, std::unique_ptr<layered_flow>, std::less<>> inner_;
   std::vector<layered_flow*> inner_streams_;  // those of them that are opened in turn
   std::array<bool, 2> has_lost_{};            // for each side, since its last message

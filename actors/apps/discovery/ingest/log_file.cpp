@@ -5,8 +5,8 @@
 #include <cmath>
 
 #include "actors/apps/discovery/ingest/input_steps.hpp"
-#include "actors/apps/discovery/ingest/log_framer.hpp"
 #include "actors/apps/discovery/ingest/logs/json_log.hpp"
+#include "actors/apps/discovery/ingest/piece_framer.hpp"
 #include "actors/apps/packets/ip_layer.hpp"
 #include "actors/apps/packets/link_type.hpp"
 
@@ -217,7 +217,7 @@ class log_file final : public framed_file {
   logs::json_document_parser* document_;  // `parser_`, if it is one
   std::uint64_t sample_lines_;            // 0 once they are read
   bool keeps_lines_;
-  log_framer framer_;
+  piece_framer framer_;
   logs::record_queue ready_;
   std::optional<std::uint32_t> dump_link_type_;
   logs::log_record record_;

@@ -203,7 +203,7 @@ class message_folder final : public framed_file {
   }
 
   std::vector<fs::path> files_;
-  log_framer framer_;
+  piece_framer framer_;
   progress_callback on_progress_;
   std::stop_token stop_;
   logs::direction_reader directions_{{}};

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/apps/discovery/ingest/log_framer.hpp"
+#include "actors/apps/discovery/ingest/piece_framer.hpp"
 
 namespace troupe::ingest {
 

@@ -4,7 +4,10 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
+#include <set>
 
+#include "actors/apps/discovery/ingest/framing_choice.hpp"
+#include "actors/apps/discovery/ingest/group_framing.hpp"
 #include "actors/apps/discovery/ingest/layer_builder.hpp"
 #include "actors/apps/discovery/ingest/logs/encodings.hpp"
 #include "messages/codecs/base64.hpp"
@@ -260,10 +263,21 @@ bool may_be_packed(const traffic_group& group) {
          (group.layers.path.empty() || group.layers.path.back() != carriers::http_page_layer);
 }
 
+bool covers(const unpacked_group& inner, const traffic_group& outer) {
+  return inner.covered_bytes * 10 >= outer.bytes.size() * 9;
+}
+
+// Whether the messages of a group are known to be whole, since they are packed ones or text around these.
+bool is_packing(const traffic_group& group, const unpacked_groups& layers) {
+  return std::ranges::any_of(layers, [&](const auto& entry) {
+    return entry.first.starts_with("base64") || covers(entry.second, group);
+  });
+}
+
 // Groups do not change, so one that turns out to be a carrier is replaced by a copy.
 traffic_group_ptr with_carrier(const traffic_group_ptr& group, const unpacked_groups& layers) {
   for (const auto& [layer, inner] : layers) {
-    if (inner.covered_bytes * 10 < group->bytes.size() * 9) continue;
+    if (!covers(inner, *group)) continue;
     auto marked = std::make_shared<traffic_group>(*group);
     marked->layers.carrier = layer;
     return marked;
@@ -277,22 +291,70 @@ void add_layers(std::vector<traffic_group_ptr>& groups, std::size_t outer,
   for (auto& [layer, inner] : layers) groups.push_back(inner.finish(groups[outer], layer));
 }
 
+/// The groups that the stated framing has cut. It is applied only once on the way in.
+class stated_cuts {
+ public:
+  explicit stated_cuts(const std::string& stated) : stated_(stated) {}
+
+  // A carrier has a rule of its own, which the user may have stated too.
+  void add_opened(const traffic_group& carrier) {
+    if (!stated_.empty() &&
+        *parse_sender_rules(carrier.frames.text) == *parse_sender_rules(stated_))
+      names_.insert(carrier.name);
+  }
+  void add_innermost(const traffic_group& group) {
+    const bool has_bytes = !group.messages.empty() || group.frames.skipped_bytes > 0;
+    if (!stated_.empty() && !group.frames.text.empty() && has_bytes) names_.insert(group.name);
+  }
+
+  [[nodiscard]] bool empty() const { return names_.empty(); }
+  [[nodiscard]] bool surround(const traffic_group& group) const {
+    const traffic_group_ptr& outer = group.layers.outer;
+    return outer && (names_.contains(outer->name) || surround(*outer));
+  }
+
+ private:
+  const std::string& stated_;
+  std::set<std::string> names_;
+};
+
+// Replaces the group by its frames, if it has any, and returns the layers within it.
+unpacked_groups frame_and_unpack(traffic_group_ptr& group, bool may_cut, unpacker& packed,
+                                 const ingest_options& options, ingest_report& report) {
+  const auto unpack = [&] {
+    const bool opens = options.opens_layers && !packed.is_exhausted() && may_be_packed(*group);
+    return opens ? packed.unpack(*group) : unpacked_groups();
+  };
+  unpacked_groups layers = unpack();
+  if (!may_cut || is_packing(*group, layers)) return layers;
+  const traffic_group_ptr pieces = std::exchange(group, framed(group, options, report));
+  if (group != pieces) layers = unpack();
+  return layers;
+}
+
 }  // namespace
 
-void add_packed_groups(ingest_result& input, const ingest_options& options) {
+bool open_innermost_groups(ingest_result& input, const ingest_options& options, bool cuts_packets) {
   std::vector<traffic_group_ptr>& groups = input.groups;
   std::set<const traffic_group*> opened;
-  for (const traffic_group_ptr& group : groups) opened.insert(group->layers.outer.get());
+  stated_cuts cuts(options.log.framing);
+  for (const traffic_group_ptr& group : groups)
+    if (const traffic_group* outer = group->layers.outer.get();
+        outer != nullptr && opened.insert(outer).second)
+      cuts.add_opened(*outer);
   const std::size_t stream_groups = groups.size();
   unpacker packed(options);
-  for (std::size_t i = 0; i < groups.size() && !packed.is_exhausted(); ++i) {
-    if (!may_be_packed(*groups[i]) || opened.contains(groups[i].get())) continue;
-    unpacked_groups layers = packed.unpack(*groups[i]);
+  for (std::size_t i = 0; i < groups.size(); ++i) {
+    if (opened.contains(groups[i].get())) continue;
+    const bool had_room = !packed.is_exhausted();
+    unpacked_groups layers = frame_and_unpack(groups[i], cuts_packets && !cuts.surround(*groups[i]),
+                                              packed, options, input.report);
+    cuts.add_innermost(*groups[i]);
     const auto note = [&](std::string_view limit) {
       input.report.notes.push_back(
           concat({groups[i]->name, ": packed messages were not opened, at the limit of ", limit}));
     };
-    if (packed.is_exhausted()) note("unpacked bytes");
+    if (had_room && packed.is_exhausted()) note("unpacked bytes");
     if (layers.empty()) continue;
     if (groups[i]->layers.path.size() > carriers::max_depth) {
       note("8 layers");
@@ -302,6 +364,7 @@ void add_packed_groups(ingest_result& input, const ingest_options& options) {
       add_layers(groups, i, layers);
     }
   }
+  return !cuts.empty();
 }
 
 }  // namespace troupe::ingest

@@ -22,7 +22,7 @@ bool has_control_bytes(byte_view bytes) {
   return std::ranges::count_if(as_text(bytes), is_unusual) * 100 > std::ssize(bytes);
 }
 
-std::string refusal_of(const log_framer& framer) {
+std::string refusal_of(const piece_framer& framer) {
   ingest_report report;
   framer.describe(report);
   std::string text = "as a raw recording, it has no sure framing";
@@ -33,7 +33,7 @@ std::string refusal_of(const log_framer& framer) {
 class recording final : public framed_file {
  public:
   /// `framer` has made `ready` of the bytes before the reader's position.
-  recording(byte_reader& reader, log_framer framer, logs::record_queue ready)
+  recording(byte_reader& reader, piece_framer framer, logs::record_queue ready)
       : reader_(reader), framer_(std::move(framer)), ready_(std::move(ready)) {}
 
   std::optional<raw_packet> next() override {
@@ -67,7 +67,7 @@ class recording final : public framed_file {
   }
 
   byte_reader& reader_;
-  log_framer framer_;
+  piece_framer framer_;
   logs::record_queue ready_;
   logs::byte_string frame_;
   std::uint64_t frames_ = 0;
@@ -84,7 +84,7 @@ std::unique_ptr<framed_file> open_recording(byte_reader& reader, const sender_ru
     const byte_view sample = at_most(reader.buffered(), block_bytes);
     const bool is_final = !has_more || sample.size() == block_bytes;
     if (!is_final && (sample.size() < min_bytes || !reader.is_idle())) continue;
-    log_framer framer(stated, false);
+    piece_framer framer(stated, piece_kind::block);
     if (!framer.is_stated() && !has_control_bytes(sample)) return nullptr;
     logs::record_queue ready = as_records(sample);
     framer.process(ready, false);

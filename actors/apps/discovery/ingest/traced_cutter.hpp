@@ -13,13 +13,20 @@ enum class part_kind : std::uint8_t {
   open_frame,   // bytes of a frame that goes on
   stray_piece,  // a whole line or packet that fits no frame
   stray_bytes,  // a part of one
+  padding,      // see `frame_cutter::allow_padding`
 };
+
+/// The reasons under which a group counts bytes that are in no frame.
+inline constexpr std::string_view unframed_reason = "bytes that do not follow the group's framing";
+inline constexpr std::string_view padding_reason = "padding behind frames";
 
 /// Cuts the pieces of one sender into frames, and remembers where each piece came from.
 template <class Origin>
 class traced_cutter {
  public:
-  explicit traced_cutter(frames::framing rule) : cutter_(std::move(rule)) {}
+  explicit traced_cutter(frames::framing rule) : cutter_(std::move(rule)) {
+    cutter_.allow_padding();
+  }
   traced_cutter(frames::framing rule, frames::packet_start start)
       : cutter_(std::move(rule), start) {}
 
@@ -59,9 +66,10 @@ class traced_cutter {
     for (std::string_view rest = part.bytes; !rest.empty();) {
       piece& first = pieces_.front();
       const std::string_view bytes = rest.substr(0, first.open_bytes);
-      const bool is_whole = bytes.size() == first.size;
+      const part_kind kind =
+          bytes.size() == first.size ? part_kind::stray_piece : part_kind::stray_bytes;
       if (!part.is_frame)
-        on_stray(bytes, is_whole ? part_kind::stray_piece : part_kind::stray_bytes, first.origin);
+        on_stray(bytes, part.is_padding ? part_kind::padding : kind, first.origin);
       rest.remove_prefix(bytes.size());
       first.open_bytes -= bytes.size();
       if (first.open_bytes == 0) pieces_.pop_front();
@@ -69,6 +77,7 @@ class traced_cutter {
   }
 
   void count_flaws(const frames::stream_part& part) {
+    if (part.is_padding) return;
     if (part.is_damaged || (part.is_frame && follows_gap_)) ++flaws_;
     follows_gap_ = !part.is_frame && has_frame_;
     has_frame_ |= part.is_frame;

@@ -227,6 +227,7 @@ std::vector<traffic_group_ptr> traffic_builder::finish() {
 
 std::vector<traffic_group_ptr> traffic_builder::take_groups() {
   for (auto& flow : flows_) flush(flow);
+  if (layers_) layers_->end_streams();
   const service_census census = std::exchange(census_, {});
   const group_list outer = store_.finish(census, rejected_);
   auto groups = layers_ ? layers_->finish(outer, census)

@@ -135,6 +135,7 @@ result<cli::exit_code> run_assess(cli::invocation& call, cli::console& io) {
   parameters.seed = settings.node.seed;
   parameters.live = cli::live_source_of(call);
   parameters.log = cli::log_options_of(call);
+  parameters.opens_layers = !call.has("--no-layers");
   parameters.groups = call.values("--group");
   const cli::exit_code code = cli::session(io, settings, parameters).run(call.values("file"), sink);
   if (report.groups.empty() || code == cli::exit_code::usage) return code;

@@ -76,16 +76,19 @@ parameter_list log_parameters() {
     };
     all.push_back(option(each.name, each.type, each.description).checked_by(check).under("Logs"));
   }
-  all.push_back(flag("--keep-lines", "Do not join, split or drop lines").under("Logs"));
+  all.push_back(
+      flag("--keep-lines", "Do not join, split or drop lines or datagrams").under("Logs"));
   const auto check_framing = [](const std::string& value) {
     const auto rules = ingest::parse_sender_rules(value);
     return rules ? "" : rules.error().text.substr(rules.error().text.find(' ') + 1);
   };
-  all.push_back(option("--framing", "RULE", "Such as start=a55a,length=u8@2+4; also for TCP")
+  all.push_back(option("--framing", "RULE", "Such as start=a55a,length=u8@2+4; in any carrier")
                     .checked_by(check_framing)
                     .excluding({"--keep-lines"})
                     .under("Logs"));
   all.push_back(option("--tls-keys", "FILE", "Decrypt TLS with this key log (SSLKEYLOGFILE)"));
+  all.push_back(flag("--no-layers", "Do not open TLS, HTTP, WebSocket, MQTT, zlib or base64")
+                    .excluding({"--tls-keys"}));
   return all;
 }
 
@@ -112,7 +115,9 @@ parameter_list input_parameters() {
 
 parameter_list flow_parameters() {
   parameter_list all = input_parameters();
-  std::erase_if(all, [](const auto& entry) { return entry.name == "--tls-keys"; });
+  std::erase_if(all, [](const auto& entry) {
+    return entry.name == "--tls-keys" || entry.name == "--no-layers";
+  });
   return all;
 }
 

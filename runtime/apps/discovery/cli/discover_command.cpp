@@ -114,6 +114,7 @@ result<exit_code> discover(const std::vector<discover_extension>& extensions, in
   parameters.budget = *budget;
   parameters.live = live_source_of(call);
   parameters.log = log_options_of(call);
+  parameters.opens_layers = !call.has("--no-layers");
   parameters.seed = call.has("--seed") ? call.number<std::uint64_t>("--seed") : settings.node.seed;
   parameters.groups = call.values("--group");
   loaded_hints hints = value_or_throw(load_hints(call.values("--hint"), call.value("--hints")));

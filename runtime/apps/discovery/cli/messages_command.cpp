@@ -77,9 +77,10 @@ exit_code print_messages(invocation& call, console& io) {
     call.progress("reading", done, total);
     if (io.poll_signal()) stop.request_stop();
   };
+  const ingest_options reading{.log = log_options_of(call),
+                               .opens_layers = !call.has("--no-layers")};
   const auto input =
-      value_or_throw(read_capture(path, {.log = log_options_of(call)}, poll, stop.get_token()),
-                     exit_code::bad_input);
+      value_or_throw(read_capture(path, reading, poll, stop.get_token()), exit_code::bad_input);
   const std::vector<traffic_group_ptr> groups = named_groups(input.groups, call);
   for (const auto& [group, index] : in_printed_order(groups))
     print_message(*group, group->messages[index], call.out());

@@ -49,7 +49,9 @@ ingest_result read_for_question(const std::string& path, const question_request&
     if (io.poll_signal()) stop.request_stop();
     line.show_reading(path, done, total, std::chrono::steady_clock::now());
   };
-  auto read = read_capture(path, {.log = request.log}, on_progress, stop.get_token());
+  const ingest_options reading{.log = request.log,
+                               .opens_layers = !request.call.has("--no-layers")};
+  auto read = read_capture(path, reading, on_progress, stop.get_token());
   line.clear();
   if (!read && read.error().code == errc::cancelled) throw std::runtime_error(read.error().text);
   if (!read) throw_if(read.error());

@@ -30,6 +30,7 @@ ingest_options options_of(const options& settings, const discovery_parameters& p
   out.message_limit_bytes = settings.ingest.message_limit_bytes;
   out.seed = parameters.seed;
   out.log = parameters.log;
+  out.opens_layers = parameters.opens_layers;
   if (parameters.only_stages ==
       std::vector{stage_id::classifier}) {  // The memory of messages is free for flows.
     out.keeps_messages = false;

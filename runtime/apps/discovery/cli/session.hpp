@@ -97,6 +97,7 @@ struct discovery_parameters {
   std::shared_ptr<const grammar::grammar_model> grammar;
   detail::addition_steps additions = {};
   signals::stated_signals signals = {};
+  bool opens_layers = true;
 };
 
 /// Processes inputs one after another: reads an input, then runs discovery on each of its groups. A

@@ -3,12 +3,18 @@
 #include <array>
 #include <map>
 
-#include "actors/apps/discovery/ingest/carriers/message_buffer.hpp"
+#include "actors/apps/discovery/ingest/carriers/body_buffer.hpp"
 
 namespace troupe::carriers {
 namespace {
 
 constexpr std::string_view http2_preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
+
+// The first HEADERS with this type have it as text or in the Huffman code of RFC 7541. Later ones refer to them.
+bool names_grpc(std::string_view headers) {
+  return headers.find("application/grpc") != std::string_view::npos ||
+         headers.find("\x1d\x75\xd0\x62\x0d\x26\x3d\x4c\x4d\x65\x64") != std::string_view::npos;
+}
 
 class http2_reader final : public carrier {
  public:
@@ -26,7 +32,12 @@ class http2_reader final : public carrier {
   }
 
   void finish() override {
-    for (side_state& side : sides_) lose_step(side);
+    for (side_state& side : sides_) {
+      if (side.header.empty())
+        for (auto& [stream, body] : side.bodies) body.leave_open(out_);
+      lose_step(side);
+    }
+    held_bytes_ = 0;
   }
   [[nodiscard]] std::string_view name() const override { return "HTTP"; }
   [[nodiscard]] std::size_t held_bytes() const override {
@@ -35,7 +46,7 @@ class http2_reader final : public carrier {
 
  private:
   static constexpr std::size_t header_bytes = 9;
-  static constexpr std::size_t body_overhead_bytes = 2 * sizeof(message_buffer);
+  static constexpr std::size_t body_overhead_bytes = 2 * sizeof(body_buffer);
   enum frame_type : std::uint8_t { data_frame = 0, headers_frame = 1, reset_frame = 3 };
 
   struct side_state {
@@ -43,7 +54,8 @@ class http2_reader final : public carrier {
     std::size_t preface_bytes = 0;
     std::string header;  // with the length of the padding, if there is one
     std::uint64_t position = 0;
-    std::map<std::uint64_t, message_buffer> bodies;  // by stream
+    std::string fields;                           // the last bytes of HEADERS
+    std::map<std::uint64_t, body_buffer> bodies;  // by stream
   };
 
   void lose_step(side_state& side) {
@@ -63,7 +75,8 @@ class http2_reader final : public carrier {
     const std::uint64_t data_end = end - std::min(end, number_at(side.header, header_bytes));
     const std::string_view part = take(rest, end - side.position);
     if (type == data_frame && side.position < data_end)
-      append(side.bodies[stream], part.substr(0, data_end - side.position), source);
+      append(side, stream, part.substr(0, data_end - side.position), source);
+    if (type == headers_frame && !has_grpc_) read_fields(side.fields, part);
     side.position += part.size();
     if (side.position < end) return;
     if (type <= headers_frame && (flags & 1U) != 0) end_body(side, stream, true);
@@ -73,9 +86,18 @@ class http2_reader final : public carrier {
     side.position = 0;
   }
 
-  void append(message_buffer& body, std::string_view part, const piece& source) {
+  void read_fields(std::string& fields, std::string_view part) {
+    constexpr std::size_t kept_bytes = 15;
+    const std::string joined = concat({fields, part});
+    has_grpc_ = names_grpc(joined);
+    fields = joined.substr(joined.size() - std::min(joined.size(), kept_bytes));
+  }
+
+  void append(side_state& side, std::uint64_t stream, std::string_view part, const piece& source) {
+    const body_form form = has_grpc_ ? body_form::grpc : body_form::unknown;
+    body_buffer& body = side.bodies.try_emplace(stream, form).first->second;
     held_bytes_ -= body.held_bytes();
-    body.append(part, source, shared_.message_limit_bytes);
+    body.append(part, source, shared_.message_limit_bytes, out_);
     held_bytes_ += body.held_bytes();
   }
 
@@ -83,8 +105,8 @@ class http2_reader final : public carrier {
     const auto found = side.bodies.find(stream);
     if (found == side.bodies.end()) return;
     held_bytes_ -= found->second.held_bytes();
-    if (is_complete) found->second.deliver(http_body_layer, out_);
-    found->second.drop(out_);
+    if (is_complete) found->second.end(out_);
+    found->second.message().drop(out_);
     side.bodies.erase(found);
   }
 
@@ -93,6 +115,7 @@ class http2_reader final : public carrier {
   std::array<side_state, 2> sides_;
   std::size_t held_bytes_ = 0;
   bool has_begun_ = false;
+  bool has_grpc_ = false;
 };
 
 }  // namespace

@@ -4,7 +4,7 @@
 #include <charconv>
 #include <optional>
 
-#include "actors/apps/discovery/ingest/carriers/message_buffer.hpp"
+#include "actors/apps/discovery/ingest/carriers/body_buffer.hpp"
 
 namespace troupe::carriers {
 namespace {
@@ -68,10 +68,17 @@ struct http_head {
 /// Undoes the coding of one body.
 class http_body {
  public:
+  void begin(const http_head& head) {
+    const bool is_whole = head.is_page || (head.length && !head.is_chunked);
+    const body_form form = is_whole ? body_form::whole : body_form::unknown;
+    buffer_ = body_buffer(head.is_event_stream ? body_form::events : form,
+                          head.is_page ? http_page_layer : http_body_layer);
+  }
+
   void append(std::string_view part, const http_head& head, const piece& source, context& shared,
               output& out) {
     if (part.empty() || status_ != codecs::inflate_status::incomplete) return;
-    if (head.codings.empty()) return buffer_.append(part, source, shared.message_limit_bytes);
+    if (head.codings.empty()) return buffer_.append(part, source, shared.message_limit_bytes, out);
     if (head.codings != "gzip" && head.codings != "x-gzip" && head.codings != "deflate") {
       status_ = codecs::inflate_status::damaged;
       return out.add_problem("a body has another coding than gzip or deflate, and was left out",
@@ -82,20 +89,21 @@ class http_body {
     if (!inflater_)
       inflater_.emplace(is_raw ? codecs::deflate_format::raw
                                : codecs::deflate_format::zlib_or_gzip);
-    status_ = buffer_.inflate(part, source, *inflater_, shared, out);
+    const codecs::inflated plain = buffer_.message().inflate(part, source, *inflater_, shared, out);
+    buffer_.append(plain.bytes, source, shared.message_limit_bytes, out);
+    status_ = plain.status;
   }
 
-  void deliver_so_far(const http_head& head, output& out) {
-    buffer_.deliver(head.is_page ? http_page_layer : http_body_layer, out);
-  }
+  void end_chunk(output& out) { buffer_.end_chunk(out); }
+  void leave_open(output& out) { buffer_.leave_open(out); }
 
-  void end(const http_head& head, output& out) {
-    if (!inflater_ || status_ == codecs::inflate_status::complete) deliver_so_far(head, out);
+  void end(output& out) {
+    if (!inflater_ || status_ == codecs::inflate_status::complete) buffer_.end(out);
     drop(out);
   }
 
   void drop(output& out) {
-    buffer_.drop(out);
+    buffer_.message().drop(out);
     inflater_.reset();
     status_ = codecs::inflate_status::incomplete;
   }
@@ -105,7 +113,7 @@ class http_body {
   }
 
  private:
-  message_buffer buffer_;
+  body_buffer buffer_;
   std::optional<codecs::inflater> inflater_;
   codecs::inflate_status status_ = codecs::inflate_status::incomplete;
 };
@@ -134,7 +142,8 @@ class http_reader final : public carrier {
   void finish() override {
     if (websocket_) websocket_->finish();
     for (side_state& side : sides_) {
-      if (side.step == phase::open_body) side.body.end(side.head, out_);
+      if (side.step == phase::open_body) side.body.end(out_);
+      if (side.step == phase::chunk_size) side.body.leave_open(out_);
       lose_step(side);
     }
   }
@@ -195,7 +204,7 @@ class http_reader final : public carrier {
     side.open_bytes -= part.size();
     if (side.open_bytes > 0) return;
     if (side.step != phase::chunk_data) return end_message(side);
-    if (side.head.is_event_stream) side.body.deliver_so_far(side.head, out_);
+    side.body.end_chunk(out_);
     side.step = phase::chunk_size;
   }
 
@@ -245,6 +254,7 @@ class http_reader final : public carrier {
     const bool is_request = head.status == 0;
     side.step = phase::start_line;
     if (!is_request && !settle_response(head)) return;
+    side.body.begin(head);
     side.open_bytes = head.length.value_or(is_request ? 0 : ~std::uint64_t{0});
     if (head.is_chunked) {
       side.step = phase::chunk_size;
@@ -254,7 +264,7 @@ class http_reader final : public carrier {
   }
 
   void end_message(side_state& side) {
-    side.body.end(side.head, out_);
+    side.body.end(out_);
     side.step = phase::start_line;
   }
 

@@ -9,22 +9,20 @@ void message_buffer::append(std::string_view part, const piece& source, std::siz
   bytes_ += part.substr(0, limit_bytes - std::min(limit_bytes, bytes_.size()));
 }
 
-codecs::inflate_status message_buffer::inflate(std::string_view part, const piece& source,
-                                               codecs::inflater& inflater, context& shared,
-                                               output& out) {
+codecs::inflated message_buffer::inflate(std::string_view part, const piece& source,
+                                         codecs::inflater& inflater, context& shared, output& out) {
   using enum codecs::inflate_status;
   const std::uint64_t room = max_inflated_bytes - std::min(full_size_, max_inflated_bytes);
-  const codecs::inflated plain = inflater.inflate(part, std::min(room, shared.allowance_bytes));
+  codecs::inflated plain = inflater.inflate(part, std::min(room, shared.allowance_bytes));
   shared.allowance_bytes -= plain.bytes.size();
-  append(plain.bytes, source, shared.message_limit_bytes);
-  if (plain.status == complete || plain.status == incomplete) return plain.status;
+  if (plain.status == complete || plain.status == incomplete) return plain;
   out.add_problem(plain.status == damaged
                       ? "a compressed message is damaged, or needs a lost one, and was left out"
                       : "a message was left out that inflates beyond the limits of 16 MiB for "
                         "each, and 8 MiB plus 100 times the traffic for all",
-                  first_.origin);
+                  full_size_ > 0 ? first_.origin : source.origin);
   clear();
-  return plain.status;
+  return {.status = plain.status};
 }
 
 piece message_buffer::message() const {

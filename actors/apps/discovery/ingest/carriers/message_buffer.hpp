@@ -45,10 +45,10 @@ class message_buffer {
 
   /// `source` is the packet of the part. The first one is the origin of the message.
   void append(std::string_view part, const piece& source, std::size_t limit_bytes);
-  /// Appends what the part inflates to. After `too_large` and `damaged`, the buffer is empty and `out` has the reason.
-  [[nodiscard]] codecs::inflate_status inflate(std::string_view part, const piece& source,
-                                               codecs::inflater& inflater, context& shared,
-                                               output& out);
+  /// Returns what the part inflates to, for `append`. After `too_large` and `damaged`, that and the buffer are empty,
+  /// and `out` has the reason.
+  [[nodiscard]] codecs::inflated inflate(std::string_view part, const piece& source,
+                                         codecs::inflater& inflater, context& shared, output& out);
   /// Passes the message on unless it is empty, and begins the next one.
   void deliver(std::string_view layer, output& out);
   /// Reports the message as incomplete unless it is empty, and begins the next one.

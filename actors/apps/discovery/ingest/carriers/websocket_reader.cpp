@@ -115,10 +115,11 @@ class websocket_side {
     if (phase_ == phase::plain) message_.append(part, source, shared_.message_limit_bytes);
     if (phase_ != phase::compressed) return;
     if (!inflater_) inflater_.emplace(codecs::deflate_format::raw);
-    const codecs::inflate_status status = message_.inflate(part, source, *inflater_, shared_, out_);
-    if (status == incomplete) return;
+    const codecs::inflated plain = message_.inflate(part, source, *inflater_, shared_, out_);
+    message_.append(plain.bytes, source, shared_.message_limit_bytes);
+    if (plain.status == incomplete) return;
     inflater_.reset();
-    phase_ = status == complete ? phase::inflated : phase::discarding;
+    phase_ = plain.status == complete ? phase::inflated : phase::discarding;
   }
 
   void end_message(const piece& source) {

@@ -150,6 +150,7 @@ class frame_cutter::reader {
   }
 
   bool continues(std::size_t position) {
+    position += cutter_.padding_bytes(position);
     if (!has(position + 1)) return true;
     if (check_ == nullptr && !rule_.starts.empty()) return start_size(position).has_value();
     return match(position, false).holds;
@@ -320,6 +321,12 @@ std::optional<stream_part> frame_cutter::take(bool is_last) {
     return part || !is_last ? part : cut(rest.size(), false, false);
   }
   if (!is_last && pending_bytes() < awaited_bytes_) return std::nullopt;
+  if (const std::size_t size = follows_frame_ && !begins_piece_ ? padding_bytes(taken_) : 0;
+      size > 0) {
+    stream_part padding = cut(size, false, false);
+    padding.is_padding = follows_frame_ = true;
+    return padding;
+  }
   reader view(*this, is_last);
   const frame_match frame = view.next_frame();
   const std::size_t size = frame.size > 0 ? frame.size : view.noise_size();
@@ -355,6 +362,19 @@ std::optional<stream_part> frame_cutter::take_delimited(std::string_view rest) {
   part.is_open = part.is_frame && !has_end;
   follows_frame_ = follows_frame_ || has_end;
   return part;
+}
+
+// `position` is the end of a frame in `bytes_`.
+std::size_t frame_cutter::padding_bytes(std::size_t position) const {
+  if (!allows_padding_) return 0;
+  const std::uint64_t offset = offset_ + position - taken_;
+  const auto piece = std::ranges::lower_bound(pieces_, offset, {}, &piece_end::offset);
+  const std::string_view rest = std::string_view(bytes_).substr(position, piece->offset - offset);
+  if (rest.empty() || (rest[0] != '\0' && rest[0] != '\xff')) return 0;
+  const auto may_begin = [&](const std::string& mark) { return mark[0] == rest[0]; };
+  const bool is_padding = rest.find_first_not_of(rest[0]) == std::string_view::npos &&
+                          std::ranges::none_of(rule_.starts, may_begin);
+  return is_padding ? rest.size() : 0;
 }
 
 stream_part frame_cutter::cut(std::size_t size, bool is_frame, bool is_damaged) {

@@ -23,6 +23,7 @@ struct stream_part {
   bool ends_piece = false;
   std::size_t pieces = 1;  // how many have bytes of it
   bool is_open = false;    // The frame goes on in the next part.
+  bool is_padding = false;  // It fills up the last piece of a frame.
 };
 
 /// What is known about the first byte of a stream of packets.
@@ -36,6 +37,12 @@ class frame_cutter {
   /// For a bare length or end mark that the packets confirm, in a stream without gaps. No frame then waits for the
   /// next. It may have megabytes, so its bytes are given out as they arrive.
   frame_cutter(framing rule, packet_start start);
+
+  /// Takes bytes 00 or ff from a frame to the end of its piece for padding, behind which the next frame is expected.
+  /// It has no effect unless frames have a mark and a known size, since such bytes could else belong to one.
+  void allow_padding() {
+    allows_padding_ = !rule_.starts.empty() && (rule_.length || rule_.size > 0);
+  }
 
   /// Adds a line, a packet or a block of a recording. An empty one only counts for `first_piece`.
   void add(std::string_view piece, piece_time time = {});
@@ -59,6 +66,7 @@ class frame_cutter {
 
   [[nodiscard]] std::optional<stream_part> take_counted(std::string_view rest);
   [[nodiscard]] std::optional<stream_part> take_delimited(std::string_view rest);
+  [[nodiscard]] std::size_t padding_bytes(std::size_t position) const;
   [[nodiscard]] stream_part cut(std::size_t size, bool is_frame, bool is_damaged);
 
   framing rule_;
@@ -72,6 +80,7 @@ class frame_cutter {
   std::size_t awaited_bytes_ = 0;  // Nothing can be decided before the rest has so many.
   std::size_t open_bytes_ = 0;     // that a frame with a length still lacks
   bool trusts_packets_ = false;
+  bool allows_padding_ = false;
   bool begins_piece_ = true;
   bool follows_frame_ = false;
   bool begins_stream_ = true;

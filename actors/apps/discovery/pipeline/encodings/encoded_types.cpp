@@ -149,7 +149,9 @@ class encoding_finder {
 }  // namespace
 
 std::vector<encoded_type> find_encoded_types(const traffic_group& group, const format& inferred) {
-  if (group.l4 == transport::can || inferred.types.empty()) return {};
+  // The header of a carrier may pass for further fields of the values behind it.
+  if (group.l4 == transport::can || !group.layers.carrier.empty() || inferred.types.empty())
+    return {};
   return encoding_finder(group, inferred).run();
 }
 

@@ -5,15 +5,13 @@
 #include <random>
 
 #include "messages/codecs/base64.hpp"
-#include "tests/actors/apps/discovery/ingest/tcp_dialogue.hpp"
+#include "tests/actors/apps/discovery/ingest/carrier_packets.hpp"
 
 namespace troupe::test {
 namespace {
 
 using namespace std::string_literals;
 
-constexpr std::string_view upgrade_request = "GET /ws HTTP/1.1\r\nUpgrade: websocket\r\n\r\n";
-constexpr std::string_view upgrade_response = "HTTP/1.1 101 OK\r\nupgrade: WebSocket\r\n\r\n";
 constexpr std::array<std::size_t, 4> segment_sizes{1, 2, 7, 1400};
 
 std::string zlib_of(const std::string& plain) {
@@ -21,34 +19,6 @@ std::string zlib_of(const std::string& plain) {
   uLongf size = packed.size();
   EXPECT_EQ(compress(packed.data(), &size, as_bytes(plain).data(), plain.size()), Z_OK);
   return str(packed).substr(0, size);
-}
-
-std::string frame(std::uint8_t first_byte, std::string payload, bool is_masked = false) {
-  const std::size_t flag = is_masked ? 0x80 : 0;
-  const std::size_t size = payload.size();
-  const std::string mask = is_masked ? "\x11\x22\x33\x44" : "";
-  for (std::size_t i = 0; is_masked && i < size; ++i)
-    payload[i] = static_cast<char>(payload[i] ^ mask[i % 4]);
-  bytes length = big(flag | size, 1);
-  if (size >= 126) length = big(flag | 126U, 1) + big(size, 2);
-  if (size > 0xffff) length = big(flag | 127U, 1) + big(size, 8);
-  return str(big(first_byte, 1) + length) + mask + payload;
-}
-
-std::string counted(const std::string& value) { return str(big(value.size(), 2)) + value; }
-
-std::string mqtt(std::uint8_t first_byte, const std::string& body) {
-  bytes header{first_byte};
-  std::size_t size = body.size();
-  for (; size >= 128; size /= 128) header.push_back(static_cast<std::uint8_t>(size % 128 + 128));
-  return str(header + big(size, 1)) + body;
-}
-
-std::string mqtt_connect(char version) {
-  return mqtt(0x10, counted("MQTT") + version + "\2\0\0\0\0\0"s);
-}
-std::string publish(const std::string& topic, const std::string& rest) {
-  return mqtt(0x30, counted(topic) + rest);
 }
 
 std::string response(const std::string& fields, const std::string& body) {
@@ -218,7 +188,8 @@ TEST(mqtt_layer, without_the_connect_the_version_is_in_doubt_until_a_message_has
 
 TEST(mqtt_layer, topics_beyond_the_first_64_share_a_group) {
   tcp_dialogue dialogue = tcp_dialogue().client(mqtt_connect(4));
-  for (int i = 0; i < 66; ++i) dialogue.client(publish(std::to_string(i), std::to_string(i)));
+  for (std::size_t i = 0; i < 66; ++i)
+    dialogue.client(publish(std::string(i + 1, 't'), std::to_string(i)));
   const ingest_result input = dialogue.read();
   EXPECT_EQ(input.groups.size(), 1U + 64 + 1);
   EXPECT_EQ(within(input, "MQTT, other topics"), (texts{"64", "65"}));
