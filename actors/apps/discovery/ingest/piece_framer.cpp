@@ -76,12 +76,16 @@ bool pieces_have_header(const frames::stream_sample& stream) {
 }
 
 // The search takes tens of milliseconds, and a capture may have a thousand groups.
-void drop_evident_messages(sender_sample& sample, piece_kind kind) {
+void keep_evidence_of_pieces(sender_sample& sample, piece_kind kind) {
   constexpr std::size_t min_packets = 8;
   std::erase_if(sample.streams, [&](const frames::stream_sample& stream) {
     return stream.pieces.size() < min_packets ||
            (kind == piece_kind::packet && pieces_have_header(stream));
   });
+  if (kind != piece_kind::packet) return;
+  // Whole datagrams come in bursts too, so their pauses show nothing.
+  for (frames::stream_sample& stream : sample.streams)
+    for (frames::stream_sample::piece& piece : stream.pieces) piece.time.reset();
 }
 
 // Returns the doubt about packets that a rule leaves, or `nullopt` if it may cut them.
@@ -138,7 +142,7 @@ void piece_framer::learn(const logs::record_queue& records) {
   sender_samples samples{sample_of_sender(records, 0), sample_of_sender(records, 1)};
   const bool searches_packets = has_packets() && !is_stated();
   if (searches_packets)
-    for (sender_sample& sample : samples) drop_evident_messages(sample, kind_);
+    for (sender_sample& sample : samples) keep_evidence_of_pieces(sample, kind_);
   choice_ = choose_framing(samples, stated_);
   for (std::size_t sender = 0; sender < 2; ++sender) {
     frames::finding& found = choice_.findings[sender];
