@@ -88,6 +88,12 @@ void keep_evidence_of_pieces(sender_sample& sample, piece_kind kind) {
     for (frames::stream_sample::piece& piece : stream.pieces) piece.time.reset();
 }
 
+// Bytes also recur in whole datagrams, as the headers of several types do, so a bare mark is no reason for doubt.
+bool names_checksum_or_length(std::string_view doubt) {
+  return doubt.find("checksum=") != std::string_view::npos ||
+         doubt.find("length=") != std::string_view::npos;
+}
+
 // Returns the doubt about packets that a rule leaves, or `nullopt` if it may cut them.
 std::optional<std::string> objection_to(const frames::finding& found, const sender_sample& sample,
                                         piece_kind kind) {
@@ -153,6 +159,8 @@ void piece_framer::learn(const logs::record_queue& records) {
         found.doubt = *doubt;
         choice_.rules[sender].reset();
       }
+    } else if (kind_ == piece_kind::packet) {
+      if (!names_checksum_or_length(found.doubt)) found.doubt.clear();
     } else if (!is_stated() && !found.rule && found.doubt.empty() &&
                found.bytes > max_lone_message_bytes) {
       found.doubt = "the input does not show where messages end, and no framing was found";
