@@ -91,7 +91,9 @@ violations discovery_is_a_module(const source_tree& tree) {
     if (belongs_to_discovery(path)) {
       if (path.starts_with("runtime/") && include.target.starts_with("actors/apps/explanation/"))
         return;
-      if (include.target.starts_with("actors/apps/packets/")) return;
+      if (include.target.starts_with("actors/apps/packets/") ||
+          include.target.starts_with("actors/files/"))
+        return;
       if (include.target.starts_with("runtime/shared/")) return;
       if (include.target.starts_with("messages/codecs/")) return;
       // Its stages have the same breaker as services, whose messages are not installed.

@@ -48,6 +48,8 @@ std::vector<module_finding> findings_in_module(std::string_view path, const sour
   std::vector<module_finding> found;
   for (const include_line& include : includes_of(lines)) {
     if (include.target.starts_with("runtime/shared/")) continue;
+    if (path.starts_with("runtime/modules/") && include.target.starts_with("actors/apps/"))
+      found.push_back({include.line, include.target, "a module knows no application"});
     if (include.target.starts_with("runtime/") && !include.target.starts_with(own))
       found.push_back({include.line, include.target, is_private});
   }

@@ -224,7 +224,7 @@ violations module_boundaries(const source_tree& tree) {
     const auto to = module_of(include.target);
     if (from.empty() || to.empty() || from == to) return;
     // These are plain classes, which have no actor to send a message to.
-    if (include.target == "actors/apps/packets/input_file.hpp") return;
+    if (to == "files") return;
     if (to == "packets" && (from == "ingest" || builds_on_discovery(path))) return;
     const bool is_library =
         to == "trees" || to == "anomalies" || to == "ingest" || to == "pipeline";

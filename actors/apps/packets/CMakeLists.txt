@@ -1,11 +1,6 @@
-# From files and interfaces to the payloads of packets: bytes, captures, link and IP layers, tunnels, reassembly.
+# From files and interfaces to the payloads of packets: captures, link and IP layers, tunnels, reassembly.
 troupe_core_library(address SOURCES address.cpp)
 troupe_core_library(leftovers SOURCES leftovers.cpp LIBRARIES troupe_tables)
-troupe_core_library(byte_source SOURCES byte_source.cpp LIBRARIES troupe_tables ZLIB::ZLIB)
-troupe_core_library(unpacking SOURCES unpacking.cpp LIBRARIES troupe_core_byte_source troupe_zstd troupe_lzma)
-troupe_library(troupe_no_unpacking SOURCES no_unpacking.cpp LIBRARIES troupe_core_byte_source)
-troupe_core_library(input_file SOURCES input_file.cpp LIBRARIES troupe_core_byte_source)
-troupe_optional_link(troupe_core_input_file core_unpacking no_unpacking)
 
 troupe_core_library(packets
   SOURCES pcap_file.cpp pcapng_file.cpp btsnoop_file.cpp interface_capture.cpp

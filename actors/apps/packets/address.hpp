@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "actors/apps/packets/bytes.hpp"
+#include "actors/files/bytes.hpp"
 
 namespace troupe::ingest {
 

@@ -8,8 +8,8 @@
 
 #include <troupe/ids.hpp>
 #include <troupe/interface.hpp>
-#include "actors/apps/packets/byte_source.hpp"
 #include "actors/apps/packets/tally.hpp"
+#include "actors/files/byte_source.hpp"
 
 namespace troupe::ingest {
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include <troupe/ids.hpp>
-#include "actors/apps/packets/bytes.hpp"
+#include "actors/files/bytes.hpp"
 
 namespace troupe::ingest {
 

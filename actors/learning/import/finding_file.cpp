@@ -8,7 +8,7 @@
 #include <algorithm>
 #include <set>
 
-#include "actors/apps/packets/input_file.hpp"
+#include "actors/files/input_file.hpp"
 #include "actors/learning/import/document.hpp"
 #include "actors/learning/import/json_splitter.hpp"
 

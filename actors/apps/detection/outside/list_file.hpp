@@ -5,7 +5,7 @@
 
 #include "actors/apps/detection/outside/indicator_list.hpp"
 #include "actors/apps/detection/outside/list_columns.hpp"
-#include "actors/apps/packets/byte_source.hpp"
+#include "actors/files/byte_source.hpp"
 
 namespace troupe::detection {
 

@@ -3,7 +3,7 @@
 #include <troupe/support/text.hpp>
 #include <troupe/tables/saved_text.hpp>
 
-#include "actors/apps/packets/input_file.hpp"
+#include "actors/files/input_file.hpp"
 
 namespace troupe::detection {
 

@@ -6,7 +6,7 @@
 #include <optional>
 #include <string_view>
 
-#include "actors/apps/packets/byte_source.hpp"
+#include "actors/files/byte_source.hpp"
 
 namespace troupe::detection {
 

@@ -17,8 +17,8 @@
 #include "actors/apps/discovery/ingest/packed_messages.hpp"
 #include "actors/apps/discovery/ingest/recording.hpp"
 #include "actors/apps/discovery/ingest/timed_reading.hpp"
-#include "actors/apps/packets/input_file.hpp"
 #include "actors/apps/packets/link_type.hpp"
+#include "actors/files/input_file.hpp"
 
 namespace troupe::ingest {
 namespace {

@@ -10,8 +10,8 @@
 
 #include "actors/apps/discovery/ingest/logs/encodings.hpp"
 #include "actors/apps/discovery/ingest/logs/line_marks.hpp"
-#include "actors/apps/packets/input_file.hpp"
 #include "actors/apps/packets/link_type.hpp"
+#include "actors/files/input_file.hpp"
 
 namespace troupe::ingest {
 namespace {

@@ -4,7 +4,7 @@
 #include <functional>
 
 #include <troupe/discovery/capture.hpp>
-#include "actors/apps/packets/byte_source.hpp"
+#include "actors/files/byte_source.hpp"
 
 namespace troupe::ingest {
 

@@ -4,7 +4,7 @@
 
 #include <ostream>
 
-#include "actors/apps/packets/input_file.hpp"
+#include "actors/files/input_file.hpp"
 #include "actors/trees/contributions.hpp"
 #include "actors/trees/row_table.hpp"
 #include "runtime/apps/detection/model_cli/model_commands.hpp"

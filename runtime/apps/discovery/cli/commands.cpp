@@ -3,7 +3,7 @@
 #include "actors/apps/discovery/ingest/carriers/key_log.hpp"
 #include "actors/apps/discovery/ingest/framing_choice.hpp"
 #include "actors/apps/discovery/ingest/logs/parser_options.hpp"
-#include "actors/apps/packets/input_file.hpp"
+#include "actors/files/input_file.hpp"
 #include "runtime/apps/discovery/cli/evaluate_models.hpp"
 #include "runtime/apps/discovery/cli/session.hpp"
 #include "runtime/cli/node_access.hpp"

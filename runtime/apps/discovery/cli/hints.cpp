@@ -10,7 +10,7 @@
 #include "actors/apps/discovery/pipeline/grammar/message_body.hpp"
 #include "actors/apps/discovery/pipeline/questions/hint_text.hpp"
 #include "actors/apps/discovery/pipeline/signals/dbc.hpp"
-#include "actors/apps/packets/input_file.hpp"
+#include "actors/files/input_file.hpp"
 
 namespace troupe::cli {
 namespace {

@@ -8,7 +8,7 @@
 #include <troupe/tables/saved_text.hpp>
 #include "actors/apps/discovery/pipeline/formats/refine.hpp"
 #include "actors/apps/discovery/pipeline/parser/parse_all.hpp"
-#include "actors/apps/packets/input_file.hpp"
+#include "actors/files/input_file.hpp"
 
 namespace troupe::cli {
 namespace {

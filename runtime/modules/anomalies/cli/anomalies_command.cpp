@@ -6,7 +6,7 @@
 
 #include "actors/anomalies/relation_monitor.hpp"
 #include "actors/anomalies/table_scores.hpp"
-#include "actors/apps/packets/input_file.hpp"
+#include "actors/files/input_file.hpp"
 #include "runtime/cli/command_line.hpp"
 #include "runtime/cli/kept_findings.hpp"
 #include "runtime/modules/anomalies/cli/replay_report.hpp"

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "actors/apps/packets/byte_source.hpp"
+#include "actors/files/byte_source.hpp"
 
 namespace troupe::tracing {
 

@@ -5,7 +5,7 @@
 
 #include <google/protobuf/io/coded_stream.h>
 
-#include "actors/apps/packets/input_file.hpp"
+#include "actors/files/input_file.hpp"
 #include "runtime/modules/tracing/files/shared_ids.hpp"
 #include "runtime/modules/tracing/files/trace_json.hpp"
 

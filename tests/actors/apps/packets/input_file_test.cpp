@@ -1,4 +1,4 @@
-#include "actors/apps/packets/input_file.hpp"
+#include "actors/files/input_file.hpp"
 
 #include <troupe/support/text.hpp>
 

@@ -16,7 +16,7 @@
 #include <system_error>
 #include <utility>
 
-#include "actors/apps/packets/input_file.hpp"
+#include "actors/files/input_file.hpp"
 
 namespace troupe::grammar {
 

@@ -1,6 +1,6 @@
 // Stands in for unpacking.cpp in a program that is built without zstd and xz.
 
-#include "actors/apps/packets/byte_source.hpp"
+#include "actors/files/byte_source.hpp"
 
 namespace troupe::ingest {
 namespace {

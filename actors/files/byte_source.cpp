@@ -1,4 +1,4 @@
-#include "actors/apps/packets/byte_source.hpp"
+#include "actors/files/byte_source.hpp"
 
 #include <troupe/support/text.hpp>
 

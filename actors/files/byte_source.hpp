@@ -10,7 +10,7 @@
 #include <troupe/interface.hpp>
 #include <troupe/packets.hpp>
 #include <troupe/result.hpp>
-#include "actors/apps/packets/bytes.hpp"
+#include "actors/files/bytes.hpp"
 
 namespace troupe::ingest {
 

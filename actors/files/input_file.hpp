@@ -3,7 +3,7 @@
 #pragma once
 
 #include <troupe/tables/saved_text.hpp>
-#include "actors/apps/packets/byte_source.hpp"
+#include "actors/files/byte_source.hpp"
 
 namespace troupe::ingest {
 
