@@ -318,6 +318,13 @@ class stated_cuts {
   std::set<std::string> names_;
 };
 
+std::set<const traffic_group*> opened_carriers(const std::vector<traffic_group_ptr>& groups) {
+  std::set<const traffic_group*> opened;
+  for (const traffic_group_ptr& group : groups)
+    if (group->layers.outer) opened.insert(group->layers.outer.get());
+  return opened;
+}
+
 // Replaces the group by its frames, if it has any, and returns the layers within it.
 unpacked_groups frame_and_unpack(traffic_group_ptr& group, bool may_cut, unpacker& packed,
                                  const ingest_options& options, ingest_report& report) {
@@ -336,12 +343,9 @@ unpacked_groups frame_and_unpack(traffic_group_ptr& group, bool may_cut, unpacke
 
 bool open_innermost_groups(ingest_result& input, const ingest_options& options, bool cuts_packets) {
   std::vector<traffic_group_ptr>& groups = input.groups;
-  std::set<const traffic_group*> opened;
+  const std::set<const traffic_group*> opened = opened_carriers(groups);
   stated_cuts cuts(options.log.framing);
-  for (const traffic_group_ptr& group : groups)
-    if (const traffic_group* outer = group->layers.outer.get();
-        outer != nullptr && opened.insert(outer).second)
-      cuts.add_opened(*outer);
+  for (const traffic_group* outer : opened) cuts.add_opened(*outer);
   const std::size_t stream_groups = groups.size();
   unpacker packed(options);
   for (std::size_t i = 0; i < groups.size(); ++i) {

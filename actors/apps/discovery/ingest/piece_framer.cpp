@@ -146,25 +146,26 @@ void piece_framer::process(logs::record_queue& records, bool is_last) {
 
 void piece_framer::learn(const logs::record_queue& records) {
   sender_samples samples{sample_of_sender(records, 0), sample_of_sender(records, 1)};
-  const bool searches_packets = has_packets() && !is_stated();
-  if (searches_packets)
+  if (searches_packets())
     for (sender_sample& sample : samples) keep_evidence_of_pieces(sample, kind_);
   choice_ = choose_framing(samples, stated_);
-  for (std::size_t sender = 0; sender < 2; ++sender) {
-    frames::finding& found = choice_.findings[sender];
-    if (const std::optional<frames::framing>& rule = choice_.rules[sender]) {
-      keeps_stray_lines_[sender] = frames_begin_lines(samples[sender], *rule);
-      if (const auto doubt =
-              searches_packets ? objection_to(found, samples[sender], kind_) : std::nullopt) {
-        found.doubt = *doubt;
-        choice_.rules[sender].reset();
-      }
-    } else if (kind_ == piece_kind::packet) {
-      if (!names_checksum_or_length(found.doubt)) found.doubt.clear();
-    } else if (!is_stated() && !found.rule && found.doubt.empty() &&
-               found.bytes > max_lone_message_bytes) {
-      found.doubt = "the input does not show where messages end, and no framing was found";
+  for (std::size_t sender = 0; sender < 2; ++sender) review_choice(sender, samples[sender]);
+}
+
+void piece_framer::review_choice(std::size_t sender, const sender_sample& sample) {
+  frames::finding& found = choice_.findings[sender];
+  if (const std::optional<frames::framing>& rule = choice_.rules[sender]) {
+    keeps_stray_lines_[sender] = frames_begin_lines(sample, *rule);
+    if (!searches_packets()) return;
+    if (const std::optional<std::string> doubt = objection_to(found, sample, kind_)) {
+      found.doubt = *doubt;
+      choice_.rules[sender].reset();
     }
+  } else if (kind_ == piece_kind::packet) {
+    if (!names_checksum_or_length(found.doubt)) found.doubt.clear();
+  } else if (!is_stated() && !found.rule && found.doubt.empty() &&
+             found.bytes > max_lone_message_bytes) {
+    found.doubt = "the input does not show where messages end, and no framing was found";
   }
 }
 
@@ -241,6 +242,15 @@ framing piece_framer::frames() const {
   return rule;
 }
 
+std::string piece_framer::rule_note(const framing& rule) const {
+  const bool has_blocks = kind_ == piece_kind::block;
+  const std::string_view joined =
+      has_packets() ? "the packets were joined and split" : "lines were joined and split";
+  return concat({has_blocks ? "the bytes were cut" : joined, " into frames by ",
+                 choice_.description(), " (", framing_option(rule),
+                 has_blocks || is_stated() ? ")" : "); --keep-lines leaves them"});
+}
+
 void piece_framer::describe(ingest_report& report, std::string_view prefix) const {
   const auto note = [&](const std::string& text) {
     report.notes.push_back(concat({prefix, text}));
@@ -249,13 +259,7 @@ void piece_framer::describe(ingest_report& report, std::string_view prefix) cons
   if (echoes > 0) note(logs::repeats_note(echoes));
   framing rule;
   std::string warning = settle(rule);
-  const bool has_blocks = kind_ == piece_kind::block;
-  const std::string_view joined =
-      has_packets() ? "the packets were joined and split" : "lines were joined and split";
-  if (used_bytes_ + skipped_bytes_ > 0)
-    note(concat({has_blocks ? "the bytes were cut" : joined, " into frames by ",
-                 choice_.description(), " (", framing_option(rule),
-                 has_blocks || is_stated() ? ")" : "); --keep-lines leaves them"}));
+  if (used_bytes_ + skipped_bytes_ > 0) note(rule_note(rule));
   if (stray_lines_ > 0)
     note(concat(
         {std::to_string(stray_lines_), " x bytes that fit no frame are a message of their own"}));
@@ -265,7 +269,7 @@ void piece_framer::describe(ingest_report& report, std::string_view prefix) cons
   if (skipped_bytes_ > 0 && !has_packets())
     note(concat({"skipped: ", std::to_string(skipped_bytes_),
                  skipped_bytes_ == 1 ? " byte that fits" : " bytes that fit", " no frame",
-                 has_blocks ? ", first at byte " : ", first in line ",
+                 kind_ == piece_kind::block ? ", first at byte " : ", first in line ",
                  std::to_string(first_skip_)}));
   if (warning.empty() && skipped_text_lines_ >= 4)
     warning = concat({"the skipped bytes have ", std::to_string(skipped_text_lines_),

@@ -45,12 +45,15 @@ class piece_framer {
   using stream = traced_cutter<logs::log_record>;
 
   [[nodiscard]] bool has_packets() const { return kind_ >= piece_kind::serial_packet; }
+  [[nodiscard]] bool searches_packets() const { return has_packets() && !is_stated(); }
   void learn(const logs::record_queue& records);
+  void review_choice(std::size_t sender, const sender_sample& sample);
   void cut_frames(logs::record_queue& records, bool is_last);
   void drain(stream& source, bool is_last, logs::record_queue& records);
   [[nodiscard]] bool count_part(std::string_view bytes, part_kind kind,
                                 const logs::log_record& first);
   [[nodiscard]] std::string settle(framing& rule) const;
+  [[nodiscard]] std::string rule_note(const framing& rule) const;
 
   sender_rules stated_;
   piece_kind kind_;

@@ -21,8 +21,8 @@ struct stream_part {
   std::uint64_t first_piece = 0;  // how many pieces were added before the one with its first byte
   bool begins_piece = false;
   bool ends_piece = false;
-  std::size_t pieces = 1;  // how many have bytes of it
-  bool is_open = false;    // The frame goes on in the next part.
+  std::size_t pieces = 1;   // how many have bytes of it
+  bool is_open = false;     // The frame goes on in the next part.
   bool is_padding = false;  // It fills up the last piece of a frame.
 };
 
