@@ -20,9 +20,9 @@ struct log_options {
   std::string encoding = {};    // "hex", "decimal", "bits", "base64" or "pulses"
   std::string time_unit = {};   // "ns", "us", "ms", "s", "min", "h" or "days"
   std::string date_order = {};  // of a table: "dmy", "mdy" or "ymd"
-  /// If true, no lines are joined or split into frames, and none is dropped as a repetition.
+  /// If true, no lines or datagrams are joined or split into frames, and no line is dropped as a repetition.
   bool keeps_lines = false;
-  /// How streams are cut into frames; see docs/guides/framing.md. It also applies to the TCP streams of captures.
+  /// How streams are cut into frames; see docs/guides/framing.md. In a capture it cuts the innermost messages.
   std::string framing = {};
   /// The text of a TLS key log, as programs write it to $SSLKEYLOGFILE. No result contains any of it.
   std::string tls_keys = {};
