@@ -13,7 +13,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (const auto read =
           questions::parse_readings(text, questions::context_of_capture({1.7e9, 1.7e9 + 600})))
     for (const auto& column : read->quantities)
-      fuzz::must(!column.values.empty() && column.values.size() == column.seconds.size());
+      fuzz::must(!column.values.empty() &&
+                 column.values.size() == column.seconds.size() + column.lines.size());
   if (const auto hint = questions::parse_hint(text))
     fuzz::must(hint->width > 0 && !questions::hint_text(*hint).empty());
   auto stated = signals::read_dbc(text);

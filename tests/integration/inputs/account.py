@@ -153,7 +153,7 @@ class Marks(Log):
             self.check(log(*tags), code=1)
             self.assertIn(f'"{tags[-1].strip("[]")}" may name wires', self.remarks)
             self.check(log(*tags), "--columns", "time,remark,data")
-        for tags in [("[INFO]", "[DEBUG]"), ("status", "reading")]:
+        for tags in [("[INFO]", "[DEBUG]"), ("[MainThread]", "[ReaderThread]"), ("status", "reading")]:
             self.check(log(*tags))
             self.assertIn(f'"{tags[0].strip("[]")}" (line 1, 6 x)', self.remarks)
 

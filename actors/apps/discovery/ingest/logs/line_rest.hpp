@@ -14,8 +14,8 @@ inline constexpr std::string_view labelled_token = "has a label of its own";
 
 struct left_word {
   std::string_view text;
-  bool is_tag =
-      false;  // It stands before the data, and is written as in "[meter]", "uart2" or "port_b".
+  // It stands before the data, and is written as in "[meter]", "uart2" or "port_b".
+  bool is_tag = false;
 };
 
 /// Finds the numbers and words of a line that its messages do not explain. It sees every line of a log, so it uses

@@ -57,6 +57,11 @@ bool is_hex_of_bits(const log_record& message, std::string_view line) {
          count_bits(find_bits(line)) == 2 * message.bytes.size();
 }
 
+// Loggers write the thread beside the level, as in "[MainThread]".
+bool may_name_wire(const std::string& tag) {
+  return !sender_in(tag).empty() && tables::lower_case(tag).find("thread") == std::string::npos;
+}
+
 std::uint64_t sum_of_counts(const std::vector<const ingest::left_part*>& parts) {
   std::uint64_t sum = 0;
   for (const ingest::left_part* part : parts) sum += part->count;
@@ -174,7 +179,7 @@ void running_account::report_words(log_output& output) const {
   constexpr std::size_t max_wires = 8;
   const std::uint64_t lines = message_lines();
   auto wires = words_.select(left_tags, [&](const ingest::left_part& tag) {
-    return varies(tag) && is_frequent(tag.count, lines) && !sender_in(tag.name).empty();
+    return varies(tag) && is_frequent(tag.count, lines) && may_name_wire(tag.name);
   });
   const std::uint64_t tagged = sum_of_counts(wires);
   if (wires.size() < 2 || wires.size() > max_wires || tagged > lines || tagged * 10 < lines * 9)
