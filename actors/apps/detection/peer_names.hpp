@@ -1,5 +1,7 @@
 #pragma once
 
+#include <functional>
+
 #include "actors/apps/detection/base/flow_record.hpp"
 #include "actors/apps/detection/base/recent_table.hpp"
 

@@ -28,8 +28,8 @@ struct sign {
   float weight = 0;              // its points, before they decay
   float points = 0;              // what it adds to the score of its `story`
   std::string incident_id = {};  // empty below the alert
-  std::string target_name =
-      {};  // by which the source of `flow` has called its target; may be empty
+  /// The name by which the source of `flow` has called its target. It may be empty.
+  std::string target_name = {};
 
   [[nodiscard]] const address& host() const { return subject_of(reason.kind, flow.key); }
   [[nodiscard]] const address& peer() const {
