@@ -28,6 +28,15 @@ bool has_unexplained_mutex(const source_lines& lines, std::size_t index) {
       std::span(lines).first(index + 1).last(std::min<std::size_t>(index + 1, 3)), explains);
 }
 
+bool reaches_application(std::string_view path, const include_line& include) {
+  return path.starts_with("runtime/modules/") && include.target.starts_with("actors/apps/");
+}
+
+bool is_private_to(std::string_view own, const include_line& include) {
+  return include.target.starts_with("runtime/") && !include.target.starts_with("runtime/shared/") &&
+         !include.target.starts_with(own);
+}
+
 std::vector<module_finding> findings_in_module(std::string_view path, const source_lines& lines) {
   constexpr std::string_view is_private =
       "a user's module could not: use a public header, or runtime/shared";
@@ -47,11 +56,9 @@ std::vector<module_finding> findings_in_module(std::string_view path, const sour
       path.substr(0, path.find('/', path.size() - below_layer(path).size()) + 1);
   std::vector<module_finding> found;
   for (const include_line& include : includes_of(lines)) {
-    if (include.target.starts_with("runtime/shared/")) continue;
-    if (path.starts_with("runtime/modules/") && include.target.starts_with("actors/apps/"))
+    if (reaches_application(path, include))
       found.push_back({include.line, include.target, "a module knows no application"});
-    if (include.target.starts_with("runtime/") && !include.target.starts_with(own))
-      found.push_back({include.line, include.target, is_private});
+    if (is_private_to(own, include)) found.push_back({include.line, include.target, is_private});
   }
   for (std::size_t index = 0; index < lines.size(); ++index) {
     for (const auto& [word, advice] : words) {

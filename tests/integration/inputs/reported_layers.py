@@ -84,8 +84,8 @@ class Reported(WithInputs):
 
     def test_an_opened_carrier_gives_no_schema(self):
         write_capture("input", [(0, CONNECT), *(
-            (0, packet(0x30, counted(b"plant/pump/%d" % (index % 3)) + field(1, b"pump") + field(2, 1 + level) + field(3, 1 + index)
-                       + field(4, 300 + index))) for index, level in enumerate(LEVELS))])
+            (0, packet(0x30, counted(b"plant/pump/%d" % (index % 3)) + field(1, b"pump") + field(2, 1 + level)
+                       + field(3, 1 + index) + field(4, 300 + index))) for index, level in enumerate(LEVELS))])
         schema = self.output("discover", "input", "--format", "proto")
         self.assertEqual(set(re.findall(r"= (\d+);", schema)), set("1234"))
         self.assertEqual(len(re.findall(r"(?m)^message ", schema)), 3)

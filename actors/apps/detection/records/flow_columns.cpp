@@ -323,7 +323,7 @@ result<flow_log::line_kind> flow_columns::read_row(std::string_view line, const 
     return flow_log::line_kind::header;
   row cells(*this, zone);
   const bool ends_with_separator = line.ends_with(separator_);
-  std::size_t count = ends_with_separator ? 1 : 0;
+  auto count = static_cast<std::size_t>(ends_with_separator);
   for (std::size_t index = 0; !line.empty(); ++index, ++count) {
     const std::string_view cell = take_table_cell(line, separator_);
     if (index >= columns_.size() || cell == "-") continue;

@@ -54,6 +54,10 @@ class frame_cutter::reader {
     return follows_pieces ? piece_frame() : credible_frame(cutter_.taken_);
   }
 
+  [[nodiscard]] std::size_t size_to_cut(const frame_match& frame) {
+    return frame.size > 0 ? frame.size : noise_size();
+  }
+
   // Skipped bytes end with their piece, so that a line which fits no frame stays as it is.
   [[nodiscard]] std::size_t noise_size() {
     const std::size_t limit =
@@ -310,8 +314,8 @@ void frame_cutter::add(std::string_view piece, piece_time time) {
 
 std::optional<stream_part> frame_cutter::take(bool is_last) {
   if (empty()) {
-    begins_stream_ = begins_stream_ || is_last;
-    follows_frame_ = follows_frame_ && !is_last;
+    begins_stream_ |= is_last;
+    follows_frame_ &= !is_last;
     return std::nullopt;
   }
   if (trusts_packets_) {
@@ -321,19 +325,19 @@ std::optional<stream_part> frame_cutter::take(bool is_last) {
     return part || !is_last ? part : cut(rest.size(), false, false);
   }
   if (!is_last && pending_bytes() < awaited_bytes_) return std::nullopt;
-  if (const std::size_t size = follows_frame_ && !begins_piece_ ? padding_bytes(taken_) : 0;
-      size > 0) {
-    stream_part padding = cut(size, false, false);
+  const std::size_t padded = follows_frame_ && !begins_piece_ ? padding_bytes(taken_) : 0;
+  if (padded > 0) {
+    stream_part padding = cut(padded, false, false);
     padding.is_padding = follows_frame_ = true;
     return padding;
   }
   reader view(*this, is_last);
   const frame_match frame = view.next_frame();
-  const std::size_t size = frame.size > 0 ? frame.size : view.noise_size();
+  const std::size_t size = view.size_to_cut(frame);
   awaited_bytes_ = view.awaited_bytes();
   if (awaited_bytes_ > 0) return std::nullopt;
-  const bool is_frame = frame.size > 0 && view.fits_marks();
-  return cut(size, is_frame, is_frame && !frame.holds);
+  if (frame.size == 0 || !view.fits_marks()) return cut(size, false, false);
+  return cut(size, true, !frame.holds);
 }
 
 std::optional<stream_part> frame_cutter::take_counted(std::string_view rest) {
