@@ -1,0 +1,1 @@
+troupe_test(input_file_test SOURCES input_file_test.cpp LIBRARIES troupe_core_input_file troupe_codecs)
