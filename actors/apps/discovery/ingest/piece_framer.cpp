@@ -107,6 +107,8 @@ std::optional<std::string> objection_to(const frames::finding& found, const send
   if (joined < min_joined_frames) return "";
   if (found.doubt.empty() && (rule.checksum || (rule.length && !rule.starts.empty())))
     return std::nullopt;
+  // Without a checksum, whole packets of a few types may fit a length by chance. A stream leaves few bytes over.
+  if (!rule.checksum && found.skipped_bytes * 8 > found.bytes) return "";
   return concat({"the bytes may have the framing ", frames::to_string(rule)});
 }
 
