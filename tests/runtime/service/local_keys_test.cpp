@@ -397,7 +397,7 @@ TEST_F(a_local_key, gets_its_sends_while_those_of_a_limited_caller_pause) {
 }
 
 TEST_F(a_local_key, keeps_its_sends_and_timers_for_as_long_as_the_breaker_is_open) {
-  const actor_ref<puppet> key = add({.service = {.breaker = {.open_time = 10min}}});
+  const actor_ref<puppet> key = add({.service = {.breaker = {.open_time = 10min, .probes = 1}}});
   ASSERT_TRUE(key.call(timer(1s, 2), 1s));
   const action failure = [](int&, call_context&) { return error{errc::unavailable, "down"}; };
   for (int index = 0; index < 50; ++index) begin(keys_.new_key(), failure);
