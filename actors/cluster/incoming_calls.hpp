@@ -57,7 +57,7 @@ class incoming_calls {
 
   cluster_parts parts_;
   call_slots slots_;
-  resilience::retry_budget budget_{call_retry_budget};
+  call_retry_budget budget_;
   // These stay when their service is withdrawn, because callbacks may still refer to them.
   std::map<std::string, keyed_service> keyed_;
   std::map<std::string, singleton> singletons_;

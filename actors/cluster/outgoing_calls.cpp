@@ -60,7 +60,7 @@ void outgoing_calls::start(call_request&& request) {
   if (open.request.local_rejection) {
     open.may_have_run = open.request.local_rejection.may_have_run;
     open.record_failure(members_.self().name(), open.request.local_rejection);
-    if (!choose(open) || (open.may_have_run && !budget_.try_take(extra::retry, context_.now)))
+    if (!choose(open) || (open.may_have_run && !take_from_budget(open, extra::retry)))
       return finish(open, failure(open.request.local_rejection));
   }
   if (open.request.after_send == 0) return dispatch(open);
@@ -127,7 +127,7 @@ void outgoing_calls::dispatch(open_call& open) {
 bool outgoing_calls::try_extra_attempt(open_call& open, extra kind) {
   if (!open.may_repeat()) return false;
   const auto chosen = choose(open);
-  if (!chosen || !budget_.try_take(kind, context_.now)) return false;
+  if (!chosen || !take_from_budget(open, kind)) return false;
   context_.count(kind == extra::hedge ? event::hedge : event::retry);
   open.frame.mutable_call()->set_extra_attempt(true);
   return !send(open, *chosen);
@@ -259,7 +259,7 @@ void outgoing_calls::link_down(const std::string& name) {
 }
 
 void outgoing_calls::repeat_after_loss(open_call& open, wire::Reply&& reply) {
-  if (open.may_repeat() && budget_.try_take(extra::retry, context_.now)) {
+  if (open.may_repeat() && take_from_budget(open, extra::retry)) {
     context_.count(event::retry);
     open.frame.mutable_call()->set_extra_attempt(true);
     pause(open, error_in(reply));

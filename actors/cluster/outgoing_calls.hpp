@@ -146,6 +146,9 @@ class outgoing_calls {
   void send_cancel(const open_call& open, const std::string& hop);
   [[nodiscard]] error resolve_key(open_call& open);
   void dispatch(open_call& open);
+  [[nodiscard]] bool take_from_budget(const open_call& open, call_retry_budget::extra kind) {
+    return budget_.try_take(kind, open.frame.call().caller(), context_.now);
+  }
   bool try_extra_attempt(open_call& open, resilience::retry_budget::extra kind);
   [[nodiscard]] error send(open_call& open, const route& chosen);
   // These are in call_identities.cpp.
@@ -182,7 +185,7 @@ class outgoing_calls {
   sender send_;
   call_slots slots_;
   service_loads loads_{context_.services, directory_};
-  resilience::retry_budget budget_{call_retry_budget};
+  call_retry_budget budget_;
   std::uint64_t last_id_;
   std::uint64_t last_sequence_ = 0;
   sequence_set open_sequences_;

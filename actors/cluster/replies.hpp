@@ -1,11 +1,11 @@
 #pragma once
 
-#include <troupe/resilience/retry_budget.hpp>
 #include <troupe/worker.hpp>
 
 #include <functional>
 #include <string>
 
+#include "actors/cluster/call_retry_budget.hpp"
 #include "actors/cluster/cluster_context.hpp"
 #include "messages/failure_rules.hpp"
 
@@ -42,11 +42,6 @@ void set_origin(wire::Call& call, const detail::call_origin& origin);
 
 /// Of one stream: those that were sent, and that its reader has not taken.
 inline constexpr std::size_t max_untaken_chunks = 16;
-
-/// The ratio is Finagle's. The reserve is larger than that of a service, because a node that fails takes
-/// all calls with it that are on their way.
-inline constexpr resilience::retry_budget::options call_retry_budget{
-    .ratio = 0.2, .hedge_ratio = 0.05, .reserve = 200};
 
 /// Limits the number and the size of open calls. Background calls may use half of the limits and normal
 /// ones nine tenths, so that there is always room for urgent ones.

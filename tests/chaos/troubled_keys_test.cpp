@@ -227,5 +227,39 @@ TEST_F(cluster_caches, an_invalidation_reaches_all_nodes) {
   EXPECT_EQ(read(), "last last") << "also beyond cluster.max_calls";
 }
 
+/// Its state is all that it has been told.
+struct listening_key {
+  word_message heard = {};
+
+  result<word_message> operator()(const word_message& request) {
+    if (request.value() == "fail") return error{errc::unavailable, "down"};
+    heard.mutable_value()->append(request.value());
+    return heard;
+  }
+  [[nodiscard]] word_message save() const { return heard; }
+  void restore(const word_message& saved) { heard = saved; }
+};
+
+TEST_F(troubled_keys, sends_behind_an_open_breaker_outlast_the_move_of_their_key) {
+  const auto install = [](group&, cluster_handle& members) {
+    members.add_keyed<listening_key>("keys",
+                                     {.service = {.breaker = {.open_time = 20s, .probes = 1}}});
+  };
+  cluster_.emplace(world_, 1, install);
+  wait(1s);
+  for (int number = 0; number < 20; ++number)
+    ASSERT_FALSE(key("bad" + std::to_string(number)).call(word("fail"), 1s));
+  ASSERT_TRUE(contains(key("0").call(word(""), 1s).error().text, "circuit breaker"));
+  for (int number = 0; number < 20; ++number) {
+    for (const char* letter : {"a", "b", "c"}) key(std::to_string(number)).send(word(letter));
+  }
+  cluster_->add_node("n2", install);
+  wait(1min);
+  for (int number = 0; number < 20; ++number) {
+    const result<word_message> heard = key(std::to_string(number)).call(word(""), 1s);
+    EXPECT_EQ(heard ? heard->value() : heard.error().text, "abc") << number;
+  }
+}
+
 }  // namespace
 }  // namespace troupe

@@ -24,6 +24,11 @@ bool is_for_cluster(const key_cell& cell, const key_message& message, std::size_
          wait > (message.request.deadline - message.request.sent) / 8;
 }
 
+bool is_wanted_by_cluster(const key_cell& cell) {
+  return std::any_of(cell.mailbox.rbegin(), cell.mailbox.rend(),
+                     [](const key_message& message) { return message.kind == message_kind::loan; });
+}
+
 // A long list has left the processor's cache. A cell is loaded one step before the message that it points to.
 key_cell& take_ready(turn_window& window) {
   key_cell& cell = *window.ready.front();
@@ -186,11 +191,16 @@ void key_ledger::suspend(key_turn& turn) noexcept {
 bool key_ledger::pause(key_turn& turn, const error& problem, key_steps& steps) {
   using namespace std::chrono_literals;
   const failure_verdict verdict = verdict_on(problem);
-  if (turn.cell == nullptr || !serves(turn.key) || verdict.is_final || verdict.uses_attempt ||
+  if (turn.cell == nullptr || verdict.is_final || verdict.uses_attempt ||
       problem.code == errc::stopping)
     return false;
   const duration backoff = resilience::exponential_backoff(1ms, 1s, ++turn.rejections);
-  const time_point due = steps.now + std::clamp<duration>(problem.retry_after, backoff, 1s);
+  time_point due = steps.now + std::clamp<duration>(problem.retry_after, backoff, 1s);
+  // A key that moves cannot wait for the breaker, so its sends pass as work that the service has accepted.
+  if (!serves(turn.key) && is_wanted_by_cluster(*turn.cell)) {
+    if (std::exchange(turn.message().request.origin.waiting.front(), id_) == id_) return false;
+    due = steps.now;
+  }
   if (due >= turn.message().request.deadline) return false;
   // Other keys go on. Further turns stay active, so that a service which rejects everything gets few attempts.
   constexpr std::size_t max_set_aside = 1024;

@@ -216,6 +216,7 @@ constexpr auto past_failures = std::to_array<past_failure>({
     {"backlog_hides_starved_load", 211360, draw_program},
     {"sends_hold_keys_of_callers", 220335, draw_program},
     {"events_hide_failing_calls", 231919, draw_program},
+    {"overload_spends_retries", 233262, draw_program},
     {"burst_passes_gate", 72477, draw_program},
     {"probes_cost_calls", 70850},
     {"waves_open_gate", 71963},
