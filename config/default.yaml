@@ -52,7 +52,7 @@ http:
   max_requests: 2048
   # the same for one client; further ones get status 429
   client_requests: 1024
-  # successful requests that are logged per second; errors and orders always are
+  # successful requests that are logged per second; errors and commands always are
   access_log_rate: 20
   # file with the admin token, made if missing; `troupe node`: ~/.local/state/troupe/token
   token_file: ""
@@ -304,7 +304,7 @@ cluster:
   busy_poll: 0s
   # further nodes are rejected
   max_members: 256
-  # open calls to other nodes, and again from them; further ones get `overloaded`
+  # in-flight calls to other nodes, and as many from them; more get `overloaded`
   max_calls: 10000
   # larger requests and responses get `too_large`
   message_limit_bytes: 16MiB

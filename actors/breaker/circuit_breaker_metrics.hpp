@@ -33,7 +33,7 @@ class circuit_breaker_metrics {
                   .Add({{"dependency", dependency}})) {
     auto& calls = prometheus::BuildCounter()
                       .Name("troupe_breaker_calls_total")
-                      .Help("Calls reported to a breaker by how they went")
+                      .Help("Calls reported to a breaker by outcome")
                       .Register(registry);
     for (std::size_t i = 0; i < ended_.size(); ++i) {
       const std::string outcome(to_string(static_cast<call_outcome>(i)));

@@ -29,7 +29,7 @@ class objective_metrics {
         ticket_long_(burn_rate_gauge(registry, objective, "ticket_long")),
         ticket_short_(burn_rate_gauge(registry, objective, "ticket_short")),
         probability_(gauge(registry, "troupe_objective_exhaustion_probability",
-                           "That the error budget is exhausted within one window",
+                           "Probability of exhausting the budget in one window",
                            {{"objective", objective}})),
         p10_(exhaustion_gauge(registry, objective, "0.1")),
         p50_(exhaustion_gauge(registry, objective, "0.5")),
@@ -108,7 +108,7 @@ class objective_metrics {
   static prometheus::Counter& sample_counter(prometheus::Registry& registry,
                                              const std::string& objective, const char* outcome) {
     return counter(registry, "troupe_objective_samples_total",
-                   "Looks at the objective's metric, by what was there",
+                   "Samples of the objective's metric, by result",
                    {{"objective", objective}, {"outcome", outcome}});
   }
 

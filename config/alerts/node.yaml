@@ -69,4 +69,4 @@ groups:
       - alert: TroupeRolloutFailed
         expr: increase(troupe_rollout_changes_total{action=~"rolled_back|held"}[10m]) > 0
         labels: {severity: ticket}
-        annotations: {summary: A new version was taken back or is held.}
+        annotations: {summary: A new version was rolled back or is held.}

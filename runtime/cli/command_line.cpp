@@ -244,7 +244,7 @@ void prepare_parser(command_table& program, const listed_command*& chosen) {
 command_traits remote_traits() {
   return {.notes =
               "Exit codes: 0 done, 1 a check has failed, 2 usage, 3 no node there or it has "
-              "rejected\nthe order, 4 interrupted.",
+              "rejected\nthe command, 4 interrupted.",
           .asks_node = true};
 }
 

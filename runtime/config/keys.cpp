@@ -61,7 +61,7 @@ std::vector<config_key> make_keys() {
       number("http.client_requests", slot_of<&o::http, &http_section::client_requests>, 1, 1e6,
              "the same for one client; further ones get status 429"),
       number("http.access_log_rate", slot_of<&o::http, &http_section::access_log_rate>, 0, 1e6,
-             "successful requests that are logged per second; errors and orders always are"),
+             "successful requests that are logged per second; errors and commands always are"),
       text(
           "http.token_file", slot_of<&o::http, &http_section::token_file>,
           "file with the admin token, made if missing; `troupe node`: ~/.local/state/troupe/token"),

@@ -150,7 +150,7 @@ std::vector<service_key> make_keys() {
       key("admission.interval", slot_in<&o::admission, &service_admission::interval>, time, 1, hour,
           "longest wait otherwise"),
       key("bulkhead.concurrent", slot_in<&o::bulkhead, &service_bulkhead::concurrent>, count, 0,
-          1e6, "calls that are open at the workers; 0: no bulkhead"),
+          1e6, "in-flight calls at the workers; 0: no bulkhead"),
       key("bulkhead.waiting", slot_in<&o::bulkhead, &service_bulkhead::waiting>, count, 0, 10'000,
           "calls that wait for one of them to end"),
       key("cache.time_to_live", slot_in<&o::cache, &service_cache::time_to_live>, time, 0, year,

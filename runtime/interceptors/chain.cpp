@@ -15,7 +15,7 @@ chain::link make_link(const interceptor_context& context, const std::string& nam
                       std::shared_ptr<interceptor> code) {
   const auto counter = [&](const char* decision) -> prometheus::Counter& {
     return context.metrics->counter(
-        "troupe_interceptor_decisions_total", "Calls that an interceptor did not simply pass",
+        "troupe_interceptor_decisions_total", "Calls in which an interceptor has intervened",
         {{"target", context.target.name}, {"interceptor", name}, {"decision", decision}});
   };
   return {.name = name,

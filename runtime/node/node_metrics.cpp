@@ -53,7 +53,7 @@ void define_router_metrics(metric_registry& registry, const std::string& router,
       std::pair{metric::expired, "expired"},   std::pair{metric::abandoned, "abandoned"},
       std::pair{metric::refused, "refused"},   std::pair{metric::cached, "cached"}};
   for (const auto& [id, name] : outcomes) {
-    registry.observable_counter("troupe_router_jobs_total", "Jobs by what became of them",
+    registry.observable_counter("troupe_router_jobs_total", "Routed jobs by their outcome",
                                 total(id), {{"router", router}, {"outcome", name}});
   }
   const prometheus::Labels labels{{"router", router}};
@@ -64,7 +64,7 @@ void define_router_metrics(metric_registry& registry, const std::string& router,
                               "Jobs queued again after their worker ended", total(metric::reissued),
                               labels);
   registry.observable_counter("troupe_router_late_total",
-                              "Answers to jobs that were answered otherwise", total(metric::late),
+                              "Late responses to jobs already answered", total(metric::late),
                               labels);
   registry.observable_counter("troupe_router_retries_total",
                               "Jobs that ended their worker and were sent again",

@@ -29,7 +29,7 @@ constexpr auto pipeline_rows = std::to_array<metric_row<pipeline_status>>({
 });
 constexpr auto stage_rows = std::to_array<metric_row<stage_status>>({
     {"troupe_pipeline_stage_waiting", "Items that wait for a stage.", &stage_status::waiting},
-    {"troupe_pipeline_stage_open", "Open calls of a stage.", &stage_status::open},
+    {"troupe_pipeline_stage_open", "In-flight calls of a stage.", &stage_status::open},
     {"troupe_pipeline_stage_completed_total", "Items that have passed a stage.",
      &stage_status::completed},
     {"troupe_pipeline_stage_retries_total", "Failed calls that are repeated.",

@@ -45,7 +45,7 @@ fault_family operator_order_family() {
                           0,
                           0,
                           0,
-                          "what is ordered; breakers are reset when the fault ends",
+                          "the command; breakers are reset when the fault ends",
                           {"invalidate", "open", "close"}}},
           .make = [](const fault_settings& settings) {
             return std::make_unique<operator_order>(settings);

@@ -25,7 +25,7 @@ struct cluster_metrics::member_series {
       return series_of(prometheus::BuildCounter().Name(name).Help(help), registry, member_name);
     };
     up = gauge("troupe_cluster_member_up", "1 if the member is up and this node hears it");
-    load = gauge("troupe_cluster_member_load", "Open requests of the member");
+    load = gauge("troupe_cluster_member_load", "In-flight requests of a member");
     backlog = gauge("troupe_cluster_link_backlog_bytes", "Bytes that the member has not read yet");
     sent = counter("troupe_cluster_link_sent_bytes_total", "Bytes sent to the member");
     received =
@@ -63,7 +63,7 @@ void cluster_metrics::update(const cluster_view& view, const cluster_counters& c
   };
   show("troupe_cluster_partitioned", "1 if this node does not hear a majority", view.partitioned);
   show("troupe_cluster_connections", "Links, and connections in their handshake", view.connections);
-  show("troupe_cluster_open_calls", "Open calls from and to this node", view.open_calls);
+  show("troupe_cluster_open_calls", "In-flight calls between nodes", view.open_calls);
   show("troupe_cluster_keys", "Keys of keyed services on this node", view.keys);
   for (const auto state :
        {member_state::joining, member_state::up, member_state::suspect, member_state::down}) {

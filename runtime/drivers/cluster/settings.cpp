@@ -29,7 +29,7 @@ std::vector<config_key> cluster_keys() {
       number("cluster.max_members", slot_of<&o::cluster, &cluster_section::max_members>, 2, 2048,
              "further nodes are rejected"),
       number("cluster.max_calls", slot_of<&o::cluster, &cluster_section::max_calls>, 2, 1e7,
-             "open calls to other nodes, and again from them; further ones get `overloaded`"),
+             "in-flight calls to other nodes, and as many from them; more get `overloaded`"),
       size("cluster.message_limit_bytes",
            slot_of<&o::cluster, &cluster_section::message_limit_bytes>, mib, gib,
            "larger requests and responses get `too_large`"),

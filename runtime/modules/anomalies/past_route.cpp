@@ -43,7 +43,7 @@ constexpr const char* past_schema = R"({
     "anomalies": {"type": "array", "description": "Of the process, and of the service that is named.",
       "items": {"type": "object", "required": ["since", "until", "open", "service", "text"]}},
     "members": {"type": "array", "items": {
-      "type": "object", "required": ["name"], "description": "Each other member has a past or a problem.",
+      "type": "object", "required": ["name"], "description": "Each other member has a history or a problem.",
       "properties": {
         "name": {"type": "string"}, "problem": {"type": "string"},
         "past": {"$ref": "#/components/schemas/RecentPast"}}}}}})";

@@ -134,7 +134,7 @@ class letters_module final : public node_module {
     const http_parameter name{
         .name = "pipeline", .description = "The name of the letters.", .required = true};
     const http_parameter id{.name = "id",
-                            .description = "The letter. In an order, `all` names each one.",
+                            .description = "The letter. In a command, `all` names each one.",
                             .required = true};
     const http_parameter reason{"reason", "For the audit log."};
     return {{.path = "/v1/dead-letters",

@@ -128,7 +128,7 @@ std::vector<config_key> job_keys() {
   using namespace keys;
   return {
       flag("jobs.enabled", &job_settings::enabled,
-           "whether this node starts jobs that are due; if not, it runs only what is ordered"),
+           "whether this node starts jobs that are due; if not, it runs jobs only on command"),
       text("jobs.time_zone", &job_settings::time_zone, "the time zone of calendars that name none"),
       text("jobs.paused", &job_settings::paused, "jobs that this node does not start").reloadable(),
       number("jobs.threads", &job_settings::threads, 1, 32, "jobs that run at a time on this node"),

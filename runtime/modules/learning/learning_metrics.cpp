@@ -47,7 +47,7 @@ void observe_first_page(const module_context& node, const page_figures& page) {
   for (const double score : page.scores) scores.Observe(score);
   auto& family = prometheus::BuildHistogram()
                      .Name("troupe_learning_ranking_diversity")
-                     .Help("Different groups or rules for each finding on such a page")
+                     .Help("Distinct groups or rules per finding on a first page")
                      .Register(registry);
   for (const auto& [kind, count] : {std::pair{"group", page.groups}, {"rule", page.rules}}) {
     prometheus::Histogram& ratios =

@@ -127,7 +127,7 @@ http_parameter finding_parameter() {
 
 http_route feedback_route(learning_handle& module, const views& reader) {
   http_route route = learning_route(
-      "/v1/feedback", "Stores or takes back a judgement, under the name of the token.",
+      "/v1/feedback", "Stores or withdraws a judgement, under the name of the token.",
       {finding_parameter(),
        {.name = "verdict",
         .description = "It replaces this user's earlier one.",

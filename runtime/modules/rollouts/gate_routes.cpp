@@ -198,7 +198,7 @@ std::vector<http_route> gate_routes(rollouts_module& module) {
                   {{.name = "share", .description = "In percent.", .type = "number"}, tenant});
   add("share", action::share, "Opens a gate for a share of the tenants or keys.",
       std::move(to_share));
-  add("remove", action::remove, "Forgets what was ordered for a gate.", {});
+  add("remove", action::remove, "Removes the overrides of a gate.", {});
   routes.push_back(flag_route(module.gates(), "/ofrep/v1/evaluate/flags/{key}",
                               "Evaluates one gate for an OpenFeature provider.", evaluate_flag));
   routes.back().parameters.push_back({.name = "{key}", .description = "The name of the gate."});

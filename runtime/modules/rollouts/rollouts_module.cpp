@@ -93,7 +93,7 @@ void raise_closing(const module_context& node, const std::string& gate, const ro
 
 prometheus::Counter& changes_of(metric_registry& metrics, const std::string& action) {
   return metrics.counter("troupe_rollout_changes_total",
-                         "Changes of rollouts that this node has made, by order or as the judge",
+                         "Changes of rollouts that this node has made, on command or automatically",
                          {{"action", action}});
 }
 

@@ -48,7 +48,7 @@ void trace_collector::define_metrics() {
     };
   };
   const auto spans = [&](const char* outcome, auto read) {
-    metrics.observable_counter("troupe_tracing_spans_total", "Spans by what has become of them",
+    metrics.observable_counter("troupe_tracing_spans_total", "Trace spans by their outcome",
                                locked(read), {{"outcome", outcome}});
   };
   spans("kept", [this] { return kept_spans_; });

@@ -14,7 +14,7 @@ class store_metrics {
   explicit store_metrics(prometheus::Registry& registry)
       : calls_(prometheus::BuildCounter()
                    .Name("troupe_store_calls_total")
-                   .Help("Calls to the shared store by what became of them")
+                   .Help("Calls to the shared store by outcome")
                    .Register(registry)),
         hits_(calls_.Add({{"outcome", "hit"}})),
         misses_(calls_.Add({{"outcome", "miss"}})),

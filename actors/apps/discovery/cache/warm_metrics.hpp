@@ -16,7 +16,7 @@ class warm_metrics {
   explicit warm_metrics(prometheus::Registry& registry) {
     auto& entries = prometheus::BuildCounter()
                         .Name("troupe_cache_warmed_total")
-                        .Help("Entries that were to warm the cache, by what became of them")
+                        .Help("Cache warm-up entries by outcome")
                         .Register(registry);
     for (std::size_t i = 0; i < warm_outcomes; ++i) {
       by_outcome_[i] =

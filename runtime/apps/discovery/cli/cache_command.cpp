@@ -25,7 +25,7 @@ exit_code save(invocation& call, console& /*io*/) {
 
 void add_cache_command(command_table& program) {
   const command_adder add =
-      program.family("cache", "The answers that a running node remembers",
+      program.family("cache", "Manage the result cache",
                      "  troupe cache save --to answers.cache", "",
                      {.notes = "Exit codes: 0 done, 2 usage or configuration, 3 no node at that "
                                "place, or the file cannot\nbe written.",

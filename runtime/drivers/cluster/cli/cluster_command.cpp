@@ -171,7 +171,7 @@ void add_cluster_command(command_table& program) {
       "`troupe help cluster` is the guide.",
       {.notes = "--node is the HTTP address of a node, not its cluster port.\n\n"
                 "Exit codes: 0 done, 1 the node is partitioned or has not joined, 2 usage, 3 no "
-                "node there\nor it has rejected the order, 4 not drained within a minute.",
+                "node there\nor it has rejected the command, 4 not drained within a minute.",
        .asks_node = true});
   const auto add_order = [&](const std::string& order, const char* description,
                              const parameter_list& parameters = {}) {
