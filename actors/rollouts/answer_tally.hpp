@@ -6,7 +6,7 @@
 #include <vector>
 
 // What the answers of the versions look like. The sum of tallies does not depend on their order, so it is the
-// same however the calls were divided between nodes. See docs/decisions/0068-rollouts-compare-answers.md.
+// same however the calls were divided between nodes. See docs/decisions/0062-few-keys-are-cross-checked.md.
 
 namespace troupe::rollouts {
 

@@ -9,7 +9,7 @@
 namespace troupe::serving {
 
 /// Answers the requests to a served model of LightGBM or XGBoost: rows in JSON, or one tensor.
-/// docs/reference/serving-details.md has their forms. Thread-safe.
+/// docs/guides/serving.md has their forms. Thread-safe.
 class tree_scorer {
  public:
   static constexpr std::size_t max_numbers = std::size_t{1} << 22U;  // of one response

@@ -262,7 +262,7 @@ int run(int count, char** values) {
   table_subcommand.add_option("scenarios", table_args.scenarios, "Only these (all shipped ones)");
   table_subcommand.add_option("--compare", table_args.compare_with,
                               "Print only rows that differ from this table, and exit with 1");
-  table_subcommand.footer("Example:\n  troupe-chaos table --compare docs/design/scenario_results.md");
+  table_subcommand.footer("Example:\n  troupe-chaos table --compare chaos/scenario_results.md");
 
   std::vector<std::string> files;
   auto& validate_subcommand =

@@ -17,13 +17,13 @@ namespace {
 
 constexpr const char* page_start =
     "# What clients see in each scenario\n\n"
-    "Each [scenario](../guides/chaos.md) is simulated with seed 1. The columns count its requests "
+    "Each [scenario](../docs/guides/chaos.md) is simulated with seed 1. The columns count its requests "
     "by their\n"
     "answers: complete, partial or cached, or an error. The latencies are those while the faults\n"
     "last. The run is the same on every machine, so a difference means that the behaviour of "
     "Troupe\n"
     "has changed. A test compares this page. If the change is intended, write the page again:\n"
-    "`troupe-chaos table > docs/design/scenario_results.md`.\n\n"
+    "`troupe-chaos table > chaos/scenario_results.md`.\n\n"
     "| scenario | requests | whole | partial | cached | errors | p50 | p99 | restarts | steady "
     "after "
     "|\n|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|\n";

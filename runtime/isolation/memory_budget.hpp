@@ -10,7 +10,7 @@
 namespace troupe::isolation {
 
 /// Decides from samples of a cgroup when a worker must end so that the kernel does not end the node, and when the
-/// next sample is due (docs/decisions/0071-limits-of-a-container.md).
+/// next sample is due (docs/decisions/0045-workers-in-processes.md).
 class memory_budget {
  public:
   /// True if the free memory has fallen, and at this rate is below the reserve within `reaction_time`.

@@ -45,6 +45,7 @@ std::map<std::string_view, std::string_view> help_topics() {
   topics["cluster-details.md"] = topics.at("cluster.md");
   topics["operations-details.md"] = topics.at("operations.md");
   topics["rollout-details.md"] = topics.at("rollouts.md");
+  topics["serving-details.md"] = topics.at("serving.md");
   return topics;
 }
 

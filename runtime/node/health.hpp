@@ -39,7 +39,7 @@ struct node_condition {
 /// The worst health of all components.
 [[nodiscard]] health overall(const std::vector<component_health>& components) noexcept;
 
-/// From 0 to 1, by the formula in docs/guides/anomalies-in-a-node.md.
+/// From 0 to 1, by the formula in docs/guides/anomalies.md.
 struct health_scores {
   double node = 1;
   std::vector<double> components = {};  // in the order of the report

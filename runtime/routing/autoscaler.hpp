@@ -8,7 +8,7 @@
 namespace troupe::routing {
 
 /// Decides from samples of its load how many workers a service should have
-/// (docs/decisions/0053-the-number-of-workers.md). It grows after one `window`, and shrinks after `calm_time`.
+/// (docs/decisions/0051-shed-and-eject-on-evidence.md). It grows after one `window`, and shrinks after `calm_time`.
 class autoscaler {
  public:
   static constexpr duration window = std::chrono::seconds(2);

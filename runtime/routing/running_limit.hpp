@@ -8,7 +8,7 @@
 namespace troupe::routing {
 
 /// Limits the jobs that run at once while they queue behind their start: for a worker's thread, a device or a dependency.
-/// They then wait at the router, which can shed them (docs/decisions/0080-one-rule-of-admission.md).
+/// They then wait at the router, which can shed them (docs/decisions/0051-shed-and-eject-on-evidence.md).
 ///
 ///   off -- `begin` --> on: the limit grows while jobs are quick, and shrinks while they are slow
 ///    ^                  |

@@ -69,7 +69,7 @@ class service_worker_state {
 };
 
 /// The actor of such a worker. On the pool it can take a turn without a message: whoever unblocks its empty mailbox
-/// schedules it, as the sender of a first message would (docs/decisions/0057-one-call-path.md).
+/// schedules it, as the sender of a first message would (docs/decisions/0040-workers-route-their-own-calls.md).
 class scheduled_worker : public actor_base<service_worker_state> {
  public:
   using actor_base::actor_base;

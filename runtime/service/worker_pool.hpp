@@ -17,7 +17,7 @@ namespace troupe::detail {
 /// Tells the actor of a router that its `worker_pool` has steps to take.
 using resize_atom = caf::atom_constant<caf::atom("resize")>;
 
-/// Knows which workers one branch has, and changes their number (docs/decisions/0053-the-number-of-workers.md).
+/// Knows which workers one branch has, and changes their number (docs/decisions/0051-shed-and-eject-on-evidence.md).
 /// It outlives the restarts of the branch. Only a worker that is `serving` gets calls.
 ///
 ///   starting -- has started --> serving -- surplus --> draining -- has no calls --> stopping

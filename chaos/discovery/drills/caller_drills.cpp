@@ -1,4 +1,4 @@
-// What docs/embedding.md, docs/reference/http.md and docs/guides/sla.md promise to those who call a node.
+// What docs/guides/services.md, docs/reference/http.md and docs/guides/sla.md promise to those who call a node.
 
 #include <set>
 #include <stdexcept>

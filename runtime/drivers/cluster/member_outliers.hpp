@@ -14,7 +14,7 @@ namespace troupe::cluster {
 [[nodiscard]] std::string ejection_text(const std::string& name, const std::string& service);
 
 /// Treats the reachable members that run a service as a router treats its workers
-/// (docs/decisions/0054-calls-spill-and-callers-eject.md). It starts afresh when these members change: the calls that a
+/// (docs/decisions/0051-shed-and-eject-on-evidence.md). It starts afresh when these members change: the calls that a
 /// lost member has cost say nothing about it after its return.
 class member_outliers final : public member_ranking {
  public:

@@ -13,7 +13,7 @@
 namespace troupe::encodings {
 namespace {
 
-// docs/decisions/0074-trees-of-values.md says how the thresholds were chosen.
+// docs/decisions/0044-one-search-for-frames.md says how the thresholds were chosen.
 constexpr double min_bits = 14;
 constexpr double more_bits_for_few_messages = 18;
 constexpr double more_bits_for_a_part = 40;
