@@ -101,7 +101,8 @@ std::optional<wire::Reply> incoming_calls::check(const wire::Call& call) {
     return misrouted("the service has no keys");
   if (!call.extra_attempt()) {
     budget_.first_attempt(parts_.context.now);
-  } else if (!budget_.try_take(call_retry_budget::extra::retry, call.caller(), parts_.context.now)) {
+  } else if (!budget_.try_take(call_retry_budget::extra::retry, call.caller(),
+                               parts_.context.now)) {
     return rejected(on_the_way(
         {errc::overloaded, concat({self.name(), " gets more retries than its budget allows"})}));
   }

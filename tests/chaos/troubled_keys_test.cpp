@@ -29,6 +29,12 @@ struct obedient_key {
     co_await context.sleep(order == "slow" ? 1h : 20ms);
     if (order == "throw") throw std::runtime_error("thrown");
     last = request;
+    if (order == "both") {
+      const auto keys = cluster->service<word_message, word_message>("keys");
+      const auto [quick, slow] = co_await when_all(keys.for_key("quick").call(word("fine")),
+                                                   keys.for_key("slow").call(word("slow")));
+      co_return quick ? slow : quick;
+    }
     if (!order.starts_with('>')) co_return request;
     const auto next =
         cluster->service<word_message, word_message>("keys").for_key(order.substr(1, 1));
@@ -116,6 +122,15 @@ TEST_F(troubled_keys, many_that_fail_open_the_breaker) {
   for (int number = 0; number < 20; ++number)
     ASSERT_FALSE(key(std::to_string(number)).call(word("throw"), 1s));
   EXPECT_TRUE(contains(key("good").call(word("fine"), 1s).error().text, "circuit breaker"));
+}
+
+TEST_F(troubled_keys, many_that_await_a_quick_and_a_slow_one_do_not_open_the_breaker) {
+  start(1);
+  for (int number = 0; number < 40; ++number) {
+    const auto response = key(std::to_string(number)).call(word("both"), 200ms);
+    ASSERT_FALSE(response || contains(response.error().text, "circuit breaker")) << number;
+  }
+  EXPECT_TRUE(key("good").call(word("fine"), 1s));
 }
 
 TEST_F(troubled_keys, many_that_pass_on_the_error_of_one_do_not_open_the_breaker) {
