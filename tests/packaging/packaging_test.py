@@ -66,8 +66,8 @@ class Project(unittest.TestCase):
                 ("tracing_commands", {"pcap", "xxhash", "zstd", "lzma"}, "libtroupe_no_unpacking.a", "core_unpacking"),
                 ("pseudonyms", set(), "libtroupe_store_core.a", "pcap"),
                 ("pseudonyms", STORE, "libtroupe_pseudonyms.a", "store_core"),
-                ("detection_commands", set(), "libtroupe_core_time_zones.a", "no_time_zones"),
-                ("detection_commands", {"cctz"}, "libtroupe_no_time_zones.a", "core_time_zones"),
+                ("detection_commands", set(), "libtroupe_core_time_zones.a", "own_time_zones"),
+                ("detection_commands", {"cctz"}, "libtroupe_own_time_zones.a", "core_time_zones"),
                 ("detection_commands", {"psl"}, "-l:libpsl.so.5", "no_unpacking")]:
             with self.subTest(target=target, without=without):
                 self.assert_works(link(target, without))

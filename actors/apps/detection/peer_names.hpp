@@ -28,6 +28,10 @@ class peer_names {
   [[nodiscard]] std::string_view of_target(const flow_record& record);
   /// `is_unwanted` may change the name.
   void erase_if(const std::function<bool(entry&)>& is_unwanted) { names_.erase_if(is_unwanted); }
+  /// Begins with the least recent.
+  void for_each(const std::function<void(const entry&)>& visit) const {
+    names_.for_each([&](std::uint64_t /*key*/, const entry& each) { visit(each); });
+  }
 
  private:
   void keep(const address& client, const address& peer, std::string_view name);

@@ -34,6 +34,7 @@ class story_book {
   /// `is_unwanted` may change the sign.
   void erase_if(const std::function<bool(sign&)>& is_unwanted);
   [[nodiscard]] peer_names& names() { return names_; }
+  [[nodiscard]] const peer_names& names() const { return names_; }
 
   /// Returns the signs that weigh most now, for a restart. They are valid until the next change.
   [[nodiscard]] std::vector<const sign*> weightiest(std::size_t limit) const;

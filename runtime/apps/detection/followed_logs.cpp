@@ -1,6 +1,7 @@
 #include "runtime/apps/detection/followed_logs.hpp"
 
 #include <fmt/core.h>
+#include <troupe/support/clean_text.hpp>
 #include <troupe/support/number_text.hpp>
 
 #include <algorithm>
@@ -159,6 +160,10 @@ class followed_logs::reader final : public pipeline_source<log_round> {
         take(std::move(sensed));
       });
       warn_of_losses(log, read, has_flow);
+      for (const auto& [kind, name] : read.unused_fields)
+        log_.info("log_field_unused", {{"log", log.path},
+                                       {"kind", std::string(kind)},
+                                       {"name", name.empty() ? "others" : clean_text(name)}});
       has_more_ |= read.has_more;
       losses[stream_loss::unreadable] += read.unreadable;
       losses[stream_loss::other_event] += read.other_events;

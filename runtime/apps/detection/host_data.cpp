@@ -1,6 +1,7 @@
 #include "runtime/apps/detection/host_data.hpp"
 
 #include <fmt/core.h>
+#include <troupe/support/clean_text.hpp>
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
@@ -54,6 +55,17 @@ hunt_result stories_about(const data_subject& subject, const host_filter& hosts,
   return ranking;
 }
 
+std::vector<std::string> names_about(const data_subject& subject, const host_filter& hosts,
+                                     const peer_names& names) {
+  std::vector<std::string> texts;
+  names.for_each([&](const peer_names::entry& each) {
+    if (hosts.has_either(each.client, each.peer) || subject.occurs_in(each.name))
+      texts.push_back(fmt::format("{} knows {} as {}", each.client.text(), each.peer.text(),
+                                  clean_text(each.name)));
+  });
+  return texts;
+}
+
 std::string past_text(const std::string& input, const std::vector<measurement>& past) {
   const auto text_of_count = [](const measurement& each) {
     return fmt::format("{} {}", each.name, each.value);
@@ -74,6 +86,8 @@ stream_export export_of(const data_subject& subject, const host_filter& hosts,
   stream_export out{stream.input(), flows.open_incidents()};
   const hunt_result ranking = stories_about(subject, hosts, flows.stories());
   if (!ranking.hosts.empty()) out.records.push_back({kept_stories, hunt_line(ranking, out.input)});
+  for (const std::string& name : names_about(subject, hosts, flows.stories().names()))
+    out.records.push_back({kept_stories, fmt::format("{}: {}", out.input, name)});
   const std::optional<address> host = hosts.host;
   const std::vector<measurement> past = host ? flows.describe(*host) : std::vector<measurement>();
   if (!past.empty()) out.records.push_back({kept_pasts, past_text(out.input, past)});

@@ -174,6 +174,29 @@ def test_an_erased_host_loses_its_incident_and_its_past_and_another_keeps_them(f
         assert probe(range(16, 30)) == {'10.1.0.2': 15}
 
 
+def test_a_followed_log_names_its_unused_field_and_the_names_of_its_peers_are_exported_and_erased(folder):
+    def privacy(order, subject):
+        result = run(folder, 'privacy', order, subject)
+        assert result.returncode == 0, result
+        return result.stdout
+
+    questions = [{'ts': 1_700_000_000 + host, 'id.orig_h': f'10.1.0.{host}', 'id.orig_p': 40000, 'id.resp_h': '10.0.0.53',
+                  'id.resp_p': 53, 'proto': 'udp', 'query': f'shop{host}.example', 'rcode_name': 'NOERROR',
+                  'answers': [f'192.0.2.{host}'], 'vlan': host} for host in (1, 2, 3)]
+    (folder / 'dns.log').write_text(''.join(json.dumps(each) + '\n' for each in questions))
+    assert run(folder, 'store', 'migrate').returncode == 0
+    with Node(folder, {'detection.logs': '[dns.log]'}) as node:
+        node.wait_for('log_field_unused.*name=vlan')
+        exported = eventually(lambda: '10.1.0.1 knows 192.0.2.1 as shop1.example' in (text := privacy('export', '10.1.0.1'))
+                              and text)
+        assert 'shop2' not in exported
+        assert 'shop2.example' in privacy('export', '192.0.2.2') and '10.1.0.3' in privacy('export', 'shop3.example')
+        privacy('erase', '10.1.0.1')
+        privacy('erase', 'shop3.example')
+        assert 'shop1' not in privacy('export', '192.0.2.1') and 'shop3' not in privacy('export', '10.1.0.3')
+        assert 'shop2.example' in privacy('export', '10.1.0.2')
+
+
 def test_a_wrong_setting_ends_the_start_and_is_named(folder):
     for setting, name in [('rules=absent.yaml', 'detection.rules'), ('silences=[colour=red]', 'detection.silences'),
                           ('netflow=70000', 'detection.netflow'), ('baseline=absent.pcap', 'detection.baseline'),

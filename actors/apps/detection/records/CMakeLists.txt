@@ -7,5 +7,5 @@ troupe_core_library(detection_records
             nlohmann_json::nlohmann_json)
 
 troupe_core_library(time_zones SOURCES time_zone.cpp LIBRARIES troupe_cctz)
-troupe_library(troupe_no_time_zones SOURCES no_time_zones.cpp LIBRARIES troupe_messages)
-troupe_optional_link(troupe_core_detection_records core_time_zones no_time_zones)
+troupe_library(troupe_own_time_zones SOURCES own_time_zones.cpp LIBRARIES troupe_messages)
+troupe_optional_link(troupe_core_detection_records core_time_zones own_time_zones)

@@ -129,6 +129,7 @@ void log_follower::learn_columns() {
   const std::string head =
       bytes_of_log(file_.get(), 0, std::min<std::uint64_t>(position.offset, head_bytes));
   const flow_lines known = lines_;
+  const field_account account = account_;
   const auto is_readable_after = [&](const flow_lines& start, std::string_view earlier_head) {
     progress seen;
     bool has_flow = false;
@@ -138,6 +139,7 @@ void log_follower::learn_columns() {
     read_block(
         head, [&](sensed_flow&& /*flow*/) { has_flow = true; }, seen);
     position_ = position;
+    account_ = account;
     return has_flow || seen.unreadable == 0;
   };
   if (is_readable_after(known, "")) return;
@@ -195,6 +197,7 @@ log_follower::progress log_follower::read(const sensed_sink& sink) {
   const std::string_view rest = read_block(block, sink, out);
   out.has_more = block.size() == block_bytes;
   if (!out.has_more && has_left) go_on_in(std::move(next), rest, sink, out);
+  out.unused_fields = account_.take_new_findings();
   return out;
 }
 
@@ -219,6 +222,8 @@ std::string_view log_follower::read_block(std::string_view block, const sensed_s
 void log_follower::read_line(std::string_view line, const sensed_sink& sink, progress& out) {
   line.remove_prefix(std::min(line.size(), line.find_first_not_of('\0')));
   const result<flow_log::line_kind> kind = lines_.read(line, sink);
+  // After a restart, the numbers of lines are not known.
+  if (kind && *kind == flow_log::line_kind::record) account_.add_record(lines_.others(), 0);
   if (kind && *kind == flow_log::line_kind::other_event) ++out.other_events;
   if (kind) return;
   ++out.unreadable;

@@ -3,6 +3,7 @@
 #include <cstdio>
 #include <filesystem>
 
+#include "actors/apps/detection/records/field_account.hpp"
 #include "actors/apps/detection/records/flow_lines.hpp"
 
 namespace troupe::detection {
@@ -32,6 +33,8 @@ class log_follower {
     std::uint64_t unreadable = 0;  // lines, and old files that are gone
     std::string rejection = {};    // of the last of these
     std::string problem = {};      // why the log cannot be read now
+    /// Each comes once, however often the log is rotated.
+    std::vector<field_account::finding> unused_fields = {};
   };
 
   log_follower(std::filesystem::path path, log_position position, time_zone zone = {})
@@ -62,6 +65,7 @@ class log_follower {
   open_log file_{nullptr, std::fclose};
   time_zone zone_;
   flow_lines lines_{zone_};
+  field_account account_;
 };
 
 }  // namespace troupe::detection

@@ -47,11 +47,7 @@ void record_file::read_line(std::string_view line) {
   ++position_;
   const result<flow_log::line_kind> kind = lines_.read(line, sink_);
   if (!kind) return reject("line", kind.error(), line.size() + 1);
-  if (*kind == flow_log::line_kind::record) {
-    ++record_lines_;
-    for (const other_fields::field& field : lines_.others().fields())
-      left_.add(field.kind, field.name, field.value, position_);
-  }
+  if (*kind == flow_log::line_kind::record) account_.add_record(lines_.others(), position_);
   if (*kind != flow_log::line_kind::other_event) return;
   ++other_events_.count;
   other_events_.bytes += line.size() + 1;
@@ -78,13 +74,6 @@ void record_file::reject(std::string_view unit, const error& problem, std::size_
   if (rejected_.count++ > 0) return;
   rejected_.reason = concat({unit, "s that cannot be read, first ", unit, " ",
                              std::to_string(position_), ": ", problem.text});
-}
-
-std::vector<std::string> record_file::notes() const {
-  std::vector<std::string> sentences{left_.describe(other_fields::unknown_marks),
-                                     left_.describe(other_fields::unknown_names, record_lines_)};
-  std::erase(sentences, std::string());
-  return sentences;
 }
 
 std::vector<unused_records> record_file::finish() {

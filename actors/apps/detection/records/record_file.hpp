@@ -1,8 +1,8 @@
 #pragma once
 
+#include "actors/apps/detection/records/field_account.hpp"
 #include "actors/apps/detection/records/flow_lines.hpp"
 #include "actors/apps/detection/records/record_order.hpp"
-#include "actors/apps/packets/leftovers.hpp"
 
 namespace troupe::detection {
 
@@ -26,7 +26,7 @@ class record_file {
   void feed(byte_view bytes);
   [[nodiscard]] std::vector<unused_records> finish();
   /// Names the fields that vary and the values that mean nothing to the readers.
-  [[nodiscard]] std::vector<std::string> notes() const;
+  [[nodiscard]] std::vector<std::string> notes() const { return account_.notes(); }
   [[nodiscard]] bool has_rejections() const noexcept { return rejected_.count + lost_bytes_ > 0; }
 
  private:
@@ -46,8 +46,7 @@ class record_file {
   unused_records other_events_{"events that are neither flows nor DNS questions"};
   std::uint64_t lost_bytes_ = 0;  // behind a place where no message begins
   unused_records rejected_;
-  ingest::leftovers left_;
-  std::uint64_t record_lines_ = 0;
+  field_account account_;
 };
 
 }  // namespace troupe::detection

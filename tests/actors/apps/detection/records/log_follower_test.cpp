@@ -62,6 +62,28 @@ TEST_P(followed_log, a_line_is_read_once_and_only_when_it_is_whole) {
   EXPECT_EQ(read(), "23");
 }
 
+TEST_P(followed_log, a_field_that_is_not_read_is_reported_once_when_it_begins_to_vary) {
+  const std::string wide = "#fields\tts\tid.orig_h\tid.resp_h\tproto\tconn_state\tsite\tvlan\n";
+  const auto row_of = [](const char* cells) {
+    return concat({"1\t10.0.0.1\t10.0.0.2\ttcp\tS0\t", cells, "\n"});
+  };
+  const auto new_names = [this] {
+    return join(follower.value().read([](sensed_flow&& /*flow*/) {}).unused_fields, " ",
+                [](const field_account::finding& each) { return each.name; });
+  };
+  append(wide + row_of("south\t7"));
+  EXPECT_EQ(new_names(), "");
+  // The account of a restarted follower begins at its position, although it reads the header again.
+  if (GetParam()) follower.emplace(log, log_position(follower.value().position()));
+  append(row_of("north\t7") + row_of("north\t7"));
+  EXPECT_EQ(new_names(), GetParam() ? "" : "site");
+  append(row_of("north\t8"));
+  EXPECT_EQ(new_names(), "vlan");
+  fs::rename(log, folder / "conn.log.1");
+  append(wide + row_of("north\t9"));
+  EXPECT_EQ(new_names(), "");
+}
+
 TEST_P(followed_log, a_renamed_file_is_read_until_its_writer_moves_on) {
   append(header + row(1));
   EXPECT_EQ(read(), "1");
