@@ -114,6 +114,13 @@ class Others(InFolder):
             [tree] = json.loads(self.troupe("discover", log, "--json"))["results"][0]["encodings"]
             self.assertEqual((tree["values"][1]["kind"], tree["values"][1]["minimum"]), ("time", "1700000000"))
 
+    def test_messages_of_a_type_without_a_tree_are_counted(self):
+        encoded = [b'\1{"level": %d}' % level for level in range(29)]
+        log = self.save(encoded + [b"\2" + self.rng.randbytes(5) for _ in range(19)])
+        self.assertIn("not decoded: 19 of 48 messages", self.troupe("discover", log))
+        self.assertEqual(json.loads(self.troupe("discover", log, "--json"))["results"][0]["undecoded_messages"], 19)
+        self.assertNotIn("not decoded", self.troupe("discover", self.save(encoded)))
+
     def test_compare_names_the_path_that_tells_the_states(self):
         for state in ["heat", "off"]:
             reports = [{"rssi": self.rng.randint(-110, -40), "unit": {"mode": state}} for _ in range(12)]

@@ -145,17 +145,26 @@ class Marks(Log):
         self.messages(lines(lambda _, data: f"uart-1: {data[2]:02X}\nuart-1: {data[3]:02X}\nuart-1: Frame error"), code=1)
         self.assertIn('"Frame error" marks 12 of 36 lines', self.remarks)
 
-    def test_tags_that_may_name_wires_get_a_warning_until_columns_settle_it(self):
-        def log(*tags):
-            return lines(lambda index, data: f"09:00:{index:02}.250 {tags[index % len(tags)]} RX {data.hex(' ')}")
+    @staticmethod
+    def tagged(tags, messages=MESSAGES, mark="RX "):
+        return lines(lambda index, data: f"09:00:{index:02}.250 {tags[index % len(tags)]} {mark}{data.hex(' ')}", messages)
 
-        for tags in [("[meter]", "[pump]"), ("uart1", "uart2", "uart3"), ("line_x", "line_y")]:
-            self.check(log(*tags), code=1)
-            self.assertIn(f'"{tags[-1].strip("[]")}" may name wires', self.remarks)
-            self.check(log(*tags), "--columns", "time,remark,data")
-        for tags in [("[INFO]", "[DEBUG]"), ("[MainThread]", "[ReaderThread]"), ("status", "reading")]:
-            self.check(log(*tags))
+    def test_tags_that_may_name_wires_get_a_warning_until_columns_settle_it(self):
+        for tags in [("[meter]", "[pump]"), ("uart1", "uart2", "uart3"), ("line_x", "line_y"), ("[Thread1]", "[Thread2]")]:
+            devices = [bytes([0xa7 + index % len(tags)]) + data[1:] for index, data in enumerate(MESSAGES)]
+            pieces = [data[2:] if index % 4 > 1 else data for index, data in enumerate(MESSAGES)]
+            for messages in devices, pieces:
+                log, hexes = self.tagged(tags, messages), [data.hex() for data in messages]
+                self.check(log, hexes=hexes, code=1)
+                self.assertIn(f'"{tags[-1].strip("[]")}" may name wires', self.remarks)
+                self.check(log, "--columns", "time,remark,data", hexes=hexes)
+
+    def test_tags_get_only_a_note_if_their_lines_have_directions_and_begin_alike(self):
+        for tags in [("[INFO]", "[DEBUG]"), ("[MainThread]", "[ReaderThread]"), ("[worker1]", "[worker2]"),
+                     ("status", "reading")]:
+            self.check(self.tagged(tags))
             self.assertIn(f'"{tags[0].strip("[]")}" (line 1, 6 x)', self.remarks)
+        self.check(self.tagged(("uart1", "uart2", "uart3"), mark=""), code=1)
 
     def test_words_that_all_lines_of_a_direction_have_are_not_named(self):
         self.check(lines(lambda index, data: f"[pump] {('TX command', 'RX reply')[index % 2]} {data.hex(' ')}"))
@@ -219,6 +228,15 @@ class Anywhere(Log):
 
             self.check_account(write, '"valid"', "[{}]", ",\n")
         self.check_account(write, '"valid"')
+
+    def test_a_rare_key_of_our_own_jsonl(self):
+        for value in [False, 7, "late", {"checks": [1]}]:
+            def write(index, data, is_rare):
+                return json.dumps({"hex": data.hex(), "direction": "c2s", "t": index, "flow": 0, "site": "north"}
+                                  | ({"valid": value} if is_rare else {}))
+
+            self.check_account(write, 'keys that vary and were not read: "valid" (line ')
+            self.assertNotIn("site", troupe("messages", "input").stderr)
 
     def test_a_rare_response_of_json(self):
         self.check_account(lambda _, data, is_rare: json.dumps({("tx", "rx")[is_rare]: data.hex()}),
@@ -311,6 +329,17 @@ class Times(Log):
         for form in ["9:7:{}.{}", "09:17:2{}:{}", "2024-06-01 09.07.{:02}.{:03}", "2024-06-01_09-07-{:02}.{:03}",
                      "[09.07.{:02}.{:03}]"]:
             self.check_step(lambda index: form.format(*divmod(80 + index * 335, 1000)), 335)
+
+    def test_the_basic_format_of_iso_8601_is_read_with_its_fraction_and_zone(self):
+        for form, first in [("20250518T0823{}", 0), ("[20250518T0823{}Z]", 0), ("20250518T0823{}.250", 0.25),
+                            ("pump 20250518T0823{}.250000Z", 0.25), ("20250518T1023{}+0200", 0),
+                            ("20250518T1023{}.5+02", 0.5), ("20250518T0453{}-03:30", 0)]:
+            for write in [lambda data: f"RX {data.hex(' ')}", bytes.hex, b64]:
+                with self.subTest(form, data=write(LONG[0])):
+                    found = self.messages(lines(lambda index, data: f"{form.format(20 + index)} {write(data)}"))
+                    self.assertEqual(column(found, "hex"), HEXES)
+                    self.assertEqual(column(found, "t"), [1747556600 + first + index for index in range(12)])
+                    self.assertNotIn("not taken", self.remarks)
 
     def test_a_fraction_without_its_last_zeros_stays_a_fraction(self):
         self.check_step(lambda index: f"09:07:{10 + index * 0.125}", 125)

@@ -89,6 +89,18 @@ result<sender_rules> parse_sender_rules(std::string_view text) {
   return rules;
 }
 
+std::vector<std::string> drop_unfit_rules(sender_rules& stated,
+                                          const frame_surplus& surplus_bytes) {
+  std::vector<std::string> notes;
+  for (std::size_t sender = 0; sender < 2; ++sender) {
+    if (!stated[sender] || surplus_bytes[sender] >= 0) continue;
+    stated[sender].reset();
+    notes.push_back(concat({"--framing does not fit the messages ", sender == 0 ? "c2s" : "s2c",
+                            ", which stay as they are"}));
+  }
+  return notes;
+}
+
 std::string framing_choice::text() const {
   std::vector<std::string> words;
   for (std::size_t sender = 0; sender < 2; ++sender) {

@@ -16,6 +16,14 @@ using sender_rules = std::array<std::optional<frames::framing>, 2>;
 /// has no rules. The error is `bad_config`, and begins with the name of the option.
 [[nodiscard]] result<sender_rules> parse_sender_rules(std::string_view text);
 
+/// For the client and for the server: the bytes in frames, less those that fit none. Padding counts as neither.
+using frame_surplus = std::array<std::int64_t, 2>;
+
+/// A stated rule is meant for some of many groups, so it only cuts a direction of which it explains half the bytes.
+/// Removes the rules of the others, and returns a note for each.
+[[nodiscard]] std::vector<std::string> drop_unfit_rules(sender_rules& stated,
+                                                        const frame_surplus& surplus_bytes);
+
 /// What one direction of all flows sent first.
 struct sender_sample {
   std::vector<frames::stream_sample> streams = {};

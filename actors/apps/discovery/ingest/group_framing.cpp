@@ -108,15 +108,23 @@ class group_cut {
 bool keep_fitting_rules(sender_rules& rules, const traffic_group& group,
                         const ingest_options& options, ingest_report& report) {
   const group_cut cut(group, rules, options);
-  for (std::size_t sender = 0; sender < 2; ++sender) {
-    if (!rules[sender] || cut.framer().fits(sender)) continue;
-    rules[sender].reset();
-    report.notes.push_back(concat({group.name, ": --framing does not fit the messages ",
-                                   sender == 0 ? "c2s" : "s2c", ", which stay as they are"}));
-  }
+  for (const std::string& note : drop_unfit_rules(rules, cut.framer().surplus_bytes()))
+    report.notes.push_back(concat({group.name, ": ", note}));
   return std::ranges::any_of(group.messages, [&](const message& piece) {
     return rules[piece.dir == direction::client_to_server ? 0 : 1].has_value();
   });
+}
+
+// The sample is drawn from the whole input, so its pieces are no neighbours.
+void report_sample(const traffic_group& group, bool is_stated, ingest_report& report) {
+  constexpr std::string_view advice =
+      "give a shorter capture, or raise ingest.group_budget_messages and ingest.group_budget_bytes";
+  if (is_stated)
+    return add_warning(
+        report, concat({group.name, ": --framing cannot join a sample of its messages; ", advice}));
+  report.notes.push_back(concat({group.name, ": no frames were sought in the sample of its ",
+                                 std::to_string(group.messages_seen),
+                                 " messages; if they are pieces of a stream, ", advice}));
 }
 
 }  // namespace
@@ -126,17 +134,13 @@ traffic_group_ptr framed(const traffic_group_ptr& group, const ingest_options& o
   if (!has_pieces(*group) || options.log.keeps_lines) return group;
   sender_rules stated = *parse_sender_rules(options.log.framing);
   const bool is_stated = stated[0] || stated[1];
+  // The frames of CAN are too short to show a rule, and a bus has hundreds of groups.
+  if (!is_stated && group->l4 == transport::can) return group;
   if (group->messages.size() < group->messages_seen) {
-    if (is_stated)
-      add_warning(report, concat({group->name,
-                                  ": --framing cannot join a sample of its messages; give a "
-                                  "shorter capture, or raise ingest.group_budget_messages"}));
+    report_sample(*group, is_stated, report);
     return group;
   }
-  // The frames of CAN are too short to show a rule, and a bus has hundreds of groups.
-  if (is_stated ? !keep_fitting_rules(stated, *group, options, report)
-                : group->l4 == transport::can)
-    return group;
+  if (is_stated && !keep_fitting_rules(stated, *group, options, report)) return group;
   group_cut cut(*group, stated, options);
   cut.framer().describe(report, concat({group->name, ": "}));
   return cut.framer().has_rule() ? cut.finish() : group;

@@ -136,8 +136,8 @@ void group_store::add_piece(conversation& flow, const stream_piece& piece, bool 
   if (held_bytes_ > options_.held_budget_bytes) release_held();
 }
 
-void group_store::learn_rule(service_traffic& service) {
-  tcp_samples streams;
+void group_store::learn_rule(service_traffic& service, bool is_input_over) {
+  tcp_samples streams{.is_complete = is_input_over};
   std::uint64_t total = 0;
   std::uint64_t opened_bytes = 0;
   for (const auto id : service.flow_ids) {
@@ -236,8 +236,7 @@ void group_store::finish_cutting(service_traffic& service) {
     flow.tcp->cutter->finish(
         [&](const cut_message& message) { pool_message(service, flow, message); });
     service.unused.add(flow.tcp->cutter->unused().records());
-    for (const unused_input& skipped : flow.tcp->cutter->unused().records())
-      if (skipped.reason != padding_reason) service.cutting->rule.skipped_bytes += skipped.bytes;
+    service.cutting->rule.skipped_bytes += skipped_bytes_of(*flow.tcp->cutter);
     service.cutting->flaws += flow.tcp->cutter->flaws();
     service.cutting->has_overrun_packets |= flow.tcp->cutter->has_overrun_packets();
     flow.tcp.reset();
@@ -246,6 +245,8 @@ void group_store::finish_cutting(service_traffic& service) {
 
 void group_store::settle_rule(const service_key& key, service_traffic& service) {
   tcp_framing& cutting = *service.cutting;
+  for (const std::string& note : cutting.notes)
+    notes_.push_back(concat({group_name(key), ": ", note}));
   // While it holds, a rule that the packets confirm skips only what the capture has in part.
   const bool rests_on_packets = cutting.rule.kind != framing::method::direction_and_pause;
   const bool is_out_of_step = cutting.expects_packet_ends && cutting.has_overrun_packets;
@@ -353,7 +354,7 @@ group_list group_store::finish(const service_census& census, tally& rejected) {
   for (auto& [key, service] : services_) {
     if (key.l4 != transport::tcp || !options_.keeps_messages) continue;
     if (is_inner(key) && (service.flow_ids.empty() || !flows_[service.flow_ids[0]].tcp)) continue;
-    learn_rule(service);
+    learn_rule(service, true);
     finish_cutting(service);
     settle_rule(key, service);
   }

@@ -62,7 +62,7 @@ class group_store {
 
   void pool_message(service_traffic& service, conversation& flow, const cut_message& message);
   void fit_budgets(service_traffic& service);
-  void learn_rule(service_traffic& service);
+  void learn_rule(service_traffic& service, bool is_input_over = false);
   void cut(service_traffic& service, conversation& flow, const stream_piece& piece, bool from_a);
   void cut_held(service_traffic& service, conversation& flow);
   void finish_cutting(service_traffic& service);

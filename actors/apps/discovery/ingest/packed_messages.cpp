@@ -298,9 +298,11 @@ class stated_cuts {
 
   // A carrier has a rule of its own, which the user may have stated too.
   void add_opened(const traffic_group& carrier) {
-    if (!stated_.empty() &&
-        *parse_sender_rules(carrier.frames.text) == *parse_sender_rules(stated_))
-      names_.insert(carrier.name);
+    if (stated_.empty()) return;
+    const sender_rules own = *parse_sender_rules(carrier.frames.text);
+    const sender_rules stated = *parse_sender_rules(stated_);
+    for (std::size_t sender = 0; sender < 2; ++sender)
+      if (own[sender] && own[sender] == stated[sender]) names_.insert(carrier.name);
   }
   void add_innermost(const traffic_group& group) {
     const bool has_bytes = !group.messages.empty() || group.frames.skipped_bytes > 0;

@@ -34,8 +34,7 @@ class piece_framer {
   [[nodiscard]] bool is_credible() const;
   /// Returns how the records so far were cut.
   [[nodiscard]] framing frames() const;
-  /// Whether at least half of the bytes of the client (0) or the server (1) were in frames so far.
-  [[nodiscard]] bool fits(std::size_t sender) const { return frame_surplus_bytes_.at(sender) >= 0; }
+  [[nodiscard]] const frame_surplus& surplus_bytes() const { return frame_surplus_bytes_; }
   /// Returns the `line` of the record with the first skipped byte. For blocks, it is the offset of this byte.
   [[nodiscard]] std::uint64_t first_skip() const { return first_skip_; }
   /// Adds notes and warnings about the records so far. Each begins with `prefix`.
@@ -62,8 +61,8 @@ class piece_framer {
   std::optional<logs::echo_filter> line_echoes_;
   std::optional<logs::echo_filter> frame_echoes_;
   framing_choice choice_;
-  std::array<bool, 2> keeps_stray_lines_{};            // by direction
-  std::array<std::int64_t, 2> frame_surplus_bytes_{};  // in frames, less the others
+  std::array<bool, 2> keeps_stray_lines_{};  // by direction
+  frame_surplus frame_surplus_bytes_{};
   std::map<std::pair<std::size_t, std::string>, stream> streams_;
   std::uint64_t used_bytes_ = 0;
   std::uint64_t skipped_bytes_ = 0;

@@ -133,7 +133,50 @@ bool has_long_mqtt_packets(const std::vector<stream_sample>& streams) {
   return has_long_packet && mqtt_bytes > other_bytes;
 }
 
+// Cuts the samples on trial. If more bytes follow, those that wait for them count for neither side.
+frame_surplus surplus_of(const tcp_samples& samples, std::string_view stated) {
+  const framing rule{
+      .kind = framing::method::direction_and_pause, .delimiter = {}, .text = std::string(stated)};
+  frame_surplus surplus{};
+  for (std::size_t i = 0; i < samples.streams.size(); ++i) {
+    const stream_sample& stream = samples.streams[i];
+    std::int64_t& bytes = surplus[samples.from_client[i] ? 0 : 1];
+    const stream_cutter::sink count = [&](const cut_message& frame) {
+      bytes += static_cast<std::int64_t>(frame.wire_bytes);
+    };
+    stream_cutter cutter(rule, stream_cutter::min_limit_bytes);
+    for (std::size_t begin = 0; const stream_sample::piece& packet : stream.pieces) {
+      stream_piece piece;
+      piece.bytes = as_bytes(stream.bytes).subspan(begin, packet.end - begin);
+      piece.starts_stream = begin == 0 && stream.starts_stream;
+      piece.origin.time = *packet.time;
+      cutter.feed(piece, samples.from_client[i], count);
+      begin = packet.end;
+    }
+    if (samples.is_complete) cutter.finish(count);
+    bytes -= static_cast<std::int64_t>(skipped_bytes_of(cutter));
+  }
+  return surplus;
+}
+
+// Removes the stated rules that do not fit, and returns the notes about them.
+std::vector<std::string> keep_fitting_rules(framing_choice& choice, const tcp_samples& samples) {
+  std::vector<std::string> notes =
+      drop_unfit_rules(choice.rules, surplus_of(samples, choice.text()));
+  // A side that sent nothing does not make up for one that the rule misfits.
+  for (std::size_t sender = 0; sender < 2 && !notes.empty(); ++sender)
+    if (choice.findings[sender].bytes == 0) choice.rules[sender].reset();
+  return notes;
+}
+
 }  // namespace
+
+std::uint64_t skipped_bytes_of(stream_cutter& cutter) {
+  std::uint64_t bytes = 0;
+  for (const unused_input& skipped : cutter.unused().records())
+    if (skipped.reason != padding_reason) bytes += skipped.bytes;
+  return bytes;
+}
 
 void add_stream_samples(const conversation& flow, tcp_samples& samples) {
   std::optional<std::size_t> open_samples[2];
@@ -158,20 +201,23 @@ void add_stream_samples(const conversation& flow, tcp_samples& samples) {
 }
 
 tcp_framing choose_tcp_framing(const tcp_samples& samples, std::string_view stated) {
+  const bool is_stated = !trimmed(stated).empty();
   if (stated.empty() && has_long_mqtt_packets(samples.streams)) stated = mqtt_framing;
   const std::vector<frames::packet_fit> fits = frames::packet_candidates(samples.streams);
   const end_counts ends(samples.streams);
   framing_choice choice =
       stated.empty() ? search_streams(samples_by_sender(samples), ends, fits)
                      : choose_framing(samples_by_sender(samples), *parse_sender_rules(stated));
-  framing rule{
-      .kind = framing::method::direction_and_pause, .delimiter = {}, .text = choice.text()};
-  for (const frames::packet_fit& fit : fits)
-    if (frames::to_string(fit.rule) == rule.text)
+  for (const std::string text = choice.text(); const frames::packet_fit& fit : fits)
+    if (frames::to_string(fit.rule) == text)
       return {.rule = from_packet_fit(fit),
               .expects_packet_ends = stated.empty() && fit.confirmed_ratio >= 0.5};
+  std::vector<std::string> notes;
+  if (is_stated) notes = keep_fitting_rules(choice, samples);
+  framing rule{
+      .kind = framing::method::direction_and_pause, .delimiter = {}, .text = choice.text()};
   if (rule.text.empty()) rule.confidence = (1 + ends.evident_ratio()) / 2;
-  return {.rule = std::move(rule), .choice = std::move(choice)};
+  return {.rule = std::move(rule), .choice = std::move(choice), .notes = std::move(notes)};
 }
 
 }  // namespace troupe::ingest

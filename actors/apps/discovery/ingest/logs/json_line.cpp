@@ -12,7 +12,7 @@ namespace troupe::logs {
 
 namespace {
 
-// Collects the four keys from the events of nlohmann's SAX parser. No tree is built.
+// Collects the keys from the events of nlohmann's SAX parser. No tree is built.
 // The parser's interface sets the names of the functions.
 class line_events : public nlohmann::json_sax<nlohmann::json> {
  public:
@@ -20,10 +20,14 @@ class line_events : public nlohmann::json_sax<nlohmann::json> {
   std::optional<std::string> direction;
   std::optional<double> seconds;
   std::optional<std::string> flow;
+  std::vector<other_key> other_keys;
   bool is_object = false;
 
   bool null() override { return true; }
-  bool boolean(bool /*value*/) override { return true; }
+  bool boolean(bool value) override {
+    add_other(value ? "true" : "false");
+    return true;
+  }
   bool number_integer(std::int64_t value) override {
     return number(static_cast<double>(value), std::to_string(value));
   }
@@ -32,6 +36,7 @@ class line_events : public nlohmann::json_sax<nlohmann::json> {
   }
   bool number_float(double value, const std::string& text) override { return number(value, text); }
   bool string(std::string& value) override {
+    add_other(value);
     if (depth_ != 1) return true;
     if (key_ == "hex") hex = std::move(value);
     if (key_ == "direction") direction = std::move(value);
@@ -66,7 +71,14 @@ class line_events : public nlohmann::json_sax<nlohmann::json> {
   }
 
  private:
+  void add_other(std::string_view value) {
+    if (key_ == "hex" || key_ == "direction" || key_ == "t" || key_ == "flow") return;
+    if (other_keys.empty() || other_keys.back().name != key_) other_keys.push_back({key_, {}});
+    other_keys.back().values.append(value).push_back(' ');
+  }
+
   bool number(double value, const std::string& text) {
+    add_other(text);
     if (depth_ != 1) return true;
     if (key_ == "t") seconds = value;
     if (key_ == "flow") flow = text;
@@ -98,6 +110,7 @@ std::variant<line_message, line_error> to_message(line_events& events) {
   if (*events.direction == "s2c") message.dir = direction::server_to_client;
   message.seconds = *events.seconds;
   message.flow = std::move(*events.flow);
+  message.other_keys = std::move(events.other_keys);
   return message;
 }
 

@@ -10,12 +10,21 @@
 
 namespace troupe::logs {
 
-/// One message of a JSONL file. All other keys of its line, such as labels, are ignored.
+inline constexpr std::string_view left_keys = "keys that vary and were not read";
+
+/// A key that says nothing about the message, such as a label.
+struct other_key {
+  std::string name;
+  std::string values;  // all within it, one after the other
+};
+
+/// One message of a JSONL file.
 struct line_message {
   std::vector<std::uint8_t> bytes;
   direction dir = direction::client_to_server;
   double seconds = 0;
   std::string flow;  // number or name
+  std::vector<other_key> other_keys;
 };
 
 /// Tells a person what is wrong with a line.

@@ -17,7 +17,6 @@
 namespace troupe::logs {
 namespace {
 
-constexpr std::string_view left_keys = "keys that vary and were not read";
 constexpr std::string_view lost_keys = "keys with bytes in entries without a message";
 
 // Returns 0 unless the value can hardly be anything but bytes.

@@ -19,6 +19,13 @@ void blank_out(std::string& line, re2::StringPiece part) {
   std::fill_n(line.begin() + (part.data() - line.data()), part.size(), ' ');
 }
 
+std::optional<double> seconds_of_date(int year, int month, int day) {
+  const auto date = std::chrono::year(year) / month / day;
+  if (!date.ok()) return std::nullopt;
+  return static_cast<double>(std::chrono::sys_days(date).time_since_epoch().count()) *
+         seconds_per_day;
+}
+
 // Removes a date. Returns it in seconds if it begins with the year; in others, day and month are ambiguous.
 std::optional<double> take_date(std::string& line, std::size_t clock_offset,
                                 std::string& ambiguous_date) {
@@ -37,16 +44,35 @@ std::optional<double> take_date(std::string& line, std::size_t clock_offset,
     return std::nullopt;
   }
   blank_out(line, whole);
-  const auto date = std::chrono::year(year) / month / day;
-  if (!date.ok()) return std::nullopt;
-  return static_cast<double>(std::chrono::sys_days(date).time_since_epoch().count()) *
-         seconds_per_day;
+  return seconds_of_date(year, month, day);
 }
 
 double zone_seconds(const std::string& zone) {
   if (zone.empty()) return 0;
-  return (zone[0] == '-' ? -60.0 : 60.0) *
-         (std::stoi(zone.substr(1, 2)) * 60 + std::stoi(zone.substr(zone.size() - 2)));
+  const int minutes = zone.size() > 3 ? std::stoi(zone.substr(zone.size() - 2)) : 0;
+  return (zone[0] == '-' ? -60.0 : 60.0) * (std::stoi(zone.substr(1, 2)) * 60 + minutes);
+}
+
+// Removes a time in the basic format of ISO 8601, such as 20250518T082320.25Z, that ends before `end`.
+std::optional<double> take_basic_time(std::string& line, std::size_t end) {
+  static const RE2 stamp(
+      R"((?:^|[^\w/+])((\d{4})(\d\d)(\d\d)T([012]\d)([0-5]\d)([0-5]\d)(?:\.(\d{1,9})|,(\d{3}|\d{6}))?(?:Z|([+-]\d\d(?::?\d\d)?))?)(?:$|\W))",
+      RE2::Latin1);
+  re2::StringPiece whole;
+  std::array<int, 6> parts{};
+  auto& [year, month, day, hour, minute, second] = parts;
+  std::string after_point;
+  std::string after_comma;
+  std::string zone;
+  if (line.find('T') >= end ||
+      !RE2::PartialMatch(re2::StringPiece(line.data(), end), stamp, &whole, &year, &month, &day,
+                         &hour, &minute, &second, &after_point, &after_comma, &zone))
+    return std::nullopt;
+  const std::optional<double> date = seconds_of_date(year, month, day);
+  if (!date) return std::nullopt;
+  blank_out(line, whole);
+  return *date + (hour * 3600 + minute * 60 + second +
+                  std::stod(concat({"0.", after_point, after_comma})) - zone_seconds(zone));
 }
 
 // Removes a time at the beginning of a line that is no time of day.
@@ -154,17 +180,18 @@ std::optional<double> time_reader::take(std::string& line) {
   std::string after_comma;
   std::string half_of_day;
   std::string zone;
-  if (!RE2::PartialMatch(line, clock, &whole, &hour, &minute, &second, &after_point, &after_comma,
-                         &half_of_day, &zone))
-    return take_counted_time(line);
+  const bool has_clock = RE2::PartialMatch(line, clock, &whole, &hour, &minute, &second,
+                                           &after_point, &after_comma, &half_of_day, &zone);
+  const std::size_t offset =
+      has_clock ? static_cast<std::size_t>(whole.data() - line.data()) : line.size();
+  if (const std::optional<double> time = take_basic_time(line, offset)) return time;
+  if (!has_clock) return take_counted_time(line);
   if (!half_of_day.empty()) hour = hour % 12 + (half_of_day == "P" ? 12 : 0);
   const double seconds = hour * 3600 + minute * 60 + second +
                          std::stod(concat({"0.", after_point, after_comma})) - zone_seconds(zone);
   blank_out(line, whole);
   const auto earlier_date = previous_date_;
-  if (const auto date =
-          take_date(line, static_cast<std::size_t>(whole.data() - line.data()), previous_date_))
-    return *date + seconds;
+  if (const auto date = take_date(line, offset, previous_date_)) return *date + seconds;
   const bool has_new_date = !earlier_date.empty() && earlier_date != previous_date_;
   if (has_new_date || seconds < previous_seconds_ - seconds_per_day / 2)
     day_offset_ += seconds_per_day;

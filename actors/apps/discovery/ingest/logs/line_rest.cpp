@@ -82,6 +82,11 @@ bool is_word(std::string_view text) {
          std::ranges::none_of(text, [](char c) { return class_of(c) < 10; });
 }
 
+// As in 20250518T082320. A fraction and a zone may follow in tokens of their own.
+bool is_basic_stamp(std::string_view text) {
+  return text.size() >= 15 && text[8] == 'T' && number_in(text.substr(0, 8), 10).has_value();
+}
+
 // A decimal number, a date or a clock.
 bool may_be_prose(std::string_view text, bool is_decimal, bool begins_decimal) {
   return is_decimal || (begins_decimal && text.find_first_of(":-/") != text.npos);
@@ -114,12 +119,13 @@ void line_rest::read(std::string_view line, std::span<const log_record* const> m
   const auto data = std::ranges::find_if(tokens_, &token::is_data);
   for (std::size_t first = 0, last = 0; first < tokens_.size(); first = ++last) {
     if (tokens_[first].is_data) continue;
-    if (tokens_[first].digits.empty()) {
+    const bool is_stamp = is_basic_stamp(tokens_[first].text);
+    if (tokens_[first].digits.empty() && !is_stamp) {
       add_word(first, std::cmp_less(first, data - tokens_.begin()));
       continue;
     }
     while (continues_number(last + 1)) ++last;
-    add_number(first, last, open);
+    if (!is_stamp) add_number(first, last, open);
   }
 }
 
@@ -238,12 +244,12 @@ void line_rest::mark_longest_row() {
   }
 }
 
-// Clocks, dates, addresses, fractions and rows of bytes have several tokens.
+// Clocks, dates, zones, addresses, fractions and rows of bytes have several tokens.
 bool line_rest::continues_number(std::size_t index) const {
   if (index >= tokens_.size() || tokens_[index].is_data) return false;
   const token& word = tokens_[index];
   const token& before = tokens_[index - 1];
-  if (is_one_of(word.gap, ":.-/")) return !word.digits.empty() || class_of(word.text[0]) < 10;
+  if (is_one_of(word.gap, ":.-/+")) return !word.digits.empty() || class_of(word.text[0]) < 10;
   const bool is_beside_time =
       is_one_of(before.gap, ":.-/") ||
       (index + 1 < tokens_.size() && is_one_of(tokens_[index + 1].gap, ":."));

@@ -12,6 +12,7 @@
 #include "actors/apps/discovery/ingest/logs/json_line.hpp"
 #include "actors/apps/discovery/ingest/logs/json_log.hpp"
 #include "actors/apps/discovery/ingest/logs/re2_text.hpp"
+#include "actors/apps/packets/leftovers.hpp"
 
 namespace troupe::logs {
 namespace {
@@ -31,12 +32,24 @@ class jsonl_parser final : public log_parser {
     if (auto* reason = std::get_if<line_error>(&parsed))
       return output_.bad_lines.push_back({number, std::move(*reason)});
     auto& message = std::get<line_message>(parsed);
+    ++entries_;
+    for (const other_key& key : message.other_keys)
+      left_.add(left_keys, key.name, key.values, number);
     output_.records.push_back({.bytes = std::move(message.bytes),
                                .line = number,
                                .dir = message.dir,
                                .seconds = message.seconds,
                                .flow = std::move(message.flow)});
   }
+
+  void finish() override {
+    if (const std::string text = left_.describe(left_keys, entries_); !text.empty())
+      output_.note(text);
+  }
+
+ private:
+  ingest::leftovers left_;
+  std::uint64_t entries_ = 0;
 };
 
 // Returns the beginning of the text, with single spaces.

@@ -3,6 +3,7 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
+#include <numeric>
 
 #include <troupe/tables/saved_text.hpp>
 #include "actors/apps/discovery/ingest/logs/line_marks.hpp"
@@ -55,11 +56,6 @@ bool is_hex_of_bits(const log_record& message, std::string_view line) {
   return message.bytes.size() >= min_bytes && std::ranges::all_of(message.bytes, is_two_bits) &&
          std::ranges::count_if(message.bytes, begins_with_1) >= 2 &&
          count_bits(find_bits(line)) == 2 * message.bytes.size();
-}
-
-// Loggers write the thread beside the level, as in "[MainThread]".
-bool may_name_wire(const std::string& tag) {
-  return !sender_in(tag).empty() && tables::lower_case(tag).find("thread") == std::string::npos;
 }
 
 std::uint64_t sum_of_counts(const std::vector<const ingest::left_part*>& parts) {
@@ -159,9 +155,14 @@ void running_account::add_marks(std::uint64_t number, const log_record& message)
   ++lines_by_direction_[std::string(side)];
   // In a list without times, tags are captions.
   const bool may_have_wires = message.seconds && !message.link_type;
-  for (const left_word& word : rest_.words())
-    if (message.flow.find(word.text) == std::string::npos)
-      words_.add(word.is_tag && may_have_wires ? left_tags : left_words, word.text, side, number);
+  for (const left_word& word : rest_.words()) {
+    if (message.flow.find(word.text) != std::string::npos) continue;
+    const bool is_tag = word.is_tag && may_have_wires;
+    const ingest::left_part& part =
+        words_.add(is_tag ? left_tags : left_words, word.text, side, number);
+    if (is_tag && message.dir && !message.bytes.empty())
+      ++first_bytes_[part.name][message.bytes[0]];
+  }
   if (!options_.encoding && is_hex_of_bits(message, line_at(number)))
     marks_.add(lines_of_bits, {}, {}, number);
 }
@@ -179,16 +180,34 @@ void running_account::report_words(log_output& output) const {
   constexpr std::size_t max_wires = 8;
   const std::uint64_t lines = message_lines();
   auto wires = words_.select(left_tags, [&](const ingest::left_part& tag) {
-    return varies(tag) && is_frequent(tag.count, lines) && may_name_wire(tag.name);
+    return varies(tag) && is_frequent(tag.count, lines) && !sender_in(tag.name).empty();
   });
   const std::uint64_t tagged = sum_of_counts(wires);
   if (wires.size() < 2 || wires.size() > max_wires || tagged > lines || tagged * 10 < lines * 9)
     return;
+  if (lines_that_begin_alike(wires) * 10 >= tagged * 9) return;
   std::ranges::sort(wires, {}, &ingest::left_part::name);
   const auto name = [](const ingest::left_part* tag) { return tables::quoted_cell(tag->name); };
   output.warn(0, concat({join(wires, " and ", name),
                          " may name wires, but their lines were read as one stream; name this "
                          "column in --columns, as direction or as remark"}));
+}
+
+// Counts the lines with a direction whose first byte is usual with two of the tags. Such lines are whole messages of
+// one protocol, so it does no harm to mix them, whether the tags name threads or wires. Pieces begin anyhow.
+std::uint64_t running_account::lines_that_begin_alike(
+    const std::vector<const ingest::left_part*>& tags) const {
+  std::map<std::uint8_t, std::vector<std::uint64_t>> usual;  // with a count for each such tag
+  for (const ingest::left_part* tag : tags) {
+    const auto first_bytes = first_bytes_.find(tag->name);
+    if (first_bytes == first_bytes_.end()) continue;
+    for (const auto& [byte, count] : first_bytes->second)
+      if (count * 50 >= tag->count) usual[byte].push_back(count);
+  }
+  std::uint64_t lines = 0;
+  for (const auto& [byte, counts] : usual)
+    if (counts.size() > 1) lines = std::accumulate(counts.begin(), counts.end(), lines);
+  return lines;
 }
 
 void running_account::report_marks(std::uint64_t lines, log_output& output) const {

@@ -37,6 +37,8 @@ class running_account {
   void add_marks(std::uint64_t number, const log_record& message);
   void add_error_mark(std::uint64_t number);
   void report_words(log_output& output) const;
+  [[nodiscard]] std::uint64_t lines_that_begin_alike(
+      const std::vector<const ingest::left_part*>& tags) const;
   void report_marks(std::uint64_t lines, log_output& output) const;
   void check_count(std::uint64_t number, const log_record* record);
   void follow_form(std::uint64_t number, log_output& output);
@@ -55,6 +57,8 @@ class running_account {
   ingest::leftovers tokens_{8};
   ingest::leftovers words_;  // Their values are the directions of their lines.
   ingest::leftovers marks_;
+  // For each tag in `words_`, how many of its lines with a direction begin with each byte.
+  std::map<std::string, std::map<std::uint8_t, std::uint64_t>> first_bytes_;
   std::map<std::string, std::uint64_t, std::less<>>
       lines_by_direction_;  // in which a message begins
   count_check counts_;

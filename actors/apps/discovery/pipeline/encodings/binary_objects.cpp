@@ -196,7 +196,11 @@ class object_reader {
     value key;
     if (!read(key, limit::depth)) return false;
     const bool is_integer = key.kind == value_kind::integer || key.kind == value_kind::time;
-    if (!is_integer && key.kind != value_kind::text) return false;
+    // Languages with one type for both, such as Python 2 and Erlang, write texts as bytes.
+    const bool is_text =
+        key.kind == value_kind::text ||
+        (key.kind == value_kind::bytes && !key.text.empty() && is_plain_text(key.text));
+    if (!is_integer && !is_text) return false;
     if (is_integer) child.tag = parse_number<std::int64_t>(key.text);
     child.key = key.text;
     return keys.insert(std::move(key.text)).second;

@@ -155,4 +155,10 @@ std::vector<encoded_type> find_encoded_types(const traffic_group& group, const f
   return encoding_finder(group, inferred).run();
 }
 
+std::size_t count_undecoded(const traffic_group& group, std::span<const encoded_type> types) {
+  std::size_t count = group.messages.size();
+  for (const encoded_type& type : types) count -= type.decoded.size();
+  return count;
+}
+
 }  // namespace troupe::encodings

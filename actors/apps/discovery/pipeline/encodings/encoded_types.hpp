@@ -30,4 +30,8 @@ struct encoded_type {
 [[nodiscard]] std::vector<encoded_type> find_encoded_types(const traffic_group& group,
                                                            const format& inferred);
 
+/// Counts the messages of a group that are in none of its trees.
+[[nodiscard]] std::size_t count_undecoded(const traffic_group& group,
+                                          std::span<const encoded_type> types);
+
 }  // namespace troupe::encodings

@@ -76,6 +76,12 @@ std::vector<std::string> encoding_entries(const format& grammar, const group_fac
   return entries;
 }
 
+std::vector<std::string> undecoded_entries(const traffic_group& group, const group_facts& facts) {
+  const std::size_t count = encodings::count_undecoded(group, facts.encoded);
+  if (facts.encoded.empty() || count == 0) return {};
+  return {concat({std::to_string(count), " of ", counted(group.messages.size(), "message")})};
+}
+
 /// Lengths, checksums and the fields that select the type follow from the others.
 bool carries_changing_data(const field& leaf) {
   const bool is_derived = leaf.sums || leaf.measures || leaf.name.starts_with("type");
@@ -236,6 +242,7 @@ std::string answer_section(const group_view& view, const group_facts& facts, con
   if (!found.grammar) return text;
   text += labelled_lines("checksum", checksum_entries(view, facts), style);
   text += labelled_lines("encoding", encoding_entries(*found.grammar, facts), style);
+  text += labelled_lines("not decoded", undecoded_entries(*view.input, facts), style);
   const std::vector<std::string> varying = varying_entries(*view.input, *found.grammar, facts);
   text += labelled_lines(
       "varies", varying.empty() ? std::vector{unvarying_text(*found.grammar)} : varying, style);

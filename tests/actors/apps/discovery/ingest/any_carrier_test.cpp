@@ -152,10 +152,7 @@ TEST_F(any_carrier, padding_behind_frames_is_no_noise_also_with_a_mark_of_one_by
 
 TEST_F(any_carrier, a_stated_rule_that_fits_no_group_is_an_error) {
   for (const auto& [name, file] : in_all_carriers(drawn_pieces(drawn_frames(rng_), rng_))) {
-    const auto input = read_capture(file, "test", {.log = {.framing = "start=a55a0102,size=9"}});
-    // A TCP stream stays a group without messages.
-    const std::string reason = input ? join(input->report.warnings, "") : input.error().text;
-    EXPECT_EQ(static_cast<bool>(input), name == "TCP/9000") << name;
+    const std::string reason = must_reject(file, {.log = {.framing = "start=a55a0102,size=9"}});
     EXPECT_NE(reason.find("--framing"), std::string::npos) << name;
   }
 }
@@ -163,10 +160,20 @@ TEST_F(any_carrier, a_stated_rule_that_fits_no_group_is_an_error) {
 TEST(stated_framing, it_cuts_a_direction_of_which_it_explains_half) {
   const ingest_options stated{.log = {.framing = "start=a55a,size=4"}};
   const std::string fitting = str(hex("a55a0102"));
-  EXPECT_EQ(messages_in(must_read(in_udp({fitting, "1234"}), stated), "UDP/4001").at(0), fitting);
-  EXPECT_NE(
-      must_reject(in_udp({fitting, "12345"}), stated).find("fits none of its groups (UDP/4001)"),
-      std::string::npos);
+  for (const std::string name : {"UDP/4001", "TCP/9000"}) {
+    const bytes half = in_all_carriers({fitting, "1234"}).at(name);
+    EXPECT_EQ(messages_in(must_read(half, stated), name).at(0), fitting);
+    const std::string reason = must_reject(in_all_carriers({fitting, "12345"}).at(name), stated);
+    EXPECT_NE(reason.find(concat({"fits none of its groups (", name, ")"})), std::string::npos);
+  }
+}
+
+TEST(stated_framing, a_direction_of_tcp_that_it_does_not_fit_stays_and_is_named) {
+  const ingest_result input = tcp_dialogue().client("poll").server("<1><").server("2>").read(
+      {.log = {.framing = "start=3c,size=3"}});
+  EXPECT_EQ(messages_in(input, "TCP/9000"), (texts{"poll", "<1>", "<2>"}));
+  EXPECT_TRUE(has_note(input, "TCP/9000: --framing does not fit the messages c2s"));
+  EXPECT_EQ(input.report.warnings, texts());
 }
 
 TEST(stated_framing, a_topic_that_it_does_not_fit_stays_and_is_named) {
@@ -194,6 +201,35 @@ TEST_F(any_carrier, a_sample_of_pieces_is_not_joined) {
   EXPECT_NE(must_reject(file, {.group_budget_messages = 5, .log = {.framing = drawn_rule}})
                 .find("cannot join a sample"),
             std::string::npos);
+}
+
+TEST(sampled_groups, a_note_says_that_no_frames_were_sought) {
+  const bytes file = in_udp(texts(6, "piece"));
+  EXPECT_FALSE(has_note(must_read(file, {.group_budget_messages = 6}), "no frames were sought"));
+  EXPECT_TRUE(has_note(must_read(file, {.group_budget_messages = 5}),
+                       "UDP/4001: no frames were sought in the sample of its 6 messages"));
+}
+
+// 40 frames with a mark, a length and no checksum have 700 bytes. The noise stands in their middle.
+texts unchecked_pieces(std::size_t noise_bytes) {
+  std::mt19937 rng(1);
+  texts frames;
+  for (std::size_t i = 0; i < 40; ++i) {
+    bytes data(11 + i * 3 % 8);
+    std::ranges::generate(data, [&] { return static_cast<std::uint8_t>(rng()); });
+    frames.push_back(str(hex("c35a") + big(data.size(), 1) + data));
+  }
+  for (std::size_t i = 0; i < noise_bytes; ++i) frames[19] += static_cast<char>(1 + rng() % 100);
+  return drawn_pieces(frames, rng);
+}
+
+TEST(whole_datagrams, a_rule_without_a_checksum_puts_them_in_doubt_if_it_leaves_at_most_an_eighth) {
+  const ingest_result doubted = must_read(in_udp(unchecked_pieces(100)));
+  EXPECT_EQ(messages_in(doubted, "UDP/4001"), unchecked_pieces(100));
+  EXPECT_TRUE(has_note(doubted, "may have the framing start=c35a,length=u8@2+3"));
+  const ingest_result whole = must_read(in_udp(unchecked_pieces(101)));
+  EXPECT_EQ(messages_in(whole, "UDP/4001"), unchecked_pieces(101));
+  EXPECT_EQ(whole.report.warnings, texts());
 }
 
 TEST_F(any_carrier, datagrams_stay_if_they_hold_whole_records_or_lines_are_kept) {

@@ -89,6 +89,13 @@ TEST(messagepack, has_each_format_of_its_specification) {
             "9.2=5 k[0]=1");
 }
 
+TEST(binary_objects, a_key_may_be_a_text_that_is_written_as_bytes) {
+  EXPECT_EQ(decoded_hex(encoding::messagepack, "82 c4026f6e c3 a16b 01"), "on=true k=1");
+  EXPECT_EQ(decoded_hex(encoding::cbor, "a2 426f6e f5 616b 01"), "on=true k=1");
+  for (const auto* digits : {"81 c400 01", "81 c401ff 01", "82 c4016b 01 a16b 02"})
+    EXPECT_EQ(decoded_hex(encoding::messagepack, digits), "none") << digits;
+}
+
 TEST(binary_objects, that_are_cut_too_long_or_have_a_key_twice_do_not_decode) {
   for (const auto* digits :
        {"82 01", "81 01 02", "a2 01 01 01 02", "9bffffffffffffffff 00", "81 1c", "9f 01", "01"})
