@@ -23,8 +23,7 @@ set(topics alerts anomalies assessment cluster detection detection_node detectio
            gates inputs jobs kafka learning models new-code operations privacy ranking retraining rollouts serving store
            tracing trees troubleshooting)
 list(TRANSFORM topics REPLACE ".+" "guides/\\0")
-list(APPEND topics reference/configuration reference/guarantees reference/http reference/limits reference/metrics
-                   reference/serving-details)
+list(APPEND topics reference/configuration reference/guarantees reference/http reference/limits reference/metrics)
 list(TRANSFORM topics REPLACE ".+" "../../docs/\\0.md")
 troupe_embed(troupe_cli troupe::app::topic_files ${topics})
 

@@ -8,7 +8,7 @@ troupe_test(chaos_scenarios_test
   LIBRARIES troupe_chaos troupe_chaos_services troupe_chaos_modules troupe_known_failures LABELS chaos)
 
 add_test(NAME chaos.clients_see_in_each_scenario_what_the_table_in_the_docs_says
-  COMMAND troupe-chaos table --compare ${PROJECT_SOURCE_DIR}/docs/design/scenario_results.md)
+  COMMAND troupe-chaos table --compare ${PROJECT_SOURCE_DIR}/chaos/scenario_results.md)
 set_tests_properties(chaos.clients_see_in_each_scenario_what_the_table_in_the_docs_says PROPERTIES LABELS chaos)
 
 troupe_test(live_integration_test

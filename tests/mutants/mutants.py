@@ -61,7 +61,7 @@ INCLUDE = '#include "cmake/mutants/active_mutant.hpp"\n#line 1\n'
 TEST_COMPILER = "clang++-22"  # as in ./dev, so that ccache has the tests
 # ccache and cmake/with_checksum ignore it, so the objects of other builds fit. Some targets have -w in their hash.
 NO_WARNINGS = "--no-warnings"
-TABLE = "docs/design/scenario_results.md"
+TABLE = "chaos/scenario_results.md"
 SIMULATIONS = {"scenarios": "the rules in shipped scenarios", "table": f"{TABLE} alone",
                "swarm": "random scenarios", "services": "random services", "cluster": "random clusters"}
 RULES = [finder for finder in SIMULATIONS if finder != "table"]  # the table notices changes, not errors

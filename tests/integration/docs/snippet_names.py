@@ -44,7 +44,7 @@ extern std::string user, tenant, customer, item, url, shelf;
 
 OF_PAGE = {
     "alerts": "using payments = any_module; extern troupe::module_context node;",
-    "anomalies-in-a-node": "extern troupe::duration elapsed;",
+    "anomalies": "extern troupe::duration elapsed;",
     "caf-bridge": "extern caf::actor_system& system; extern caf::actor tax_actor; extern caf::event_based_actor* self;",
     "cluster": "extern shop::Order order;",
     "coroutines": """
