@@ -5,5 +5,5 @@ troupe_core_library(cluster
           peer_clock.cpp store_watch.cpp cluster_readiness.cpp
           key_entries.cpp key_lender.cpp key_queue.cpp key_rows.cpp key_outbox.cpp deliveries.cpp outbox_call.cpp send_limits.cpp
           due_key_search.cpp key_janitor.cpp kept_requests.cpp
-          call_identities.cpp call_invalidations.cpp call_retry_budget.cpp
+          call_sequences.cpp call_invalidations.cpp call_retry_budget.cpp
   LIBRARIES troupe_core_resilience troupe_cluster_proto troupe_xxhash)

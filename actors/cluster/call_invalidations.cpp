@@ -1,22 +1,20 @@
-// The part of `outgoing_calls` that brings invalidations of caches to the other members.
-
-#include "actors/cluster/outgoing_calls.hpp"
+#include "actors/cluster/call_invalidations.hpp"
 
 namespace troupe::cluster {
 
-void outgoing_calls::invalidate(wire::Call order) {
+void call_invalidations::broadcast(wire::Call order) {
   const auto* placement = directory_.find(order.service());
   if (placement == nullptr) return;
   for (const provider& each : std::vector(placement->providers)) {
     order.set_target(each.node->name());
-    if (!each.node->is_self) send_invalidation(order);
+    if (!each.node->is_self) send(order);
   }
 }
 
 // Orders for a silent member must not take the slots of other calls.
-void outgoing_calls::send_invalidation(const wire::Call& order) {
+void call_invalidations::send(const wire::Call& order) {
   constexpr std::uint32_t max_open = 64;
-  const auto entry = invalidations_.try_emplace({order.target(), order.service()}).first;
+  const auto entry = receivers_.try_emplace({order.target(), order.service()}).first;
   entry->second.has_overflow |= entry->second.open >= max_open;
   if (entry->second.has_overflow) return;
   ++entry->second.open;
@@ -26,12 +24,12 @@ void outgoing_calls::send_invalidation(const wire::Call& order) {
       context_.log.warn("order_not_confirmed",
                         {{"service", service}, {"member", name}, {"reason", reply.error_text()}});
     }
-    if (--entry->second.open > 0 || !invalidations_.extract(entry).mapped().has_overflow) return;
+    if (--entry->second.open > 0 || !receivers_.extract(entry).mapped().has_overflow) return;
     wire::Call all = order_call(wire::Order::INVALIDATE_ALL, service);
     all.set_target(name);
-    send_invalidation(all);
+    send(all);
   };
-  start({.call = order, .deadline = context_.now + std::chrono::seconds(30), .done = done});
+  start_({.call = order, .deadline = context_.now + std::chrono::seconds(30), .done = done});
 }
 
 }  // namespace troupe::cluster

@@ -1,4 +1,4 @@
-// The part of `outgoing_calls` that chooses among the members that could take a call.
+#include "actors/cluster/member_choice.hpp"
 
 #include <troupe/support/text.hpp>
 
@@ -6,7 +6,7 @@
 #include <limits>
 #include <utility>
 
-#include "actors/cluster/outgoing_calls.hpp"
+#include "actors/cluster/call_sequences.hpp"
 
 namespace troupe::cluster {
 namespace {
@@ -20,13 +20,13 @@ bool is_remote(const provider& candidate) { return !candidate.node->is_self; }
 
 }  // namespace
 
-error outgoing_calls::no_route(const open_call& open, errc code, std::string_view reason) const {
+error member_choice::no_route(const open_call& open, errc code, std::string_view reason) const {
   return on_the_way(
       {code, concat({"the service '", open.frame.call().service(), "' ", reason,
                      members_.is_partitioned() ? "; this node is partitioned" : ""})});
 }
 
-result<std::vector<provider>> outgoing_calls::candidates_for(const open_call& open) {
+result<std::vector<provider>> member_choice::candidates_for(const open_call& open) {
   const auto& call = open.frame.call();
   const auto* placement = directory_.find(call.service());
   if (placement == nullptr)
@@ -53,7 +53,7 @@ result<std::vector<provider>> outgoing_calls::candidates_for(const open_call& op
   return candidates;
 }
 
-result<outgoing_calls::route> outgoing_calls::choose(const open_call& open) {
+result<member_choice::route> member_choice::choose(const open_call& open) {
   const auto& call = open.frame.call();
   auto found = candidates_for(open);
   if (!found) return found.error();
@@ -68,7 +68,7 @@ result<outgoing_calls::route> outgoing_calls::choose(const open_call& open) {
     });
   }
   const auto is_in_use = [&](const member& node) {
-    return std::ranges::any_of(open.attempts, [&](const attempt& sent) {
+    return std::ranges::any_of(open.attempts, [&](const call_attempt& sent) {
       return sent.hop == node.name() || sent.target == node.name();
     });
   };
@@ -92,7 +92,7 @@ result<outgoing_calls::route> outgoing_calls::choose(const open_call& open) {
 }
 
 // Returns null if no member can relay.
-const member* outgoing_calls::hop_to(const member& target) {
+const member* member_choice::hop_to(const member& target) {
   if (target.is_reachable()) return &target;
   std::vector<const member*> relays;
   for (const auto& [name, peer] : members_.table().all()) {
@@ -104,7 +104,7 @@ const member* outgoing_calls::hop_to(const member& target) {
 }
 
 // The load in a heartbeat is old. The open calls of this node show at once that a member is stuck.
-double outgoing_calls::load_of(const member& node) const {
+double member_choice::load_of(const member& node) const {
   if (node.is_self) return static_cast<double>(context_.services.load());
   const auto sent = calls_by_hop_.find(node.name());
   return static_cast<double>(
@@ -112,7 +112,7 @@ double outgoing_calls::load_of(const member& node) const {
                             sent == calls_by_hop_.end() ? 0 : sent->second.size()));
 }
 
-provider outgoing_calls::balance(const open_call& open, std::vector<provider> candidates) {
+provider member_choice::balance(const open_call& open, std::vector<provider> candidates) {
   if (candidates.size() == 1) return candidates.front();
   const std::string& key = open.frame.call().key();
   if (key.empty()) {
@@ -139,7 +139,7 @@ provider outgoing_calls::balance(const open_call& open, std::vector<provider> ca
   return *owner_of(key, candidates);
 }
 
-provider outgoing_calls::less_loaded_of_two(std::vector<provider> candidates, bool by_service) {
+provider member_choice::less_loaded_of_two(std::vector<provider> candidates, bool by_service) {
   if (candidates.size() == 1) return candidates.front();
   std::swap(candidates[0], candidates[context_.random.below(candidates.size())]);
   std::swap(candidates[1], candidates[1 + context_.random.below(candidates.size() - 1)]);
@@ -155,7 +155,7 @@ provider outgoing_calls::less_loaded_of_two(std::vector<provider> candidates, bo
 }
 
 // With the ratio, members that are about equally busy do not trade their calls.
-double outgoing_calls::spill_threshold(const provider& candidate, const wire::Offer& own) const {
+double member_choice::spill_threshold(const provider& candidate, const wire::Offer& own) const {
   const member& node = *candidate.node;
   const bool takes_calls = !node.is_self && node.is_reachable() && !node.record.draining() &&
                            candidate.offer->signature() == own.signature() &&
@@ -165,7 +165,7 @@ double outgoing_calls::spill_threshold(const provider& candidate, const wire::Of
   return load.is_failing ? no_room : max_load_ratio * load.calls_per_worker();
 }
 
-void outgoing_calls::prefer_room(std::vector<provider>& candidates) const {
+void member_choice::prefer_room(std::vector<provider>& candidates) const {
   const auto self = std::ranges::find_if_not(candidates, is_remote);
   if (self == candidates.end()) return;
   const wire::Offer& own = *self->offer;
@@ -175,7 +175,7 @@ void outgoing_calls::prefer_room(std::vector<provider>& candidates) const {
   });
 }
 
-void outgoing_calls::publish_room(const std::string& service) {
+void member_choice::publish_room(const std::string& service) {
   const wire::Offer* own = directory_.own_offer(service);
   if (own == nullptr || own->kind() != wire::Offer::STATELESS) return;
   double threshold = no_room;
@@ -184,12 +184,47 @@ void outgoing_calls::publish_room(const std::string& service) {
   context_.services.set_spill_threshold(service, threshold);
 }
 
-void outgoing_calls::receive_loads(const std::string& name, const wire::Heartbeat& heartbeat) {
+bool member_choice::has_working_member(const open_call& open) {
+  const auto candidates = candidates_for(open);
+  return candidates && std::ranges::any_of(*candidates, [this](const provider& candidate) {
+           return !loads_.of(candidate).is_failing;
+         });
+}
+
+void member_choice::record_start(const open_call& open, const call_attempt& sent) {
+  const wire::Call& call = open.frame.call();
+  if (sent.is_balanced) {
+    loads_.record_start(sent.target, call.service());
+    ranking_.record_start(call);
+  }
+  calls_by_hop_[sent.hop].insert(call.id());
+  if (open.request.spills) publish_room(call.service());
+}
+
+void member_choice::record_end(const open_call& open, const call_attempt& ended,
+                               call_outcome evidence) {
+  const wire::Call& call = open.frame.call();
+  const auto sent = calls_by_hop_.find(ended.hop);
+  sent->second.erase(call.id());
+  if (sent->second.empty()) calls_by_hop_.erase(sent);
+  if (!ended.is_balanced) return;
+  loads_.record_end(ended.target, call.service());
+  ranking_.record_end(call, ended.target, evidence, context_.now - ended.start);
+}
+
+void member_choice::record_reply(const open_call& open, const std::string& target,
+                                 const wire::Reply& reply) {
+  const std::string& service = open.frame.call().service();
+  if (reply.has_load()) loads_.record_report(target, service, reply.load());
+  if (open.request.spills) publish_room(service);
+}
+
+void member_choice::receive_loads(const std::string& name, const wire::Heartbeat& heartbeat) {
   for (const wire::ServiceLoad& report : heartbeat.service_loads())
     loads_.record_report(name, report.service(), report);
 }
 
-void outgoing_calls::review_members() {
+void member_choice::review_members() {
   loads_.prune(members_.table());
   for (const wire::Offer& own : members_.self().record.offers()) publish_room(own.service());
 }

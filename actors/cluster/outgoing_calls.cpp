@@ -33,9 +33,9 @@ outgoing_calls::outgoing_calls(cluster_context& context, membership& members,
     : context_(context),
       members_(members),
       directory_(directory),
-      ranking_(ranking),
       send_(std::move(send)),
       slots_(context.settings),
+      choice_(context, members, directory, ranking),
       last_id_(context.random() / 2) {}
 
 void outgoing_calls::start(call_request&& request) {
@@ -60,7 +60,7 @@ void outgoing_calls::start(call_request&& request) {
   if (open.request.local_rejection) {
     open.may_have_run = open.request.local_rejection.may_have_run;
     open.record_failure(members_.self().name(), open.request.local_rejection);
-    if (!choose(open) || (open.may_have_run && !take_from_budget(open, extra::retry)))
+    if (!choice_.choose(open) || (open.may_have_run && !take_from_budget(open, extra::retry)))
       return finish(open, failure(open.request.local_rejection));
   }
   if (open.request.after_send == 0) return dispatch(open);
@@ -82,7 +82,7 @@ void outgoing_calls::send_cancel(const open_call& open, const std::string& hop) 
 }
 
 void outgoing_calls::cancel(open_call& open, const error& reason) {
-  for (const attempt& sent : open.attempts) send_cancel(open, sent.hop);
+  for (const call_attempt& sent : open.attempts) send_cancel(open, sent.hop);
   finish(open, failure(reason));
 }
 
@@ -93,9 +93,10 @@ error outgoing_calls::resolve_key(open_call& open) {
   const auto* placement = directory_.find(call.service());
   if (placement == nullptr || !is_keyed(*placement->providers.front().offer)) return {};
   if (call.routing_key().empty()) {
-    return no_route(open, errc::bad_input,
-                    "needs a key: send the metadata x-routing-key with 1 to 512 bytes, or give the "
-                    "record a key");
+    return choice_.no_route(
+        open, errc::bad_input,
+        "needs a key: send the metadata x-routing-key with 1 to 512 bytes, or give the "
+        "record a key");
   }
   call.set_key(call.routing_key());
   return {};
@@ -107,7 +108,7 @@ void outgoing_calls::dispatch(open_call& open) {
   const auto& service = open.frame.call().service();
   if (context_.now >= request.deadline) return set_due(open, request.deadline);
   if (const error problem = resolve_key(open)) return finish(open, failure(problem));
-  const auto chosen = choose(open);
+  const auto chosen = choice_.choose(open);
   if (!chosen) {
     const bool is_unknown =
         directory_.find(service) == nullptr && members_.self().is_up() && !request.has_one_attempt;
@@ -126,21 +127,21 @@ void outgoing_calls::dispatch(open_call& open) {
 
 bool outgoing_calls::try_extra_attempt(open_call& open, extra kind) {
   if (!open.may_repeat()) return false;
-  const auto chosen = choose(open);
+  const auto chosen = choice_.choose(open);
   if (!chosen || !take_from_budget(open, kind)) return false;
   context_.count(kind == extra::hedge ? event::hedge : event::retry);
   open.frame.mutable_call()->set_extra_attempt(true);
   return !send(open, *chosen);
 }
 
-error outgoing_calls::send(open_call& open, const route& chosen) {
+error outgoing_calls::send(open_call& open, const member_choice::route& chosen) {
   auto& call = *open.frame.mutable_call();
   call.set_target(chosen.target.node->name());
   call.set_remaining_ns((open.request.deadline - context_.now).count());
   call.set_monotonic_ns(context_.now.time_since_epoch().count());
   call.set_reads_stream(open.request.on_chunk && chosen.hop == chosen.target.node &&
                         chosen.target.offer->streams());
-  assign_sequence(open, *chosen.target.offer);
+  sequences_.assign(open, *chosen.target.offer);
   const auto& observer = open.request.observer;
   const std::uint64_t span = observer ? observer->begin(call.target(), context_.now) : 0;
   if (observer) call.mutable_position()->set_span(span);
@@ -152,46 +153,29 @@ error outgoing_calls::send(open_call& open, const route& chosen) {
   open.max_attempts = open.request.has_one_attempt
                           ? 1
                           : max_attempts_of(*chosen.target.offer, open.sequence.has_value());
-  const bool is_balanced = open.is_balanced(*chosen.target.offer);
   open.attempts.push_back({.hop = chosen.hop->name(),
                            .target = call.target(),
                            .span = span,
-                           .is_balanced = is_balanced,
+                           .is_balanced = open.is_balanced(*chosen.target.offer),
                            .start = context_.now});
-  if (is_balanced) {
-    loads_.record_start(call.target(), call.service());
-    ranking_.record_start(call);
-  }
-  calls_by_hop_[chosen.hop->name()].insert(call.id());
-  if (open.request.spills) publish_room(call.service());
+  choice_.record_start(open, open.attempts.back());
   return {};
 }
 
-std::optional<outgoing_calls::attempt> outgoing_calls::end_attempt(open_call& open,
-                                                                   const std::string& hop,
-                                                                   call_outcome evidence) {
-  const auto found = std::ranges::find(open.attempts, hop, &attempt::hop);
+std::optional<call_attempt> outgoing_calls::end_attempt(open_call& open, const std::string& hop,
+                                                        call_outcome evidence) {
+  const auto found = std::ranges::find(open.attempts, hop, &call_attempt::hop);
   if (found == open.attempts.end()) return std::nullopt;
-  const auto sent = calls_by_hop_.find(hop);
-  sent->second.erase(open.frame.call().id());
-  if (sent->second.empty()) calls_by_hop_.erase(sent);
   auto ended = std::move(*found);
   open.attempts.erase(found);
-  if (ended.is_balanced) {
-    loads_.record_end(ended.target, open.frame.call().service());
-    ranking_.record_end(open.frame.call(), ended.target, evidence, context_.now - ended.start);
-  }
+  choice_.record_end(open, ended, evidence);
   return ended;
 }
 
 bool outgoing_calls::goes_elsewhere(const open_call& open, const wire::Reply& reply,
                                     const error& problem) {
   if (verdict_on(problem).goes_elsewhere) return true;
-  if (!reply.load().failing() || !leaves_failing_node(problem)) return false;
-  const auto candidates = candidates_for(open);
-  return candidates && std::ranges::any_of(*candidates, [this](const provider& candidate) {
-           return !loads_.of(candidate).is_failing;
-         });
+  return reply.load().failing() && leaves_failing_node(problem) && choice_.has_working_member(open);
 }
 
 void outgoing_calls::receive(const std::string& name, wire::Reply&& reply) {
@@ -202,9 +186,7 @@ void outgoing_calls::receive(const std::string& name, wire::Reply&& reply) {
   const auto ended =
       end_attempt(open, name, reply.misrouted() ? call_outcome::ignored : evidence_in(problem));
   if (!ended) return;
-  const std::string& service = open.frame.call().service();
-  if (reply.has_load()) loads_.record_report(ended->target, service, reply.load());
-  if (open.request.spills) publish_room(service);
+  choice_.record_reply(open, ended->target, reply);
   if (const auto& observer = open.request.observer)
     observer->end(ended->span, reply.misrouted() ? errc::cancelled : problem.code, true,
                   context_.now);
@@ -223,11 +205,22 @@ void outgoing_calls::receive(const std::string& name, wire::Reply&& reply) {
   if (!try_extra_attempt(open, extra::retry)) give_up(open, std::move(reply));
 }
 
+void outgoing_calls::receive_from_stored_key(open_call& open, wire::Reply&& reply, bool is_lost) {
+  sequences_.pass(reply.watermark());
+  is_lost |= reply.commit_unknown();
+  if (!is_lost && !reply.misrouted()) return finish(open, std::move(reply));
+  if (is_lost) ++open.losses;
+  if (!open.attempts.empty()) return;
+  if (is_lost) return repeat_after_loss(open, std::move(reply));
+  if (reply.watermark() != 0 && open.losses > 0) return finish(open, failure(error_in(reply)));
+  pause(open, error_in(reply));
+}
+
 void outgoing_calls::receive(const std::string& name, wire::Chunk&& chunk) {
   const auto found = calls_.find(chunk.id());
   if (found == calls_.end() || !found->second.request.on_chunk) return;
   open_call& open = found->second;
-  if (std::ranges::count(open.attempts, name, &attempt::hop) == 0) return;
+  if (std::ranges::count(open.attempts, name, &call_attempt::hop) == 0) return;
   if (++open.untaken_chunks > max_untaken_chunks)
     return cancel(open, {errc::internal, concat({name, " has sent more chunks than it may"})});
   open.max_attempts = 1;
@@ -247,8 +240,8 @@ void outgoing_calls::receive(const std::string& name, wire::Chunk&& chunk) {
 }
 
 void outgoing_calls::link_down(const std::string& name) {
-  while (calls_by_hop_.contains(name)) {
-    auto& open = calls_.at(*calls_by_hop_.at(name).begin());
+  while (choice_.calls_by_hop().contains(name)) {
+    auto& open = calls_.at(*choice_.calls_by_hop().at(name).begin());
     const std::uint64_t span = end_attempt(open, name).value().span;
     ++open.losses;
     open.may_have_run = true;
@@ -273,11 +266,11 @@ void outgoing_calls::avoid_suspects() {
     const auto* peer = members_.table().find(hop);
     return peer == nullptr || !peer->is_reachable();
   };
-  for (const auto& [hop, ids] : calls_by_hop_) {
+  for (const auto& [hop, ids] : choice_.calls_by_hop()) {
     if (!is_stuck(hop)) continue;
     for (const auto id : ids) {
       auto& open = calls_.at(id);
-      if (std::ranges::all_of(open.attempts, is_stuck, &attempt::hop))
+      if (std::ranges::all_of(open.attempts, is_stuck, &call_attempt::hop))
         try_extra_attempt(open, extra::retry);
     }
   }
@@ -335,7 +328,7 @@ void outgoing_calls::set_due(open_call& open, time_point due) {
 
 void outgoing_calls::finish(open_call& open, wire::Reply&& reply) {
   reply.set_not_run(!open.may_have_run && open.attempts.empty());
-  release_sequence(open);
+  sequences_.release(open);
   const bool is_late = context_.now >= open.request.deadline && open.untaken_chunks == 0;
   const call_outcome unanswered = is_late ? call_outcome::failed : call_outcome::ignored;
   while (!open.attempts.empty())

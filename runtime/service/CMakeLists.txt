@@ -15,7 +15,7 @@ troupe_actor_library(troupe_keys
 # The public interface of a node, and the services of the program that embeds it.
 troupe_actor_library(troupe_runtime
   SOURCES node_api.cpp group_api.cpp caf_api.cpp service_module.cpp supervised_group.cpp service_branch.cpp
-          policy_branch.cpp blocking_pool.cpp keeper.cpp on_demand.cpp service_policies.cpp group_services.cpp
+          policy_branch.cpp blocking_pool.cpp keeper.cpp on_demand.cpp service_policies.cpp service_assembly.cpp
           routed_versions.cpp hosted_service.cpp batch_job.cpp fault_agent.cpp harness_link.cpp process/process_api.cpp
           process/process_service.cpp process/process_relay.cpp process/process_requests.cpp
           process/process_worker_actor.cpp process/process_child.cpp process/inert_group.cpp process/process_driver.cpp

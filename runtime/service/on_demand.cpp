@@ -108,50 +108,6 @@ class starting_client final : public hosted_client,
 
 }  // namespace
 
-// Calls can be passed on once a worker is being made, since the router starts before it. If the order fails or the
-// branch ends first, the client rejects them.
-void supervised_group::begin_service(service_definition definition,
-                                     const std::function<void(started_service)>& done) {
-  const auto permit = environment_.host->enter();
-  if (!permit) return done(permit.error());
-  const auto client = std::make_shared<std::weak_ptr<service_client>>();
-  const auto pass_calls = [client, done] {
-    if (auto alive = client->lock()) return done(std::move(alive));
-    done(error{errc::unavailable, "the service was removed"});
-  };
-  const bool is_direct = definition.options.direct;
-  if (!is_direct) {
-    definition.make_worker = [pass_calls, make = definition.make_worker](worker_context& context) {
-      pass_calls();
-      return make(context);
-    };
-  }
-  const std::string path = concat({path_, "/", definition.name});
-  member added;
-  try {
-    added = prepare(definition, {definition.name, path, path, environment_.open_requests}).added;
-    reserve(definition.name);
-  } catch (const std::invalid_argument& defect) {
-    return done(error{errc::bad_config, defect.what()});
-  }
-  *client = added.client;
-  added.child.publish = [pass_calls, is_direct,
-                         publish = added.child.publish](const caf::actor& branch) {
-    if (publish) publish(branch);
-    if (is_direct) return pass_calls();
-    branch->attach_functor(pass_calls);
-  };
-  const supervision::start_child order{added.child};
-  {
-    const std::lock_guard hold(lock_);
-    members_[definition.name] = std::move(added);
-  }
-  const auto report = [pass_calls](const error& problem) {
-    if (problem) pass_calls();
-  };
-  post_order(*environment_.host, supervisor_->get(), report, order);
-}
-
 std::shared_ptr<service_client> on_demand_client(const group& parent,
                                                  service_definition definition) {
   const std::shared_ptr<supervised_group>& owner = parent.implementation();

@@ -4,6 +4,7 @@
 #include <troupe/module/configured_children.hpp>
 #include <troupe/module/external_request.hpp>
 #include <troupe/module/spawn_on.hpp>
+#include <troupe/support/text.hpp>
 
 #include <algorithm>
 #include <cctype>
@@ -17,6 +18,7 @@
 #include "runtime/service/periodic_task_actor.hpp"
 #include "runtime/service/process/process_service.hpp"
 #include "runtime/service/routed_versions.hpp"
+#include "runtime/service/service_assembly.hpp"
 #include "runtime/shared/reserved_names.hpp"
 #include "runtime/supervision/managed_supervisor.hpp"
 
@@ -194,6 +196,47 @@ void supervised_group::start(member added, const std::shared_ptr<start_outcome>&
   throw std::runtime_error(path_ + "/" + name + " did not start: " + problem.text);
 }
 
+// It must be there already, so fallbacks cannot form a cycle.
+std::shared_ptr<service_client> supervised_group::fallback_service_of(
+    const service_definition& definition) const {
+  const auto& name = definition.options.fallback.service;
+  if (!name) return nullptr;
+  const auto problem = [&](const std::string& text) {
+    return bad_option(definition, "fallback.service: " + text);
+  };
+  const auto& [request, response] = definition.codecs;
+  if (request.type == nullptr) throw problem("a keyed service or a singleton can have none");
+  const std::lock_guard hold(lock_);
+  const auto found = members_.find(*name);
+  if (found == members_.end() || !found->second.client || *name == definition.name) {
+    throw problem("there is no service '" + *name + "' in " + path_ + "; add it first");
+  }
+  const auto& other = found->second.codecs;
+  if (other.request.type == nullptr || *other.request.type != *request.type ||
+      *other.response.type != *response.type) {
+    throw problem("'" + *name + "' has other types for its request or its response");
+  }
+  return found->second.client;
+}
+
+// The messages of a shadow to itself must not reach the real service, so it counts as no version.
+std::shared_ptr<own_service> supervised_group::self_of(const service_definition& definition,
+                                                       bool is_version) const {
+  const std::lock_guard hold(lock_);
+  const auto first = members_.find(definition.name);
+  if (is_version && first != members_.end() && first->second.self) return first->second.self;
+  const auto& [request, response] =
+      definition.codecs.request.type != nullptr ? definition.codecs : definition.unoffered_codecs;
+  return std::make_shared<own_service>(request.type, response.type);
+}
+
+assembled_service supervised_group::prepare(const service_definition& definition,
+                                            const service_place& place) const {
+  return assemble_service(
+      definition, place, environment_,
+      {path_, fallback_service_of(definition), self_of(definition, place.is_version())});
+}
+
 std::shared_ptr<service_client> supervised_group::add_service(service_definition definition) {
   const auto permit = enter_or_throw(*environment_.host);
   const auto path = path_ + "/" + definition.name;
@@ -216,6 +259,105 @@ std::shared_ptr<service_client> supervised_group::add_service(service_definition
   if (const auto& notify = environment_.observer->service_added)
     notify(path, definition, branch.client);
   return client;
+}
+
+// Calls can be passed on once a worker is being made, since the router starts before it. If the order fails or the
+// branch ends first, the client rejects them.
+void supervised_group::begin_service(
+    service_definition definition,
+    const std::function<void(result<std::shared_ptr<service_client>>)>& done) {
+  const auto permit = environment_.host->enter();
+  if (!permit) return done(permit.error());
+  const auto client = std::make_shared<std::weak_ptr<service_client>>();
+  const auto pass_calls = [client, done] {
+    if (auto alive = client->lock()) return done(std::move(alive));
+    done(error{errc::unavailable, "the service was removed"});
+  };
+  const bool is_direct = definition.options.direct;
+  if (!is_direct) {
+    definition.make_worker = [pass_calls, make = definition.make_worker](worker_context& context) {
+      pass_calls();
+      return make(context);
+    };
+  }
+  const std::string path = concat({path_, "/", definition.name});
+  member added;
+  try {
+    added = prepare(definition, {definition.name, path, path, environment_.open_requests}).added;
+    reserve(definition.name);
+  } catch (const std::invalid_argument& defect) {
+    return done(error{errc::bad_config, defect.what()});
+  }
+  *client = added.client;
+  added.child.publish = [pass_calls, is_direct,
+                         publish = added.child.publish](const caf::actor& branch) {
+    if (publish) publish(branch);
+    if (is_direct) return pass_calls();
+    branch->attach_functor(pass_calls);
+  };
+  const supervision::start_child order{added.child};
+  {
+    const std::lock_guard hold(lock_);
+    members_[definition.name] = std::move(added);
+  }
+  const auto report = [pass_calls](const error& problem) {
+    if (problem) pass_calls();
+  };
+  post_order(*environment_.host, supervisor_->get(), report, order);
+}
+
+result<version_branch> supervised_group::begin_branch(const std::string& name,
+                                                      const supervised_group& owner,
+                                                      service_definition definition,
+                                                      bool is_shadow) try {
+  auto& host = *environment_.host;
+  const auto permit = host.enter();
+  if (!permit) return permit.error();
+  apply_settings(host.parts().settings.services, definition);
+  if (!definition.takes_batches) definition.options.batch = {};  // Another version may take them.
+  const auto branch_path = concat({path_, "/", name});
+  service_place place{name, branch_path, concat({owner.path_, "/", definition.name}),
+                      environment_.open_requests};
+  if (is_shadow) {
+    place = {name, branch_path, branch_path, std::make_shared<open_request_count>()};
+    if (!definition.options.blocking)
+      place.requests_per_thread = UINT32_MAX;  // Copies have a limit.
+    definition.options = shadow_options(definition.options);
+  }
+  assembled_service prepared = owner.prepare(definition, place);
+  const supervision::start_child order{prepared.added.child};
+  {
+    const std::lock_guard hold(lock_);
+    if (!members_.try_emplace(name, std::move(prepared.added)).second)
+      return error{errc::unavailable, concat({branch_path, " has not ended yet"})};
+  }
+  const auto report = [started = prepared.branch.started](error problem) {
+    if (problem) started->set(std::move(problem));
+  };
+  post_order(host, supervisor_->get(), report, order);
+  return prepared.branch;
+} catch (const std::invalid_argument& defect) {
+  return error{errc::bad_config, defect.what()};
+}
+
+bool supervised_group::end_branch(const std::string& name, const service_client* client) {
+  const auto permit = environment_.host->enter();
+  const auto order = std::make_shared<bool>();
+  {
+    const std::lock_guard hold(lock_);
+    const auto found = members_.find(name);
+    if (found == members_.end() || found->second.client.get() != client) return true;
+    if (!permit || !found->second.stop_order.expired()) return false;
+    found->second.stop_order = order;
+  }
+  // The supervisor does not know actors that have ended for good.
+  const auto forget_it = [self = weak_from_this(), name, order](const error& problem) {
+    const auto group = self.lock();
+    if (group && (!problem || problem.code == errc::bad_input)) group->forget(name);
+  };
+  post_order(*environment_.host, supervisor_->get(), forget_it, supervision::stop_atom::value,
+             name);
+  return false;
 }
 
 std::shared_ptr<version_keeper> supervised_group::versions_or_throw() const {
@@ -334,7 +476,7 @@ void supervised_group::forget(const std::string& name) {
                       : environment_.host->parts().objectives.get());
 }
 
-void supervised_group::member::release(objective_registry* objectives) const {
+void group_member::release(objective_registry* objectives) const {
   if (actor) actor->set(nullptr);
   if (gate) gate->attach(nullptr);
   if (keys) keys->close();

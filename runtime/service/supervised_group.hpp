@@ -69,6 +69,27 @@ struct version_branch {
   std::weak_ptr<const void> breaker_metrics = {};  // It refers to their series.
 };
 
+struct group_member {
+  supervision::supervised_child child = {};
+  std::shared_ptr<actor_slot> actor = {};  // a service's router, or an actor of the program
+  std::shared_ptr<breaker_gate> gate = {};
+  std::shared_ptr<supervised_group> group = {};
+  std::string objective = {};                   // the name of its objective; empty if it has none
+  std::shared_ptr<service_client> client = {};  // of a service, like `codecs`
+  service_codecs codecs = {};
+  std::shared_ptr<own_service> self = {};
+  std::weak_ptr<void> stop_order = {};  // lives while that of `end_branch` has no response
+  bool yields = false;                  // see `supervised_group::add_yielding`
+  std::shared_ptr<const start_outcome> started =
+      {};  // null unless an `add` waits, or has waited, for it
+  std::shared_ptr<const key_owner> keys = {};
+
+  void release(objective_registry* objectives) const;  // as that of the group
+};
+
+struct assembled_service;
+struct service_place;
+
 /// A group of the supervision tree and its members. `group` documents the functions that it has as
 /// well. A simulation overrides these to repeat them after a crash. Thread-safe.
 class supervised_group : public interface, public std::enable_shared_from_this<supervised_group> {
@@ -122,39 +143,10 @@ class supervised_group : public interface, public std::enable_shared_from_this<s
   [[nodiscard]] const service_environment& environment() const noexcept { return environment_; }
 
  private:
-  struct member {
-    supervision::supervised_child child = {};
-    std::shared_ptr<actor_slot> actor = {};  // a service's router, or an actor of the program
-    std::shared_ptr<breaker_gate> gate = {};
-    std::shared_ptr<supervised_group> group = {};
-    std::string objective = {};                   // the name of its objective; empty if it has none
-    std::shared_ptr<service_client> client = {};  // of a service, like `codecs`
-    service_codecs codecs = {};
-    std::shared_ptr<own_service> self = {};
-    std::weak_ptr<void> stop_order = {};  // lives while that of `end_branch` has no response
-    bool yields = false;                  // see `add_yielding`
-    std::shared_ptr<const start_outcome> started =
-        {};  // null unless an `add` waits, or has waited, for it
-    std::shared_ptr<const key_owner> keys = {};
+  using member = group_member;
 
-    void release(objective_registry* objectives) const;  // as that of the group
-  };
-
-  struct service_place {
-    std::string name;  // of the member
-    std::string branch;
-    std::string service;  // the path by which its metrics and interceptors know it
-    std::shared_ptr<open_request_count> open_requests;
-    std::uint32_t requests_per_thread = 1;
-  };
-  struct prepared_service {
-    member added;
-    version_branch branch;
-    std::shared_ptr<local_keys> keys;  // may be null
-  };
-
-  [[nodiscard]] prepared_service prepare(const service_definition& definition,
-                                         const service_place& place) const;
+  [[nodiscard]] assembled_service prepare(const service_definition& definition,
+                                          const service_place& place) const;
   [[nodiscard]] std::shared_ptr<version_keeper> versions_or_throw() const;
   [[nodiscard]] std::shared_ptr<own_service> self_of(const service_definition& definition,
                                                      bool is_version) const;

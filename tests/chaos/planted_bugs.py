@@ -34,7 +34,7 @@ BUGS = [
     ("cluster: a link that carries nothing is kept", "actors/cluster/link_table.cpp",
      "? idle_intervals", "? 100 * idle_intervals", "cluster partition"),
     ("cluster: a call that must not be repeated is", "actors/cluster/outgoing_calls.cpp",
-     "if (open.may_repeat() && budget_", "if (budget_", "cluster kill"),
+     "if (open.may_repeat() && take_from_budget", "if (take_from_budget", "cluster kill"),
     ("cluster: a waiting call outlasts its deadline", "actors/cluster/outgoing_calls.cpp",
      "std::min(due, open.request.deadline)", "due", "cluster kill"),
     ("cluster: nobody relays", "actors/cluster/member_choice.cpp",

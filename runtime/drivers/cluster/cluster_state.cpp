@@ -107,7 +107,7 @@ void cluster_state::receive(const std::string& name, wire::Frame&& frame) {
   apply_records();
   switch (frame.content_case()) {
     case wire::Frame::kHeartbeat:
-      outgoing_.receive_loads(name, frame.heartbeat());
+      outgoing_.choice().receive_loads(name, frame.heartbeat());
       return members_.receive(name, std::move(*frame.mutable_heartbeat()));
     case wire::Frame::kCall: return served_.serve(name, std::move(*frame.mutable_call()));
     case wire::Frame::kReply: return outgoing_.receive(name, std::move(*frame.mutable_reply()));
@@ -173,7 +173,7 @@ void cluster_state::tick() {
   links_.connect();
   outgoing_.avoid_suspects();
   outliers_.review_members();
-  outgoing_.review_members();
+  outgoing_.choice().review_members();
   next_tick_ = context_.now + context_.interval / 2;
 }
 

@@ -1,4 +1,4 @@
-// The part of `supervised_group` that makes members of services and of their versions.
+#include "runtime/service/service_assembly.hpp"
 
 #include <troupe/keeper.hpp>
 #include <troupe/support/text.hpp>
@@ -20,10 +20,6 @@ namespace troupe::detail {
 
 namespace {
 
-std::invalid_argument bad_option(const service_definition& definition, std::string_view text) {
-  return std::invalid_argument(concat({"options of the service '", definition.name, "': ", text}));
-}
-
 void check_types_of_options(const service_definition& definition) {
   const auto differs = [](const std::type_info* stated, const codec& actual) {
     return stated != nullptr && (actual.type == nullptr || *stated != *actual.type);
@@ -35,23 +31,6 @@ void check_types_of_options(const service_definition& definition) {
       differs(options.warm_up.request_type, request)) {
     throw bad_option(definition, "shadow and warm_up must have the types of the service");
   }
-}
-
-// Whatever the version is, its shadow gets threads of its own, and no state that callers depend on.
-service_options shadow_options(const service_options& of_version) {
-  return {.workers = 1,
-          .blocking = true,
-          .deadline = of_version.deadline,
-          .breaker = {.enabled = false},
-          .retries = {.attempts = 1},
-          .interceptors = of_version.interceptors,
-          .version = of_version.version,
-          .start_time = of_version.start_time,
-          .isolated = of_version.isolated,
-          .isolation = {.max_memory_bytes = of_version.isolation.max_memory_bytes,
-                        .max_run_time = of_version.isolation.max_run_time,
-                        .spares = 0,
-                        .max_message_bytes = of_version.isolation.max_message_bytes}};
 }
 
 error pass_on_invalidation(const std::weak_ptr<group_observer>& observer, const std::string& path,
@@ -132,6 +111,26 @@ std::uint64_t set_first_workers(service_options& options, const service_connecti
 
 }  // namespace
 
+std::invalid_argument bad_option(const service_definition& definition, std::string_view text) {
+  return std::invalid_argument(concat({"options of the service '", definition.name, "': ", text}));
+}
+
+service_options shadow_options(const service_options& of_version) {
+  return {.workers = 1,
+          .blocking = true,
+          .deadline = of_version.deadline,
+          .breaker = {.enabled = false},
+          .retries = {.attempts = 1},
+          .interceptors = of_version.interceptors,
+          .version = of_version.version,
+          .start_time = of_version.start_time,
+          .isolated = of_version.isolated,
+          .isolation = {.max_memory_bytes = of_version.isolation.max_memory_bytes,
+                        .max_run_time = of_version.isolation.max_run_time,
+                        .spares = 0,
+                        .max_message_bytes = of_version.isolation.max_message_bytes}};
+}
+
 void apply_settings(const std::vector<service_setting>& settings, service_definition& definition) {
   if (is_keeper(definition)) return;
   const std::pair own_bounds{definition.options.min_workers, definition.options.max_workers};
@@ -146,62 +145,30 @@ void apply_settings(const std::vector<service_setting>& settings, service_defini
   std::tie(definition.options.min_workers, definition.options.max_workers) = own_bounds;
 }
 
-// It must be there already, so fallbacks cannot form a circle.
-std::shared_ptr<service_client> supervised_group::fallback_service_of(
-    const service_definition& definition) const {
-  const auto& name = definition.options.fallback.service;
-  if (!name) return nullptr;
-  const auto problem = [&](const std::string& text) {
-    return bad_option(definition, "fallback.service: " + text);
-  };
-  const auto& [request, response] = definition.codecs;
-  if (request.type == nullptr) throw problem("a keyed service or a singleton can have none");
-  const std::lock_guard hold(lock_);
-  const auto found = members_.find(*name);
-  if (found == members_.end() || !found->second.client || *name == definition.name) {
-    throw problem("there is no service '" + *name + "' in " + path_ + "; add it first");
-  }
-  const auto& other = found->second.codecs;
-  if (other.request.type == nullptr || *other.request.type != *request.type ||
-      *other.response.type != *response.type) {
-    throw problem("'" + *name + "' has other types for its request or its response");
-  }
-  return found->second.client;
-}
-
-// The messages of a shadow to itself must not reach the real service, so it counts as no version.
-std::shared_ptr<own_service> supervised_group::self_of(const service_definition& definition,
-                                                       bool is_version) const {
-  const std::lock_guard hold(lock_);
-  const auto first = members_.find(definition.name);
-  if (is_version && first != members_.end() && first->second.self) return first->second.self;
-  const auto& [request, response] =
-      definition.codecs.request.type != nullptr ? definition.codecs : definition.unoffered_codecs;
-  return std::make_shared<own_service>(request.type, response.type);
-}
-
-supervised_group::prepared_service supervised_group::prepare(const service_definition& definition,
-                                                             const service_place& place) const {
+assembled_service assemble_service(const service_definition& definition, const service_place& place,
+                                   const service_environment& environment,
+                                   const service_relatives& relatives) {
   const service_options& options = definition.options;
   if (const auto problem = check(options)) throw bad_option(definition, problem.text);
   check_types_of_options(definition);
-  const auto& parts = environment_.host->parts();
+  const auto& parts = environment.host->parts();
   if (const error problem = check_isolation(definition, parts.is_simulated))
     throw bad_option(definition, problem.text);
   const auto starts = std::make_shared<worker_starts>();
-  claim_series(*environment_.host, place.service, options, starts);
-  const auto policies = make_policies(place.service, place.branch, definition, environment_.host,
-                                      fallback_service_of(definition));
+  claim_series(*environment.host, place.service, options, starts);
+  const auto policies =
+      make_policies(place.service, place.branch, definition, environment.host, relatives.fallback);
   add_series_users(*parts.series, place.service, policies);
   const std::string named = options.version.value_or("");
   const std::string version = named.empty() ? std::string(default_version) : named;
   // Spans call "services/shop/pricing" what a cluster calls it: "shop/pricing".
   const routing::span_target spans{parts.traces, place.service.substr(place.service.find('/') + 1),
                                    version};
-  const std::string own_path = concat({path_, "/", definition.name});  // also for a shadow
+  const std::string own_path =
+      concat({relatives.group_path, "/", definition.name});  // also for a shadow
   service_connections connections{
       .path = place.branch,
-      .host = environment_.host,
+      .host = environment.host,
       .router = std::make_shared<actor_slot>(),
       .policies = policies,
       .started = std::make_shared<start_outcome>(),
@@ -210,7 +177,7 @@ supervised_group::prepared_service supervised_group::prepare(const service_defin
       .calls = options.direct ? nullptr : std::make_shared<dispatcher>(policies),
       .requests_per_thread = place.requests_per_thread,
       .site = {own_path.substr(own_path.find('/') + 1), version},
-      .node = environment_};
+      .node = environment};
   service_definition in_tree = definition;
   if (is_isolated(definition)) isolate(in_tree, parts.is_simulated);
   report_starts(in_tree, starts);
@@ -218,8 +185,7 @@ supervised_group::prepared_service supervised_group::prepare(const service_defin
   if (place.name != definition.name) in_tree.options.objective = {};  // The service watches it.
   const bool is_shadow = place.service != own_path;
   if (!is_shadow) connections.pool = register_pool(definition, connections, starts);
-  const bool is_version = place.branch != place.service;
-  connections.self = self_of(definition, is_version);
+  connections.self = relatives.self;
   const std::uint64_t running = set_first_workers(in_tree.options, connections);
   auto client = std::make_shared<routed_service_client>(routed_service_client::dependencies{
       .name = place.branch,
@@ -227,7 +193,7 @@ supervised_group::prepared_service supervised_group::prepare(const service_defin
       .work_id = definition.work_id,
       .cost = std::chrono::milliseconds(options.blocking ? 1 : 0),
       .hedges = options.retries.hedge_ratio > 0,
-      .host = environment_.host,
+      .host = environment.host,
       .router = connections.router,
       .open_in_node = place.open_requests,
       .max_open = running + options.waiting_limit + policies.max_held,
@@ -239,13 +205,13 @@ supervised_group::prepared_service supervised_group::prepare(const service_defin
       .traces = parts.traces,
       .span_name = spans.service,
       .calls = connections.calls,
-      .on_invalidation = std::bind_front(pass_on_invalidation, std::weak_ptr(environment_.observer),
-                                         place.service),
+      .on_invalidation =
+          std::bind_front(pass_on_invalidation, std::weak_ptr(environment.observer), place.service),
       .self = connections.self});
-  if (!is_version) connections.self->set_client(client);
+  if (!place.is_version()) connections.self->set_client(client);
   const auto keys = place.branch == own_path ? open_keys(in_tree, connections, client) : nullptr;
   connections.keys = keys;
-  service_roster& roster = environment_.processes->roster;
+  service_roster& roster = environment.processes->roster;
   roster.add({.path = place.branch,
               .starts = starts,
               .calls = connections.calls,
@@ -265,60 +231,6 @@ supervised_group::prepared_service supervised_group::prepare(const service_defin
            .self = connections.self},
           {client, connections.started, policies.breaker ? policies.breaker->metrics() : nullptr},
           keys};
-}
-
-result<version_branch> supervised_group::begin_branch(const std::string& name,
-                                                      const supervised_group& owner,
-                                                      service_definition definition,
-                                                      bool is_shadow) try {
-  auto& host = *environment_.host;
-  const auto permit = host.enter();
-  if (!permit) return permit.error();
-  apply_settings(host.parts().settings.services, definition);
-  if (!definition.takes_batches) definition.options.batch = {};  // Another version may take them.
-  const auto branch_path = concat({path_, "/", name});
-  service_place place{name, branch_path, concat({owner.path_, "/", definition.name}),
-                      environment_.open_requests};
-  if (is_shadow) {
-    place = {name, branch_path, branch_path, std::make_shared<open_request_count>()};
-    if (!definition.options.blocking)
-      place.requests_per_thread = UINT32_MAX;  // Copies have a limit.
-    definition.options = shadow_options(definition.options);
-  }
-  prepared_service prepared = owner.prepare(definition, place);
-  const supervision::start_child order{prepared.added.child};
-  {
-    const std::lock_guard hold(lock_);
-    if (!members_.try_emplace(name, std::move(prepared.added)).second)
-      return error{errc::unavailable, concat({branch_path, " has not ended yet"})};
-  }
-  const auto report = [started = prepared.branch.started](error problem) {
-    if (problem) started->set(std::move(problem));
-  };
-  post_order(host, supervisor_->get(), report, order);
-  return prepared.branch;
-} catch (const std::invalid_argument& defect) {
-  return error{errc::bad_config, defect.what()};
-}
-
-bool supervised_group::end_branch(const std::string& name, const service_client* client) {
-  const auto permit = environment_.host->enter();
-  const auto order = std::make_shared<bool>();
-  {
-    const std::lock_guard hold(lock_);
-    const auto found = members_.find(name);
-    if (found == members_.end() || found->second.client.get() != client) return true;
-    if (!permit || !found->second.stop_order.expired()) return false;
-    found->second.stop_order = order;
-  }
-  // The supervisor does not know actors that have ended for good.
-  const auto forget_it = [self = weak_from_this(), name, order](const error& problem) {
-    const auto group = self.lock();
-    if (group && (!problem || problem.code == errc::bad_input)) group->forget(name);
-  };
-  post_order(*environment_.host, supervisor_->get(), forget_it, supervision::stop_atom::value,
-             name);
-  return false;
 }
 
 }  // namespace troupe::detail

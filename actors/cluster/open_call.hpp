@@ -1,0 +1,92 @@
+#pragma once
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "actors/cluster/replies.hpp"
+#include "actors/cluster/service_directory.hpp"
+
+namespace troupe::cluster {
+
+/// Learns of the attempts of a call whose trace is recorded.
+class attempt_observer : public interface {
+ public:
+  /// Returns the span of the attempt.
+  [[nodiscard]] virtual std::uint64_t begin(const std::string& target, time_point now) = 0;
+  /// Is not called for attempts that are under way when the call ends.
+  virtual void end(std::uint64_t span, errc code, bool has_reply, time_point now) = 0;
+};
+
+struct call_request {
+  wire::Call call;  // If it has a target, no other member is chosen.
+  time_point deadline;
+  reply_callback done;
+  duration hedge_after{0};  // 0: no hedge
+  // The budget for hedges has no reserve, so a node with few calls gets none from it.
+  resilience::retry_budget::extra hedge_budget = resilience::retry_budget::extra::hedge;
+  // The caller does the work itself if this node is the first choice, and gets `cancelled` then.
+  bool cancels_if_local = false;
+  bool has_one_attempt = false;  // It neither waits for a member nor is it repeated.
+  bool may_be_relayed = true;
+  bool runs_locally = false;   // This node has the service.
+  bool prefers_local = false;  // This node has a free worker for it.
+  bool spills = false;  // It would wait on this node, and leaves only for a member with room.
+  bool uses_routing_key = false;  // as its key, if it has none and the service is keyed
+  // The service on this node has rejected or failed it. That is the reply if no other member can take it.
+  error local_rejection = {};
+  std::stop_token cancel = {};  // It may be stopped only within `cluster_state::run`.
+  std::shared_ptr<attempt_observer> observer = {};
+  chunk_callback on_chunk = {};  // Its `taken` may be called only within `cluster_state::run`.
+  std::uint64_t after_send = 0;  // Unless it is 0, the call waits for `resume` with this number.
+};
+
+using sequence_set = std::set<std::pair<std::uint64_t, std::uint64_t>>;  // by the hashes of keys
+
+struct call_attempt {
+  std::string hop;  // the target, or the member that relays
+  std::string target;
+  std::uint64_t span = 0;
+  bool is_balanced = false;
+  time_point start = {};
+};
+
+/// A call of this node that has no reply yet.
+struct open_call {
+  explicit open_call(call_request&& started) : request(std::move(started)) {}
+
+  call_request request;  // Its call has moved into the frame.
+  wire::Frame frame = {};
+  std::string fixed_target = {};
+  std::vector<call_attempt> attempts = {};    // those without a reply
+  std::vector<std::string> rejected_by = {};  // members whose service has rejected it
+  std::size_t max_attempts = 1;
+  std::size_t losses = 0;  // members that were lost while they had it
+  std::size_t runs = 0;    // members that have failed it after their handler had begun
+  std::size_t untaken_chunks = 0;
+  std::uint32_t pauses = 0;
+  bool may_have_run = false;                            // in an attempt that has ended
+  std::optional<sequence_set::iterator> sequence = {};  // of a call to a stored key
+  error wait_reason = {};
+  time_point due = {};
+  std::unique_ptr<std::stop_callback<std::function<void()>>> on_cancel = {};
+
+  void record_failure(const std::string& target, const error& problem) {
+    rejected_by.push_back(target);
+    // Relays pass a loss on, and so do handlers whose own call has lost a member.
+    if (problem.may_have_run) ++(problem.cause == failure_cause::link ? losses : runs);
+  }
+  [[nodiscard]] bool may_repeat() const noexcept {
+    return max_attempts > 1 && losses + runs + attempts.size() < max_attempts;
+  }
+  [[nodiscard]] bool is_bound_to_sequence() const noexcept {
+    return sequence && (losses > 0 || !attempts.empty());
+  }
+  /// Whether any member with this offer would do.
+  [[nodiscard]] bool is_balanced(const wire::Offer& offer) const {
+    return offer.kind() == wire::Offer::STATELESS && frame.call().key().empty() &&
+           fixed_target.empty() && !request.cancels_if_local;
+  }
+};
+
+}  // namespace troupe::cluster
