@@ -49,7 +49,7 @@ void record_file::read_line(std::string_view line) {
   if (!kind) return reject("line", kind.error(), line.size() + 1);
   if (*kind == flow_log::line_kind::record) account_.add_record(lines_.others(), position_);
   if (*kind != flow_log::line_kind::other_event) return;
-  ++other_events_.count;
+  ++other_events_.messages;
   other_events_.bytes += line.size() + 1;
 }
 
@@ -71,21 +71,23 @@ void record_file::read_messages(std::size_t kept_bytes) {
 
 void record_file::reject(std::string_view unit, const error& problem, std::size_t bytes) {
   rejected_.bytes += bytes;
-  if (rejected_.count++ > 0) return;
+  if (rejected_.messages++ > 0) return;
   rejected_.reason = concat({unit, "s that cannot be read, first ", unit, " ",
                              std::to_string(position_), ": ", problem.text});
 }
 
-std::vector<unused_records> record_file::finish() {
+std::vector<unused_input> record_file::finish() {
   if (is_binary_ == true) read_messages(0);
   if (!buffer_.empty()) read_line(std::exchange(buffer_, {}));
-  std::vector<unused_records> unused{
+  std::vector<unused_input> unused{
       rejected_,
       other_events_,
       {concat({"bytes after message ", std::to_string(position_), " that are no message"}),
-       lost_bytes_, lost_bytes_}};
+       lost_bytes_,
+       lost_bytes_,
+       {}}};
   if (own_order_) std::ranges::move(own_order_->finish(), std::back_inserter(unused));
-  std::erase_if(unused, [](const unused_records& each) { return each.count == 0; });
+  std::erase_if(unused, [](const unused_input& each) { return each.messages == 0; });
   return unused;
 }
 

@@ -24,10 +24,12 @@ class record_file {
   /// Call it before `feed` with the bytes that `sniff` has seen, so that CloudWatch's JSON is known from its first line.
   void expect(byte_view head);
   void feed(byte_view bytes);
-  [[nodiscard]] std::vector<unused_records> finish();
+  [[nodiscard]] std::vector<unused_input> finish();
   /// Names the fields that vary and the values that mean nothing to the readers.
   [[nodiscard]] std::vector<std::string> notes() const { return account_.notes(); }
-  [[nodiscard]] bool has_rejections() const noexcept { return rejected_.count + lost_bytes_ > 0; }
+  [[nodiscard]] bool has_rejections() const noexcept {
+    return rejected_.messages + lost_bytes_ > 0;
+  }
 
  private:
   void read_lines(std::string_view text);
@@ -43,9 +45,9 @@ class record_file {
   std::optional<bool> is_binary_;
   std::string buffer_;
   std::uint64_t position_ = 0;  // in lines or messages
-  unused_records other_events_{"events that are neither flows nor DNS questions"};
+  unused_input other_events_{"events that are neither flows nor DNS questions", 0, 0, {}};
   std::uint64_t lost_bytes_ = 0;  // behind a place where no message begins
-  unused_records rejected_;
+  unused_input rejected_;
   field_account account_;
 };
 

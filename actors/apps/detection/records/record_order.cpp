@@ -188,16 +188,16 @@ void record_order::merge(const std::function<bool()>& goes_on) {
   file_.reset();
 }
 
-std::vector<unused_records> record_order::finish(const std::function<bool()>& goes_on) {
+std::vector<unused_input> record_order::finish(const std::function<bool()>& goes_on) {
   sort_run();
   merge(goes_on);
   pairing_.flush();
   exports_.finish();
   const netflow_losses& lost = exports_.losses();
-  std::vector<unused_records> unused{
-      {"sets of records whose template never came", lost.sets_without_template},
-      {"records that are cut or have no addresses", lost.unusable_records}};
-  std::erase_if(unused, [](const unused_records& each) { return each.count == 0; });
+  std::vector<unused_input> unused{
+      {"sets of records whose template never came", lost.sets_without_template, 0, {}},
+      {"records that are cut or have no addresses", lost.unusable_records, 0, {}}};
+  std::erase_if(unused, [](const unused_input& each) { return each.messages == 0; });
   if (!unused.empty()) unused.front().bytes = lost.bytes;
   return unused;
 }

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <troupe/packets.hpp>
+
 #include <cstdio>
 
 #include "actors/apps/detection/records/flow_pairing.hpp"
@@ -7,12 +9,6 @@
 #include "actors/apps/detection/records/repeat_filter.hpp"
 
 namespace troupe::detection {
-
-struct unused_records {
-  std::string reason;  // with the place of the first
-  std::uint64_t count = 0;
-  std::uint64_t bytes = 0;
-};
 
 /// Takes the records of a recording from all its files, and passes its flows on.
 /// With `input_order::start` it sorts them first, and the result depends neither on the order in which they came,
@@ -34,7 +30,7 @@ class record_order {
   [[nodiscard]] flow_pairing& pairing() noexcept { return pairing_; }
   /// Passes all flows on, unless `goes_on` returns false, which is asked after each 65,536 records. Returns what
   /// could not be used of the exports.
-  std::vector<unused_records> finish(const std::function<bool()>& goes_on = {});
+  std::vector<unused_input> finish(const std::function<bool()>& goes_on = {});
 
   [[nodiscard]] std::uint64_t added() const noexcept { return added_; }
   [[nodiscard]] std::uint64_t copies() const noexcept { return repeats_ + pairing_.copies(); }

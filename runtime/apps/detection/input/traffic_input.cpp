@@ -8,9 +8,9 @@
 namespace troupe::detection {
 namespace {
 
-void add_unused(const std::vector<unused_records>& all, input_report& report) {
-  for (const unused_records& unused : all) {
-    report.unused.push_back({unused.reason, unused.count, 0, {}});
+void add_unused(const std::vector<unused_input>& all, input_report& report) {
+  for (const unused_input& unused : all) {
+    report.unused.push_back({unused.reason, unused.messages, 0, {}});
     // Events without flows are no loss, and must not hide one by their bulk.
     if (unused.reason.starts_with("events that are neither")) {
       report.bytes -= std::min(report.bytes, unused.bytes);

@@ -33,7 +33,7 @@ std::string outcome_of_log(const std::string& log) {
   }});
   record_file file([&](flow_record&& record) { flows.add(std::move(record)); });
   file.feed(as_bytes(log));
-  for (const unused_records& unused : file.finish())
+  for (const unused_input& unused : file.finish())
     EXPECT_FALSE(file.has_rejections()) << unused.reason;
   flows.finish();
   EXPECT_EQ(flows.counts().records, 0U);

@@ -23,8 +23,8 @@ file_content content_of(std::string_view bytes, std::size_t piece = 7) {
   file.expect(as_bytes(bytes));
   for (std::size_t offset = 0; offset < bytes.size(); offset += piece)
     file.feed(as_bytes(bytes.substr(offset, piece)));
-  out.unused = join(file.finish(), "; ", [](const unused_records& each) {
-    return concat({std::to_string(each.count), " ", each.reason});
+  out.unused = join(file.finish(), "; ", [](const unused_input& each) {
+    return concat({std::to_string(each.messages), " ", each.reason});
   });
   return out;
 }

@@ -21,7 +21,7 @@ table_content read_table(std::string_view text, const std::string& zone = "UTC")
   file.expect(as_bytes(text));
   for (std::size_t offset = 0; offset < text.size(); ++offset)
     file.feed(as_bytes(text.substr(offset, 1)));
-  out.unused = join(file.finish(), "; ", [](const unused_records& each) { return each.reason; });
+  out.unused = join(file.finish(), "; ", [](const unused_input& each) { return each.reason; });
   order.finish();
   return out;
 }
