@@ -45,6 +45,10 @@ double occam_factor(double value, double standard_error) {
   return root_of_two_pi * standard_error / (log_range * (std::abs(value) + standard_error));
 }
 
+void keep_better(std::optional<linear_fit>& best, const linear_fit& other) {
+  if (!best || other.log_bayes_factor > best->log_bayes_factor) best = other;
+}
+
 }  // namespace
 
 std::string_view to_string(reading_match::level kind) {
@@ -81,8 +85,55 @@ double linear_fitter::max_residual_for(double log_bayes_factor) const {
   const double rounding = 0.26 * count_ * unit;
   const double variance =
       std::exp(2 * (log_max_prior - log_unrelated_ - log_bayes_factor) / count_);
+  const double allowed = count_ * (variance - unit / 16);
+  if (allowed < 0) return allowed;
   return std::min(count_ < 3 ? rounding : std::max(rounding, squares_ / 2),
-                  count_ * (variance - unit / 16));
+                  std::max(allowed, max_rounding_residual()));
+}
+
+/// Rounding errs by at most half a digit around its mean. With few or equal readings, too many numbers do no worse.
+double linear_fitter::max_rounding_residual() const {
+  if (count_ < 4) return 0;
+  return std::min(0.26 * count_ * measured_.resolution * measured_.resolution, squares_ / 2);
+}
+
+/// Returns the prior probability of the way in which a display turns the scaled numbers into the readings, or 0.
+double linear_fitter::display_prior(std::span<const double> numbers, double factor,
+                                    double bias) const {
+  constexpr double tolerance = 1e-6;
+  bool is_rounded = true;
+  bool is_cut = true;
+  for (std::size_t i = 0; i < numbers.size() && (is_rounded || is_cut); ++i) {
+    const double value = factor * numbers[i] + bias;
+    const double lost = (value < 0 ? -1 : 1) * (value - measured_.values[i]) / measured_.resolution;
+    is_rounded = is_rounded && std::abs(lost) < 0.5 + tolerance;
+    is_cut = is_cut && lost > -tolerance && lost < 1 - tolerance;
+  }
+  if (is_rounded) return 0.5;
+  return is_cut ? 0.25 : 0;
+}
+
+/// Takes the mean of the numbers, and around it their squares and their products with the readings.
+std::optional<linear_fit> linear_fitter::fit_as_displayed(std::span<const double> numbers,
+                                                          double mean, double squares,
+                                                          double products) const {
+  std::optional<linear_fit> best;
+  const double max_residual = max_rounding_residual();
+  for (const auto& [factor, factor_prior] : usual_factors) {
+    const double residual = squares_ - 2 * factor * products + factor * factor * squares;
+    if (residual >= max_residual || max_residual <= 0) continue;
+    for (const auto& [bias, bias_prior] : usual_biases) {
+      const double prior = factor_prior * bias_prior * display_prior(numbers, factor, bias);
+      if (prior == 0) continue;
+      const double miss = mean_ - factor * mean - bias;
+      keep_better(best, {.factor = factor,
+                         .bias = bias,
+                         .error = std::sqrt(std::max(residual, 0.0) / count_ + miss * miss),
+                         .log_bayes_factor = std::log(prior) - log_unrelated_ -
+                                             count_ * std::log(deviation_of(0, 0))});
+    }
+  }
+  return best;
 }
 
 double linear_fitter::min_explained(double log_bayes_factor) const {
@@ -104,7 +155,7 @@ std::optional<linear_fit> linear_fitter::operator()(std::span<const double> numb
   if (!std::isfinite(squares) ||
       squares_ - (squares > 0 ? products * products / squares : 0) > max_residual)
     return std::nullopt;
-  std::optional<linear_fit> best;
+  std::optional<linear_fit> best = fit_as_displayed(numbers, mean, squares, products);
   // `leverage` is the sum of squares that determines a free factor, and 0 for a usual one.
   const auto consider = [&](double factor, std::optional<double> usual_bias, double prior,
                             double leverage) {
@@ -117,11 +168,10 @@ std::optional<linear_fit> linear_fitter::operator()(std::span<const double> numb
     if (!usual_bias) prior *= occam_factor(mean_, deviation / std::sqrt(count_));
     if (leverage > 0) prior *= occam_factor(factor, deviation / std::sqrt(leverage));
     const auto evidence = std::log(prior) - count_ * std::log(deviation) - log_unrelated_;
-    if (!best || evidence > best->log_bayes_factor)
-      best = {.factor = factor,
-              .bias = bias,
-              .error = std::sqrt(std::max(residual, 0.0) / count_),
-              .log_bayes_factor = evidence};
+    keep_better(best, {.factor = factor,
+                       .bias = bias,
+                       .error = std::sqrt(std::max(residual, 0.0) / count_),
+                       .log_bayes_factor = evidence});
   };
   const bool can_be_free = count_ >= 4 && squares > 0;
   for (const auto& [factor, factor_prior] : usual_factors) {
@@ -149,6 +199,7 @@ reading_match linear_fitter::match_of(const linear_fit& fit,
   const double rounding = measured_.resolution * measured_.resolution / 3;
   const double excess = fit.error * fit.error - rounding;
   if (misses * 5 <= distinct_count_ || excess <= 0 || squares_ <= 0) return {};
+  if (count_ >= 4 && display_prior(numbers, fit.factor, fit.bias) > 0) return {};
   // Reading a moment too early or late costs some percent of the deviation. At 12 % the odds are taken as even.
   const double ratio = std::sqrt(excess * count_ / squares_);
   return {ratio <= 0.1 ? close : correlated, 1 / (1 + std::pow(ratio / 0.12, 4))};

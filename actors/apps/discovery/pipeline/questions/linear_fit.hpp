@@ -34,7 +34,8 @@ struct reading_match {
 /// A round factor without a bias is much likelier than any other, and it also explains the level of the
 /// readings. So a few readings can prove it. Unrelated readings are taken as noise or as a random walk,
 /// whichever fits better, since any two slow quantities correlate. Free parameters cost their Occam
-/// factor (D. MacKay, "Information Theory, Inference, and Learning Algorithms", chapter 28).
+/// factor (D. MacKay, "Information Theory, Inference, and Learning Algorithms", chapter 28). Numbers with more
+/// digits than the readings fit without an error if rounding or cutting them gives every reading.
 class linear_fitter {
  public:
   /// The readings must outlive the fitter.
@@ -56,6 +57,12 @@ class linear_fitter {
  private:
   [[nodiscard]] double deviation_of(double squares, int free_parameters) const;
   [[nodiscard]] double max_residual_for(double log_bayes_factor) const;
+  [[nodiscard]] double max_rounding_residual() const;
+  [[nodiscard]] double display_prior(std::span<const double> numbers, double factor,
+                                     double bias) const;
+  [[nodiscard]] std::optional<linear_fit> fit_as_displayed(std::span<const double> numbers,
+                                                           double mean, double squares,
+                                                           double products) const;
 
   const readings& measured_;
   double count_;

@@ -168,6 +168,23 @@ TEST(unrelated_readings, those_of_a_switch_mostly_have_its_two_values_at_other_t
   EXPECT_GT(switched.size(), 20U);
 }
 
+TEST(linear_fitter, tenths_fit_whole_degrees_without_an_error_if_they_are_rounded_or_cut_to_them) {
+  const std::vector<double> tenths{296, 304, 305, 314, 316, 324, 314, 306, 304, 295};
+  const auto evidence = [](const std::vector<double>& degrees, const std::vector<double>& numbers) {
+    const readings measured = each_second(degrees, 1);
+    const linear_fitter fitter(measured);
+    const linear_fit fit = fitter(numbers).value_or(linear_fit{});
+    EXPECT_EQ(fitter.match_of(fit, numbers).kind, reading_match::level::equal);
+    return fit.log_bayes_factor;
+  };
+  std::vector<double> rounded{30, 30, 31, 31, 32, 32, 31, 31, 30, 30};
+  const std::vector<double> cut{29, 30, 30, 31, 31, 32, 31, 30, 30, 29};
+  EXPECT_NEAR(evidence(rounded, tenths), evidence(rounded, rounded) - std::log(2), 1e-9);
+  EXPECT_NEAR(evidence(cut, tenths), evidence(cut, cut) - std::log(4), 1e-9);
+  rounded[1] = 31;
+  EXPECT_LT(evidence(rounded, tenths), evidence(rounded, rounded) - 5);
+}
+
 TEST(chance_meter, counts_the_same_trials_as_fitting_each_of_them_would) {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     SCOPED_TRACE(testing::Message() << "seed " << seed);
