@@ -238,6 +238,11 @@ class Anywhere(Log):
             self.check_account(write, 'keys that vary and were not read: "valid" (line ')
             self.assertNotIn("site", troupe("messages", "input").stderr)
 
+    def test_the_output_of_messages_is_read_without_a_note(self):
+        printed = self.messages(lines(lambda _, data: data.hex(" ")))
+        self.check("".join(json.dumps(each) + "\n" for each in printed))
+        self.assertNotIn("not read", self.remarks)
+
     def test_a_rare_response_of_json(self):
         self.check_account(lambda _, data, is_rare: json.dumps({("tx", "rx")[is_rare]: data.hex()}),
                            'bytes in "tx" and "rx"', "[{}]", ",\n")

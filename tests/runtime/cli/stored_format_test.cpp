@@ -86,6 +86,17 @@ TEST(stored_format, a_group_without_a_stored_format_is_reported_and_the_others_a
   EXPECT_TRUE(contains(outcome.out, "UDP/15353")) << outcome.out;
 }
 
+TEST(stored_format, stored_formats_of_groups_that_the_input_lacks_are_named) {
+  const temporary_folder folder;
+  const std::string capture = source_path("tests/captures/dns.pcap");
+  const auto stored = folder.path("a.json");
+  ASSERT_EQ(run_cli({"discover", "--format", "json", "-o", stored, capture}).code, exit_code::done);
+  EXPECT_FALSE(contains(run_cli({"discover", "--refine", stored, capture}).err, "lacks"));
+  const auto other = run_cli({"discover", "--refine", stored, folder.write("a.hex", battery_log())});
+  EXPECT_TRUE(contains(other.err, "the result lacks these stored formats")) << other.err;
+  EXPECT_TRUE(contains(other.err, "UDP/15353")) << other.err;
+}
+
 TEST(stored_format, refining_accepts_only_one_input) {
   const temporary_folder folder;
   const auto lines = folder.write("a.jsonl", example_lines(20));

@@ -163,8 +163,8 @@ frame_surplus surplus_of(const tcp_samples& samples, std::string_view stated) {
 std::vector<std::string> keep_fitting_rules(framing_choice& choice, const tcp_samples& samples) {
   std::vector<std::string> notes =
       drop_unfit_rules(choice.rules, surplus_of(samples, choice.text()));
-  // A side that sent nothing does not make up for one that the rule misfits.
-  for (std::size_t sender = 0; sender < 2 && !notes.empty(); ++sender)
+  // A side that sent nothing does not make up for one that the rule misfits or leaves out.
+  for (std::size_t sender = 0; sender < 2 && (samples.is_complete || !notes.empty()); ++sender)
     if (choice.findings[sender].bytes == 0) choice.rules[sender].reset();
   return notes;
 }

@@ -80,6 +80,16 @@ result<std::vector<stored_format>> read_stored_formats(const std::string& path) 
   return read;
 }
 
+std::set<std::string> unrefined_formats(const std::vector<stored_format>& stored,
+                                        const std::vector<traffic_group_ptr>& groups) {
+  std::set<std::string> names;
+  for (const stored_format& each : stored) names.insert(each.group);
+  for (const traffic_group_ptr& group : groups)
+    if (const auto* used = find_stored_format(stored, group->name, groups.size() == 1))
+      names.erase(used->group);
+  return names;
+}
+
 result<refined_group> refine_group(const traffic_group_ptr& group, bool is_only_group,
                                    const discovery_parameters& parameters,
                                    const std::function<bool()>& is_interrupted) {

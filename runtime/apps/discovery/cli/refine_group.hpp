@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -14,6 +15,10 @@ namespace troupe::cli {
 /// Reads the formats in a file that `troupe discover --format json` wrote. The error names the
 /// file.
 [[nodiscard]] result<std::vector<stored_format>> read_stored_formats(const std::string& path);
+
+/// Returns the names of the stored formats that none of these groups refines.
+[[nodiscard]] std::set<std::string> unrefined_formats(const std::vector<stored_format>& stored,
+                                                      const std::vector<traffic_group_ptr>& groups);
 
 /// The result of refining the stored format of one group.
 struct refined_group {

@@ -191,7 +191,7 @@ std::vector<traffic_group_ptr> session::select_groups(const ingest_result& input
   return out;
 }
 
-// A stored format is for an inner group only if it names it.
+// A stored format is for an inner group only if it names it. Unless --group has chosen, the user learns what is left out.
 void session::drop_unwanted_layers(const std::string& path, std::vector<traffic_group_ptr>& groups,
                                    const result_sink& sink) {
   if (!parameters_.groups.empty() || (!parameters_.stored && sink.takes_inner_groups())) return;
@@ -204,6 +204,11 @@ void session::drop_unwanted_layers(const std::string& path, std::vector<traffic_
   });
   if (!dropped.empty())
     print_error(io_, input_name(path) + ": --group chooses an inner group: " + list_of(dropped));
+  if (!parameters_.stored) return;
+  if (const auto names = unrefined_formats(*parameters_.stored, groups); !names.empty())
+    print_error(io_, concat({input_name(path),
+                             ": the result lacks these stored formats, so keep the old file: ",
+                             list_of(names)}));
 }
 
 void session::process_groups(const std::string& path, const ingest_result& input,

@@ -78,7 +78,8 @@ class line_events : public nlohmann::json_sax<nlohmann::json> {
   }
 
   bool number(double value, const std::string& text) {
-    add_other(text);
+    // `troupe messages` writes the number of the line or packet there.
+    if (key_ != "source") add_other(text);
     if (depth_ != 1) return true;
     if (key_ == "t") seconds = value;
     if (key_ == "flow") flow = text;

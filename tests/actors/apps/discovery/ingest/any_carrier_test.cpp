@@ -168,6 +168,14 @@ TEST(stated_framing, it_cuts_a_direction_of_which_it_explains_half) {
   }
 }
 
+TEST(stated_framing, a_rule_for_a_side_that_sent_nothing_is_an_error) {
+  const ingest_options stated{.log = {.framing = "s2c:start=a55a,size=4"}};
+  for (const std::string name : {"UDP/4001", "TCP/9000"}) {
+    const bytes file = in_all_carriers({str(hex("a55a0102")), "1234"}).at(name);
+    EXPECT_NE(must_reject(file, stated).find("fits none of its groups"), std::string::npos) << name;
+  }
+}
+
 TEST(stated_framing, a_direction_of_tcp_that_it_does_not_fit_stays_and_is_named) {
   const ingest_result input = tcp_dialogue().client("poll").server("<1><").server("2>").read(
       {.log = {.framing = "start=3c,size=3"}});
