@@ -11,7 +11,7 @@
 namespace troupe::detail {
 
 /// The board of one of several coordinators. Each writes its own row and reads those of the others, so different
-/// threads may use different boards. Decision 22 says why these are no messages.
+/// threads may use different boards. Decision 6 says why these are no messages.
 class shared_activity_board final : public discovery::activity_board {
  public:
   // Entries that different threads write must not share a cache line.

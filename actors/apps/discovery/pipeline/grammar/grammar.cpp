@@ -48,7 +48,7 @@ double confidence_of(const body& elements) {
 }
 
 /// Returns for how many columns all networks are asked. The header and the frequent types come first, and
-/// more columns gained hardly anything (decision 24).
+/// more columns gained hardly anything (decision 17).
 std::size_t ensemble_columns(const work_context& work) {
   return work.effort == quality_mode::accurate ? 1024 : 0;
 }

@@ -31,7 +31,7 @@ void round_weights(network& net) {
     weight = std::clamp(std::round(weight * 1e4F) / 1e4F, -max_weight, max_weight);
 }
 
-/// The mean of several networks errs less than one, and each further network gains less (decision 24).
+/// The mean of several networks errs less than one, and each further network gains less (decision 17).
 constexpr std::size_t field_network_count = 4;
 
 }  // namespace
