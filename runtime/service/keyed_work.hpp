@@ -35,14 +35,14 @@ const Envelope* envelope_of(const any_value& content) {
 struct key_envelope {
   std::string key;
   bool is_timer = false;
-  // While a call to another key is open, or after the last one has failed, a failure counts for that key only.
+  // While a call to another key is open, or after one has failed, a failure counts for that key only.
   mutable std::atomic<bool> depends_on_key = false;
   mutable std::atomic<int> open_key_calls = 0;  // `when_all` makes several.
 
   void end_key_call(const error& problem) const {
     // It may expire with its call, before it can pass on an error that excuses both.
-    depends_on_key =
-        problem.code == errc::deadline_exceeded || evidence_in(problem) == call_outcome::failed;
+    if (problem.code == errc::deadline_exceeded || evidence_in(problem) == call_outcome::failed)
+      depends_on_key = true;
     --open_key_calls;
   }
 };

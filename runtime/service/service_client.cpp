@@ -372,7 +372,7 @@ inline bool routed_service_client::has_room(bool is_admitted) const {
 
 [[gnu::noinline]] error routed_service_client::reject(const outgoing_request& request,
                                                       error reason) const {
-  count_failure(reason.code);
+  count_failure(reason.code, request.origin);
   if (!deps_.traces || !deps_.traces->wants(request.trace)) return reason;
   trace_id trace = request.trace;
   if (trace == trace_id{}) trace = deps_.traces->new_trace_id();

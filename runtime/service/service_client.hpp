@@ -151,8 +151,9 @@ class routed_service_client final : public hosted_client {
 
   explicit routed_service_client(dependencies deps);
 
-  void count_rejection() override {
-    if (const auto permit = deps_.host->enter()) count_failure();
+  void count_rejection() override { count_rejection(call_origin()); }
+  void count_rejection(const call_origin& origin) const {
+    if (const auto permit = deps_.host->enter()) count_failure(errc::none, origin);
   }
 
   [[nodiscard]] error invalidate(const any_value& request) override;
@@ -183,8 +184,8 @@ class routed_service_client final : public hosted_client {
   class open_call;
 
   // The metrics belong to the node, so this needs a permit.
-  void count_failure(errc code = errc::none) const {
-    if (deps_.metrics) deps_.metrics->count_failure(code);
+  void count_failure(errc code, const call_origin& origin) const {
+    if (deps_.metrics) deps_.metrics->count_rejection(code, origin);
   }
   [[nodiscard]] error try_send(outgoing_request& request,
                                std::function<void(any_result)>& done) override;

@@ -57,11 +57,7 @@ interception service_metrics::after(const intercepted_call& call, const call_res
   const bool is_given_up = code == errc::cancelled && has_caller_given_up(call);
   const bool has_failed = code != errc::none && counts_as_failed(response.failure());
   if (is_given_up) count_for_health(code);
-  if ((is_given_up || has_failed) && !is_background(call.origin())) {
-    const time_point now = now_();
-    const std::lock_guard hold(backlog_->lock);
-    of_callers_.add(code, successes() - background_successes_, now);
-  }
+  if (is_given_up || has_failed) count_for_callers(code, call.origin());
   if (code != errc::none && !has_failed) return interception::pass();
   if (has_expired(response.failure())) {
     const time_point now = now_();
@@ -102,6 +98,11 @@ void service_metrics::count(errc code, duration elapsed, const call_origin& orig
   ++backlog_->other_successes;
 }
 
+void service_metrics::count_rejection(errc code, const call_origin& origin) {
+  count_failure(code);
+  count_for_callers(code, origin);
+}
+
 [[gnu::noinline]] void service_metrics::count_failure(errc code) {
   failed_.Increment();
   count_for_health(code);
@@ -111,6 +112,13 @@ void service_metrics::count_for_health(errc code) {
   const time_point now = now_();
   const std::lock_guard hold(backlog_->lock);
   recent_.add(code, successes(), now);
+}
+
+void service_metrics::count_for_callers(errc code, const call_origin& origin) {
+  if (is_background(origin)) return;
+  const time_point now = now_();
+  const std::lock_guard hold(backlog_->lock);
+  of_callers_.add(code, successes() - background_successes_, now);
 }
 
 std::optional<recent_failures::summary> service_metrics::failing_majority() const {

@@ -22,7 +22,7 @@ class service_metrics final : public interceptor {
 
   void count(errc code, duration elapsed, const call_origin& origin = {});
   /// Counts a request that was rejected before any work, so that its time says nothing.
-  void count_failure(errc code = errc::none);
+  void count_rejection(errc code = errc::none, const call_origin& origin = {});
 
   /// See `recent_failures` and `starved_calls`. A late response is a success here.
   [[nodiscard]] std::optional<recent_failures::summary> failing_majority() const;
@@ -37,7 +37,9 @@ class service_metrics final : public interceptor {
   };
 
   void count_slow_or_failed(errc code, duration elapsed, const call_origin& origin);
+  void count_failure(errc code);
   void count_for_health(errc code);
+  void count_for_callers(errc code, const call_origin& origin);
   void hand_over_later();
   /// Needs the lock of the backlog.
   [[nodiscard]] std::uint64_t successes() const {

@@ -27,13 +27,21 @@ struct obedient_key {
   task<word_message> operator()(const word_message& request, call_context& context) {
     const std::string& order = request.value();
     co_await context.sleep(order == "slow" ? 1h : 20ms);
+    if (order == "pause") co_await context.sleep(20ms);
     if (order == "throw") throw std::runtime_error("thrown");
+    if (order == "refuse") co_return error{errc::internal, "refused"};
     last = request;
     if (order == "both") {
       const auto keys = cluster->service<word_message, word_message>("keys");
       const auto [quick, slow] = co_await when_all(keys.for_key("quick").call(word("fine")),
                                                    keys.for_key("slow").call(word("slow")));
       co_return quick ? slow : quick;
+    }
+    if (order == "mixed") {
+      const auto keys = cluster->service<word_message, word_message>("keys");
+      const auto [bad, good] = co_await when_all(keys.for_key("bad").call(word("refuse")),
+                                                 keys.for_key("good").call(word("pause")));
+      co_return bad ? good : bad;
     }
     if (!order.starts_with('>')) co_return request;
     const auto next =
@@ -131,6 +139,14 @@ TEST_F(troubled_keys, many_that_await_a_quick_and_a_slow_one_do_not_open_the_bre
     ASSERT_FALSE(response || contains(response.error().text, "circuit breaker")) << number;
   }
   EXPECT_TRUE(key("good").call(word("fine"), 1s));
+}
+
+TEST_F(troubled_keys, many_that_await_a_failing_and_a_later_good_one_do_not_open_the_breaker) {
+  start(1);
+  for (int number = 0; number < 80; ++number) {
+    const auto response = key(std::to_string(number)).call(word("mixed"), 1s);
+    ASSERT_EQ(response ? "" : response.error().text, "refused") << number;
+  }
 }
 
 TEST_F(troubled_keys, many_that_pass_on_the_error_of_one_do_not_open_the_breaker) {
@@ -242,38 +258,137 @@ TEST_F(cluster_caches, an_invalidation_reaches_all_nodes) {
   EXPECT_EQ(read(), "last last") << "also beyond cluster.max_calls";
 }
 
+class partitioned_caches : public troubled_keys {
+ protected:
+  service<word_message, word_message> cached(const std::string& node) {
+    return cluster_->handle(node).service<word_message, word_message>("cached");
+  }
+  std::string read_all() {
+    std::string words;
+    for (const char* node : {"n1", "n2", "n3"})
+      words += cached(node).call(word("a"), 1s)->value() + " ";
+    return words;
+  }
+  /// One of three nodes is alone for this long. Meanwhile one of them invalidates the response.
+  std::string read_after_partition(std::chrono::seconds length, duration invalidation_time,
+                                   bool by_lone_node) {
+    start(3);
+    EXPECT_EQ(read_all(), "old old old ");
+    source_ = "new";
+    world_.inject("partition",
+                  "how: alone, from: 1s, lasts: " + std::to_string(length.count()) + "s");
+    world_.at(invalidation_time, [this, by_lone_node] {
+      for (const char* node : {"n1", "n2", "n3"}) {
+        if (cluster_->handle(node).view().partitioned != by_lone_node) continue;
+        EXPECT_FALSE(cached(node).invalidate(word("a")));
+        return;
+      }
+      ADD_FAILURE() << "there is no partition";
+    });
+    EXPECT_TRUE(world_.run(length + 20s).passed());
+    return read_all();
+  }
+};
+
+TEST_F(partitioned_caches, an_invalidation_reaches_a_member_that_was_down) {
+  EXPECT_EQ(read_after_partition(15s, 10s, false), "new new new ");
+}
+
+TEST_F(partitioned_caches, an_invalidation_of_the_minority_is_repeated_after_its_deadline) {
+  EXPECT_EQ(read_after_partition(50s, 10s, true), "new new new ");
+}
+
+TEST_F(partitioned_caches, a_member_that_the_others_had_forgotten_empties_its_caches) {
+  EXPECT_EQ(read_after_partition(660s, 650s, false), "new new new ");
+}
+
 /// Its state is all that it has been told.
 struct listening_key {
   word_message heard = {};
 
-  result<word_message> operator()(const word_message& request) {
-    if (request.value() == "fail") return error{errc::unavailable, "down"};
+  task<word_message> operator()(const word_message& request, call_context& context) {
+    if (request.value() == "fail") co_return error{errc::unavailable, "down"};
+    if (request.value() == "z") co_await context.sleep(1s);
     heard.mutable_value()->append(request.value());
-    return heard;
+    co_return heard;
   }
   [[nodiscard]] word_message save() const { return heard; }
   void restore(const word_message& saved) { heard = saved; }
 };
 
-TEST_F(troubled_keys, sends_behind_an_open_breaker_outlast_the_move_of_their_key) {
-  const auto install = [](group&, cluster_handle& members) {
-    members.add_keyed<listening_key>("keys",
-                                     {.service = {.breaker = {.open_time = 20s, .probes = 1}}});
-  };
-  cluster_.emplace(world_, 1, install);
-  wait(1s);
-  for (int number = 0; number < 20; ++number)
-    ASSERT_FALSE(key("bad" + std::to_string(number)).call(word("fail"), 1s));
-  ASSERT_TRUE(contains(key("0").call(word(""), 1s).error().text, "circuit breaker"));
-  for (int number = 0; number < 20; ++number) {
-    for (const char* letter : {"a", "b", "c"}) key(std::to_string(number)).send(word(letter));
+class moving_keys : public troubled_keys {
+ protected:
+  static constexpr int key_count = 20;
+
+  /// Each key has heard "0".
+  void start_with(const service_options& options) {
+    install_ = [options](group&, cluster_handle& members) {
+      members.add_keyed<listening_key>("keys", {.service = options});
+    };
+    cluster_.emplace(world_, 1, install_);
+    wait(1s);
+    for (int number = 0; number < key_count; ++number)
+      ASSERT_TRUE(key(std::to_string(number)).call(word("0"), 1s));
   }
-  cluster_->add_node("n2", install);
+  void start_with_open_breaker() {
+    start_with({.breaker = {.open_time = 30s, .probes = 1}});
+    for (int number = 0; number < 50; ++number)
+      ASSERT_FALSE(key("bad" + std::to_string(number)).call(word("fail"), 1s));
+    ASSERT_TRUE(contains(heard_by(0), "circuit breaker"));
+  }
+  void send_to_each(std::string_view letters) {
+    for (int number = 0; number < key_count; ++number) {
+      for (const char letter : letters) key(std::to_string(number)).send(word({letter}));
+    }
+  }
+  std::string heard_by(int number) {
+    const result<word_message> heard = key(std::to_string(number)).call(word(""), 100ms);
+    return heard ? heard->value() : heard.error().text;
+  }
+
+  std::function<void(group&, cluster_handle&)> install_;
+};
+
+TEST_F(moving_keys, sends_behind_an_open_breaker_outlast_the_move) {
+  start_with_open_breaker();
+  send_to_each("abc");
+  cluster_->add_node("n2", install_);
   wait(1min);
-  for (int number = 0; number < 20; ++number) {
-    const result<word_message> heard = key(std::to_string(number)).call(word(""), 1s);
-    EXPECT_EQ(heard ? heard->value() : heard.error().text, "abc") << number;
+  for (int number = 0; number < key_count; ++number) EXPECT_EQ(heard_by(number), "0abc") << number;
+}
+
+TEST_F(moving_keys, sends_behind_a_rate_limit_outlast_the_move) {
+  start_with({.rate_limit = {.total = 30}});
+  send_to_each("abcde");
+  cluster_->add_node("n2", install_);
+  wait(1min);
+  for (int number = 0; number < key_count; ++number)
+    EXPECT_EQ(heard_by(number), "0abcde") << number;
+}
+
+TEST_F(moving_keys,
+       slow_sends_behind_an_open_breaker_delay_a_move_briefly_and_the_keys_that_stay_lose_none) {
+  start_with_open_breaker();
+  const std::string letters(25, 'z');
+  send_to_each(letters);
+  cluster_->add_node("n2", install_);
+  wait(3s);
+  for (int number = 0; number < key_count; ++number)
+    heard_by(number);  // The cluster wants each key now.
+  wait(7s);
+  std::vector<int> staying;
+  for (int number = 0; number < key_count; ++number) {
+    const std::string heard = heard_by(number);
+    if (!heard.starts_with('0')) {
+      staying.push_back(number);
+      continue;
+    }
+    EXPECT_TRUE(heard == "0zzzz" || heard == "0zzzzz") << number << ": " << heard;
   }
+  EXPECT_GT(staying.size(), 0U);
+  EXPECT_LT(std::ssize(staying), key_count);
+  wait(10min);
+  for (const int number : staying) EXPECT_EQ(heard_by(number), "0" + letters) << number;
 }
 
 }  // namespace

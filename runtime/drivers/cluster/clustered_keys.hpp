@@ -17,8 +17,7 @@ class clustered_keys final : public detail::key_cluster {
   [[nodiscard]] std::map<std::string, key_news> take_news();
 
   void set_ownership(const key_ownership& own);
-  /// It is true for all keys until the owners are known.
-  [[nodiscard]] bool is_own(std::string_view key) const;
+  [[nodiscard]] bool is_own(std::string_view key) const override;
 
  private:
   const cluster_section settings_;

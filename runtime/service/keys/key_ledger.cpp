@@ -24,9 +24,14 @@ bool is_for_cluster(const key_cell& cell, const key_message& message, std::size_
          wait > (message.request.deadline - message.request.sent) / 8;
 }
 
-bool is_wanted_by_cluster(const key_cell& cell) {
-  return std::any_of(cell.mailbox.rbegin(), cell.mailbox.rend(),
-                     [](const key_message& message) { return message.kind == message_kind::loan; });
+// The other members wait for a key that moves, so its waiting messages get only this long. The loan keeps the time.
+time_point deadline_of_move(key_cell& cell, time_point now) {
+  constexpr duration max_delay = std::chrono::seconds(5);
+  const auto loan = std::ranges::find(cell.mailbox.rbegin(), cell.mailbox.rend(),
+                                      message_kind::loan, &key_message::kind);
+  if (loan == cell.mailbox.rend()) return time_point::max();
+  if (loan->request.deadline == time_point()) loan->request.deadline = now + max_delay;
+  return loan->request.deadline;
 }
 
 // A long list has left the processor's cache. A cell is loaded one step before the message that it points to.
@@ -196,12 +201,17 @@ bool key_ledger::pause(key_turn& turn, const error& problem, key_steps& steps) {
     return false;
   const duration backoff = resilience::exponential_backoff(1ms, 1s, ++turn.rejections);
   time_point due = steps.now + std::clamp<duration>(problem.retry_after, backoff, 1s);
-  // A key that moves cannot wait for the breaker, so its sends pass as work that the service has accepted.
-  if (!serves(turn.key) && is_wanted_by_cluster(*turn.cell)) {
-    if (std::exchange(turn.message().request.origin.waiting.front(), id_) == id_) return false;
-    due = steps.now;
+  outgoing_request& request = turn.message().request;
+  const bool moves = !serves(turn.key) && setup_.cluster && !setup_.cluster->is_own(turn.key);
+  if (const time_point last = moves ? deadline_of_move(*turn.cell, steps.now) : time_point::max();
+      last != time_point::max()) {
+    request.deadline = std::min(request.deadline, last);
+    // There is no time to wait for the breaker, so the send passes as work that the service has accepted.
+    if (is_caused_by(failure_cause::breaker, problem) &&
+        std::exchange(request.origin.waiting.front(), id_) != id_)
+      due = steps.now;
   }
-  if (due >= turn.message().request.deadline) return false;
+  if (due >= request.deadline) return false;
   // Other keys go on. Further turns stay active, so that a service which rejects everything gets few attempts.
   constexpr std::size_t max_set_aside = 1024;
   if (turn.window->open - turn.window->active < max_set_aside) suspend(turn);

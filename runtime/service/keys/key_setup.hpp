@@ -15,6 +15,8 @@ class key_cluster : public interface {
   [[nodiscard]] virtual error check(const key_state& changed) = 0;
   /// A message has failed or, without an error, has changed the timers.
   virtual void report(const std::string& key, const error& problem) = 0;
+  /// Whether the key belongs on this node. It is true for all keys until the owners are known.
+  [[nodiscard]] virtual bool is_own(std::string_view key) const = 0;
 };
 
 struct key_setup {

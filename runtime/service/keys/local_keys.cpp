@@ -310,7 +310,8 @@ void local_keys::note_outcome(const std::string& key, const key_message& message
 void local_keys::note_rejection(const std::string& key, const key_message& message,
                                 const error& reason) const {
   note_outcome(key, message, reason);
-  if (verdict_on(reason).counts_against != blame::nobody) deps_.runners->count_rejection();
+  if (verdict_on(reason).counts_against != blame::nobody)
+    deps_.runners->count_rejection(message.request.origin);
 }
 
 time_point local_keys::tick() {

@@ -31,11 +31,17 @@ struct running_session : key_session {
 /// Brings a response from any thread to a function on the runner, where the state can be saved.
 class posted_response final : public late_response {
  public:
-  posted_response(const call_context& context, std::function<void(any_result)> receive)
-      : scope_(context.scope()), key_(context.open_request_key()), receive_(std::move(receive)) {}
+  /// `drop_hint` ends the text of the error that `receive` gets if this is destroyed without a response.
+  posted_response(const call_context& context, std::function<void(any_result)> receive,
+                  const char* drop_hint = "")
+      : scope_(context.scope()),
+        key_(context.open_request_key()),
+        receive_(std::move(receive)),
+        drop_hint_(drop_hint) {}
   ~posted_response() override {
-    if (!delivered_)
-      deliver(error{errc::unavailable, "the worker dropped the request without a response"});
+    if (delivered_) return;
+    deliver(error{errc::unavailable,
+                  std::string("the worker dropped the request without a response") + drop_hint_});
   }
 
   void deliver(any_result response) override {
@@ -47,6 +53,7 @@ class posted_response final : public late_response {
   const std::shared_ptr<worker_scope> scope_;
   const std::uint64_t key_;
   std::function<void(any_result)> receive_;
+  const char* const drop_hint_;
   std::atomic<bool> delivered_ = false;
 };
 

@@ -104,7 +104,8 @@ class unsaved_key_runner final : public isolating_worker {
           end(id, true);
           if (!session->sends.empty()) outcome = check_no_outbox(session->sends);
           response->deliver(std::move(outcome));
-        });
+        },
+        "; a kept reply ends when its key is erased, throws, or has been idle for idle_time");
   }
 
   // A coroutine always ends by itself. A worker that keeps its `reply` may not.

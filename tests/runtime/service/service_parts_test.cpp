@@ -141,9 +141,24 @@ TEST_F(service_gate, errors_of_the_service_count_for_the_metrics_and_for_the_bre
 TEST_F(service_gate, overload_counts_as_failed_but_not_for_the_breaker) {
   create({});
   call(errc::overloaded);
-  counts_->count_failure();
+  counts_->count_rejection();
   EXPECT_EQ(read_totals(), (totals{0, 0, 2, 1}));
   EXPECT_EQ(status().calls, 0U);
+}
+
+TEST_F(service_gate, sends_that_succeed_do_not_hide_that_all_calls_are_rejected) {
+  create({});
+  const call_origin of_send{.source = call_origin::kind::send};
+  const auto reject_five = [&](const call_origin& origin) {
+    for (int rejected = 0; rejected < 5; ++rejected) {
+      counts_->count_rejection(errc::none, origin);
+      for (int sent = 0; sent < 50; ++sent) counts_->count(errc::none, 1us, of_send);
+    }
+  };
+  reject_five(of_send);
+  EXPECT_FALSE(counts_->failing_majority());
+  reject_five({});
+  EXPECT_EQ(counts_->failing_majority().value_or(recent_failures::summary()).failures, 5U);
 }
 
 TEST_F(service_gate, a_response_is_late_only_above_a_promised_latency) {
