@@ -1,35 +1,75 @@
 #include "actors/cluster/call_invalidations.hpp"
 
+#include <algorithm>
+
 namespace troupe::cluster {
+namespace {
+
+// Orders for an unresponsive member must not take the slots of other calls.
+constexpr std::uint32_t max_open_orders = 64;
+constexpr duration order_time = std::chrono::seconds(30);
+constexpr duration repeat_pause = std::chrono::seconds(1);
+
+bool may_have_cache(const member& node, const std::string& service) {
+  return !node.has_left() &&
+         std::ranges::count(node.record.offers(), service, &wire::Offer::service) > 0;
+}
+
+}  // namespace
 
 void call_invalidations::broadcast(wire::Call order) {
-  const auto* placement = directory_.find(order.service());
-  if (placement == nullptr) return;
-  for (const provider& each : std::vector(placement->providers)) {
-    order.set_target(each.node->name());
-    if (!each.node->is_self) send(order);
+  for (const auto& [name, node] : members_.table().all()) {
+    if (node.is_self || !may_have_cache(node, order.service())) continue;
+    const auto entry = receivers_.try_emplace({name, order.service()}).first;
+    receiver& target = entry->second;
+    target.has_missed |= node.is_gone() || target.open >= max_open_orders;
+    order.set_target(name);
+    if (!target.has_missed) send(entry, order);
   }
 }
 
-// Orders for a silent member must not take the slots of other calls.
-void call_invalidations::send(const wire::Call& order) {
-  constexpr std::uint32_t max_open = 64;
-  const auto entry = receivers_.try_emplace({order.target(), order.service()}).first;
-  entry->second.has_overflow |= entry->second.open >= max_open;
-  if (entry->second.has_overflow) return;
+void call_invalidations::tick() {
+  if (members_.self().is_up() && evictions_ != members_.evictions()) {
+    evictions_ = members_.evictions();
+    context_.services.empty_caches();
+  }
+  for (auto next = receivers_.begin(); next != receivers_.end();) settle(next++);
+}
+
+void call_invalidations::send(receiver_map::iterator entry, const wire::Call& order) {
   ++entry->second.open;
   const auto done = [this, entry](const wire::Reply& reply) {
-    const auto [name, service] = entry->first;
-    if (error_in(reply)) {
-      context_.log.warn("order_not_confirmed",
-                        {{"service", service}, {"member", name}, {"reason", reply.error_text()}});
+    auto& [names, target] = *entry;
+    if (const error problem = error_in(reply)) {
+      context_.log.warn(
+          "order_not_confirmed",
+          {{"service", names.second}, {"member", names.first}, {"reason", reply.error_text()}});
+      // A member of release 0.3.0 rejects each order.
+      target.has_missed |= problem.code != errc::bad_input;
+      target.next_repeat = context_.now + repeat_pause;
     }
-    if (--entry->second.open > 0 || !receivers_.extract(entry).mapped().has_overflow) return;
-    wire::Call all = order_call(wire::Order::INVALIDATE_ALL, service);
-    all.set_target(name);
-    send(all);
+    --target.open;
+    settle(entry);
   };
-  start_({.call = order, .deadline = context_.now + std::chrono::seconds(30), .done = done});
+  start_({.call = order, .deadline = context_.now + order_time, .done = done});
+}
+
+// It may erase the entry.
+void call_invalidations::settle(receiver_map::iterator entry) {
+  auto& [names, target] = *entry;
+  if (target.open > 0) return;
+  const member* const node = members_.table().find(names.first);
+  if (!target.has_missed || node == nullptr || !may_have_cache(*node, names.second)) {
+    receivers_.erase(entry);
+    return;
+  }
+  // An order that only waits would hold up the stop of this node.
+  const bool is_cut_off = node->is_suspect && members_.self().record.leaving();
+  if (node->is_gone() || is_cut_off || context_.now < target.next_repeat) return;
+  target.has_missed = false;
+  wire::Call all = order_call(wire::Order::INVALIDATE_ALL, names.second);
+  all.set_target(names.first);
+  send(entry, all);
 }
 
 }  // namespace troupe::cluster

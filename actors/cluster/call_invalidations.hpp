@@ -6,29 +6,39 @@
 
 namespace troupe::cluster {
 
-/// Brings the invalidations of this node's caches to the other members.
+/// Keeps members from serving cached responses that another member has invalidated.
+///
+/// A member that has missed an invalidation, because it was down or did not confirm it, is later told to forget all
+/// responses of that service. The sender may be gone by then, so a node that was declared down also empties its own
+/// caches when it is up again.
 class call_invalidations {
  public:
   using starter = std::function<void(call_request&&)>;
 
-  call_invalidations(cluster_context& context, service_directory& directory, starter start)
-      : context_(context), directory_(directory), start_(std::move(start)) {}
+  call_invalidations(cluster_context& context, membership& members, starter start)
+      : context_(context), members_(members), start_(std::move(start)) {}
 
   /// Sends this order to each other member that offers its service, and logs those that do not confirm it.
   void broadcast(wire::Call order);
+  /// To be called several times in a heartbeat interval.
+  void tick();
 
  private:
   struct receiver {
     std::uint32_t open = 0;
-    bool has_overflow = false;  // One order for all responses follows the open ones.
+    bool has_missed = false;  // One order for all responses follows the open ones.
+    time_point next_repeat = {};
   };
+  using receiver_map = std::map<std::pair<std::string, std::string>, receiver>;
 
-  void send(const wire::Call& order);
+  void send(receiver_map::iterator entry, const wire::Call& order);
+  void settle(receiver_map::iterator entry);
 
   cluster_context& context_;
-  service_directory& directory_;
+  membership& members_;
   starter start_;
-  std::map<std::pair<std::string, std::string>, receiver> receivers_;  // by member and service
+  receiver_map receivers_;       // by member and service
+  std::uint64_t evictions_ = 0;  // after which this node has emptied its caches
 };
 
 }  // namespace troupe::cluster

@@ -74,6 +74,8 @@ class local_services : public interface {
   }
   /// Another member has room for a call that finds more calls per worker than this on this node.
   virtual void set_spill_threshold(const std::string& /*service*/, double /*calls_per_worker*/) {}
+  /// The services of this node may have cached responses that are no longer valid.
+  virtual void empty_caches() {}
   /// Writes and reads the `kept_traces` of heartbeats.
   virtual void add_kept_traces(wire::Heartbeat& /*sent*/) {}
   virtual void keep_traces(const wire::Heartbeat& /*received*/) {}

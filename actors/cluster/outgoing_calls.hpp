@@ -78,7 +78,7 @@ class outgoing_calls {
   std::map<std::uint64_t, open_call> calls_;
   std::set<std::pair<time_point, std::uint64_t>> due_;
   std::set<std::pair<std::uint64_t, std::uint64_t>> held_;  // by `after_send`
-  call_invalidations invalidations_{context_, directory_,
+  call_invalidations invalidations_{context_, members_,
                                     [this](call_request&& request) { start(std::move(request)); }};
 };
 

@@ -48,7 +48,9 @@ struct miss_ended {
 };
 
 /// The keys wait in the `response_cache`, so that none is lost with a shard.
-struct keys_invalidated {};
+struct keys_invalidated {
+  std::shared_ptr<const void> stop_delay = {};  // The stop of the node waits while it lives.
+};
 
 struct tier_reply {
   store_reply reply;

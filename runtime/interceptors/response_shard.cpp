@@ -91,6 +91,7 @@ void response_shard::receive(const tier_reply& message, time_point now) {
   const store_reply& reply = message.reply;
   const detail::any_value value = reply.bytes ? decode(*reply.bytes) : nullptr;
   const bool is_hit = redis_ && redis_->handle(reply, now) && value;
+  if (redis_ && !redis_->expects_confirmation()) stop_delay_ = nullptr;
   const auto waiting = miss_by_redis_call_.extract(reply.call);
   if (!waiting) return;
   miss& leading = misses_.at(waiting.mapped());
@@ -98,6 +99,10 @@ void response_shard::receive(const tier_reply& message, time_point now) {
   cache_->redis_hits_.Increment();
   leading.redis_age = std::max(duration{0}, deps_.rules.time_to_live - reply.ttl);
   leading.call->resume(cache_->respond(value));
+}
+
+void response_shard::receive(const keys_invalidated& message) {
+  if (redis_ && redis_->expects_confirmation()) stop_delay_ = message.stop_delay;
 }
 
 // Returns null for bytes that are no response. The workers compute one, which replaces them.

@@ -26,6 +26,7 @@ class response_shard {
   void receive(const cache_miss& missed, time_point now);
   void receive(const miss_ended& report, time_point now);
   void receive(const tier_reply& message, time_point now);
+  void receive(const keys_invalidated& message);
   /// Must precede each `receive`.
   void apply_invalidations(time_point now);
 
@@ -57,6 +58,7 @@ class response_shard {
   std::unordered_map<std::uint64_t, miss> misses_;
   std::map<content_hash, leader> leaders_;
   std::unordered_map<std::uint64_t, std::uint64_t> miss_by_redis_call_;
+  std::shared_ptr<const void> stop_delay_;  // until Redis has confirmed the invalidations
 };
 
 }  // namespace troupe::interceptors

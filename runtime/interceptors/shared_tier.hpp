@@ -30,6 +30,11 @@ class shared_tier {
   [[nodiscard]] bool handle(const store_reply& reply, time_point now);
 
   [[nodiscard]] bool is_forgetting() const { return has_lost_forget_ || !open_forgets_.empty(); }
+  /// Whether an invalidation is under way, or waits for the first connection. One that has failed does not count.
+  [[nodiscard]] bool expects_confirmation() const {
+    return !open_forgets_.empty() ||
+           (has_lost_forget_ && !pipeline_.is_connected() && !has_reported_down_);
+  }
   [[nodiscard]] duration timeout() const noexcept { return timeout_; }
 
  private:

@@ -17,6 +17,11 @@ namespace troupe::detail {
 
 namespace {
 
+std::shared_ptr<const void> count_as_open_request(const std::shared_ptr<open_request_count>& open) {
+  open->add();
+  return {open.get(), [open](const void*) { open->remove(); }};
+}
+
 class response_shard_state {
  public:
   using handle = caf::typed_actor<
@@ -25,10 +30,10 @@ class response_shard_state {
   static constexpr const char* name = "response_shard";
 
   response_shard_state(handle::pointer self, std::shared_ptr<interceptors::response_cache> cache,
-                       actor_clock time)
+                       const std::shared_ptr<open_request_count>& open_in_node, actor_clock time)
       : self_(self),
         time_(std::move(time)),
-        shard_(std::move(cache), std::bind_front(send, self->address())) {}
+        shard_(std::move(cache), std::bind_front(send, self->address(), open_in_node)) {}
 
   void list_held(held_resources& held) const { held.add("lookups", shard_.open_misses()); }
 
@@ -37,11 +42,18 @@ class response_shard_state {
     return {[this](const interceptors::cache_miss& missed) { shard_.receive(missed, catch_up()); },
             [this](const interceptors::miss_ended& ended) { shard_.receive(ended, catch_up()); },
             [this](const interceptors::tier_reply& reply) { shard_.receive(reply, catch_up()); },
-            [this](interceptors::keys_invalidated) { catch_up(); }};
+            [this](const interceptors::keys_invalidated& invalidated) {
+              catch_up();
+              shard_.receive(invalidated);
+            }};
   }
 
  private:
-  static void send(const caf::actor_addr& address, interceptors::shard_message message) {
+  static void send(const caf::actor_addr& address,
+                   const std::shared_ptr<open_request_count>& open_in_node,
+                   interceptors::shard_message message) {
+    if (auto* const invalidated = std::get_if<interceptors::keys_invalidated>(&message))
+      invalidated->stop_delay = count_as_open_request(open_in_node);
     const auto alive = caf::actor_cast<caf::strong_actor_ptr>(address);
     const auto wrap = [](auto& content) {
       return caf::make_mailbox_element(nullptr, caf::make_message_id(), {}, std::move(content));
@@ -103,8 +115,9 @@ supervised_child policy_branch(const tree_parts& parts, const service_options& o
   if (connections.policies.breaker)
     plan.children.push_back(breaker_child(parts, options.breaker, connections));
   if (const auto& cache = connections.policies.cache) {
-    plan.children.push_back(leaf_child(parts, "cache", [cache](spawn_context& context) {
-      return spawn_worker<actor_base<response_shard_state>>(context, placement::pool, cache,
+    const std::shared_ptr<open_request_count>& open = connections.node.open_requests;
+    plan.children.push_back(leaf_child(parts, "cache", [cache, open](spawn_context& context) {
+      return spawn_worker<actor_base<response_shard_state>>(context, placement::pool, cache, open,
                                                             context.environment->time);
     }));
   }

@@ -50,6 +50,16 @@ void cluster_driver::keep_traces(const wire::Heartbeat& received) {
   if (hub_->traces) read_kept_traces(*hub_->traces, received);
 }
 
+// To destroy a response is code of the program.
+void cluster_driver::empty_caches() {
+  detail::run_off_links([wanted = desired_, log = hub_->log] {
+    for (const auto& [name, service] : wanted->services) {
+      if (const error problem = service->empty_cache())
+        log.warn("cache_not_emptied", {{"service", name}, {"reason", problem.text}});
+    }
+  });
+}
+
 void cluster_driver::apply_desired_state() {
   const auto wanted = hub_->desired.get();
   if (wanted == desired_) return;

@@ -62,6 +62,7 @@ class cluster_driver final : private local_services, private lease_store {
   [[nodiscard]] std::uint32_t load() const override;
   [[nodiscard]] wire::ServiceLoad load_of(const std::string& name) const override;
   void set_spill_threshold(const std::string& name, double calls_per_worker) override;
+  void empty_caches() override;
   void add_kept_traces(wire::Heartbeat& sent) override;
   void keep_traces(const wire::Heartbeat& received) override;
   [[nodiscard]] std::vector<quarantine_entry> quarantined() const override {

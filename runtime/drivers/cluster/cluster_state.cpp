@@ -174,6 +174,7 @@ void cluster_state::tick() {
   outgoing_.avoid_suspects();
   outliers_.review_members();
   outgoing_.choice().review_members();
+  outgoing_.invalidations().tick();
   next_tick_ = context_.now + context_.interval / 2;
 }
 

@@ -160,6 +160,11 @@ bool watched_outcome::goes_elsewhere(const error& problem) const {
          (standing_->failures.is_failing() && leaves_failing_node(problem));
 }
 
+error local_service::empty_cache() const {
+  if (!client || offer.kind() != wire::Offer::STATELESS) return {};
+  return error_in(invalidate(*this, order_call(wire::Order::INVALIDATE_ALL, offer.service())));
+}
+
 void local_service::set_spill_threshold(double calls_per_worker) const {
   standing->has_relief = calls_per_worker < never_spills;
   if (spill_threshold) *spill_threshold = calls_per_worker;

@@ -63,6 +63,8 @@ struct local_service {
   [[nodiscard]] bool is_resting() const {
     return standing->failures.is_failing() && standing->failures.is_resting(client->now());
   }
+  /// A service without a cache has nothing to do.
+  [[nodiscard]] error empty_cache() const;
   void set_spill_threshold(double calls_per_worker) const;
 
   /// Decodes the request, sends it to a worker, and encodes the response. `done` is called on any thread.

@@ -151,6 +151,24 @@ TEST_F(redis_tier, an_invalidation_without_a_connection_is_repeated_when_there_i
   EXPECT_TRUE(warehouse::eventually([&] { return first_.ask("tea") == 3; }));
 }
 
+TEST_F(redis_tier, a_node_that_stops_right_after_an_invalidation_waits_for_redis) {
+  static_cast<void>(first_.ask("tea"));
+  first_.flush();
+  first_.count = 3;
+  server_.stall();
+  std::optional<warehouse> leaving(std::in_place, server_.port(), cache_tier::redis);
+  EXPECT_EQ(leaving->handle().invalidate("tea"), error{});
+  const service<std::string, stock> handle = leaving->handle();
+  std::jthread stopper([&] { leaving.reset(); });
+  EXPECT_TRUE(warehouse::eventually([&] {
+    const result<stock> response = handle.call("milk", 1ms);
+    return !response && response.error().code == errc::stopping;
+  }));
+  server_.resume();
+  stopper.join();
+  EXPECT_EQ(first_.ask("tea"), 3);
+}
+
 TEST_F(redis_tier, an_invalidation_that_a_demoted_primary_rejects_is_repeated_for_a_named_user) {
   const auto order = [&](const std::string& words) {
     const auto line =
