@@ -6,6 +6,8 @@
 
 #include <tuple>
 
+#include "actors/models/revocation.hpp"
+
 namespace troupe::models {
 namespace {
 
@@ -40,8 +42,7 @@ error check_signature(const trust& rules, const manifest& described, std::size_t
   const auto proof = signature::parse(file.signature);
   if (!proof) return reject({": ", proof.error().text});
   const std::string id = key_id_of(proof->number);
-  if (rules.revoked.contains(id))
-    return reject({" is signed by the key ", id, ", which is revoked"});
+  if (rules.revoked.contains(id)) return reject({" is signed by the key ", id, revocation_ending});
   const auto key = rules.keys.find(id);
   if (key == rules.keys.end()) {
     return reject({" is signed by the key ", id,

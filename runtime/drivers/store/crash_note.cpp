@@ -1,7 +1,6 @@
 #include "runtime/drivers/store/crash_note.hpp"
 
 #include <troupe/support/clean_text.hpp>
-#include <troupe/support/sha256.hpp>
 #include <troupe/support/text.hpp>
 
 #include <fcntl.h>
@@ -12,17 +11,12 @@
 #include <array>
 #include <sstream>
 
+#include "runtime/shared/node_file.hpp"
+
 namespace troupe::store {
 namespace {
 
 constexpr std::string_view note_head = "troupe-running 1\n";
-
-std::string note_file(const options& settings, const std::string& store_file) {
-  const std::string identity =
-      concat({settings.node.name, "\n", settings.cluster.listen, "\n", settings.store.postgresql,
-              "\n", settings.http.enabled ? std::to_string(settings.http.port) : ""});
-  return concat({store_file, ".running-", http::sha256_hex(identity).substr(0, 12)});
-}
 
 int open_note(const std::filesystem::path& file, int flags) {
   return ::open(file.c_str(), flags | O_RDWR | O_APPEND | O_CLOEXEC | O_NOFOLLOW, 0600);
@@ -41,7 +35,7 @@ detail::process_crash crash_in(std::string_view text) {
 }  // namespace
 
 crash_note::crash_note(const options& settings, const std::string& store_file, logger log)
-    : file_(note_file(settings, store_file)), log_(std::move(log)) {
+    : file_(node_file(settings, store_file, "running")), log_(std::move(log)) {
   if (const int descriptor = open_note(file_, 0); descriptor >= 0) take(descriptor);
 }
 

@@ -28,6 +28,22 @@ std::vector<migration> migrations() {
            .postgresql = files_with("BYTEA")}};
 }
 
+restore_rules keep_revocations() {
+  const auto revoke_again = [](const restore_context& restore) {
+    const auto keys = restore.connection.execute(
+        "SELECT id, public_key FROM troupe_kept_model_keys WHERE revoked <> 0 AND id NOT IN "
+        "(SELECT id FROM model_keys WHERE revoked <> 0)");
+    for (const auto& row : keys) write_key(restore.connection, row.at(0), row.at(1), true);
+    restore_outcome out;
+    if (!keys.empty()) {
+      out.notes.push_back(concat(
+          {"Revocations of keys since the backup: ", std::to_string(keys.size()), " kept."}));
+    }
+    return out;
+  };
+  return {{"model_keys"}, revoke_again};
+}
+
 const version_row* catalogue::find(const std::string& name, const std::string& version) const {
   const auto found = std::ranges::find_if(
       versions, [&](const version_row& row) { return row.name == name && row.version == version; });

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <troupe/module_declaration.hpp>
+#include <troupe/restore.hpp>
 #include <troupe/sql.hpp>
 
 #include <map>
@@ -17,6 +18,8 @@ using store::sql_connection;
 
 [[nodiscard]] std::vector<std::string> table_names();
 [[nodiscard]] std::vector<migration> migrations();
+/// A key that was revoked after the backup stays so.
+[[nodiscard]] restore_rules keep_revocations();
 
 struct version_row {
   std::string name;

@@ -363,5 +363,6 @@ troupe::module_definition troupe::models_module() {
   for (const std::string& table : models::table_names()) module.keeps({{.name = table}});
   module.declaration().is_foundation = true;
   module.declaration().uses_store_on_demand = true;
+  module.declaration().restore = std::make_shared<const restore_rules>(models::keep_revocations());
   return module;
 }

@@ -7,43 +7,52 @@
 namespace troupe::rollouts {
 
 result<local_rollback> local_rollback::of(plan stored) {
+  local_rollback out{.version = {},
+                     .left = {},
+                     .rollout_id = stored.latest.id,
+                     .primary_since = stored.primary_since};
   if (const result<change> ordered = roll_back(stored, {}); !ordered) return ordered.error();
   const rollout& latest = stored.latest;
-  local_rollback out;
-  out.version_ = latest.is_rollback ? latest.versions.front() : stored.primary;
-  out.left_ = latest.is_rollback ? std::vector{stored.primary} : latest.versions;
+  out.version = latest.is_rollback ? latest.versions.front() : stored.primary;
+  out.left = latest.is_rollback ? std::vector{stored.primary} : latest.versions;
   return out;
 }
 
-bool local_rollback::has_left(const std::string& version) const {
-  return std::ranges::count(left_, version) > 0;
+bool local_rollback::has_left(const std::string& other) const {
+  return std::ranges::count(left, other) > 0;
 }
 
 bool local_rollback::rejects(const rollout& latest) const {
-  return latest.is_open() && std::ranges::find_first_of(left_, latest.versions) != left_.end();
+  return latest.is_open() && std::ranges::find_first_of(left, latest.versions) != left.end();
 }
 
 bool local_rollback::is_needed(const plan& stored) const {
   return has_left(stored.primary) || rejects(stored.latest);
 }
 
+bool local_rollback::concerns(const plan& stored) const {
+  return stored.latest.id == rollout_id ||
+         (has_left(stored.primary) && stored.primary_since == primary_since);
+}
+
 // As the previous version, the one that is left answers until the other is loaded.
 plan local_rollback::apply(plan stored) const {
   if (rejects(stored.latest)) stored.latest.phase = rollout_phase::rolled_back;
-  if (has_left(stored.primary)) stored.previous = std::exchange(stored.primary, version_);
-  std::ranges::copy(left_, std::back_inserter(stored.withdrawn));
+  if (has_left(stored.primary)) stored.previous = std::exchange(stored.primary, version);
+  std::ranges::copy(left, std::back_inserter(stored.withdrawn));
   return stored;
 }
 
-std::string local_rollback::text(const std::string& service) const {
-  return concat({service, " is rolled back from ", join(left_, ", "), " to ", version_,
-                 " on this node alone, until the store has a rollback too or the node restarts"});
+std::string local_rollback::text(const std::string& service, bool is_durable) const {
+  return concat({service, " is rolled back from ", join(left, ", "), " to ", version,
+                 " on this node alone, until the store has a rollback too",
+                 is_durable ? "" : " or the node restarts"});
 }
 
 std::string_view local_rollback::progress(const std::string& serving,
                                           const service_report& own) const {
   if (!has_left(serving)) return "done";
-  const auto target = own.versions.find(version_);
+  const auto target = own.versions.find(version);
   const bool is_loading =
       target != own.versions.end() && target->second.state == version_state::loading;
   return is_loading ? "loading" : "failed";

@@ -15,6 +15,7 @@
 #include "runtime/modules/rollouts/message_changes.hpp"
 #include "runtime/modules/rollouts/rollout_data.hpp"
 #include "runtime/modules/rollouts/rollout_routes.hpp"
+#include "runtime/shared/node_file.hpp"
 
 namespace troupe::rollouts {
 
@@ -128,16 +129,21 @@ rollouts_module::rollouts_module(const module_context& node)
 
 void rollouts_module::add_services(group& services) {
   const auto current_settings = [this] { return settings(); };
+  // A simulation starts no process, and a worker process leaves the versions to its node.
+  const bool is_real_node =
+      !settings().only_reads && !node_.simulated_memory_bytes() && !is_worker_process();
   versions_ = std::make_shared<version_table>(
       node_, services,
-      version_table::identity{node_.find<store_presence>().node_id(), node_.name(), random()},
+      version_table::identity{
+          .id = node_.find<store_presence>().node_id(),
+          .name = node_.name(),
+          .seed = random(),
+          .rollback_file =
+              is_real_node ? node_file(parts_.settings, store_.settings().file, "rollbacks") : ""},
       current_settings, [this](const std::string& service) {
         if (code_) code_->load_active(service);
       });
-  // A simulation starts no process, and a worker process leaves the versions to its node.
-  const bool runs_code =
-      !settings().only_reads && !node_.simulated_memory_bytes() && !is_worker_process();
-  if (runs_code && !settings().code_folders.empty())
+  if (is_real_node && !settings().code_folders.empty())
     code_ = std::make_unique<code_source>(node_, *versions_, settings().code_folders);
   keep_versions(services, versions_);
   follower_ = std::make_unique<store_follower>(store_follower::dependencies{

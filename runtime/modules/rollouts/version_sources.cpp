@@ -124,6 +124,12 @@ void rollouts_module::describe_version(const std::string& service, const std::st
                        [&](versioned_service& target) { target.describe(version, contents); });
 }
 
+void rollouts_module::note_data_origin(const std::string& service, const std::string& version,
+                                       const std::string& origin) {
+  versions_->if_in_use(
+      service, [&](versioned_service& target) { target.note_data_origin(version, origin); });
+}
+
 std::string rollouts_module::serving_version(const std::string& service) const {
   std::string version;
   versions_->if_in_use(service,

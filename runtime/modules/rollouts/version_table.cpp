@@ -217,6 +217,7 @@ void version_table::apply_locked() {
     };
     if (state_.plans->contains(name) || std::ranges::any_of(*state_.others, has_it))
       each.versions.begin_use();
+    review_local_rollback(name, each);
   }
   renew_objections();
   const node_reports nodes = all_reports();
@@ -224,7 +225,6 @@ void version_table::apply_locked() {
   for (auto& [name, each] : services_) {
     if (!each.versions.is_in_use()) continue;
     plan current = plan_of(name, nodes);
-    if (each.rollback && !each.rollback->is_needed(current)) each.rollback.reset();
     if (each.rollback) current = each.rollback->apply(std::move(current));
     each.versions.apply(
         without_objected(name, current),
@@ -278,22 +278,45 @@ result<std::string> version_table::roll_back_locally(const std::string& name) {
   const auto found = services_.find(name);
   if (found == services_.end() || !state_.plans->contains(name))
     return error{errc::bad_input, "this node runs no such service, or knows no rollout of it"};
-  std::optional<local_rollback>& rollback = found->second.rollback;
-  if (rollback) return rollback->text(name);
-  const result<local_rollback> ordered = local_rollback::of(state_.plans->at(name));
+  const plan& stored = state_.plans->at(name);
+  const std::optional<local_rollback>& earlier = found->second.rollback;
+  const result<local_rollback> ordered = earlier ? *earlier : local_rollback::of(stored);
   if (!ordered) return ordered.error();
-  rollback = *ordered;
-  if (const rollout& latest = state_.plans->at(name).latest; ordered->rejects(latest))
+  saved_rollbacks_.set(name, *ordered);
+  if (!earlier) {
+    begin_local_rollback(found->second, *ordered, stored.latest);
+    cache_clearings_.insert({clock_->now(), clock_->now() + 2s});
+    apply_locked();
+  }
+  return ordered->text(name, saved_rollbacks_.is_durable());
+}
+
+void version_table::begin_local_rollback(row& service, const local_rollback& rollback,
+                                         const rollout& latest) {
+  service.rollback = rollback;
+  if (rollback.rejects(latest))
     objections_[std::to_string(latest.id)] = "an operator has rolled it back";
-  cache_clearings_.insert({clock_->now(), clock_->now() + 2s});
-  apply_locked();
-  return ordered->text(name);
+}
+
+// Takes up the rollback of an earlier start once the plan is known, and ends one that the store has overtaken.
+void version_table::review_local_rollback(const std::string& name, row& service) {
+  if (state_.revision < 0) return;
+  const auto stored = state_.plans->find(name);
+  if (stored != state_.plans->end()) {
+    const std::optional<local_rollback> saved = saved_rollbacks_.find(name);
+    if (!service.rollback && saved && saved->concerns(stored->second))
+      begin_local_rollback(service, *saved, stored->second.latest);
+    if (service.rollback && service.rollback->is_needed(stored->second)) return;
+  }
+  service.rollback.reset();
+  saved_rollbacks_.set(name, std::nullopt);
 }
 
 void version_table::end_local_rollback(const std::string& name) {
   const std::lock_guard hold(lock_);
   if (const auto found = services_.find(name); found != services_.end())
     found->second.rollback.reset();
+  saved_rollbacks_.set(name, std::nullopt);
   apply_locked();
 }
 
@@ -436,7 +459,8 @@ node_view version_table::view() const {
     const std::optional<local_rollback>& rollback = own->second.rollback;
     if (!rollback) continue;
     service.local_progress = rollback->progress(service.serving, own->second.versions.report());
-    if (service.problem.empty()) service.problem = rollback->text(name);
+    if (service.problem.empty())
+      service.problem = rollback->text(name, saved_rollbacks_.is_durable());
   }
   return out;
 }

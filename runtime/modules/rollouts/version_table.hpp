@@ -9,8 +9,8 @@
 #include <set>
 #include <string>
 
-#include "runtime/modules/rollouts/local_plan.hpp"
 #include "runtime/modules/rollouts/objections.hpp"
+#include "runtime/modules/rollouts/saved_rollbacks.hpp"
 #include "runtime/modules/rollouts/version_metrics.hpp"
 
 namespace troupe::rollouts {
@@ -61,6 +61,7 @@ class version_table final : public version_keeper {
     std::string id;  // of this start
     std::string name;
     std::uint64_t seed = 0;
+    std::string rollback_file = {};  // see `saved_rollbacks`
   };
 
   version_table(const module_context& context, group services, identity node,
@@ -94,7 +95,7 @@ class version_table final : public version_keeper {
   void set_state(known_state state);
   /// Takes each service one step towards its plan, and publishes the metrics.
   void apply();
-  /// See `local_rollback`. Returns its text.
+  /// See `local_rollback`. Returns its text. It writes a small file, and so does the end of the rollback.
   [[nodiscard]] result<std::string> roll_back_locally(const std::string& name);
   void end_local_rollback(const std::string& name);
   /// Whether a node that joins a cluster or a store in PostgreSQL might still answer with the wrong version. Takes no lock.
@@ -131,6 +132,8 @@ class version_table final : public version_keeper {
   [[nodiscard]] bool has_joined(const std::string& name, row& service,
                                 const node_reports& nodes) const;
   [[nodiscard]] step_tally tally_of(const std::string& name, const row& service) const;
+  void begin_local_rollback(row& service, const local_rollback& rollback, const rollout& latest);
+  void review_local_rollback(const std::string& name, row& service);
   void renew_objections();
   [[nodiscard]] plan without_objected(const std::string& name, plan current) const;
   void empty_caches_if_due();
@@ -149,6 +152,7 @@ class version_table final : public version_keeper {
   known_state state_;
   store_time started_{0};                          // 0 until the store has given its time
   std::map<std::string, std::string> objections_;  // as in `node_report`
+  saved_rollbacks saved_rollbacks_{node_.rollback_file, context_.parts.log};
   std::set<time_point> cache_clearings_;
   unused_series series_;
   std::map<std::string, row> services_;

@@ -8,6 +8,7 @@
 #include <stdexcept>
 #include <utility>
 
+#include "actors/models/revocation.hpp"
 #include "messages/versions.hpp"
 
 namespace troupe::rollouts {
@@ -39,13 +40,13 @@ awaited_start warm_up(service_client& client, const service_warm_up& samples) {
   return outcome;
 }
 
-version_report report_of(const auto& entry, bool is_first) {
+version_report report_of(const auto& entry, bool is_first, const std::string& rejection) {
   version_report out{
       .problem = entry.main.failure.empty() ? entry.shadow.failure : entry.main.failure,
       .is_model = entry.model && entry.origin == version_origin::registry,
       .has_shadow = entry.shadow.serves()};
   out.contents = entry.contents;
-  if (entry.model && !entry.model->rejection.empty()) out.problem = entry.model->rejection;
+  if (!rejection.empty()) out.problem = rejection;
   if (is_first && entry.size && entry.size->memory_bytes == 0)
     out.problem = "its file is missing or broken";
   if (entry.main.is_wanted)
@@ -176,6 +177,16 @@ void versioned_service::follow_code() {
   }
 }
 
+// Other rejections of the origin, such as a version that is too low, take effect at the next load.
+std::string versioned_service::rejection_of(const entry& target) const {
+  if (target.model && !target.model->rejection.empty()) return target.model->rejection;
+  const auto origin = models_.find(target.data_origin);
+  if (origin == models_.end() || origin->first == first_ ||
+      !models::is_revocation(origin->second.rejection))
+    return {};
+  return concat({"it inherits from ", origin->first, ": ", origin->second.rejection});
+}
+
 std::vector<std::string> versioned_service::to_load(version_origin origin) const {
   std::vector<std::string> out;
   for (const auto& [version, each] : versions_) {
@@ -243,7 +254,7 @@ void versioned_service::choose_wanted(const std::string& version, entry& target,
                                       const plan& current, const surroundings& node) const {
   const rollout& latest = current.latest;
   const bool is_on_trial = latest.is_open() && std::ranges::count(latest.versions, version) > 0;
-  const bool is_allowed = !target.is_removed && (!target.model || target.model->rejection.empty());
+  const bool is_allowed = !target.is_removed && rejection_of(target).empty();
   const bool is_first = version == first_;
   const bool always_runs = is_first ? !deferred_ : !target.model || target.model->quality;
   const bool is_fallback = is_first || version == current.previous;
@@ -354,7 +365,8 @@ service_report versioned_service::report() const {
                      .compares_answers = router_->split().reads_answers()};
   for (const auto& [version, slot] : remote_) out.versions[version].state = version_state::remote;
   for (const auto& [version, each] : versions_) {
-    if (!each.is_removed) out.versions[version] = report_of(each, version == first_);
+    if (!each.is_removed)
+      out.versions[version] = report_of(each, version == first_, rejection_of(each));
     if (!each.is_removed && each.origin != version_origin::code && code_ &&
         code_->contains(version))
       add_warning(out.versions[version], "its namesake in rollouts.code_folders is ignored");

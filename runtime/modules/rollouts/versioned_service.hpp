@@ -77,6 +77,9 @@ class versioned_service {
   void describe(const std::string& version, const std::map<std::string, std::string>& contents) {
     if (versions_.contains(version)) versions_.at(version).contents = contents;
   }
+  void note_data_origin(const std::string& version, const std::string& origin) {
+    if (versions_.contains(version)) versions_.at(version).data_origin = origin;
+  }
   void watch_first(const std::function<std::string()>& warning) { first_warning_ = warning; }
   void defer_first(service_definition definition);
   void note_sources_added() { deferred_->has_sources = true; }
@@ -121,6 +124,7 @@ class versioned_service {
     bool is_offered = false;  // to the other nodes of a cluster
     time_point called_until = {};
     std::map<std::string, std::string> contents = {};  // as in `version_report`
+    std::string data_origin = {};                      // the version that has brought its data
     std::optional<time_point> last_busy = {};          // until its breaker was reset
   };
   struct deferred_first {
@@ -132,6 +136,8 @@ class versioned_service {
   [[nodiscard]] result<service_definition> completed_model(const std::string& version,
                                                            service_definition workers) const;
   void follow_code();
+  /// Why the registry does not admit the version, or the data that it has inherited; empty if it does.
+  [[nodiscard]] std::string rejection_of(const entry& target) const;
   [[nodiscard]] bool needs_fallback(const plan& current) const;
   [[nodiscard]] slot_ptr last_resort() const;
   [[nodiscard]] slot_ptr make_slot(const std::string& version, const entry& loaded,

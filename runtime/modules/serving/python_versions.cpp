@@ -272,6 +272,7 @@ loaded_model python_versions::finish(composition& parts) {
   if (parts.is_trial) return loaded;
   const watched_run run{code.run, contents_of(code, data)};
   describe(parts.version, run.contents, loaded.warning);
+  rollouts_.note_data_origin(declared_.model.name, parts.version, data.origin);
   if (code.run) watched_runs_.update([&](auto& by_version) { by_version[parts.version] = run; });
   loaded_.update([&](auto& by_version) { by_version[parts.version] = origins::of(code, data); });
   return loaded;

@@ -39,6 +39,9 @@ class served_versions : public interface {
                                                             const std::string& version) const = 0;
   virtual void describe_version(const std::string& service, const std::string& version,
                                 const version_contents& contents) = 0;
+  /// A loaded version uses the data of `origin`, so it stops when the key of that is revoked.
+  virtual void note_data_origin(const std::string& service, const std::string& version,
+                                const std::string& origin) = 0;
   /// The version that answers on this node, which may stand in for the active one. Empty without such a service.
   [[nodiscard]] virtual std::string serving_version(const std::string& service) const = 0;
   /// Each status calls `warning`, and shows its text unless that is empty. It must not block or throw.

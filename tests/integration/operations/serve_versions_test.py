@@ -408,6 +408,47 @@ class Versions(unittest.TestCase):
             self.assertIn("on this node alone", self.order("rollout rollback model --local"))
             self.assertEqual(self.call(), "old 1")
 
+    def test_a_local_rollback_outlasts_a_restart_until_the_store_has_one_too(self):
+        self.write({"next/model.py": CODE, "next/weights": "2"})
+        self.serve()
+        self.deploy("next", "2.0")
+        self.assertNotIn("restarts", self.order("rollout rollback model --local"))
+        self.serve()
+        self.assertEqual(self.call(), "old 1")
+        self.assertIn("on this node alone", self.order("rollout status"))
+        file, = self.content.parent.glob("store.sqlite.rollbacks-*")
+        saved = file.read_text()
+        self.order("rollout rollback model")
+        self.wait_until(lambda: not file.exists())
+        self.order("rollout activate model 2.0")
+        # A node that was down meanwhile still has its file, which may also be damaged.
+        for text, is_damaged in (saved, False), (saved[:-9], True):
+            self.stop()
+            self.node = None
+            file.write_text(text)
+            self.serve()
+            self.assertEqual(self.call(), "NAME 2")
+            self.assertEqual("local_rollbacks_not_read" in (self.home / "log").read_text(), is_damaged)
+
+    def test_a_revocation_stops_the_version_that_has_inherited_the_data_and_outlasts_a_restore(self):
+        self.write({"second": "2", "third/model.py": CODE.replace("NAME", "new")})
+        self.serve()
+        self.troupe("models keygen")
+        self.order("models trust models.pub")
+        self.order("models add model second --version 2.0 --key models.key")
+        self.order("rollout activate model 2.0")
+        self.deploy("third", "3.0")
+        self.assertEqual(self.call(), "new 2")
+        self.troupe("store backup backup")
+        self.order("models revoke " + (self.home / "models.pub").read_text().splitlines()[0].split()[-1])
+        self.wait_until(lambda: self.call() == "old 1")
+        self.wait_until(lambda: "it inherits from 2.0" in self.order("rollout status"))
+        self.stop()
+        self.node = None
+        self.assertIn("Revocations of keys since the backup: 1 kept.", self.troupe("store restore backup"))
+        self.serve()
+        self.assertEqual(self.call(), "old 1")
+
     def execute(self, statement, *values):
         with contextlib.closing(sqlite3.connect(self.content.with_name("store.sqlite"), timeout=60)) as store, store:
             return store.execute(statement, values).rowcount

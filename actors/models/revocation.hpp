@@ -1,0 +1,14 @@
+#pragma once
+
+#include <string_view>
+
+namespace troupe::models {
+
+/// How `trust::admit` ends its error for a revoked key. Rollouts get only the text of a rejection.
+inline constexpr std::string_view revocation_ending = ", which is revoked";
+
+[[nodiscard]] constexpr bool is_revocation(std::string_view rejection) noexcept {
+  return rejection.ends_with(revocation_ending);
+}
+
+}  // namespace troupe::models
