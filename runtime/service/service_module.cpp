@@ -11,6 +11,7 @@
 #include "runtime/node/scheduler.hpp"
 #include "runtime/service/fault_agent.hpp"
 #include "runtime/service/keys/local_keys.hpp"
+#include "runtime/service/metrics_owner.hpp"
 #include "runtime/service/process/process_service.hpp"
 
 namespace troupe::detail {
@@ -22,7 +23,7 @@ constexpr duration breaker_order_time = std::chrono::seconds(10);
 constexpr duration drain_poll_period = std::chrono::milliseconds(5);
 
 /// A node with threads. Clients may use it after the node was destroyed: they get no permit then.
-class threaded_host final : public service_host {
+class threaded_host final : public service_host, public metrics_owner {
  public:
   explicit threaded_host(const node_context& node)
       : parts_(node.parts),
@@ -31,6 +32,7 @@ class threaded_host final : public service_host {
         clock_(node.tree.clock()),
         work_(node.tree.work()),
         watch_(node.parts.watch),
+        metrics_(node.parts.readable_metrics),
         ids_(node.tree.new_seed()),
         entropy_(node.tree.new_seed()) {}
 
@@ -43,6 +45,9 @@ class threaded_host final : public service_host {
     return lifecycle_->enter_nested();
   }
   [[nodiscard]] std::shared_ptr<watchdog> watch() const override { return watch_; }
+  [[nodiscard]] std::shared_ptr<telemetry::metrics> readable_metrics() const override {
+    return metrics_.lock();
+  }
   [[nodiscard]] time_point now() const override { return clock_->now(); }
   [[nodiscard]] std::uint64_t entropy() const override { return entropy_; }
   void assign_ids(request_id& id, trace_id& trace) override { ids_.assign(id, trace); }
@@ -80,6 +85,7 @@ class threaded_host final : public service_host {
   const std::shared_ptr<simulated_work> work_;  // null outside of simulations
   fault_agent* const agent_ = fault_agent::of_this_process();
   const std::shared_ptr<watchdog> watch_;
+  const std::weak_ptr<telemetry::metrics> metrics_;
   alignas(cache_line_bytes) request_id_generator ids_;  // Each call reads the members above.
   const std::uint64_t entropy_;
 };

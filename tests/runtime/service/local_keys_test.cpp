@@ -2,6 +2,7 @@
 
 #include <troupe/actors.hpp>
 
+#include <sstream>
 #include <thread>
 
 #include "tests/runtime/service/virtual_node.hpp"
@@ -28,7 +29,11 @@ struct puppet {
   struct stash {
     bool releases = true;
   };
-  using requests = one_of<int, action, read, nap, ask, ask_both, stash>;
+  struct flood {
+    std::string key;
+    int count = 0;
+  };
+  using requests = one_of<int, action, read, nap, ask, ask_both, stash, flood>;
 
   int operator()(const int& digit) {
     for (const troupe::reply<int>& respond : std::exchange(stashed, {})) respond(digit);
@@ -54,6 +59,14 @@ struct puppet {
   void operator()(const stash& request, call_context& context, const troupe::reply<int>& respond) {
     stashed.push_back(respond);
     if (request.releases) this_key(context).release();
+  }
+  task<int> operator()(const flood& request, call_context& context) const {
+    const actor_ref<puppet> other = this_service<puppet>(context).for_key(request.key);
+    for (int count = 0; count < request.count; ++count) {
+      const result<success> sent = co_await other.send_when_ready(0);
+      if (!sent) co_return sent.error();
+    }
+    co_return request.count;
   }
   static task<int> sleep(duration time) {
     co_await detail::sleep_time{time};
@@ -229,6 +242,27 @@ TEST_F(a_local_key, can_keep_a_reply_for_a_later_message) {
   EXPECT_EQ(*next, "open");
   pass(2s);
   EXPECT_EQ(*next, "56");
+}
+
+TEST_F(a_local_key, that_expires_with_a_kept_reply_names_its_idle_time) {
+  const auto key = add({.idle_time = 1s});
+  const std::string outcome = describe(key.call(puppet::stash{}, 1min));
+  EXPECT_TRUE(outcome.starts_with("unavailable") && outcome.ends_with("idle_time")) << outcome;
+}
+
+TEST_F(a_local_key, does_not_wait_for_room_in_its_own_mailbox) {
+  const auto key = add({.max_messages = 20});
+  EXPECT_EQ(*begin(key, puppet::flood{"a", 10}), "10");
+  EXPECT_EQ(*begin(key, puppet::flood{"a", 11}), "overloaded");
+  EXPECT_EQ(lost("overloaded"), 1);
+}
+
+TEST_F(a_local_key, that_waits_in_vain_for_room_in_another_mailbox_says_so) {
+  const auto key = add({.max_messages = 20});
+  keys_.for_key("b").send(puppet::nap{30s});
+  EXPECT_EQ(describe(key.call(puppet::flood{"b", 10}, 1s)),
+            "deadline_exceeded: the receiver had no room for the message in time");
+  EXPECT_EQ(lost("overloaded"), -1);
 }
 
 TEST_F(a_local_key, holds_nothing_open_for_stashed_sends_and_counts_those_that_it_drops) {
@@ -492,6 +526,24 @@ TEST(local_keys_on_threads, keep_the_order_of_each_sender_and_are_drained_by_a_s
   }
   running.stop();
   for (const auto& row : in_order) EXPECT_EQ(row, (std::array{rounds, rounds, rounds}));
+}
+
+TEST(local_keys_on_threads, count_the_sends_that_a_stop_leaves_or_rejects) {
+  options settings = with_four_threads();
+  settings.node.drain_time = 1ms;
+  node running(settings);
+  const auto key = running.add_keyed<puppet>("keys").for_key("a");
+  ASSERT_FALSE(key.send(puppet::nap{1h}));
+  for (int count = 0; count < 10; ++count) ASSERT_FALSE(key.send(1));
+  running.stop();
+  EXPECT_EQ(key.send(1).code, errc::stopping);
+  double lost = 0;
+  std::istringstream lines(running.metrics_text());
+  for (std::string line; std::getline(lines, line);) {
+    if (line.starts_with("troupe_lost_messages_total{"))
+      lost += std::stod(line.substr(line.rfind(' ')));
+  }
+  EXPECT_EQ(lost, 12);
 }
 
 TEST(local_keys_on_threads, go_on_while_a_handler_holds_its_lane) {
