@@ -61,7 +61,7 @@ error start_browser(std::string page, const console& io) {
     return {};
   }
   return {errc::unavailable,
-          program + " could not open the page; `troupe open --print` prints its address"};
+          program + " could not open the dashboard; `troupe open --print` prints its address"};
 }
 
 // Every user of a machine can read the arguments of a process. So the browser gets a file that only

@@ -70,7 +70,7 @@ async function orderBreaker(dependency, order) {
 function showBreakers({ breakers }) {
   const buttons = dependency => Object.entries({ force_open: 'Open', force_closed: 'Close', reset: 'Reset' }).map(
     ([order, text]) => element('button', { 'aria-label': `${text} ${dependency}`, onclick: () => orderBreaker(dependency, order) }, text));
-  update(byId('breakers'), table(['Dependency', 'State', 'Failed', 'Slow', 'Order'], breakers.map(breaker => [
+  update(byId('breakers'), table(['Dependency', 'State', 'Failed', 'Slow', 'Action'], breakers.map(breaker => [
     breaker.dependency, stateBadge(breaker.connected ? breaker.state : 'not connected'),
     percent(breaker.failure_rate), percent(breaker.slow_rate),
     [element('div', { class: 'buttons for-operators' }, buttons(breaker.dependency)), needsOperator()],

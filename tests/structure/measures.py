@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures how easily the code reads: forbidden names, the largest classes, circles between folders.
+"""Measures how easily the code reads: forbidden names, the largest classes, cycles between folders.
 
     measures.py [--root .] [--list]
 
@@ -192,7 +192,7 @@ def main():
     print("largest classes:  functions  members")
     for scope, (functions, members) in sorted(sizes.items(), key=lambda item: -sum(item[1]))[:12]:
         print(f"  {scope:60} {functions:3} {members:3}")
-    print(f"circles between folders: {len(circles)}")
+    print(f"cycles between folders: {len(circles)}")
     for circle in circles:
         print("  " + " <-> ".join(circle))
     return 1 if names or circles else 0

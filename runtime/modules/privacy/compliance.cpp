@@ -135,7 +135,7 @@ facts check_changes(const inspected_node& node) {
   const std::size_t explained = std::erase_if(
       orders, [](const auto& row) { return row.at(2).find("; reason: ") != std::string::npos; });
   facts found{{orders.empty(),
-               fmt::format("{} of {} orders to rollouts, gates and models in 90 days have a reason",
+               fmt::format("{} of {} commands to rollouts, gates and models in 90 days have a reason",
                            explained, explained + orders.size())}};
   if (!orders.empty())
     found.push_back({false, fmt::format("the latest without --reason is audit record {}, {}",

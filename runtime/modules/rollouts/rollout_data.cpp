@@ -112,7 +112,7 @@ std::vector<data_declaration> data_declarations() {
            .columns = {{"record", data_form::bytes}},
            .erase = erase_examples},
           {.name = "rollout_people",
-           .holds = "who has given orders",
+           .holds = "who has given commands",
            .kept = "until they are erased",
            .key = {"name"},
            .columns = {{"name", data_form::user, on_erasure::remove_row}},

@@ -192,7 +192,7 @@ result<exit_code> check_store(const durable_store& source, invocation& call, con
         << "The store is intact: tables, indexes, foreign keys, leases and the audit log.\n";
     return exit_code::done;
   }
-  call.text() << "The store is damaged. Mend these, or restore a backup:\n";
+  call.text() << "The store is damaged. Fix these, or restore a backup:\n";
   for (const std::string& problem : *problems) call.text() << "  " << clean_text(problem) << '\n';
   return exit_code::differs;
 }

@@ -42,13 +42,13 @@ function leads(alert) {
 }
 
 const sections = ({ alerts, silences, channels, rules }, events) => [
-  section('Alerts', 'No alert is pending or firing.', ['State', 'Rule', 'Reason', 'Since', 'See', 'Order'], alerts.map(each => [
+  section('Alerts', 'No alert is pending or firing.', ['State', 'Rule', 'Reason', 'Since', 'See', 'Action'], alerts.map(each => [
     [marked(each.state), ' ', marked(each.severity), each.muted_by && remark(`muted by ${each.muted_by}`)],
     [element('strong', {}, each.rule), remark(labelsOf(each))],
     [...withCode(each.summary), remark(withTraceLinks(each.detail))],
     [clock(each.since_ms), remark(`on ${someOf(each.nodes)}`)], leads(each),
     !each.muted_by && silenceButton(each)])),
-  section('Silences', 'Nothing is silenced.', ['Id', 'Rule', 'Labels', 'Until', 'User', 'Reason', 'Order'], silences.map(each => [
+  section('Silences', 'Nothing is silenced.', ['Id', 'Rule', 'Labels', 'Until', 'User', 'Reason', 'Action'], silences.map(each => [
     each.id, each.rule, labelsOf(each), clock(each.until_ms), each.user, each.reason,
     [element('button', { class: 'for-operators', 'aria-label': `End the silence of ${each.rule}`, onclick: () => endSilence(each.id) }, 'End'),
       needsOperator()]])),

@@ -37,11 +37,11 @@ const refresh = followView('dead_letters', 2000, async ({ pipeline, after, id })
   const { pipelines, letters, next } = await requestJson(`v1/dead-letters?${queryOf({ pipeline, after })}`);
   const chosen = letters.find(letter => letter.id === id);
   const sections = [
-    section('Dead letters by pipeline', table(['Pipeline', 'Letters', 'Replaying', 'Bytes', 'Orders'], pipelines.map(each => [
+    section('Dead letters by pipeline', table(['Pipeline', 'Letters', 'Replaying', 'Bytes', 'Actions'], pipelines.map(each => [
       link({ pipeline: each.name }, each.name), ...[each.letters, each.replaying, each.bytes].map(count), orderButtons(each.name, 'all')]))),
     chosen && await letterSection(pipeline, chosen),
     pipeline && section(`Letters of ${pipeline}`,
-      table(['Letter', 'First death', 'Stage', 'Error', 'Deaths', 'State', 'Orders'], letters.map(each => [
+      table(['Letter', 'First death', 'Stage', 'Error', 'Deaths', 'State', 'Actions'], letters.map(each => [
         link({ pipeline, after, id: each.id }, element('code', {}, each.id)), new Date(each.time_ms).toLocaleString('en-GB'), each.stage, each.code,
         count(each.deaths), badge(each.state, each.state === 'kept' ? 'bad' : 'warn'), orderButtons(pipeline, each.id)])),
       next !== null && element('p', {}, link({ pipeline, after: next }, 'Later letters'))),

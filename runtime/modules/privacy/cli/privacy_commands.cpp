@@ -89,7 +89,7 @@ exit_code print_response(std::string_view operation, const json& response, bool 
   const json problems = response.value("problems", json::array());
   for (const json& problem : problems) print_error(io, printable(problem));
   if (problems.empty()) return exit_code::done;
-  print_error(io, "it is not finished; mend that and run it again");
+  print_error(io, "it is not finished; fix that and run it again");
   return exit_code::some_rejected;
 }
 
