@@ -174,8 +174,7 @@ std::string doubt_about(const scenario& played, const run_history& history,
   });
   if (early > 0)
     return fmt::format(
-        "{} calls failed before any fault: the service is flaky, or its deadline too short",
-        early);
+        "{} calls failed before any fault: the service is flaky, or its deadline too short", early);
   const auto exceeds_capacity = [&](const fault_plan& plan) {
     return plan.family->name == "overload" &&
            plan.settings.number("factor") * played.load.rate > played.callers.capacity;

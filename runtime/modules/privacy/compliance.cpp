@@ -134,9 +134,10 @@ facts check_changes(const inspected_node& node) {
   if (orders.empty()) return {};
   const std::size_t explained = std::erase_if(
       orders, [](const auto& row) { return row.at(2).find("; reason: ") != std::string::npos; });
-  facts found{{orders.empty(),
-               fmt::format("{} of {} commands to rollouts, gates and models in 90 days have a reason",
-                           explained, explained + orders.size())}};
+  facts found{
+      {orders.empty(),
+       fmt::format("{} of {} commands to rollouts, gates and models in 90 days have a reason",
+                   explained, explained + orders.size())}};
   if (!orders.empty())
     found.push_back({false, fmt::format("the latest without --reason is audit record {}, {}",
                                         orders.back()[0], orders.back()[1])});
