@@ -118,7 +118,6 @@ class Others(InFolder):
         encoded = [b'\1{"level": %d}' % level for level in range(29)]
         log = self.save(encoded + [b"\2" + self.rng.randbytes(5) for _ in range(19)])
         self.assertIn("not decoded: 19 of 48 messages", self.troupe("discover", log))
-        self.assertEqual(json.loads(self.troupe("discover", log, "--json"))["results"][0]["undecoded_messages"], 19)
         self.assertNotIn("not decoded", self.troupe("discover", self.save(encoded)))
 
     def test_compare_names_the_path_that_tells_the_states(self):

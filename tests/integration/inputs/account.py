@@ -230,7 +230,7 @@ class Anywhere(Log):
         self.check_account(write, '"valid"')
 
     def test_a_rare_key_of_our_own_jsonl(self):
-        for value in [False, 7, "late", {"checks": [1]}]:
+        for value in [False, 4711, "late", {"checks": [4711]}]:
             def write(index, data, is_rare):
                 return json.dumps({"hex": data.hex(), "direction": "c2s", "t": index, "flow": 0, "site": "north"}
                                   | ({"valid": value} if is_rare else {}))

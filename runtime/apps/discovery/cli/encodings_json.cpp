@@ -69,14 +69,11 @@ std::string json_with_encodings(const wire::discover_response& response) {
     const wire::group_result& group = response.groups[index];
     if (!group.outcome || !*group.outcome || !(*group.outcome)->found.grammar) continue;
     const format& inferred = *(*group.outcome)->found.grammar;
-    const std::vector<encodings::encoded_type> types =
-        encodings::find_encoded_types(*group.input, inferred);
-    if (types.empty()) continue;
-    if (document.is_null()) document = nlohmann::ordered_json::parse(text);
-    nlohmann::ordered_json& entry = document["results"][index];
-    for (const encodings::encoded_type& type : types)
-      entry["encodings"].push_back(encoded_type_json(type, inferred));
-    entry["undecoded_messages"] = encodings::count_undecoded(*group.input, types);
+    for (const encodings::encoded_type& type :
+         encodings::find_encoded_types(*group.input, inferred)) {
+      if (document.is_null()) document = nlohmann::ordered_json::parse(text);
+      document["results"][index]["encodings"].push_back(encoded_type_json(type, inferred));
+    }
   }
   if (!document.is_null()) text = document.dump(1) + '\n';
   return text;

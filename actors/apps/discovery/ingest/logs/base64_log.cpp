@@ -62,8 +62,11 @@ bool names_data(const std::string& key) {
   return RE2::PartialMatch(key, name);
 }
 
+// The parts of a date or a time, with its zone, count as numbers.
 bool is_word_or_number(std::string_view text) {
-  static const RE2 pattern(R"([A-Z]?[a-z_-]+\d*|[\d/-]+(?:T\d\d)?|DEBUG|INFO|WARN)", RE2::Latin1);
+  static const RE2 pattern(
+      R"([A-Z]?[a-z_-]+\d*|[\d/-]+(?:T\d\d)?|(?:\d{8}T)?\d+(?:Z|[+-]\d+)?|DEBUG|INFO|WARN)",
+      RE2::Latin1);
   return RE2::FullMatch(re2_text(text), pattern);
 }
 
