@@ -285,8 +285,10 @@ class partitioned_caches : public troubled_keys {
       }
       ADD_FAILURE() << "there is no partition";
     });
+    std::string words;
+    world_.at(length + 15s, [this, &words] { words = read_all(); });
     EXPECT_TRUE(world_.run(length + 20s).passed());
-    return read_all();
+    return words;
   }
 };
 
