@@ -138,8 +138,9 @@ zone_periods read_zone_block(zone_cursor& file, std::size_t time_bytes) {
   };
   zone_periods periods{{std::numeric_limits<std::int64_t>::min(), offset_of(0)}};
   periods.reserve(changes + 1);
-  for (const std::uint8_t type : type_of_change)
-    periods.push_back({static_cast<std::int64_t>(starts.number(time_bytes)), offset_of(type)});
+  for (const char type : type_of_change)
+    periods.push_back({static_cast<std::int64_t>(starts.number(time_bytes)),
+                       offset_of(static_cast<std::uint8_t>(type))});
   return periods;
 }
 
