@@ -169,8 +169,11 @@ time_zone::offsets time_zone::find_offsets(const std::string& name) {
     // No zone is two days away from UTC.
     auto next = std::ranges::upper_bound(*periods, shown.count() - 172'800, std::ranges::less(),
                                          &zone_period::start);
-    while (next != periods->end() && shown.count() - std::prev(next)->offset_seconds >= next->start)
-      ++next;
+    // An hour that a change repeats or skips belongs to the period before it.
+    const auto has_begun = [&](const zone_period& before, const zone_period& period) {
+      return shown.count() - std::max(before.offset_seconds, period.offset_seconds) >= period.start;
+    };
+    while (next != periods->end() && has_begun(*std::prev(next), *next)) ++next;
     return std::chrono::seconds(std::prev(next)->offset_seconds);
   };
 }
