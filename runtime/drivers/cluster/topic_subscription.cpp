@@ -23,7 +23,9 @@ void topic_subscription::deliver(const std::string& bytes) {
   ++open_calls_;
   const auto done = [this, parts = parts_, path = path_, scope = scope_](const error& problem) {
     if (problem) {
-      parts->count_dropped(topic_drop::failed, 1, path, problem.text);
+      const topic_drop reason =
+          problem.code == errc::stopping ? topic_drop::stopped : topic_drop::failed;
+      parts->count_dropped(reason, 1, path, problem.text);
     } else {
       parts->count_delivered();
     }

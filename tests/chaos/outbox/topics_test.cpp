@@ -122,6 +122,18 @@ TEST_F(a_topic, counts_what_a_subscriber_never_reads_and_serves_the_others) {
   EXPECT_EQ(dropped("stopped", "n2"), 1);
 }
 
+TEST_F(a_topic, does_not_blame_a_subscriber_whose_node_stops) {
+  start_topic(1);
+  news().subscribe("leaving",
+                   world_->node("n1").add_function("leaving", [](const note&) -> result<note> {
+                     return error{errc::stopping, "the node is stopping"};
+                   }));
+  wait(1s);
+  publish("a");
+  EXPECT_EQ(dropped("stopped"), 1);
+  EXPECT_EQ(dropped("failed"), 0);
+}
+
 TEST_F(a_topic, keeps_a_bounded_buffer_for_a_node_that_stands_still) {
   start_topic(3, {.max_buffered = 3});
   world_->inject("pause", "target: 'n3/*', from: 1s, lasts: 500ms");
