@@ -76,6 +76,11 @@ bool trust::is_too_low(const manifest& described) const {
 }
 
 error trust::admit(const manifest& described) const {
+  // No other reason may hide a revocation, which also stops the versions that inherit this one's data.
+  for (std::size_t index = 0; index < described.files.size(); ++index) {
+    if (error problem = check_signature(*this, described, index); is_revocation(problem.text))
+      return problem;
+  }
   if (described.total_bytes() > max_bytes) {
     return {errc::too_large,
             concat({"the files have ", std::to_string(described.total_bytes()),

@@ -39,9 +39,16 @@ restore_rules keep_revocations() {
       out.notes.push_back(concat(
           {"Revocations of keys since the backup: ", std::to_string(keys.size()), " kept."}));
     }
+    // The backup may have no version that a later bound allows.
+    for (const auto& row : restore.connection.execute(
+             "SELECT name, version FROM troupe_kept_model_lowest_versions EXCEPT "
+             "SELECT name, version FROM model_lowest_versions")) {
+      out.notes.push_back(
+          concat({"The restore has undone `models lowest ", row.at(0), " ", row.at(1), "`."}));
+    }
     return out;
   };
-  return {{"model_keys"}, revoke_again};
+  return {{"model_keys", "model_lowest_versions"}, revoke_again};
 }
 
 const version_row* catalogue::find(const std::string& name, const std::string& version) const {

@@ -440,12 +440,15 @@ class Versions(unittest.TestCase):
         self.deploy("third", "3.0")
         self.assertEqual(self.call(), "new 2")
         self.troupe("store backup backup")
+        self.order("models lowest model 3.0")
         self.order("models revoke " + (self.home / "models.pub").read_text().splitlines()[0].split()[-1])
         self.wait_until(lambda: self.call() == "old 1")
         self.wait_until(lambda: "it inherits from 2.0" in self.order("rollout status"))
         self.stop()
         self.node = None
-        self.assertIn("Revocations of keys since the backup: 1 kept.", self.troupe("store restore backup"))
+        report = self.troupe("store restore backup")
+        self.assertIn("Revocations of keys since the backup: 1 kept.", report)
+        self.assertIn("The restore has undone `models lowest model 3.0`.", report)
         self.serve()
         self.assertEqual(self.call(), "old 1")
 

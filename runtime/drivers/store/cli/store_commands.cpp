@@ -212,8 +212,9 @@ void report_history(const durable_store& target, const restore_outcome& carried,
                     console& io) {
   call.facts()["notes"] = carried.notes;
   for (const std::string& note : carried.notes) call.text() << clean_text(note) << '\n';
-  // Each case in which the restore may have missed one has a warning.
-  if (!carried.warnings.empty()) call.text() << "Repeat the revocations of keys since then.\n";
+  // A program without the registry may have replaced its tables. The other cases have a warning.
+  if (!carried.warnings.empty() || call.has("--all-tables"))
+    call.text() << "Repeat the revocations of keys since then.\n";
   for (const std::string& warning : carried.warnings) print_error(io, warning);
   auto tables = store::database_as_it_is(target.settings(), store::maintenance_time);
   const result<audit_verdict> verdict = store::verify_audit(tables, {});
