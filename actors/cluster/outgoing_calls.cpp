@@ -18,9 +18,14 @@ std::size_t max_attempts_of(const wire::Offer& offer, bool has_sequence) {
                                                                   : 1;
 }
 
+// This node has accepted such a send, within the bounds of sends. So it takes no slot, and callers cannot shut it out.
+bool is_own_send(const call_request& request, const wire::Call& call) {
+  return call.one_way() && !request.has_one_attempt;
+}
+
 // Nobody else would repeat a send that finds its receiver full, or its breaker open.
 bool waits_for_receiver(const call_request& request, const wire::Call& call, const error& problem) {
-  return call.one_way() && !request.has_one_attempt && !problem.may_have_run &&
+  return is_own_send(request, call) && !problem.may_have_run &&
          (problem.code == errc::overloaded || is_caused_by(failure_cause::limit, problem) ||
           is_caused_by(failure_cause::breaker, problem));
 }
@@ -41,7 +46,8 @@ outgoing_calls::outgoing_calls(cluster_context& context, membership& members,
 void outgoing_calls::start(call_request&& request) {
   if (request.cancel.stop_requested())
     return request.done(rejected({errc::cancelled, "the call was cancelled"}));
-  if (const auto problem = slots_.acquire(request.call)) {
+  if (const error problem =
+          is_own_send(request, request.call) ? error() : slots_.acquire(request.call)) {
     context_.count(event::call_failed);
     return request.done(rejected(problem));
   }
@@ -337,7 +343,8 @@ void outgoing_calls::finish(open_call& open, wire::Reply&& reply) {
     context_.count(event::call_failed);
   const auto id = open.frame.call().id();
   const auto done = std::move(open.request.done);
-  slots_.release(call_slots::slot_of(open.frame.call()));
+  if (!is_own_send(open.request, open.frame.call()))
+    slots_.release(call_slots::slot_of(open.frame.call()));
   due_.erase({open.due, id});
   held_.erase({open.request.after_send, id});
   calls_.erase(id);

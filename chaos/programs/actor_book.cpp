@@ -17,6 +17,7 @@ actor_book::actor_book(const program& played, actor_plan plan,
                        std::function<void(const std::string&)> violate)
     : plan_(std::move(plan)),
       has_fault_(played.find(trouble_kind::fault) != nullptr),
+      has_burst_(played.find(trouble_kind::burst) != nullptr),
       is_calm_(!has_fault_ && played.find(trouble_kind::deploy) == nullptr),
       violate_(std::move(violate)) {}
 
@@ -83,6 +84,10 @@ bool actor_book::is_promised(const entry& sent) const {
   if (sent.message.via == message_kind::notice)
     return !keys_end && !is_bounded && !has_option("keys.idle_time") &&
            (plan_.is_local() || !sent.rejection);
+  // The services of a node share `cluster.max_calls`, so a burst at another one may shut out a new call.
+  if (sent.message.via == message_kind::call && sent.rejection.code == errc::overloaded &&
+      has_burst_ && !plan_.is_local())
+    return false;
   // Only the sender's own node can reject at once.
   return !is_bounded || (plan_.is_local() && !sent.rejection && !has_option("keys.max_keys"));
 }

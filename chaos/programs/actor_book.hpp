@@ -57,6 +57,7 @@ class actor_book {
 
   const actor_plan plan_;
   const bool has_fault_;
+  const bool has_burst_;
   const bool is_calm_;  // The troubles of other services do not count.
   std::function<void(const std::string&)> violate_;
   std::deque<entry> entries_;

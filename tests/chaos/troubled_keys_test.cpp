@@ -318,6 +318,24 @@ struct listening_key {
   void restore(const word_message& saved) { heard = saved; }
 };
 
+TEST_F(troubled_keys, a_send_outlasts_callers_that_have_all_slots_of_its_node) {
+  cluster_.emplace(world_, 1, [](group&, cluster_handle& members) {
+    members.add_keyed<listening_key>("keys", {.recovery = key_recovery::store});
+  });
+  wait(1s);
+  int rejected = 0;
+  for (int number = 0; number < 300; ++number) {
+    key(std::to_string(number)).call(word("z"), 5s, [&](const result<word_message>& response) {
+      rejected += response ? 0 : 1;
+    });
+  }
+  wait(100ms);
+  ASSERT_GT(rejected, 0);
+  EXPECT_FALSE(key("listener").send(word("a")));
+  wait(10s);
+  EXPECT_EQ(key("listener").call(word(""), 1s)->value(), "a");
+}
+
 class moving_keys : public troubled_keys {
  protected:
   static constexpr int key_count = 20;

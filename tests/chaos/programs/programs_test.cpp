@@ -217,6 +217,8 @@ constexpr auto past_failures = std::to_array<past_failure>({
     {"sends_hold_keys_of_callers", 220335, draw_program},
     {"events_hide_failing_calls", 231919, draw_program},
     {"overload_spends_retries", 233262, draw_program},
+    {"lost_timers_count_for_actors", 253423, draw_program},
+    {"callers_take_slots_of_sends", 255385, draw_program},
     {"burst_passes_gate", 72477, draw_program},
     {"probes_cost_calls", 70850},
     {"waves_open_gate", 71963},

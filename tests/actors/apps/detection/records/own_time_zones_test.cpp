@@ -54,7 +54,7 @@ TEST(a_program_without_cctz, rejects_a_cut_file) {
     std::filesystem::resize_file(folder + "/Cut", size);
     EXPECT_FALSE(time_zone::load("Cut")) << size;
   }
-  ::unsetenv("TZDIR");  // NOLINT(concurrency-mt-unsafe)
+  ::unsetenv("TZDIR");  // NOLINT(concurrency-mt-unsafe): the test has one thread
   std::filesystem::remove_all(folder);
 }
 
