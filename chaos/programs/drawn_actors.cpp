@@ -257,11 +257,12 @@ void drawn_actors::send_from_outside(std::uint32_t count) {
 namespace {
 
 // The other services of the program may lose messages too, such as timers that they reject.
-bool is_of_actors(const prometheus::ClientMetric& series) {
-  return std::ranges::any_of(series.label, [](const prometheus::ClientMetric::Label& label) {
+double losses_of_actors(const prometheus::ClientMetric& series) {
+  const auto names_actors = [](const prometheus::ClientMetric::Label& label) {
     const std::string_view name = std::string_view(label.value).substr(label.value.rfind('/') + 1);
     return label.name == "receiver" && (name == "actors" || name == "caf");
-  });
+  };
+  return std::ranges::any_of(series.label, names_actors) ? series.counter.value : 0;
 }
 
 }  // namespace
@@ -273,8 +274,7 @@ void drawn_actors::settle() {
     if (starts_ > nodes_.size() || !node.is_up()) return book_.settle(std::nullopt);
     for (const auto& family : node.core().node_metrics().collect()) {
       if (family.name != "troupe_lost_messages_total") continue;
-      for (const auto& series : family.metric)
-        counted += is_of_actors(series) ? series.counter.value : 0;
+      for (const auto& series : family.metric) counted += losses_of_actors(series);
     }
   }
   const auto all = static_cast<std::uint64_t>(counted);

@@ -48,8 +48,7 @@ void add_gate_command(command_table& program) {
       "  troupe gate share new-checkout 25\n"
       "  troupe gate share new-checkout --steps 10:5m,25,50,100 --objectives services.checkout",
       joined({{option("share", "", "in percent")}, options_of(rollouts::opening_parameters())}));
-  add_order("remove", "Remove the overrides of a gate", "  troupe gate remove new-checkout",
-            {});
+  add_order("remove", "Remove the overrides of a gate", "  troupe gate remove new-checkout", {});
 }
 
 }  // namespace troupe::cli
