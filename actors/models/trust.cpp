@@ -76,10 +76,12 @@ bool trust::is_too_low(const manifest& described) const {
 }
 
 error trust::admit(const manifest& described) const {
-  // No other reason may hide a revocation, which also stops the versions that inherit this one's data.
+  error bad_signature;
   for (std::size_t index = 0; index < described.files.size(); ++index) {
-    if (error problem = check_signature(*this, described, index); is_revocation(problem.text))
-      return problem;
+    error problem = check_signature(*this, described, index);
+    // No other reason may hide a revocation, which also stops the versions that inherit this one's data.
+    if (is_revocation(problem.text)) return problem;
+    if (!bad_signature) bad_signature = std::move(problem);
   }
   if (described.total_bytes() > max_bytes) {
     return {errc::too_large,
@@ -90,10 +92,7 @@ error trust::admit(const manifest& described) const {
     return {errc::bad_input, concat({"the lowest allowed version of ", described.name, " is ",
                                      lowest_versions.at(described.name)})};
   }
-  for (std::size_t index = 0; index < described.files.size(); ++index) {
-    if (auto problem = check_signature(*this, described, index)) return problem;
-  }
-  return {};
+  return bad_signature;
 }
 
 result<model_files> trust::verify(const manifest& described,
