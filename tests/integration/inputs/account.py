@@ -166,6 +166,18 @@ class Marks(Log):
             self.assertIn(f'"{tags[0].strip("[]")}" (line 1, 6 x)', self.remarks)
         self.check(self.tagged(("uart1", "uart2", "uart3"), mark=""), code=1)
 
+    def test_tags_whose_lines_begin_alike_get_a_warning_if_a_framing_joins_them(self):
+        frames = [b"\xaa\x55\x07\x10" + random.Random(index).randbytes(5) for index in range(60)]
+        frames = [data + bytes([sum(data) % 256]) for data in frames]
+        pieces = [piece for data in frames for piece in (data[:3], data[3:])]
+        log = lines(lambda index, data: f"09:00:00.{index:03} [uart{index // 2 % 2 + 1}] RX {data.hex(' ')}", pieces)
+        for options in [(), ("--framing", "start=aa55,length=u8@2+3")]:
+            with self.subTest(options):
+                self.assertEqual(column(self.messages(log, *options, code=1), "hex"), [data.hex() for data in frames])
+                self.assertIn('"uart1" and "uart2" may name wires', self.remarks)
+                self.messages(log, *options, "--columns", "time,direction,remark,data")
+        self.check(log, "--keep-lines", hexes=[data.hex() for data in pieces])
+
     def test_words_that_all_lines_of_a_direction_have_are_not_named(self):
         self.check(lines(lambda index, data: f"[pump] {('TX command', 'RX reply')[index % 2]} {data.hex(' ')}"))
         self.assertNotIn("vary", self.remarks)
@@ -345,6 +357,49 @@ class Times(Log):
                     self.assertEqual(column(found, "hex"), HEXES)
                     self.assertEqual(column(found, "t"), [1747556600 + first + index for index in range(12)])
                     self.assertNotIn("not taken", self.remarks)
+
+    def check_times(self, write, first, *options, messages=MESSAGES, code=0):
+        """`write` gets seconds from 20 on."""
+        with self.subTest(write(20, messages[0]), options=options):
+            found = self.messages(lines(lambda index, data: write(20 + index, data), messages), *options, code=code)
+            self.assertEqual(column(found, "hex"), [data.hex() for data in messages])
+            self.assertEqual(column(found, "t"), [first + index for index in range(len(messages))])
+
+    def test_a_compact_stamp_counts_only_where_the_line_has_no_other_time(self):
+        for form, first in [("[20250518T082320] 2025-05-18 12:00:{}.250 TX {}", 1747569620.25),
+                            ("run-20250518T082320.log:12:00:{}.250 TX {}", 43220.25),
+                            ("{}.500 TX {} # session 20250518T082320", 20.5),
+                            ("I ({}000) 20250518T082320: TX {}", 20),
+                            ("20250518T0823{} TX {} # since 07:00:00", 1747556600)]:
+            self.check_times(lambda second, data: form.format(second, data.hex(" ")), first)
+
+    def test_a_compact_stamp_in_the_name_of_a_file_is_no_time(self):
+        self.check(lines(lambda _, data: f"run-20250518T082320.log: TX {data.hex(' ')}"))
+        self.assertIn("no times", self.remarks)
+
+    def test_the_first_bytes_are_no_zone(self):
+        for stamp in ["20250518T0823{}-", "2025-05-18T08:23:{}-"]:
+            for start, gap in [("55aa", "-"), ("05aa", "-"), ("1400", "-"), ("0530", ":")]:
+                self.check_times(lambda second, data: stamp.format(second) + data.hex(gap), 1747556600,
+                                 messages=[bytes.fromhex(start) + data for data in MESSAGES])
+
+    def test_a_zone_of_up_to_14_hours_may_stand_before_the_bytes(self):
+        for stamp in ["20250518T2223{}+14 ", "20250518T1023{}+02-", "20250518T0323{}-0500-", "2025-05-18T04:53:{}-03:30-"]:
+            self.check_times(lambda second, data: stamp.format(second) + data.hex("-"), 1747556600)
+        for stamp in ["20250518T0823{}-15 RX ", "2025-05-18T08:23:{}-1500 RX "]:
+            self.check_times(lambda second, data: stamp.format(second) + data.hex(" "), 1747556600)
+
+    def test_a_number_between_commas_is_a_byte_unless_one_is_too_large(self):
+        for stamp in ["20250518T0823{},", "2025-05-18 08:23:{},"]:
+            def write(second, data):
+                return stamp.format(second) + ",".join(map(str, data))
+
+            self.check_times(write, 1747556600, messages=[bytes([255 - 20 * i]) + data for i, data in enumerate(MESSAGES)])
+            self.check_times(write, 1747556600, code=1)
+            self.assertIn("not taken for its milliseconds; give --columns time,data", self.remarks)
+            self.check_times(write, 1747556600, "--columns", "time,data")
+            self.check_times(lambda second, data: write(f"{second},500", data), 1747556600.5)
+            self.check_times(lambda second, data: stamp.format(second) + f"250,{data.hex(',')}", 1747556600.25)
 
     def test_a_fraction_without_its_last_zeros_stays_a_fraction(self):
         self.check_step(lambda index: f"09:07:{10 + index * 0.125}", 125)

@@ -142,6 +142,7 @@ class log_file final : public framed_file {
            " lines were not used, so the others may be misread; give --encoding or --columns"}));
     for (const logs::bad_line& doubt : output.doubts)
       warn(doubt.line == 0 ? doubt.reason : concat({line_label(doubt.line), ": ", doubt.reason}));
+    if (framer_.has_rule() && !output.doubt_if_framed.empty()) warn(output.doubt_if_framed);
     if (!output.doubts.empty() && output.other_lines * 2 > lines_ && !framer_.is_stated())
       report.notes.emplace_back(
           "most lines have no bytes; if the text itself is what the device sent, state its frames, "

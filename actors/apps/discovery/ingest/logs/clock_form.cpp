@@ -63,9 +63,41 @@ std::size_t digits_of_count(const std::vector<written_clock>& clocks) {
                                                                                            : 0;
 }
 
+// Its groups are the end of a stamp without a fraction, the number behind its comma, and a row of decimal numbers
+// behind that one, if there is such a row.
+const RE2& number_behind_stamp() {
+  static const RE2 pattern(
+      R"((\d:[0-5]\d:[0-5]\d|\d{8}T\d{6}),(\d{1,3})\b((?:, ?\d{1,3}){2,},?\s*(?:$|[^\w\s,]|[g-zG-Z]))?)",
+      RE2::Latin1);
+  return pattern;
+}
+
 }  // namespace
 
 clock_form::clock_form(sample_lines sample) {
+  learn_clock(sample);
+  learn_comma(sample);
+}
+
+void clock_form::learn_comma(sample_lines sample) {
+  std::size_t numbers = 0;
+  std::size_t rows = 0;
+  std::size_t rows_with_three_digits = 0;
+  for (const std::string& line : sample) {
+    std::string number;
+    std::string row;
+    if (!RE2::PartialMatch(line, number_behind_stamp(), nullptr, &number, &row)) continue;
+    if (std::stoi(number) > 255) return;
+    ++numbers;
+    if (row.empty()) continue;
+    ++rows;
+    if (number.size() == 3) ++rows_with_three_digits;
+  }
+  has_byte_behind_comma_ = rows * 2 > numbers;
+  may_lose_fraction_ = has_byte_behind_comma_ && rows_with_three_digits == rows;
+}
+
+void clock_form::learn_clock(sample_lines sample) {
   for (std::size_t pattern = 0; pattern < pattern_count && !pattern_; ++pattern) {
     std::vector<written_clock> clocks;
     for (const std::string& line : first_lines(sample))
@@ -90,9 +122,10 @@ clock_form::clock_form(sample_lines sample) {
 std::string clock_form::rewritten(std::string_view line) const {
   static const RE2 single_digit(R"(\d:\d\b)", RE2::Latin1);
   std::string text(line);
+  if (has_byte_behind_comma_) RE2::Replace(&text, number_behind_stamp(), R"(\1, \2\3)");
   if (!pattern_ || (!is_unusual_ && !RE2::PartialMatch(text, single_digit))) return text;
-  if (const auto clock = find_clock(line, *pattern_))
-    text.replace(static_cast<std::size_t>(clock->text.data() - line.data()), clock->text.size(),
+  if (const auto clock = find_clock(text, *pattern_))
+    text.replace(static_cast<std::size_t>(clock->text.data() - text.data()), clock->text.size(),
                  clock->usual(fraction_digits_));
   return text;
 }

@@ -53,10 +53,24 @@ double zone_seconds(const std::string& zone) {
   return (zone[0] == '-' ? -60.0 : 60.0) * (std::stoi(zone.substr(1, 2)) * 60 + minutes);
 }
 
-// Removes a time in the basic format of ISO 8601, such as 20250518T082320.25Z, that ends before `end`.
+// Takes the zone off the end of a stamp in `line` if it is the beginning of the data, as in 082301-05-aa-01.
+void drop_false_zone(std::string_view line, re2::StringPiece& stamp, std::string& zone) {
+  static const RE2 possible_zone(R"([+-](?:0\d|1[0-4])(?::?[0-5]\d)?)", RE2::Latin1);
+  static const RE2 data(
+      R"(^-(?:\d\d-[[:xdigit:]]{2}|\d{4}-[[:xdigit:]]{4}|\d\d(?::[[:xdigit:]]{2}){2})\b)",
+      RE2::Latin1);
+  if (zone.empty()) return;
+  const std::string_view rest(stamp.end() - zone.size(), line.end());
+  if (RE2::FullMatch(zone, possible_zone) && !RE2::PartialMatch(re2_text(rest), data)) return;
+  stamp.remove_suffix(zone.size());
+  zone.clear();
+}
+
+// Removes a time in the basic format of ISO 8601, such as 20250518T082320.25Z, that ends before `end`. One in front
+// of an extension is the name of a file.
 std::optional<double> take_basic_time(std::string& line, std::size_t end) {
   static const RE2 stamp(
-      R"((?:^|[^\w/+])((\d{4})(\d\d)(\d\d)T([012]\d)([0-5]\d)([0-5]\d)(?:\.(\d{1,9})|,(\d{3}|\d{6}))?(?:Z|([+-]\d\d(?::?\d\d)?))?)(?:$|\W))",
+      R"((?:^|[^\w/+])((\d{4})(\d\d)(\d\d)T([012]\d)([0-5]\d)([0-5]\d)(?:\.(\d{1,9})|,(\d{3}|\d{6}))?(?:Z|([+-]\d\d(?::?\d\d)?))?)(?:$|(\.[A-Za-z]\w\w)|\W))",
       RE2::Latin1);
   re2::StringPiece whole;
   std::array<int, 6> parts{};
@@ -64,19 +78,22 @@ std::optional<double> take_basic_time(std::string& line, std::size_t end) {
   std::string after_point;
   std::string after_comma;
   std::string zone;
+  std::string extension;
   if (line.find('T') >= end ||
       !RE2::PartialMatch(re2::StringPiece(line.data(), end), stamp, &whole, &year, &month, &day,
-                         &hour, &minute, &second, &after_point, &after_comma, &zone))
+                         &hour, &minute, &second, &after_point, &after_comma, &zone, &extension))
     return std::nullopt;
   const std::optional<double> date = seconds_of_date(year, month, day);
-  if (!date) return std::nullopt;
+  if (!date || !extension.empty()) return std::nullopt;
+  drop_false_zone(line, whole, zone);
   blank_out(line, whole);
   return *date + (hour * 3600 + minute * 60 + second +
                   std::stod(concat({"0.", after_point, after_comma})) - zone_seconds(zone));
 }
 
-// Removes a time at the beginning of a line that is no time of day.
-std::optional<double> take_counted_time(std::string& line) {
+// Removes a counted time at the beginning of a line. A time in the basic format comes last, because it often names
+// a whole run.
+std::optional<double> take_time_without_clock(std::string& line) {
   static const RE2 minutes(R"(^\W*((\d\d?):([0-5]\d(?:\.\d{1,9})?))[\] \t]+\S)", RE2::Latin1);
   static const RE2 seconds(
       R"(^[\s\[(+<>]*?(?:\d+(?:\s+|\s*[,;|]\s*)[\[(]?)?(-?\d{1,10}\.\d+|1[3-9]\d{8}(?:\d{3})?)[^\w.])",
@@ -97,7 +114,8 @@ std::optional<double> take_counted_time(std::string& line) {
   }
   const bool has_seconds =
       RE2::PartialMatch(line, seconds, &whole) || RE2::PartialMatch(line, behind_name, &whole);
-  if (!has_seconds && !RE2::PartialMatch(line, milliseconds, &whole)) return std::nullopt;
+  if (!has_seconds && !RE2::PartialMatch(line, milliseconds, &whole))
+    return take_basic_time(line, line.size());
   const double value = std::strtod(std::string(whole).c_str(), nullptr);
   blank_out(line, whole);
   return has_seconds && value < 1e12 ? value : value / 1000;
@@ -168,9 +186,9 @@ std::string sender_in(std::string_view text) {
 }
 
 std::optional<double> time_reader::take(std::string& line) {
-  // The characters around a clock tell it from bytes such as 10:20:30:40.
+  // The characters around a clock tell it from bytes such as 10:20:30:40. grep puts "run.log:" in front.
   static const RE2 clock(
-      R"((?:^|[^[:xdigit:]:])(([012]?\d):([0-5]\d):([0-5]\d)(?:\.(\d{1,9})|[,:](\d{3,4}|\d{6}))?(?: ([AP])M)?(?:Z|([+-]\d\d:?\d\d))?)(?:$|[^[:xdigit:]:]|:[^[:xdigit:]]))",
+      R"((?:^|[^[:xdigit:]:]|\.[A-Za-z]\w*:)(([012]?\d):([0-5]\d):([0-5]\d)(?:\.(\d{1,9})|[,:](\d{3,4}|\d{6}))?(?: ([AP])M)?(?:Z|([+-]\d\d:?\d\d))?)(?:$|[^[:xdigit:]:]|:[^[:xdigit:]]))",
       RE2::Latin1);
   re2::StringPiece whole;
   int hour = 0;
@@ -180,12 +198,14 @@ std::optional<double> time_reader::take(std::string& line) {
   std::string after_comma;
   std::string half_of_day;
   std::string zone;
-  const bool has_clock = RE2::PartialMatch(line, clock, &whole, &hour, &minute, &second,
-                                           &after_point, &after_comma, &half_of_day, &zone);
-  const std::size_t offset =
-      has_clock ? static_cast<std::size_t>(whole.data() - line.data()) : line.size();
-  if (const std::optional<double> time = take_basic_time(line, offset)) return time;
-  if (!has_clock) return take_counted_time(line);
+  if (!RE2::PartialMatch(line, clock, &whole, &hour, &minute, &second, &after_point, &after_comma,
+                         &half_of_day, &zone))
+    return take_time_without_clock(line);
+  const auto offset = static_cast<std::size_t>(whole.data() - line.data());
+  if (const std::size_t comment = without_comment(std::string_view(line).substr(0, offset)).size();
+      comment < offset)
+    if (const std::optional<double> time = take_basic_time(line, comment)) return time;
+  drop_false_zone(line, whole, zone);
   if (!half_of_day.empty()) hour = hour % 12 + (half_of_day == "P" ? 12 : 0);
   const double seconds = hour * 3600 + minute * 60 + second +
                          std::stod(concat({"0.", after_point, after_comma})) - zone_seconds(zone);

@@ -74,6 +74,7 @@ struct log_output {
   std::string left_tokens;          // the numbers that were not taken for data, with reasons
   std::vector<std::string> notes;
   std::vector<bad_line> doubts;     // with the line 0 if they concern all
+  std::string doubt_if_framed;      // counts only if a framing joins or splits the records
   std::uint64_t repeats = 0;        // lines that were dropped because they log a message again
   bool has_whole_messages = false;  // Its records must not be joined or split.
   std::uint64_t excused_lines =

@@ -139,6 +139,11 @@ parser_ptr make_parser(sample_lines sample, const parser_options& options) {
     parser->output().warn(0,
                           "most bytes can also be read in another way; check the example, and give "
                           "--columns or --encoding");
+  if (clocks.may_lose_fraction() && options.columns.empty() &&
+      best->reading().evidence == data_evidence::shape)
+    parser->output().warn(0,
+                          "the number behind the time was not taken for its milliseconds; give "
+                          "--columns time,data if it is a byte, or else time,number,data");
   const double time_unit = check_times(best->reading(), lines, options, parser->output());
   return std::make_unique<accounted_parser>(std::move(parser), clocks, time_unit,
                                             std::move(whole_log));

@@ -185,16 +185,18 @@ void running_account::report_words(log_output& output) const {
   const std::uint64_t tagged = sum_of_counts(wires);
   if (wires.size() < 2 || wires.size() > max_wires || tagged > lines || tagged * 10 < lines * 9)
     return;
-  if (lines_that_begin_alike(wires) * 10 >= tagged * 9) return;
   std::ranges::sort(wires, {}, &ingest::left_part::name);
   const auto name = [](const ingest::left_part* tag) { return tables::quoted_cell(tag->name); };
-  output.warn(0, concat({join(wires, " and ", name),
-                         " may name wires, but their lines were read as one stream; name this "
-                         "column in --columns, as direction or as remark"}));
+  const std::string doubt =
+      concat({join(wires, " and ", name),
+              " may name wires, but their lines were read as one stream; name this "
+              "column in --columns, as direction or as remark"});
+  if (lines_that_begin_alike(wires) * 10 < tagged * 9) return output.warn(0, doubt);
+  output.doubt_if_framed = doubt;
 }
 
-// Counts the lines with a direction whose first byte is usual with two of the tags. Such lines are whole messages of
-// one protocol, so it does no harm to mix them, whether the tags name threads or wires. Pieces begin anyhow.
+// Counts the lines with a direction whose first byte is usual with two of the tags. Such lines are of one protocol,
+// so it does no harm to mix them while each stays a message, whether the tags name threads or wires.
 std::uint64_t running_account::lines_that_begin_alike(
     const std::vector<const ingest::left_part*>& tags) const {
   std::map<std::uint8_t, std::vector<std::uint64_t>> usual;  // with a count for each such tag
