@@ -15,10 +15,12 @@ namespace troupe::cli {
 
 namespace {
 
+// A topic without the extension is another name of a page, which is accepted but not listed.
 std::string topic_names(const troupe::program& definition) {
-  return join(definition.topics, ", ", [](const auto& file) {
-    return std::string(file.first.substr(0, file.first.find('.')));
-  });
+  std::vector<std::string_view> names;
+  for (const auto& [file, page] : definition.topics)
+    if (file.ends_with(".md")) names.push_back(file.substr(0, file.find('.')));
+  return join(names, ", ");
 }
 
 exit_code write_manual(const CLI::App& program, const std::filesystem::path& folder, console& io) {
@@ -41,7 +43,9 @@ exit_code show_help(command_table& commands, invocation& call, console& io) {
   }
   auto words = call.values("topic");
   const auto& topics = commands.definition.topics;
-  if (const auto topic = topics.find(join(words, " ") + ".md"); topic != topics.end()) {
+  for (const std::string_view extension : {".md", ""}) {
+    const auto topic = topics.find(concat({join(words, " "), extension}));
+    if (topic == topics.end()) continue;
     io.out << topic->second;
     return exit_code::done;
   }

@@ -38,14 +38,14 @@ void add_dead_letter_commands(cli::command_table& table) {
   for (const command& each : dead_letter_commands()) table.commands.push_back({each, {}});
 }
 
-// Releases have had these topics, whose pages are parts of others.
+// Releases have had these topics, whose pages are parts of others. Without ".md" they are not listed.
 std::map<std::string_view, std::string_view> help_topics() {
   std::map<std::string_view, std::string_view> topics = topic_files();
-  topics["versions.md"] = topics.at("new-code.md");
-  topics["cluster-details.md"] = topics.at("cluster.md");
-  topics["operations-details.md"] = topics.at("operations.md");
-  topics["rollout-details.md"] = topics.at("rollouts.md");
-  topics["serving-details.md"] = topics.at("serving.md");
+  topics["versions"] = topics.at("new-code.md");
+  topics["cluster-details"] = topics.at("cluster.md");
+  topics["operations-details"] = topics.at("operations.md");
+  topics["rollout-details"] = topics.at("rollouts.md");
+  topics["serving-details"] = topics.at("serving.md");
   return topics;
 }
 

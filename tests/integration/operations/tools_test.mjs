@@ -71,6 +71,16 @@ test('each manual page has all options of its --help, and man shows it without a
   assert.throws(() => run(program, ['help', 'nothing']), /one of the topics .*cluster, configuration, /);
 });
 
+test('help accepts the topics of earlier releases, and does not list them', () => {
+  const pages = { versions: 'new-code', 'cluster-details': 'cluster', 'operations-details': 'operations',
+    'rollout-details': 'rollouts', 'serving-details': 'serving' };
+  const listed = run(program, ['--help']).match(/The topics of `troupe help` are ([^.]+)\./)[1].split(/,\s+/);
+  for (const [topic, page] of Object.entries(pages)) {
+    assert.equal(run(program, ['help', topic]), readText(source(`docs/guides/${page}.md`)));
+    assert.ok(listed.includes(page) && !listed.includes(topic), topic);
+  }
+});
+
 test('bash completes commands, options, choices and keys', () => {
   const complete = line => run('bash', ['-c',
     `source <('${program}' completion bash); COMP_WORDS=(${line}); COMP_CWORD=${line.split(' ').length - 1}; _troupe; echo "\${COMPREPLY[*]}"`]).trim();
