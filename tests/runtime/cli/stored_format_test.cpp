@@ -95,6 +95,45 @@ TEST(stored_format, stored_formats_of_groups_that_the_input_lacks_are_named) {
   const auto other = run_cli({"discover", "--refine", stored, folder.write("a.hex", battery_log())});
   EXPECT_TRUE(contains(other.err, "the result lacks these stored formats")) << other.err;
   EXPECT_TRUE(contains(other.err, "UDP/15353")) << other.err;
+  const auto chosen = run_cli({"discover", "--refine", stored, "--group", "UDP/15353", capture});
+  EXPECT_EQ(chosen.code, exit_code::done);
+  EXPECT_TRUE(contains(chosen.err, "keep the old file: TCP/15353")) << chosen.err;
+}
+
+TEST(stored_format, a_stored_file_is_replaced_only_by_an_update_of_all_its_formats) {
+  const temporary_folder folder;
+  const std::string capture = source_path("tests/captures/dns.pcap");
+  const auto stored = folder.path("dns.json");
+  ASSERT_EQ(run_cli({"discover", "--json", "-o", stored, capture}).code, exit_code::done);
+  for (const std::string& target : {stored, folder.path("./dns.json"), folder.path("")}) {
+    SCOPED_TRACE(target);
+    const std::string before = content_of(stored);
+    const auto partial = run_cli(
+        {"discover", "--refine", stored, "--json", "-o", target, "--group", "UDP/15353", capture});
+    EXPECT_EQ(partial.code, exit_code::usage);
+    EXPECT_TRUE(contains(partial.err, "lacks its formats of TCP/15353; name")) << partial.err;
+    const auto empty = folder.write("dns.hex", "");
+    EXPECT_EQ(run_cli({"discover", "--refine", stored, "--json", "-o", target, empty}).code,
+              exit_code::bad_input);
+    EXPECT_TRUE(content_of(stored) == before);
+    EXPECT_EQ(run_cli({"discover", "--refine", stored, "--json", "-o", target, capture}).code,
+              exit_code::done);
+    EXPECT_TRUE(content_of(stored) != before);
+  }
+}
+
+TEST(stored_format, a_stored_file_is_not_replaced_by_a_result_in_another_form) {
+  const temporary_folder folder;
+  const auto log = folder.write("a.hex", battery_log());
+  const auto stored = folder.path("a.json");
+  ASSERT_EQ(run_cli({"discover", "--json", "-o", stored, log}).code, exit_code::done);
+  const std::string before = content_of(stored);
+  EXPECT_EQ(run_cli({"discover", "--refine", stored, "-o", stored, log}).code, exit_code::usage);
+  EXPECT_EQ(
+      run_cli({"discover", "--refine", stored, "--format", "score", "-o", folder.path(""), log})
+          .code,
+      exit_code::done);
+  EXPECT_TRUE(content_of(stored) == before);
 }
 
 TEST(stored_format, refining_accepts_only_one_input) {

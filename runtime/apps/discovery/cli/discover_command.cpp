@@ -1,5 +1,6 @@
 #include "runtime/apps/discovery/cli/discover_command.hpp"
 
+#include <filesystem>
 #include <map>
 
 #include "actors/apps/explanation/decision_json.hpp"
@@ -97,6 +98,29 @@ void add_stored_formats(const invocation& call, const options& settings,
   parameters.grammar = value_or_throw(detail::configured_grammar_model(settings));
 }
 
+// Returns the file that the JSON goes to, if it is that of --refine.
+std::optional<std::string> replaced_formats_file(const invocation& call) {
+  if (!call.has("--refine") || call.format() != "json" || call.value("--output") == "-")
+    return std::nullopt;
+  std::filesystem::path target = call.value("--output");
+  std::error_code missing;
+  if (std::filesystem::is_directory(target, missing)) {
+    const std::string input = call.value(call.has("--interface") ? "--interface" : "file");
+    target /= file_name_of(stem_of(input)) + ".json";
+  }
+  if (!std::filesystem::equivalent(target, call.value("--refine"), missing)) return std::nullopt;
+  return target.string();
+}
+
+// Only their update may replace stored formats. It is opened as a single file even in a folder, since such a
+// file is not replaced before the whole result is known.
+result<output> open_output(const invocation& call, console& io) {
+  std::vector<std::string> inputs = call.values("file");
+  if (const auto file = replaced_formats_file(call)) return output::open(*file, inputs, io);
+  if (call.has("--refine")) inputs.push_back(call.value("--refine"));
+  return output::open(call.value("--output"), inputs, io);
+}
+
 result<exit_code> discover(const std::vector<discover_extension>& extensions, invocation& call,
                            console& io) {
   require_input(call);
@@ -105,7 +129,7 @@ result<exit_code> discover(const std::vector<discover_extension>& extensions, in
     return error{errc::bad_config, "--deadline " + call.value("--deadline") +
                                        ": expected a time such as 100ms, 5s or 2m"};
   const options settings = embedded_settings(call, io, {"classifier", "grammar"});
-  output target = value_or_throw(output::open(call.value("--output"), call.values("file"), io));
+  output target = value_or_throw(open_output(call, io));
 
   discovery_parameters parameters;
   parameters.mode = wire::mode_named(call.value("--mode")).value_or(quality_mode::accurate);
@@ -116,6 +140,7 @@ result<exit_code> discover(const std::vector<discover_extension>& extensions, in
   parameters.log = log_options_of(call);
   parameters.opens_layers = !call.has("--no-layers");
   parameters.seed = call.has("--seed") ? call.number<std::uint64_t>("--seed") : settings.node.seed;
+  parameters.replaces_stored = replaced_formats_file(call).has_value();
   parameters.groups = call.values("--group");
   loaded_hints hints = value_or_throw(load_hints(call.values("--hint"), call.value("--hints")));
   parameters.hints = std::move(hints.fields);

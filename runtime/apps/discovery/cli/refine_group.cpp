@@ -66,7 +66,7 @@ refined_group refine_and_parse(const stored_format& stored, const traffic_group&
   result->budget = parameters.budget;
   result->elapsed = ended - started;
   result->in_time = result->elapsed <= parameters.budget;
-  return {std::move(result), std::move(refinement.remarks)};
+  return {std::move(result), std::move(refinement.remarks), stored.group};
 }
 
 }  // namespace
@@ -78,16 +78,6 @@ result<std::vector<stored_format>> read_stored_formats(const std::string& path) 
   auto read = read_formats(*text);
   if (!read) read.error().text.insert(0, path + ": ");
   return read;
-}
-
-std::set<std::string> unrefined_formats(const std::vector<stored_format>& stored,
-                                        const std::vector<traffic_group_ptr>& groups) {
-  std::set<std::string> names;
-  for (const stored_format& each : stored) names.insert(each.group);
-  for (const traffic_group_ptr& group : groups)
-    if (const auto* used = find_stored_format(stored, group->name, groups.size() == 1))
-      names.erase(used->group);
-  return names;
 }
 
 result<refined_group> refine_group(const traffic_group_ptr& group, bool is_only_group,

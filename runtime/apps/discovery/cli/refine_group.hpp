@@ -1,7 +1,6 @@
 #pragma once
 
 #include <functional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -16,16 +15,14 @@ namespace troupe::cli {
 /// file.
 [[nodiscard]] result<std::vector<stored_format>> read_stored_formats(const std::string& path);
 
-/// Returns the names of the stored formats that none of these groups refines.
-[[nodiscard]] std::set<std::string> unrefined_formats(const std::vector<stored_format>& stored,
-                                                      const std::vector<traffic_group_ptr>& groups);
-
 /// The result of refining the stored format of one group.
 struct refined_group {
   // Only the stages grammar and parser have run.
   discovery_result_ptr result;
   // For the user: each message type that is new, was replaced, or does not fit.
   std::vector<std::string> remarks;
+  // The group of the stored format, whose name may differ from that of the input.
+  std::string stored_group;
 };
 
 /// Refines a stored format with the messages of `group`, within `parameters.budget`. Uses the

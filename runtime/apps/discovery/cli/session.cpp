@@ -128,6 +128,23 @@ exit_code session::final_exit_code() const {
   return counts_.timed_out > 0 || !signal_.empty() ? exit_code::too_late : exit_code::bad_input;
 }
 
+// The input may lack their groups, --group may leave them out, or a signal may come before them.
+void session::check_unrefined_formats() {
+  if (!parameters_.stored) return;
+  std::set<std::string> names;
+  for (const stored_format& stored : *parameters_.stored)
+    if (!refined_names_.contains(stored.group)) names.insert(stored.group);
+  if (names.empty()) return;
+  // Without any result, no file is replaced, and the exit code says why.
+  if (!parameters_.replaces_stored || counts_.done == 0)
+    return print_error(
+        io_, "the result lacks these stored formats, so keep the old file: " + list_of(names));
+  fatal_error_ = {
+      errc::bad_config,
+      "the file of --refine was not replaced, because the result lacks its formats of " +
+          list_of(names) + "; name another --output"};
+}
+
 // A name that matches no group of any input is a mistake of the user. It is no mistake if only some
 // of several inputs lack the group.
 exit_code session::check_group_names() {
@@ -204,15 +221,11 @@ void session::drop_unwanted_layers(const std::string& path, std::vector<traffic_
   });
   if (!dropped.empty())
     print_error(io_, input_name(path) + ": --group chooses an inner group: " + list_of(dropped));
-  if (!parameters_.stored) return;
-  if (const auto names = unrefined_formats(*parameters_.stored, groups); !names.empty())
-    print_error(io_, concat({input_name(path),
-                             ": the result lacks these stored formats, so keep the old file: ",
-                             list_of(names)}));
 }
 
 void session::process_groups(const std::string& path, const ingest_result& input,
                              result_sink& sink) {
+  refined_names_.clear();  // of the interim reports
   ingest_result chosen{select_groups(input), input.report};
   drop_unwanted_layers(path, chosen.groups, sink);
   for (const auto& [kind, step] : parameters_.additions) {
@@ -240,6 +253,7 @@ void session::process_groups(const std::string& path, const ingest_result& input
     print_error(io_, input_name(path) + ": " + input.report.problem);
   }
   report_unused(path, chosen, sink);
+  if (!chosen.groups.empty()) check_unrefined_formats();
   sink.end(error);
 }
 
@@ -388,6 +402,7 @@ result<discovery_result_ptr> session::refine(const std::string& path,
   auto outcome = refine_group(group, is_only_group, parameters_, [this] { return interrupted(); });
   if (!outcome) return outcome.error();
   auto& refined = *outcome;
+  refined_names_.insert(refined.stored_group);
   for (const auto& remark : refined.remarks)
     print_error(io_, input_name(path) + ": " + group->name + ": " + remark);
   return std::move(refined.result);

@@ -98,6 +98,8 @@ struct discovery_parameters {
   detail::addition_steps additions = {};
   signals::stated_signals signals = {};
   bool opens_layers = true;
+  // Whether the output is the file of `stored`. It is then written only if all of them are refined.
+  bool replaces_stored = false;
 };
 
 /// Processes inputs one after another: reads an input, then runs discovery on each of its groups. A
@@ -149,6 +151,7 @@ class session {
   void count_outcome(const std::string& path, const wire::group_result& answer,
                      const error& output_error);
   void report_unused(const std::string& path, const ingest_result& input, const result_sink& sink);
+  void check_unrefined_formats();
   [[nodiscard]] exit_code check_group_names();
   [[nodiscard]] error start_node();
   [[nodiscard]] bool interrupted();
@@ -164,6 +167,8 @@ class session {
   counts counts_;
   // Names of the groups of all inputs. Filled only if the user chose groups by name.
   std::set<std::string> group_names_;
+  // Groups of the stored formats that are in the result.
+  std::set<std::string> refined_names_;
   // Set if the node did not start or the output cannot be written.
   error fatal_error_;
   // Name of the signal that asked to stop, or empty.
