@@ -1,11 +1,11 @@
 #include "runtime/modules/rollouts/saved_rollbacks.hpp"
 
-#include <fcntl.h>
-#include <unistd.h>
 #include <nlohmann/json.hpp>
 
 #include <cerrno>
 #include <fstream>
+
+#include "runtime/shared/sync_to_disk.hpp"
 
 namespace troupe::rollouts {
 namespace {
@@ -24,14 +24,6 @@ local_rollback rollback_in(const nlohmann::json& tree) {
           .left = tree.at("left").get<std::vector<std::string>>(),
           .rollout_id = tree.at("rollout").get<std::uint64_t>(),
           .primary_since = store_time(tree.at("active_since_ms").get<std::int64_t>())};
-}
-
-std::error_code sync_to_disk(const std::filesystem::path& path) {
-  const int descriptor = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  const int problem = descriptor >= 0 && ::fsync(descriptor) == 0 ? 0 : errno;
-  if (descriptor >= 0) ::close(descriptor);
-  // Some file systems cannot do it for a folder.
-  return {problem == EINVAL ? 0 : problem, std::generic_category()};
 }
 
 }  // namespace

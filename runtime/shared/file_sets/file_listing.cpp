@@ -7,10 +7,8 @@
 #include <troupe/support/sha256.hpp>
 #include <troupe/support/text.hpp>
 
-#include <fcntl.h>
 #include <openssl/evp.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -19,6 +17,7 @@
 #include <vector>
 
 #include "messages/printable_text.hpp"
+#include "runtime/shared/sync_to_disk.hpp"
 
 namespace troupe::file_sets {
 namespace {
@@ -262,11 +261,8 @@ void freeze_files(const fs::path& folder) {
     fs::permissions(
         path, fs::is_directory(path) ? others_write : owner_write | group_write | others_write,
         fs::perm_options::remove);
-    const int descriptor = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-    const int problem = descriptor >= 0 && ::fsync(descriptor) == 0 ? 0 : errno;
-    if (descriptor >= 0) ::close(descriptor);
-    if (problem != 0 && problem != EINVAL)  // Some file systems cannot do it for a folder.
-      throw std::system_error(problem, std::generic_category(), "cannot write " + path.string());
+    if (const std::error_code failure = sync_to_disk(path))
+      throw std::system_error(failure, "cannot write " + path.string());
   }
 }
 

@@ -21,7 +21,10 @@ class UndeclaredTables:
         output = self.command('store restore saved')
         self.assertEqual(sorted(self.store.dump()), before)
         self.assertIn('In voices: it has rows', output)
-        self.assertNotIn('Left out', self.command('store restore saved --all-tables'))
+        self.assertNotIn('revocations', output)
+        output = self.command('store restore saved --all-tables')
+        self.assertNotIn('Left out', output)
+        self.assertIn('Repeat the revocations of keys', output)
         self.assertEqual(self.values('"In voices"'), ['1'])
 
     def test_undeclared_tables_that_are_empty_are_filled_if_the_rows_fit(self):

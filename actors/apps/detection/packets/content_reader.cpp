@@ -5,60 +5,38 @@
 #include <algorithm>
 #include <cctype>
 
+#include "actors/apps/detection/base/field_cursor.hpp"
 #include "actors/apps/detection/base/web_facts.hpp"
 #include "actors/apps/detection/packets/payload_facts.hpp"
 
 namespace troupe::detection {
 namespace {
 
-/// Takes fields from the front of some bytes. Beyond their end, it gives zeros and shorter texts.
-class field_cursor {
- public:
-  explicit field_cursor(std::string_view bytes) : rest_(bytes) {}
+/// Takes the content of a value in DER (X.690, 8.1).
+std::string_view take_der_value(field_cursor& fields) {
+  fields.take(1);
+  const std::size_t length = fields.number(1);
+  return fields.take(length < 0x80 ? length : fields.number(length - 0x80));
+}
 
-  std::string_view take(std::size_t count) {
-    is_cut_ |= count > rest_.size();
-    const std::string_view part = rest_.substr(0, count);
-    rest_.remove_prefix(part.size());
-    return part;
-  }
-  std::size_t number(std::size_t width) {
-    std::size_t value = 0;
-    for (const char byte : take(width)) value = value << 8U | static_cast<std::uint8_t>(byte);
-    return value;
-  }
-  /// The bytes behind a length of this width.
-  std::string_view counted(std::size_t width) { return take(number(width)); }
-  /// The content of a value in DER (X.690, 8.1).
-  std::string_view der_value() {
-    take(1);
-    const std::size_t length = number(1);
-    return take(length < 0x80 ? length : number(length - 0x80));
-  }
-  /// A name of DNS ends with the root or with a pointer.
-  void skip_name() {
-    std::size_t length = number(1);
-    for (; length > 0 && length < 0xc0; length = number(1)) take(length);
-    if (length > 0) take(1);
-  }
-
-  [[nodiscard]] std::string_view rest() const { return rest_; }
-  [[nodiscard]] bool is_cut() const { return is_cut_; }
-
- private:
-  std::string_view rest_;
-  bool is_cut_ = false;
-};
+/// A name of DNS ends with the root or with a pointer.
+void skip_name(field_cursor& fields) {
+  std::size_t length = fields.number(1);
+  for (; length > 0 && length < 0xc0; length = fields.number(1)) fields.take(length);
+  if (length > 0) fields.take(1);
+}
 
 // RFC 5280, 4.1: version, serial number, algorithm, issuer, validity, subject.
 bool is_own_issuer(std::string_view certificate) {
-  field_cursor fields(field_cursor(field_cursor(certificate).der_value()).der_value());
-  if (fields.rest().starts_with('\xa0')) fields.der_value();
-  fields.der_value();
-  fields.der_value();
-  const std::string_view issuer = fields.der_value();
-  fields.der_value();
-  return !issuer.empty() && fields.der_value() == issuer && !fields.is_cut();
+  field_cursor whole(certificate);
+  field_cursor parts(take_der_value(whole));
+  field_cursor fields(take_der_value(parts));
+  if (fields.rest().starts_with('\xa0')) take_der_value(fields);
+  take_der_value(fields);
+  take_der_value(fields);
+  const std::string_view issuer = take_der_value(fields);
+  take_der_value(fields);
+  return !issuer.empty() && take_der_value(fields) == issuer && !fields.is_cut();
 }
 
 // RFC 5246, 6.2.1 and 7.4.2. TLS 1.3 encrypts the certificate.
@@ -170,7 +148,7 @@ std::optional<dns_question> read_dns_answer(std::string_view message) {
   if (!read_labels(fields, question.name)) return std::nullopt;
   fields.take(4);
   for (; answers > 0 && !fields.is_cut(); --answers) {
-    fields.skip_name();
+    skip_name(fields);
     const std::size_t type = fields.number(2);
     fields.take(6);
     const std::string_view data = fields.counted(2);

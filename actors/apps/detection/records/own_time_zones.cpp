@@ -9,6 +9,7 @@
 #include <memory>
 #include <vector>
 
+#include "actors/apps/detection/base/field_cursor.hpp"
 #include "actors/apps/detection/records/time_zone.hpp"
 
 namespace troupe::detection {
@@ -20,23 +21,6 @@ struct zone_period {
 };
 
 using zone_periods = std::vector<zone_period>;  // The first has no start.
-
-struct zone_cursor {
-  std::string_view rest;
-  bool is_cut = false;
-
-  std::string_view take(std::size_t size) {
-    is_cut |= size > rest.size();
-    const std::string_view taken = rest.substr(0, size);
-    rest.remove_prefix(taken.size());
-    return taken;
-  }
-  std::uint64_t number(std::size_t size) {
-    std::uint64_t value = 0;
-    for (const char byte : take(size)) value = value << 8U | static_cast<std::uint8_t>(byte);
-    return value;
-  }
-};
 
 /// Reads the last line of a file, which has the changes after the listed ones: "CET-1CEST,M3.5.0,M10.5.0/3".
 class zone_rule {
@@ -119,7 +103,7 @@ class zone_rule {
 };
 
 /// Reads a header and its data. Returns nothing if they are malformed.
-zone_periods read_zone_block(zone_cursor& file, std::size_t time_bytes) {
+zone_periods read_zone_block(field_cursor& file, std::size_t time_bytes) {
   constexpr std::size_t type_bytes = 6;
   if (!file.take(20).starts_with("TZif")) return {};
   const std::uint64_t indicators = file.number(4) + file.number(4);
@@ -127,14 +111,15 @@ zone_periods read_zone_block(zone_cursor& file, std::size_t time_bytes) {
   const std::uint64_t changes = file.number(4);
   const std::uint64_t type_count = file.number(4);
   const std::uint64_t name_bytes = file.number(4);
-  zone_cursor starts{file.take(changes * time_bytes)};
+  field_cursor starts{file.take(changes * time_bytes)};
   const std::string_view type_of_change = file.take(changes);
   const std::string_view types = file.take(type_count * type_bytes);
   file.take(name_bytes + leap_seconds * (time_bytes + 4) + indicators);
   const auto is_unknown = [&](std::uint8_t type) { return type >= type_count; };
-  if (file.is_cut || type_count == 0 || std::ranges::any_of(type_of_change, is_unknown)) return {};
+  if (file.is_cut() || type_count == 0 || std::ranges::any_of(type_of_change, is_unknown))
+    return {};
   const auto offset_of = [&](std::size_t type) {
-    return static_cast<std::int32_t>(zone_cursor{types.substr(type * type_bytes)}.number(4));
+    return static_cast<std::int32_t>(field_cursor{types.substr(type * type_bytes)}.number(4));
   };
   zone_periods periods{{std::numeric_limits<std::int64_t>::min(), offset_of(0)}};
   periods.reserve(changes + 1);
@@ -146,11 +131,11 @@ zone_periods read_zone_block(zone_cursor& file, std::size_t time_bytes) {
 
 /// Returns nothing unless the bytes are a whole file of version 2 or later.
 zone_periods read_zone_file(std::string_view bytes) {
-  zone_cursor file{bytes};
+  field_cursor file{bytes};
   if (read_zone_block(file, 4).empty()) return {};
   zone_periods periods = read_zone_block(file, 8);
-  if (periods.empty() || file.rest.size() < 2 || !file.rest.ends_with('\n') ||
-      !zone_rule(file.rest.substr(1, file.rest.size() - 2)).extend(periods))
+  if (periods.empty() || file.rest().size() < 2 || !file.rest().ends_with('\n') ||
+      !zone_rule(file.rest().substr(1, file.rest().size() - 2)).extend(periods))
     return {};
   return periods;
 }
