@@ -8,6 +8,8 @@ namespace troupe::resilience {
 
 namespace {
 
+constexpr duration bad_call_memory = std::chrono::seconds(10);
+
 circuit_breaker::options sane(circuit_breaker::options settings) {
   settings.probes = std::max(settings.probes, 1U);
   settings.minimum_calls = std::max(settings.minimum_calls, 1U);
@@ -78,6 +80,7 @@ std::optional<circuit_breaker::change> circuit_breaker::record(permit granted, o
   }
   if (state_ != state::closed || result == outcome::ignored) return std::nullopt;
   window_.add(failed, slow, now);
+  if (failed || slow) last_bad_call_ = now;
   unanswered_calls_ = result == outcome::silent ? unanswered_calls_ + 1 : 0;
   auto changed = evaluate_window(now);
   if (!changed && settings_.adaptive) {
@@ -174,7 +177,8 @@ std::optional<circuit_breaker::change> circuit_breaker::evaluate_window(time_poi
   if (settings_.silent_calls > 0 && unanswered_calls_ >= settings_.silent_calls) {
     return move(state::open, cause::unresponsive, now, seen);
   }
-  if (seen.calls < settings_.minimum_calls) return std::nullopt;
+  if (seen.calls < settings_.minimum_calls || now >= later(last_bad_call_, bad_call_memory))
+    return std::nullopt;
   if (seen.failure_rate() >= failure_threshold()) {
     return move(state::open, cause::failure_rate, now, seen);
   }

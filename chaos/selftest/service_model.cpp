@@ -34,7 +34,9 @@ void breaker_model::record(std::uint64_t state, errc outcome, duration elapsed, 
     return;
   }
   if (outcomes_.size() > rules_.calls) outcomes_.pop_front();
-  if (outcomes_.size() >= rules_.minimum_calls && is_bad()) enter(phase::open, now);
+  if (outcome != errc::none || slow) last_bad_call_ = now;
+  const bool is_current = now < last_bad_call_ + std::chrono::seconds(10);
+  if (outcomes_.size() >= rules_.minimum_calls && is_current && is_bad()) enter(phase::open, now);
 }
 
 void breaker_model::apply(breaker_order order, time_point now) {

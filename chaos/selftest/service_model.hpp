@@ -42,6 +42,7 @@ class breaker_model {
   phase phase_ = phase::closed;
   std::uint64_t state_ = 1;
   time_point open_until_;
+  time_point last_bad_call_;
   std::uint32_t testing_ = 0;                   // trial requests without an outcome
   std::deque<std::pair<bool, bool>> outcomes_;  // failed, slow; the latest last
 };

@@ -168,7 +168,10 @@ class breaker_model {
       return enter(state::open, cause::unresponsive);
     const bool has_enough =
         calls_.size() >= rules_.minimum_calls || (by_count && calls_.size() == rules_.window.calls);
-    if (has_enough && excess()) enter(state::open, *excess());
+    const bool is_current = std::ranges::any_of(calls_, [this](const call& counted) {
+      return (counted.failed || counted.slow) && now_ - counted.time < 10s;
+    });
+    if (has_enough && is_current && excess()) enter(state::open, *excess());
   }
 
   void evaluate_probes() {

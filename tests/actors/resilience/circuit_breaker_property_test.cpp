@@ -84,8 +84,10 @@ class reference_breaker {
  private:
   void evaluate(time_point now) {
     const bool probing = current_state == state::half_open;
+    if (results.back().failed || results.back().slow) last_bad_call = now;
     if (!probing && results.size() > rules.window.calls) results.pop_front();
     if (results.size() < (probing ? rules.probes : rules.minimum_calls)) return;
+    if (!probing && now - last_bad_call >= 10s) return;
     double failed = 0;
     double slow = 0;
     for (const auto& call : results) {
@@ -104,6 +106,7 @@ class reference_breaker {
   int last_permit = 0;
   std::map<int, int> permit_generations;
   time_point state_end;
+  time_point last_bad_call;
 };
 
 circuit_breaker::options random_rules(test::seeded_rng& rng) {

@@ -34,7 +34,16 @@ TEST_F(circuit_breaker_test, can_open_on_the_successful_call_that_completes_the_
   (void)call(outcome::failed);
   (void)call(outcome::failed);
   (void)call(outcome::succeeded);
+  now += 10s - 1ns;
   EXPECT_TRUE(call(outcome::succeeded));
+}
+
+TEST_F(circuit_breaker_test, opens_for_failures_of_ten_seconds_ago_only_if_another_call_fails) {
+  for (int i = 0; i < 3; ++i) (void)call(outcome::failed);
+  now += 10s;
+  EXPECT_FALSE(call(outcome::succeeded)) << "3 of 4";
+  EXPECT_FALSE(call(outcome::succeeded)) << "3 of 5";
+  EXPECT_TRUE(call(outcome::failed)) << "4 of 6";
 }
 
 TEST_F(circuit_breaker_test,

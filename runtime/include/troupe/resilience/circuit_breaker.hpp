@@ -33,7 +33,8 @@ namespace troupe::resilience {
 /// `minimum_calls`. The thresholds are fixed or follow the baseline. An unresponsive dependency
 /// does not need to reach a rate: `silent_calls` such calls in a row open the breaker at once,
 /// whatever the window contains. Finagle's consecutive failures are similar, but here failed calls
-/// do not count, because they were answered.
+/// do not count, because they were answered. A good call that completes the minimum opens the
+/// breaker only within 10 s of a bad one, since an outage that has ended needs no protection.
 ///
 /// While half open, exactly `probes` permits are in use or answered, never more. A permit that
 /// comes back without evidence (`ignored`: cancelled, or the caller died) is granted again. A
@@ -155,6 +156,7 @@ class circuit_breaker {
   state state_ = state::closed;
   std::uint64_t generation_ = 1;
   time_point until_;  // open: end of open_time; half open: end of half_open_time
+  time_point last_bad_call_;
   call_window window_;
   failure_baseline failures_;
   failure_baseline slowness_;
