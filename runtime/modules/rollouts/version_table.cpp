@@ -276,9 +276,9 @@ bool version_table::has_joined(const std::string& name, row& service,
 result<std::string> version_table::roll_back_locally(const std::string& name) {
   const std::lock_guard hold(lock_);
   const auto found = services_.find(name);
-  if (found == services_.end() || !state_.plans->contains(name))
+  if (found == services_.end() || (!state_.plans->contains(name) && !found->second.rollback))
     return error{errc::bad_input, "this node runs no such service, or knows no rollout of it"};
-  const plan& stored = state_.plans->at(name);
+  const plan stored = plan_of(name, all_reports());
   const std::optional<local_rollback>& earlier = found->second.rollback;
   const result<local_rollback> ordered = earlier ? *earlier : local_rollback::of(stored);
   if (!ordered) return ordered.error();
@@ -298,9 +298,14 @@ void version_table::begin_local_rollback(row& service, const local_rollback& rol
     objections_[std::to_string(latest.id)] = "an operator has rolled it back";
 }
 
-// Takes up the rollback of an earlier start once the plan is known, and ends one that the store has overtaken.
+// Takes up the rollback of an earlier start, and ends one that the store has overtaken.
 void version_table::review_local_rollback(const std::string& name, row& service) {
-  if (state_.revision < 0) return;
+  if (state_.revision < 0) {
+    if (!service.rollback) service.rollback = saved_rollbacks_.find(name);
+    service.is_rollback_unchecked = true;
+    return;
+  }
+  if (std::exchange(service.is_rollback_unchecked, false)) service.rollback.reset();
   const auto stored = state_.plans->find(name);
   if (stored != state_.plans->end()) {
     const std::optional<local_rollback> saved = saved_rollbacks_.find(name);

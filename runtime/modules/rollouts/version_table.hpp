@@ -118,6 +118,8 @@ class version_table final : public version_keeper {
     version_metrics metrics;
     std::string noted_state = {};  // of its rollout, as the journal of changes has it
     std::optional<local_rollback> rollback = {};
+    bool is_rollback_unchecked =
+        false;  // It is from an earlier start, and the plan is not known yet.
     std::optional<time_point> joining_since = {};  // until it knows the active version
   };
 

@@ -430,6 +430,22 @@ class Versions(unittest.TestCase):
             self.assertEqual(self.call(), "NAME 2")
             self.assertEqual("local_rollbacks_not_read" in (self.home / "log").read_text(), is_damaged)
 
+    def test_a_local_rollback_outlasts_a_restart_with_the_bad_version_while_the_store_is_down(self):
+        self.write({"good/model.py": CODE.replace("NAME", "good"), "good/weights": "2",
+                    "bad/model.py": CODE.replace("NAME", "bad"), "bad/weights": "3"})
+        self.serve()
+        self.deploy("good", "2.0")
+        self.deploy("bad", "3.0")
+        self.order("rollout rollback model --local")
+        self.stop()
+        self.node = None
+        with contextlib.closing(sqlite3.connect(self.content.with_name("store.sqlite"), timeout=60)) as store:
+            store.execute("PRAGMA locking_mode = EXCLUSIVE")
+            store.execute("BEGIN EXCLUSIVE")
+            self.serve("--version", "3.0", "--set", "store.timeout=200ms", code="bad/model.py", data="bad/weights")
+            self.assertIn("on this node alone", self.order("rollout rollback model --local"))
+            self.assertEqual(self.call(), "good 2")
+
     def test_a_revocation_stops_the_version_that_has_inherited_the_data_and_outlasts_a_restore(self):
         self.write({"second": "2", "third/model.py": CODE.replace("NAME", "new")})
         self.serve()
