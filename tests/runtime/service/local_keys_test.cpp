@@ -257,6 +257,20 @@ TEST_F(a_local_key, does_not_wait_for_room_in_its_own_mailbox) {
   EXPECT_EQ(lost("overloaded"), 1);
 }
 
+TEST_F(a_local_key, waits_to_send_to_itself_while_other_keys_fill_the_service) {
+  const auto key = add({.max_messages = 20});
+  for (const char* other : {"b", "c"}) {
+    keys_.for_key(other).send(puppet::nap{1s});
+    settle();
+    for (int count = 0; count < 10; ++count) ASSERT_FALSE(keys_.for_key(other).send(1));
+  }
+  const auto outcome = begin(key, puppet::flood{"a", 1});
+  EXPECT_EQ(*outcome, "open");
+  pass(2s);
+  EXPECT_EQ(*outcome, "1");
+  EXPECT_EQ(lost("overloaded"), -1);
+}
+
 TEST_F(a_local_key, that_waits_in_vain_for_room_in_another_mailbox_says_so) {
   const auto key = add({.max_messages = 20});
   keys_.for_key("b").send(puppet::nap{30s});
