@@ -5,6 +5,12 @@
 namespace troupe::cluster {
 namespace {
 
+constexpr duration standing_time = std::chrono::milliseconds(100);
+
+bool is_from_outbox(const waiting_request& request) {
+  return !request.call.identity().outbox().empty();
+}
+
 // A request that its service has admitted waits for it.
 bool is_awaited_by_own_service(const waiting_request& request) {
   return request.call.awaited_by().service() == request.call.service();
@@ -20,6 +26,16 @@ void key_queue::insert(iterator position, waiting_request request) {
   bytes_ += request.call.payload().size();
   if (may_shed(request)) ++by_caller_[request.call.caller()];
   requests_.insert(position, std::move(request));
+}
+
+// An outbox has one send under way to each key, and would otherwise deliver one for each pass through the queue.
+void key_queue::push_in_turn(waiting_request request) {
+  auto position = end();
+  if (!empty() && is_from_outbox(request) && request.arrival - front().arrival > standing_time) {
+    position = std::find_if(requests_.rbegin(), requests_.rend(), is_from_outbox).base();
+    if (position != end()) ++position;
+  }
+  insert(position, std::move(request));
 }
 
 waiting_request key_queue::take(iterator position) {

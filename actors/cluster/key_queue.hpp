@@ -44,6 +44,8 @@ class key_queue {
   using iterator = std::list<waiting_request>::iterator;
 
   void push_back(waiting_request request) { insert(end(), std::move(request)); }
+  /// Like `push_back`, but in a queue that stands, the sends of outboxes take turns with the other requests.
+  void push_in_turn(waiting_request request);
   void push_front(waiting_request request) { insert(begin(), std::move(request)); }
   [[nodiscard]] waiting_request take(iterator position);
 

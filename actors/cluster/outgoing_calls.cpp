@@ -125,7 +125,11 @@ void outgoing_calls::dispatch(open_call& open) {
   }
   if (request.cancels_if_local && chosen->hop->is_self)
     return finish(open, failure({errc::cancelled, {}}));
-  if (const auto problem = send(open, *chosen)) return finish(open, failure(problem));
+  if (const auto problem = send(open, *chosen)) {
+    const bool waits_for_link =
+        problem.code == errc::overloaded && is_own_send(request, open.frame.call());
+    return waits_for_link ? pause(open, problem) : finish(open, failure(problem));
+  }
   const bool hedges =
       request.hedge_after > duration{0} && request.hedge_after < request.deadline - context_.now;
   set_due(open, hedges ? context_.now + request.hedge_after : request.deadline);

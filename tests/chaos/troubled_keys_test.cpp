@@ -60,6 +60,7 @@ class troubled_keys : public testing::Test {
   static simulation_options with_few_calls() {
     simulation_options out;
     out.settings.cluster.max_calls = 200;
+    out.settings.cluster.message_limit_bytes = 1U << 20U;
     return out;
   }
 
@@ -310,6 +311,10 @@ struct listening_key {
 
   task<word_message> operator()(const word_message& request, call_context& context) {
     if (request.value() == "fail") co_return error{errc::unavailable, "down"};
+    if (request.value() == "tell") {
+      for (const char* letter : {"a", "b", "c"})
+        this_key(context).send("keys", "listener", word(letter));
+    }
     if (request.value() == "z") co_await context.sleep(1s);
     heard.mutable_value()->append(request.value());
     co_return heard;
@@ -334,6 +339,42 @@ TEST_F(troubled_keys, a_send_outlasts_callers_that_have_all_slots_of_its_node) {
   EXPECT_FALSE(key("listener").send(word("a")));
   wait(10s);
   EXPECT_EQ(key("listener").call(word(""), 1s)->value(), "a");
+}
+
+TEST_F(troubled_keys, the_sends_of_an_outbox_take_turns_with_the_calls_that_wait_for_their_key) {
+  cluster_.emplace(world_, 1, [](group&, cluster_handle& members) {
+    members.add_keyed<listening_key>("keys", {.recovery = key_recovery::store, .max_outbox = 10});
+  });
+  wait(1s);
+  for (int count = 0; count < 8; ++count)
+    key("listener").call(word("z"), 1min, [](const result<word_message>&) {});
+  wait(500ms);
+  ASSERT_TRUE(key("speaker").call(word("tell"), 1s));
+  wait(1min);
+  EXPECT_EQ(key("listener").call(word(""), 1s)->value(), "zzazzbzzczz");
+}
+
+TEST_F(troubled_keys, a_send_outlasts_the_backlog_of_its_link) {
+  const auto counted = std::make_shared<int>(0);
+  const auto install = [counted](group& node, cluster_handle& members) {
+    if (members.view().self != "n2") return;
+    for (int number = 0; number < 14; ++number) {
+      node.add_function("reader" + std::to_string(number), [counted](const word_message&) {
+        ++*counted;
+        return word("");
+      });
+    }
+  };
+  cluster_.emplace(world_, 2, install);
+  wait(1s);
+  // The sends of a node may hold eight times the limit of a message, and a link four times.
+  for (int number = 0; number < 14; ++number) {
+    const auto reader =
+        cluster_->service<word_message, word_message>("n1", "reader" + std::to_string(number));
+    ASSERT_FALSE(reader.send(word(std::string(500'000, 'x'))));
+  }
+  wait(30s);
+  EXPECT_EQ(*counted, 14);
 }
 
 class moving_keys : public troubled_keys {
