@@ -234,7 +234,7 @@ void key_table::enqueue(key_entry& key, waiting_request request) {
   }
   if (request.call.has_awaited_by())
     troubles_.begin_search(*this, key.name, request.call.awaited_by());
-  key.waiting.push_back(std::move(request));
+  key.waiting.push_in_turn(std::move(request));
 }
 
 void key_table::reject(const key_entry& key, const waiting_request& request, const error& reason) {
@@ -313,6 +313,8 @@ void key_table::conclude(const entry_ptr& key, wire::Reply&& reply, key_state ch
   if (auto refusal =
           changed.bytes && !key->is_dropped ? check_change(*key, changed, current) : std::nullopt) {
     reply = *std::move(refusal);
+    if (const errc code = error_in(reply).code; is_retryable(code) && !current.is_accepted)
+      limits_.count_refusal(code);
     changed = {};
   }
   if (current.timer && !reply.error_code().empty() && !key->is_dropped)

@@ -18,9 +18,11 @@ struct key_limits {
   std::uint32_t max_sends_in_row = 64;
   std::optional<duration> give_up_after = {};
   duration deadline{0};  // of the service
-  std::function<void()> count_rejection = [] {
-  };  // for a call that fails without reaching the service
-      // For a send that fails after it has released its key, of which its sender does not hear.
+  // For a call that fails without reaching the service.
+  std::function<void()> count_rejection = [] {};
+  // For a call whose handler has succeeded, but whose change cannot be kept now.
+  std::function<void(errc)> count_refusal = [](errc) {};
+  // For a send that fails after it has released its key, of which its sender does not hear.
   std::function<void(const error&)> count_loss = [](const error&) {};
 };
 

@@ -85,8 +85,8 @@ bool actor_book::is_promised(const entry& sent) const {
     return !keys_end && !is_bounded && !has_option("keys.idle_time") &&
            (plan_.is_local() || !sent.rejection);
   // The services of a node share `cluster.max_calls`, so a burst at another one may shut out a new call.
-  if (sent.message.via == message_kind::call && sent.rejection.code == errc::overloaded &&
-      has_burst_ && !plan_.is_local())
+  if (sent.message.via == message_kind::call && has_burst_ &&
+      sent.rejection.text.ends_with("(cluster.max_calls)"))
     return false;
   // Only the sender's own node can reject at once.
   return !is_bounded || (plan_.is_local() && !sent.rejection && !has_option("keys.max_keys"));

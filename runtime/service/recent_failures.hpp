@@ -32,17 +32,26 @@ class recent_failures {
     if (code != errc::none) slices_.back().last_code = code;
   }
 
+  /// Adds a failure that the total has as a success.
+  void add_refusal(errc code, std::uint64_t total_successes, time_point now) {
+    add(code, total_successes, now);
+    ++slices_.back().refusals;
+  }
+
   /// Returns `nullopt` unless the failures are the majority.
   [[nodiscard]] std::optional<summary> majority(std::uint64_t total_successes,
                                                 time_point now) const {
     summary out;
     std::uint64_t successes = 0;
+    std::uint64_t refusals = 0;
     for (const slice& recent : slices_) {
       if (now - recent.begin >= window) continue;
       successes = std::max(successes, total_successes - recent.earlier_successes);
       out.failures += recent.failures;
+      refusals += recent.refusals;
       if (recent.last_code != errc::none) out.last_code = recent.last_code;
     }
+    successes -= std::min(successes, refusals);
     if (out.failures < min_failures || out.failures <= successes) return std::nullopt;
     out.calls = out.failures + successes;
     return out;
@@ -55,6 +64,7 @@ class recent_failures {
     time_point begin;
     std::uint64_t earlier_successes = 0;
     std::uint64_t failures = 0;
+    std::uint64_t refusals = 0;  // among the failures
     errc last_code = errc::none;
   };
 

@@ -155,6 +155,10 @@ class routed_service_client final : public hosted_client {
   void count_rejection(const call_origin& origin) const {
     if (const auto permit = deps_.host->enter()) count_failure(errc::none, origin);
   }
+  void count_refusal(errc code) const {
+    if (const auto permit = deps_.host->enter(); permit && deps_.metrics)
+      deps_.metrics->count_refusal(code);
+  }
 
   [[nodiscard]] error invalidate(const any_value& request) override;
   [[nodiscard]] std::shared_ptr<lost_messages> losses() const override { return losses_; }

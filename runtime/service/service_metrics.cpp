@@ -103,6 +103,14 @@ void service_metrics::count_rejection(errc code, const call_origin& origin) {
   count_for_callers(code, origin);
 }
 
+void service_metrics::count_refusal(errc code) {
+  failed_.Increment();
+  const time_point now = now_();
+  const std::lock_guard hold(backlog_->lock);
+  recent_.add_refusal(code, successes(), now);
+  of_callers_.add_refusal(code, successes() - background_successes_, now);
+}
+
 [[gnu::noinline]] void service_metrics::count_failure(errc code) {
   failed_.Increment();
   count_for_health(code);

@@ -23,6 +23,8 @@ class service_metrics final : public interceptor {
   void count(errc code, duration elapsed, const call_origin& origin = {});
   /// Counts a request that was rejected before any work, so that its time says nothing.
   void count_rejection(errc code = errc::none, const call_origin& origin = {});
+  /// Counts a call that was refused after its handler had succeeded. For health it is then no success.
+  void count_refusal(errc code);
 
   /// See `recent_failures` and `starved_calls`. A late response is a success here.
   [[nodiscard]] std::optional<recent_failures::summary> failing_majority() const;

@@ -172,6 +172,10 @@ void cluster_handle::add_keyed_service(const std::string& name, const keyed_opti
                       [weak = std::weak_ptr(added.client)] {
                         if (const auto client = weak.lock()) client->count_rejection();
                       },
+                  .count_refusal =
+                      [weak = std::weak_ptr(added.client)](errc code) {
+                        if (const auto client = weak.lock()) client->count_refusal(code);
+                      },
                   .count_loss = [losses = added.client->losses()](
                                     const error& reason) { losses->count(reason); }};
   hub.offer(std::move(added));

@@ -28,7 +28,20 @@ pending_json null_if_empty(const std::string& text) {
   return text.empty() ? pending_json() : pending_json(text);
 }
 
-std::string shown_key(const std::string& key) { return lease_of("", key).substr(1); }
+// It is one word of a command line, and no option.
+std::string shown_key(const std::string& key) {
+  std::string word;
+  for (const char letter : lease_of("", key).substr(1)) {
+    if (letter == ' ') {
+      word += "%20";
+    } else if (letter == '-' && word.empty()) {
+      word += "%2d";
+    } else {
+      word += letter;
+    }
+  }
+  return word;
+}
 
 std::string text_parameter(const http_request& request, const char* name) {
   return std::string(request.parameter(name).value_or(""));

@@ -147,6 +147,19 @@ TEST_F(operated_keys, work_that_keeps_failing_shows_in_health_and_gauges_until_i
   EXPECT_TRUE(mentions(http("GET", "/metrics").body, {gauge + "0"}));
 }
 
+TEST_F(operated_keys, a_service_is_degraded_while_a_full_outbox_refuses_most_of_its_calls) {
+  failure_ = errc::unavailable;
+  while (ask("senders", "ann", "a") == "ok") continue;
+  wait(11s);
+  for (int round = 0; round < 5; ++round) {
+    EXPECT_EQ(health_of("services/senders/calls"), "missing");
+    ASSERT_NE(ask("senders", "ann", "a"), "ok");
+  }
+  ASSERT_EQ(ask("senders", "bob", "a"), "ok");
+  ASSERT_EQ(ask("senders", "bob", "a"), "ok");
+  EXPECT_TRUE(mentions(health_of("services/senders/calls"), {"degraded", "overloaded"}));
+}
+
 TEST_F(operated_keys, a_failing_timer_of_a_key_in_memory_is_reported_and_can_be_dropped) {
   ASSERT_EQ(ask("bells", "ann", "set"), "ok");
   wait(45s);
@@ -170,6 +183,16 @@ TEST_F(operated_keys, only_an_admin_retries_and_drops_and_the_audit_log_has_no_k
   EXPECT_EQ(ask("diaries", "d"), "b");
   const audit_entry last = cluster_->handle("n2").store().audit_records(0)->back().entry;
   EXPECT_EQ(last.action + ": " + last.detail, "cluster retry: senders");
+}
+
+TEST_F(operated_keys, the_list_shows_each_key_as_one_word_that_is_no_option) {
+  failure_ = errc::bad_input;
+  send("-a b-c", {"a"});
+  const nlohmann::json dead = letters();
+  ASSERT_EQ(dead.size(), 1);
+  EXPECT_EQ(dead[0].at("key"), "%2da%20b-c");
+  EXPECT_EQ(order("drop", naming(dead[0])).status, 200);
+  EXPECT_EQ(letters().size(), 0);
 }
 
 TEST_F(operated_keys, a_replay_brings_the_letters_of_its_period_once_and_in_their_order) {
