@@ -4,7 +4,6 @@
 #include <troupe/keyed.hpp>
 
 #include "runtime/service/handler_runner.hpp"
-#include "runtime/service/own_backlog.hpp"
 #include "runtime/service/service_client.hpp"
 
 namespace troupe::detail {
@@ -82,10 +81,10 @@ task<success> post_task(planned_call message) {
   const call_context* const sender = co_await occasional_yield();
   for (;;) {
     error problem = post(message);
-    const bool would_stall = is_by_own_backlog(problem) && holds_key_of(*message.client, *sender);
-    if (would_stall) problem = post(message, send_mode::plain);
+    const bool waits = problem.code == errc::overloaded && !holds_key_of(*message.client, *sender);
+    if (problem.code == errc::overloaded && !waits) problem = post(message, send_mode::plain);
     if (!problem) co_return success{};
-    if (would_stall || problem.code != errc::overloaded) co_return problem;
+    if (!waits) co_return problem;
     if (sender->now() + room_check_period >= sender->deadline()) co_return no_room_in_time();
     co_await sleep_time{room_check_period};
   }

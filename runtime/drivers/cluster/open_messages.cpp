@@ -4,7 +4,6 @@
 
 #include "actors/cluster/replies.hpp"
 #include "actors/cluster/service_directory.hpp"
-#include "runtime/service/own_backlog.hpp"
 
 namespace troupe::cluster {
 
@@ -36,14 +35,12 @@ error open_messages::add_send(std::uint64_t receiver, std::size_t bytes, detail:
   const amount own = found == by_receiver_.end() ? amount{} : found->second;
   const bool may_wait = mode == detail::send_mode::if_room;
   const std::size_t divisor = may_wait ? 2 : 1;
-  const bool is_receiver_full = 2 * own.messages >= max_sends / divisor ||
-                                2 * own.bytes >= max_bytes_ / divisor ||
-                                (may_wait && own.messages >= enough_sends);
-  if (is_receiver_full || sends() >= max_sends / divisor || bytes_ >= max_bytes_ / divisor) {
-    const error full = on_the_way({errc::overloaded,
-                                   "as many sends wait for the cluster as may: use send_when_ready",
-                                   std::chrono::milliseconds(100)});
-    return may_wait && is_receiver_full ? detail::by_own_backlog(full) : full;
+  if (std::max(sends(), 2 * own.messages) >= max_sends / divisor ||
+      std::max(bytes_, 2 * own.bytes) >= max_bytes_ / divisor ||
+      (may_wait && own.messages >= enough_sends)) {
+    return on_the_way({errc::overloaded,
+                       "as many sends wait for the cluster as may: use send_when_ready",
+                       std::chrono::milliseconds(100)});
   }
   by_receiver_[receiver] = {own.messages + 1, own.bytes + bytes};
   bytes_ += bytes;

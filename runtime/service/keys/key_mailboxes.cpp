@@ -2,7 +2,6 @@
 
 #include "messages/failure_rules.hpp"
 #include "runtime/service/keys/prefetch.hpp"
-#include "runtime/service/own_backlog.hpp"
 
 namespace troupe::detail {
 namespace {
@@ -12,12 +11,6 @@ constexpr duration key_overload_memory = std::chrono::seconds(1);
 [[gnu::noinline]] error crowded_key(
     const char* text = "the key has more requests than it can serve in time") {
   return caused_by(failure_cause::limit, {errc::overloaded, text, std::chrono::milliseconds(100)});
-}
-
-[[gnu::noinline]] error full_mailbox(bool waits_for_own_backlog) {
-  const error full =
-      crowded_key("as many messages wait for the key or its service as may (max_messages)");
-  return waits_for_own_backlog ? by_own_backlog(full) : full;
 }
 
 const std::string& caller_of(const key_message& call) {
@@ -57,7 +50,7 @@ error key_mailboxes::make_room(key_cell& cell, const key_message& message, bool 
     // The sender's own mailbox may be what fills half of the service.
     if (sender_waits) bound -= bound / (own == 0 ? 4 : 2);
     if (size_ - outside_ >= bound || 2 * own >= bound)
-      return full_mailbox(sender_waits && 2 * own >= bound);
+      return crowded_key("as many messages wait for the key or its service as may (max_messages)");
   }
   return message.is_send() ? error{} : make_room_for_call(cell, message, steps);
 }

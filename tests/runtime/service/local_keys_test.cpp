@@ -257,18 +257,16 @@ TEST_F(a_local_key, does_not_wait_for_room_in_its_own_mailbox) {
   EXPECT_EQ(lost("overloaded"), 1);
 }
 
-TEST_F(a_local_key, waits_to_send_to_itself_while_other_keys_fill_the_service) {
-  const auto key = add({.max_messages = 20});
-  for (const char* other : {"b", "c"}) {
-    keys_.for_key(other).send(puppet::nap{1s});
-    settle();
-    for (int count = 0; count < 10; ++count) ASSERT_FALSE(keys_.for_key(other).send(1));
+TEST_F(a_local_key, that_sends_to_itself_does_not_wait_for_others_that_do_the_same) {
+  add({.max_messages = 20});
+  std::vector<std::shared_ptr<std::string>> outcomes;
+  for (const char* name : {"a", "b", "c"}) {
+    keys_.for_key(name).send(puppet::nap{1s});
+    outcomes.push_back(begin(keys_.for_key(name), puppet::flood{name, 1}));
+    for (int count = 0; count < 4; ++count) ASSERT_FALSE(keys_.for_key(name).send(puppet::nap{1s}));
   }
-  const auto outcome = begin(key, puppet::flood{"a", 1});
-  EXPECT_EQ(*outcome, "open");
-  pass(2s);
-  EXPECT_EQ(*outcome, "1");
-  EXPECT_EQ(lost("overloaded"), -1);
+  pass(1s);
+  for (const auto& outcome : outcomes) EXPECT_EQ(*outcome, "1");
 }
 
 TEST_F(a_local_key, that_waits_in_vain_for_room_in_another_mailbox_says_so) {
