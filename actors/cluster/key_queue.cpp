@@ -5,7 +5,7 @@
 namespace troupe::cluster {
 namespace {
 
-constexpr duration standing_time = std::chrono::milliseconds(100);
+constexpr duration max_standing_time = std::chrono::milliseconds(100);
 
 bool is_from_outbox(const waiting_request& request) {
   return !request.call.identity().outbox().empty();
@@ -22,19 +22,31 @@ bool key_queue::may_shed(const waiting_request& request) {
   return request.kind == turn_kind::call && request.call.priority() != wire::Call::URGENT;
 }
 
-void key_queue::insert(iterator position, waiting_request request) {
+void key_queue::insert(const_iterator position, waiting_request request) {
   bytes_ += request.call.payload().size();
   if (may_shed(request)) ++by_caller_[request.call.caller()];
   requests_.insert(position, std::move(request));
 }
 
+// Sends, orders and upkeeps may have gone ahead of the oldest call.
+duration key_queue::standing_time(time_point now) const {
+  const auto call = std::ranges::find_if(requests_, [](const waiting_request& each) {
+    return may_shed(each) && !is_from_outbox(each);
+  });
+  return now - std::min(front().arrival, call == requests_.end() ? now : call->arrival);
+}
+
 // An outbox has one send under way to each key, and would otherwise deliver one for each pass through the queue.
+key_queue::const_iterator key_queue::turn_of(const waiting_request& request) const {
+  if (empty() || !is_from_outbox(request) || standing_time(request.arrival) <= max_standing_time)
+    return requests_.end();
+  const auto after_sends =
+      std::find_if(requests_.rbegin(), requests_.rend(), is_from_outbox).base();
+  return after_sends == requests_.end() ? after_sends : std::next(after_sends);
+}
+
 void key_queue::push_in_turn(waiting_request request) {
-  auto position = end();
-  if (!empty() && is_from_outbox(request) && request.arrival - front().arrival > standing_time) {
-    position = std::find_if(requests_.rbegin(), requests_.rend(), is_from_outbox).base();
-    if (position != end()) ++position;
-  }
+  const auto position = turn_of(request);
   insert(position, std::move(request));
 }
 
@@ -51,9 +63,10 @@ waiting_request key_queue::take(iterator position) {
 bool key_queue::is_too_long_for(const waiting_request& request, time_point now) const {
   if (empty() || is_awaited_by_own_service(request)) return false;
   const duration remaining = request.deadline - now;
-  const duration wait = turn_time() * std::ssize(requests_);
+  const auto behind = std::distance(turn_of(request), requests_.end());
+  const duration wait = turn_time() * (std::ssize(requests_) - behind);
   if (now < overloaded_until_) return wait > remaining / 2;
-  return wait > remaining && now - front().arrival > remaining / 4;
+  return wait > remaining && standing_time(now) > remaining / 4;
 }
 
 // It gives way only to a request that has a better chance.

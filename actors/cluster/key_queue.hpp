@@ -74,7 +74,12 @@ class key_queue {
   [[nodiscard]] duration turn_time() const noexcept { return turn_time_.get(); }
 
  private:
-  void insert(iterator position, waiting_request request);
+  using const_iterator = std::list<waiting_request>::const_iterator;
+
+  void insert(const_iterator position, waiting_request request);
+  /// The queue must not be empty.
+  [[nodiscard]] duration standing_time(time_point now) const;
+  [[nodiscard]] const_iterator turn_of(const waiting_request& request) const;
 
   std::list<waiting_request> requests_;
   std::map<std::string, std::size_t> by_caller_;  // those that may be shed

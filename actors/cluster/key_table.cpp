@@ -291,6 +291,7 @@ void key_table::execute(const entry_ptr& key, waiting_request request, turn curr
   control.hold = ++last_hold_;
   key->holder = {control.hold, std::unique_ptr<wire::KeyHold>(request.call.release_awaited_by())};
   current.start = parts_.context.now;
+  current.is_background = origin_in(request.call).source != detail::call_origin::kind::caller;
   auto finish = [this, key, is_free, start = parts_.context.now, deadline = request.deadline,
                  cancel = request.cancel,
                  current = std::move(current)](wire::Reply&& reply, key_state changed) mutable {
@@ -313,7 +314,7 @@ void key_table::conclude(const entry_ptr& key, wire::Reply&& reply, key_state ch
   if (auto refusal =
           changed.bytes && !key->is_dropped ? check_change(*key, changed, current) : std::nullopt) {
     reply = *std::move(refusal);
-    if (const errc code = error_in(reply).code; is_retryable(code) && !current.is_accepted)
+    if (const errc code = error_in(reply).code; is_retryable(code) && !current.is_background)
       limits_.count_refusal(code);
     changed = {};
   }

@@ -20,7 +20,7 @@ struct key_limits {
   duration deadline{0};  // of the service
   // For a call that fails without reaching the service.
   std::function<void()> count_rejection = [] {};
-  // For a call whose handler has succeeded, but whose change cannot be kept now.
+  // For a caller whose handler has succeeded, but whose change cannot be kept now.
   std::function<void(errc)> count_refusal = [](errc) {};
   // For a send that fails after it has released its key, of which its sender does not hear.
   std::function<void(const error&)> count_loss = [](const error&) {};
@@ -71,6 +71,7 @@ class key_table : public interface {
     request_identity identity = {};
     bool is_awaited = true;    // by a caller
     bool is_accepted = false;  // It stems from a timer or a send, which was confirmed long ago.
+    bool is_background = false;
     std::optional<std::string> timer = {};  // its name
     std::optional<time_point> start = {};   // of its handler
   };

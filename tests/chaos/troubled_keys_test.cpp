@@ -315,6 +315,7 @@ struct listening_key {
       for (const char* letter : {"a", "b", "c"})
         this_key(context).send("keys", "listener", word(letter));
     }
+    if (request.value() == "y") co_await context.sleep(10ms);
     if (request.value() == "z") co_await context.sleep(1s);
     heard.mutable_value()->append(request.value());
     co_return heard;
@@ -341,17 +342,32 @@ TEST_F(troubled_keys, a_send_outlasts_callers_that_have_all_slots_of_its_node) {
   EXPECT_EQ(key("listener").call(word(""), 1s)->value(), "a");
 }
 
-TEST_F(troubled_keys, the_sends_of_an_outbox_take_turns_with_the_calls_that_wait_for_their_key) {
-  cluster_.emplace(world_, 1, [](group&, cluster_handle& members) {
-    members.add_keyed<listening_key>("keys", {.recovery = key_recovery::store, .max_outbox = 10});
-  });
-  wait(1s);
-  for (int count = 0; count < 8; ++count)
-    key("listener").call(word("z"), 1min, [](const result<word_message>&) {});
-  wait(500ms);
-  ASSERT_TRUE(key("speaker").call(word("tell"), 1s));
-  wait(1min);
-  EXPECT_EQ(key("listener").call(word(""), 1s)->value(), "zzazzbzzczz");
+class a_key_with_a_long_queue : public troubled_keys {
+ protected:
+  /// Returns what it has heard of its calls, and of the outboxes that begin to send after `delay`.
+  std::string heard_of(const std::string& letter, int calls, duration delay,
+                       std::initializer_list<const char*> speakers) {
+    cluster_.emplace(world_, 1, [](group&, cluster_handle& members) {
+      members.add_keyed<listening_key>("keys", {.recovery = key_recovery::store, .max_outbox = 10});
+    });
+    wait(1s);
+    for (int count = 0; count < calls; ++count)
+      key("listener").call(word(letter), 1min, [](const result<word_message>&) {});
+    wait(delay);
+    for (const char* speaker : speakers) EXPECT_TRUE(key(speaker).call(word("tell"), 1s));
+    wait(1min);
+    return key("listener").call(word(""), 1s)->value();
+  }
+};
+
+TEST_F(a_key_with_a_long_queue, lets_the_sends_of_an_outbox_take_turns_and_sheds_no_call_for_them) {
+  EXPECT_EQ(heard_of("z", 30, 3500ms, {"ann"}), "zzzzzazzbzzc" + std::string(21, 'z'));
+}
+
+TEST_F(a_key_with_a_long_queue, of_short_calls_lets_two_outboxes_take_turns) {
+  const std::string heard = heard_of("y", 80, 200ms, {"ann", "ann", "ann", "bob", "bob", "bob"});
+  EXPECT_EQ(heard.size(), 80U + 18U);
+  EXPECT_TRUE(heard.ends_with(std::string(10, 'y'))) << heard;
 }
 
 TEST_F(troubled_keys, a_send_outlasts_the_backlog_of_its_link) {
