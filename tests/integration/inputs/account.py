@@ -389,17 +389,41 @@ class Times(Log):
         for stamp in ["20250518T0823{}-15 RX ", "2025-05-18T08:23:{}-1500 RX "]:
             self.check_times(lambda second, data: stamp.format(second) + data.hex(" "), 1747556600)
 
-    def test_a_number_between_commas_is_a_byte_unless_one_is_too_large(self):
+    def test_a_zone_may_end_in_a_colon_or_dash_that_does_not_join_the_bytes(self):
+        for stamp in ["2025-05-18T03:23:{}-05:00:", "2025-05-18T10:23:{}+02:00:", "20250518T0323{}-05:00:",
+                      "20250518T0323{}-05-"]:
+            for write in [lambda data: data.hex(" "), bytes.hex]:
+                self.check_times(lambda second, data: stamp.format(second) + write(data), 1747556600)
+
+    def test_a_clock_behind_the_data_gives_way_to_a_compact_stamp(self):
+        for write in [lambda data: data.hex(" "), bytes.hex, lambda data: ",".join(map(str, data))]:
+            self.check_times(lambda second, data: f"20250518T0823{second} TX {write(data)} (timeout 00:00:05)", 1747556600)
+
+    def test_three_bytes_behind_a_name_with_a_point_are_no_clock(self):
+        self.check_times(lambda second, data: f"{second}.5 dev.rx:{data.hex(':')}", 20.5,
+                         messages=[b"\x10\x20\x30", *MESSAGES])
+
+    def test_a_number_behind_a_comma_is_a_byte_only_if_it_does_not_always_have_three_digits(self):
         for stamp in ["20250518T0823{},", "2025-05-18 08:23:{},"]:
-            def write(second, data):
-                return stamp.format(second) + ",".join(map(str, data))
+            def write(second, data, before=""):
+                return stamp.format(second) + before + ",".join(map(str, data))
 
             self.check_times(write, 1747556600, messages=[bytes([255 - 20 * i]) + data for i, data in enumerate(MESSAGES)])
-            self.check_times(write, 1747556600, code=1)
-            self.assertIn("not taken for its milliseconds; give --columns time,data", self.remarks)
-            self.check_times(write, 1747556600, "--columns", "time,data")
-            self.check_times(lambda second, data: write(f"{second},500", data), 1747556600.5)
+            self.check_times(lambda second, data: write(second, data, "125,"), 1747556600.125, code=1)
+            self.assertIn("taken for its milliseconds; give --columns time,data if that is right, or put a space",
+                          self.remarks)
+            self.check_times(lambda second, data: write(second, data, "125,"), 1747556600.125, "--columns", "time,data")
+            self.check_times(lambda second, data: write(second, data, " "), 1747556600)
+            for options in [(), ("--columns", "time,data")]:
+                for fraction in ["000", "013", "256"]:
+                    self.check_times(lambda second, data: write(second, data, fraction + ","),
+                                     float(f"1747556600.{fraction}"), *options)
             self.check_times(lambda second, data: stamp.format(second) + f"250,{data.hex(',')}", 1747556600.25)
+
+    def test_milliseconds_before_other_columns_are_no_byte(self):
+        for options in [(), ("--columns", "time,number,length,direction,data")]:
+            self.check_times(lambda second, data: f"08:23:{second},125,1,{len(data)},TX,{data.hex(' ')}", 30200.125,
+                             *options)
 
     def test_a_fraction_without_its_last_zeros_stays_a_fraction(self):
         self.check_step(lambda index: f"09:07:{10 + index * 0.125}", 125)

@@ -87,14 +87,15 @@ void clock_form::learn_comma(sample_lines sample) {
     std::string number;
     std::string row;
     if (!RE2::PartialMatch(line, number_behind_stamp(), nullptr, &number, &row)) continue;
-    if (std::stoi(number) > 255) return;
+    if (std::stoi(number) > 255 || (number.size() == 3 && number[0] == '0')) return;
     ++numbers;
     if (row.empty()) continue;
     ++rows;
     if (number.size() == 3) ++rows_with_three_digits;
   }
-  has_byte_behind_comma_ = rows * 2 > numbers;
-  may_lose_fraction_ = has_byte_behind_comma_ && rows_with_three_digits == rows;
+  if (rows * 2 <= numbers) return;
+  may_lose_byte_ = rows_with_three_digits == rows;
+  has_byte_behind_comma_ = !may_lose_byte_;
 }
 
 void clock_form::learn_clock(sample_lines sample) {

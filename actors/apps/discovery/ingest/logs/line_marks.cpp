@@ -53,17 +53,36 @@ double zone_seconds(const std::string& zone) {
   return (zone[0] == '-' ? -60.0 : 60.0) * (std::stoi(zone.substr(1, 2)) * 60 + minutes);
 }
 
-// Takes the zone off the end of a stamp in `line` if it is the beginning of the data, as in 082301-05-aa-01.
-void drop_false_zone(std::string_view line, re2::StringPiece& stamp, std::string& zone) {
+// Corrects the zone at the end of a stamp in `line`. No zone has more than 14 hours. The one in -05:00:aa 55 01
+// is a zone, because the bytes are not joined by colons.
+void settle_zone(std::string_view line, re2::StringPiece& stamp, std::string& zone) {
   static const RE2 possible_zone(R"([+-](?:0\d|1[0-4])(?::?[0-5]\d)?)", RE2::Latin1);
-  static const RE2 data(
-      R"(^-(?:\d\d-[[:xdigit:]]{2}|\d{4}-[[:xdigit:]]{4}|\d\d(?::[[:xdigit:]]{2}){2})\b)",
+  static const RE2 zone_before_colon(
+      R"(^([+-](?:0\d|1[0-4]):[0-5]\d):[[:xdigit:]]{2}(?:[[:xdigit:]]{2}|(?: [[:xdigit:]]{2}){2}))",
       RE2::Latin1);
-  if (zone.empty()) return;
-  const std::string_view rest(stamp.end() - zone.size(), line.end());
-  if (RE2::FullMatch(zone, possible_zone) && !RE2::PartialMatch(re2_text(rest), data)) return;
-  stamp.remove_suffix(zone.size());
-  zone.clear();
+  if (zone.empty()) {
+    if (RE2::PartialMatch(re2_text({stamp.end(), line.end()}), zone_before_colon, &zone))
+      stamp = re2::StringPiece(stamp.data(), stamp.size() + zone.size());
+  } else if (!RE2::FullMatch(zone, possible_zone)) {
+    stamp.remove_suffix(zone.size());
+    zone.clear();
+  }
+}
+
+// Whether what looks like a zone at the beginning of `text` is joined to bytes in their way, as in -05-aa-01.
+bool begins_with_joined_bytes(std::string_view text) {
+  static const RE2 bytes(
+      R"(^-\d\d(?:-[[:xdigit:]]{2}|(?::[[:xdigit:]]{2}){2})(?:[-:]|\s*$|\s+[^\s[:xdigit:]]))",
+      RE2::Latin1);
+  return RE2::PartialMatch(re2_text(text), bytes);
+}
+
+// Whether bytes stand before a clock, and none behind it.
+bool is_behind_data(std::string_view before, std::string_view after) {
+  static const RE2 bytes(
+      R"((?i)\b(?:(?:0x)?[\da-f]{2}[ ,]+(?:0x)?[\da-f]{2}|\d{1,3}(?:, ?\d{1,3}){2}|[\da-f]{2}(?:[:-][\da-f]{2}){3}|[\da-f]{8,})\b)",
+      RE2::Latin1);
+  return RE2::PartialMatch(re2_text(before), bytes) && !RE2::PartialMatch(re2_text(after), bytes);
 }
 
 // Removes a time in the basic format of ISO 8601, such as 20250518T082320.25Z, that ends before `end`. One in front
@@ -85,7 +104,12 @@ std::optional<double> take_basic_time(std::string& line, std::size_t end) {
     return std::nullopt;
   const std::optional<double> date = seconds_of_date(year, month, day);
   if (!date || !extension.empty()) return std::nullopt;
-  drop_false_zone(line, whole, zone);
+  if (!zone.empty() &&
+      begins_with_joined_bytes({whole.end() - zone.size(), line.data() + line.size()})) {
+    whole.remove_suffix(zone.size());
+    zone.clear();
+  }
+  settle_zone(line, whole, zone);
   blank_out(line, whole);
   return *date + (hour * 3600 + minute * 60 + second +
                   std::stod(concat({"0.", after_point, after_comma})) - zone_seconds(zone));
@@ -188,7 +212,7 @@ std::string sender_in(std::string_view text) {
 std::optional<double> time_reader::take(std::string& line) {
   // The characters around a clock tell it from bytes such as 10:20:30:40. grep puts "run.log:" in front.
   static const RE2 clock(
-      R"((?:^|[^[:xdigit:]:]|\.[A-Za-z]\w*:)(([012]?\d):([0-5]\d):([0-5]\d)(?:\.(\d{1,9})|[,:](\d{3,4}|\d{6}))?(?: ([AP])M)?(?:Z|([+-]\d\d:?\d\d))?)(?:$|[^[:xdigit:]:]|:[^[:xdigit:]]))",
+      R"((?:^|[^[:xdigit:]:]|^\S*\.[A-Za-z]\w*:)(([012]?\d):([0-5]\d):([0-5]\d)(?:\.(\d{1,9})|[,:](\d{3,4}|\d{6}))?(?: ([AP])M)?(?:Z|([+-]\d\d:?\d\d))?)(?:$|[^[:xdigit:]:]|:[^[:xdigit:]]))",
       RE2::Latin1);
   re2::StringPiece whole;
   int hour = 0;
@@ -202,10 +226,11 @@ std::optional<double> time_reader::take(std::string& line) {
                          &half_of_day, &zone))
     return take_time_without_clock(line);
   const auto offset = static_cast<std::size_t>(whole.data() - line.data());
-  if (const std::size_t comment = without_comment(std::string_view(line).substr(0, offset)).size();
-      comment < offset)
-    if (const std::optional<double> time = take_basic_time(line, comment)) return time;
-  drop_false_zone(line, whole, zone);
+  const std::string_view before = without_comment(std::string_view(line).substr(0, offset));
+  if (before.size() < offset ||
+      is_behind_data(before, std::string_view(line).substr(offset + whole.size())))
+    if (const std::optional<double> time = take_basic_time(line, before.size())) return time;
+  settle_zone(line, whole, zone);
   if (!half_of_day.empty()) hour = hour % 12 + (half_of_day == "P" ? 12 : 0);
   const double seconds = hour * 3600 + minute * 60 + second +
                          std::stod(concat({"0.", after_point, after_comma})) - zone_seconds(zone);

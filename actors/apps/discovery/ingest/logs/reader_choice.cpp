@@ -90,6 +90,19 @@ double check_times(const sample_reading& reading, sample_lines sample,
   return 1;
 }
 
+// Whether the data was read from decimal numbers between commas.
+bool has_decimal_rows(const sample_reading& reading, sample_lines sample) {
+  static const RE2 padding(R"(,\s*0*(\d))", RE2::Latin1);
+  const auto rows = std::ranges::count_if(reading.messages, [&](const auto& message) {
+    std::string line = sample[message.first - 1];
+    RE2::GlobalReplace(&line, padding, R"(,\1)");
+    std::string row;
+    for (const std::uint8_t byte : message.second.bytes) row += concat({",", std::to_string(byte)});
+    return line.find(row) != std::string::npos;
+  });
+  return rows * 2 > std::ssize(reading.messages);
+}
+
 struct reader_choice {
   reader_choice(sample_lines sample, const parser_options& options) {
     for (const reader make : readers_for(options)) {
@@ -139,11 +152,11 @@ parser_ptr make_parser(sample_lines sample, const parser_options& options) {
     parser->output().warn(0,
                           "most bytes can also be read in another way; check the example, and give "
                           "--columns or --encoding");
-  if (clocks.may_lose_fraction() && options.columns.empty() &&
-      best->reading().evidence == data_evidence::shape)
-    parser->output().warn(0,
-                          "the number behind the time was not taken for its milliseconds; give "
-                          "--columns time,data if it is a byte, or else time,number,data");
+  if (clocks.may_lose_byte() && options.columns.empty() && has_decimal_rows(best->reading(), lines))
+    parser->output().warn(
+        0,
+        "the number behind the time was taken for its milliseconds; give --columns "
+        "time,data if that is right, or put a space before it if it is a byte");
   const double time_unit = check_times(best->reading(), lines, options, parser->output());
   return std::make_unique<accounted_parser>(std::move(parser), clocks, time_unit,
                                             std::move(whole_log));
