@@ -66,7 +66,11 @@ refined_group refine_and_parse(const stored_format& stored, const traffic_group&
   result->budget = parameters.budget;
   result->elapsed = ended - started;
   result->in_time = result->elapsed <= parameters.budget;
-  return {std::move(result), std::move(refinement.remarks), stored.group};
+  // A result is also partial if the stored format was.
+  const bool is_cut_short = result->partial && stop.stop_requested();
+  if (is_cut_short)
+    refinement.remarks.emplace_back("cut short, so the format does not count as updated");
+  return {std::move(result), std::move(refinement.remarks), stored.group, is_cut_short};
 }
 
 }  // namespace

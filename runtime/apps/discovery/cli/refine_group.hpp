@@ -23,6 +23,7 @@ struct refined_group {
   std::vector<std::string> remarks;
   // The group of the stored format, whose name may differ from that of the input.
   std::string stored_group;
+  bool is_cut_short = false;  // by a signal or the deadline
 };
 
 /// Refines a stored format with the messages of `group`, within `parameters.budget`. Uses the

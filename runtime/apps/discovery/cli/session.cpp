@@ -402,7 +402,7 @@ result<discovery_result_ptr> session::refine(const std::string& path,
   auto outcome = refine_group(group, is_only_group, parameters_, [this] { return interrupted(); });
   if (!outcome) return outcome.error();
   auto& refined = *outcome;
-  refined_names_.insert(refined.stored_group);
+  if (!refined.is_cut_short) refined_names_.insert(refined.stored_group);
   for (const auto& remark : refined.remarks)
     print_error(io_, input_name(path) + ": " + group->name + ": " + remark);
   return std::move(refined.result);
