@@ -146,10 +146,15 @@ class drawn_actors::saved_actor : public actor {
   using actor::actor;
 
   [[nodiscard]] Tally save() const {
-    if (has_only_read_) run_.book_.violate("bounded_cost: a const handler has caused a save");
+    // The first save of a worker precedes its first handler that is not const.
+    if (std::exchange(has_saved_, true) && has_only_read_)
+      run_.book_.violate("bounded_cost: a const handler has caused a save");
     return state_;
   }
   void restore(const Tally& saved) { state_ = saved; }
+
+ private:
+  mutable bool has_saved_ = false;
 };
 
 // The burst comes just after the last trouble has begun.
