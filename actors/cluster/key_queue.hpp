@@ -58,6 +58,10 @@ class key_queue {
 
   /// Whether a request that arrives now would wait too long.
   [[nodiscard]] bool is_too_long_for(const waiting_request& request, time_point now) const;
+  /// Whether `push_in_turn` would put it before other requests.
+  [[nodiscard]] bool goes_ahead(const waiting_request& request) const {
+    return turn_of(request) != requests_.end();
+  }
   /// Whether the first request has waited so long that its turn would be wasted.
   [[nodiscard]] bool is_first_too_late(time_point now) const;
   /// The newest request of the caller that has the most, if that has more than `caller` would. Otherwise `end`.

@@ -227,6 +227,9 @@ error key_table::check_room(const key_entry& key, const waiting_request& request
 void key_table::enqueue(key_entry& key, waiting_request request) {
   if (request.call.has_order()) return key.waiting.push_front(std::move(request));
   while (const error problem = check_room(key, request)) {
+    // To shed the calls behind its turn would not shorten its wait, and its outbox tries again.
+    if (key.waiting.goes_ahead(request) && key.waiting.is_too_long_for(request, parts_.context.now))
+      return reject(key, request, problem);
     key.waiting.record_shedding(parts_.context.now);
     const auto excess = key.waiting.find_excess(request.call.caller());
     if (excess == key.waiting.end()) return reject(key, request, problem);

@@ -364,6 +364,13 @@ TEST_F(a_key_with_a_long_queue, lets_the_sends_of_an_outbox_take_turns_and_sheds
   EXPECT_EQ(heard_of("z", 30, 3500ms, {"ann"}), "zzzzzazzbzzc" + std::string(21, 'z'));
 }
 
+TEST_F(a_key_with_a_long_queue, sheds_no_call_for_a_send_that_has_too_many_others_before_it) {
+  const std::string heard =
+      heard_of("z", 30, 10500ms, {"ann", "bob", "cy", "di", "ed", "flo", "gus", "hal", "ida"});
+  EXPECT_EQ(std::ranges::count(heard, 'z'), 30) << heard;
+  EXPECT_EQ(heard.size(), 30U + 27U) << heard;
+}
+
 TEST_F(a_key_with_a_long_queue, of_short_calls_lets_two_outboxes_take_turns) {
   const std::string heard = heard_of("y", 80, 200ms, {"ann", "ann", "ann", "bob", "bob", "bob"});
   EXPECT_EQ(heard.size(), 80U + 18U);
