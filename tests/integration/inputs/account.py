@@ -395,6 +395,27 @@ class Times(Log):
             for write in [lambda data: data.hex(" "), bytes.hex]:
                 self.check_times(lambda second, data: stamp.format(second) + write(data), 1747556600)
 
+    def test_a_zone_before_a_colon_holds_for_short_messages_and_for_bytes_that_could_be_seconds(self):
+        for stamp in ["2025-05-18T03:23:{}-05:00:", "20250518T0323{}-05:00:", "20250518T1023{}+02:00:"]:
+            for messages in [[b"\x01" + data for data in MESSAGES], [*MESSAGES, b"\xaa\x55", b"\x06", b"\xe5"]]:
+                self.check_times(lambda second, data: stamp.format(second) + data.hex(" "), 1747556600, messages=messages)
+
+    def test_a_clock_behind_a_dash_is_no_zone(self):
+        for form in ["12:00:{0}-12:00:{0} TX {1}", "run 20250518T082320-12:00:{} TX {}"]:
+            self.check_times(lambda second, data: form.format(second, data.hex(" ")), 43220)
+
+    def test_a_compact_stamp_counts_if_it_changes_more_often_than_the_other_time(self):
+        short = [*MESSAGES, b"\xaa\x55\x01"]
+        for stamp in ["20250518T0823{}", "20250518T1023{}+02"]:
+            self.check_times(lambda second, data: f"{stamp.format(second)} TX {data.hex()} (timeout 00:00:05)", 1747556600,
+                             messages=short)
+            self.check_times(lambda second, data: f"{stamp.format(second)} TX {data.hex(':')}", 1747556600,
+                             messages=[*MESSAGES, b"\x01\x03\x10"])
+
+    def test_a_compact_stamp_in_the_data_stays_as_it_is(self):
+        messages = [f"\x02 20250518T0823{20 + index} 12:00:00\x03".encode() for index in range(12)]
+        self.check(lines(lambda _, data: f"09:00:00 RX {data!r}", messages), hexes=[data.hex() for data in messages])
+
     def test_a_clock_behind_the_data_gives_way_to_a_compact_stamp(self):
         for write in [lambda data: data.hex(" "), bytes.hex, lambda data: ",".join(map(str, data))]:
             self.check_times(lambda second, data: f"20250518T0823{second} TX {write(data)} (timeout 00:00:05)", 1747556600)

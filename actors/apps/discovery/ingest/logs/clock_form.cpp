@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 
+#include "actors/apps/discovery/ingest/logs/line_marks.hpp"
 #include "actors/apps/discovery/ingest/logs/re2_text.hpp"
 
 namespace troupe::logs {
@@ -72,11 +73,101 @@ const RE2& number_behind_stamp() {
   return pattern;
 }
 
+// Its groups are a stamp, what may be its zone, and the byte behind the colon that follows.
+const RE2& colon_behind_zone() {
+  static const RE2 pattern(
+      R"(((?:(?:\dT\d)?\d:[0-5]\d:[0-5]\d|\d{8}T\d{6})(?:[.,]\d+)?)([+-](?:0\d|1[0-4]):[0-5]\d):([[:xdigit:]]{2}))",
+      RE2::Latin1);
+  return pattern;
+}
+
+struct line_times {
+  std::string_view compact;  // at the beginning of the line, where it is no part of the data
+  std::string_view rival;    // what `time_reader` takes instead
+};
+
+line_times times_of(std::string_view line) {
+  static const RE2 compact(R"(^[\s\[(<]*\d{8}T\d{6})", RE2::Latin1);
+  if (!RE2::PartialMatch(re2_text(line), compact)) return {};
+  std::string rest(line);
+  const auto take = [&] {
+    const std::string before = rest;
+    time_reader().take(rest);
+    const std::string_view part = removed_part(before, rest);
+    return line.substr(static_cast<std::size_t>(part.data() - before.data()), part.size());
+  };
+  const std::string_view first = take();
+  if (RE2::PartialMatch(re2_text(first), compact)) return {first, {}};
+  const std::string_view second = take();
+  return RE2::PartialMatch(re2_text(second), compact) ? line_times{second, first} : line_times{};
+}
+
+std::string in_extended_format(std::string_view compact) {
+  static const RE2 digits(R"((\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\d))", RE2::Latin1);
+  static const RE2 short_zone(R"(([+-]\d\d)$)", RE2::Latin1);
+  std::string text(compact);
+  RE2::Replace(&text, digits, R"(\1-\2-\3:\4:\5)");
+  RE2::Replace(&text, short_zone, R"(\1:00)");
+  return text;
+}
+
+struct change_count {
+  std::size_t texts = 0;
+  std::size_t changes = 0;
+  std::string last;
+
+  void add(std::string_view text) {
+    if (text.empty()) return;
+    if (++texts > 1 && text != last) ++changes;
+    last = text;
+  }
+};
+
 }  // namespace
 
 clock_form::clock_form(sample_lines sample) {
   learn_clock(sample);
   learn_comma(sample);
+  learn_zone(sample);
+  learn_compact_stamp(sample);
+}
+
+// The 05:00:01 in STAMP-05:00:01 may also be three bytes, or a clock behind another time or the name of a run.
+void clock_form::learn_zone(sample_lines sample) {
+  static const RE2 usual_zone(".*(?:00|30|45)");
+  static const RE2 second(R"([0-5]\d)");
+  static const RE2 joined(R"(^(?::[[:xdigit:]]|[.,]\d))", RE2::Latin1);
+  static const RE2 bytes(R"(^(?: ?[[:xdigit:]]{2})+\b)", RE2::Latin1);
+  change_count dated_stamps;
+  bool has_more_bytes = false;
+  bool is_no_clock = false;
+  for (const std::string& line : sample) {
+    re2::StringPiece rest(line);
+    std::string stamp;
+    std::string zone;
+    std::string byte;
+    if (!RE2::FindAndConsume(&rest, colon_behind_zone(), &stamp, &zone, &byte)) continue;
+    if (!RE2::FullMatch(zone, usual_zone) || RE2::PartialMatch(rest, joined)) return;
+    has_more_bytes |= RE2::PartialMatch(rest, bytes);
+    is_no_clock |= !RE2::FullMatch(byte, second);
+    if (stamp.find('T') != std::string::npos) dated_stamps.add(stamp);
+  }
+  has_colon_behind_zone_ = has_more_bytes && (is_no_clock || dated_stamps.changes > 0);
+}
+
+// A compact stamp that stays the same often names a whole run. A rival that is rarer, or changes less, is a value.
+void clock_form::learn_compact_stamp(sample_lines sample) {
+  change_count stamps;
+  change_count rivals;
+  for (const std::string& line : sample) {
+    const std::string text = rewritten(line);
+    const auto [compact, rival] = times_of(text);
+    stamps.add(compact);
+    rivals.add(rival);
+  }
+  prefers_compact_stamp_ =
+      stamps.changes > rivals.changes ||
+      (stamps.texts > rivals.texts && (stamps.changes > 0 || rivals.changes == 0));
 }
 
 void clock_form::learn_comma(sample_lines sample) {
@@ -124,10 +215,14 @@ std::string clock_form::rewritten(std::string_view line) const {
   static const RE2 single_digit(R"(\d:\d\b)", RE2::Latin1);
   std::string text(line);
   if (has_byte_behind_comma_) RE2::Replace(&text, number_behind_stamp(), R"(\1, \2\3)");
-  if (!pattern_ || (!is_unusual_ && !RE2::PartialMatch(text, single_digit))) return text;
-  if (const auto clock = find_clock(text, *pattern_))
+  if (has_colon_behind_zone_) RE2::Replace(&text, colon_behind_zone(), R"(\1\2 \3)");
+  const bool may_be_unusual = pattern_ && (is_unusual_ || RE2::PartialMatch(text, single_digit));
+  if (const auto clock = may_be_unusual ? find_clock(text, *pattern_) : std::nullopt)
     text.replace(static_cast<std::size_t>(clock->text.data() - text.data()), clock->text.size(),
                  clock->usual(fraction_digits_));
+  if (const auto [compact, rival] = prefers_compact_stamp_ ? times_of(text) : line_times{};
+      !rival.empty())
+    text.replace(text_before(text, compact).size(), compact.size(), in_extended_format(compact));
   return text;
 }
 

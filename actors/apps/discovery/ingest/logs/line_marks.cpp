@@ -53,20 +53,12 @@ double zone_seconds(const std::string& zone) {
   return (zone[0] == '-' ? -60.0 : 60.0) * (std::stoi(zone.substr(1, 2)) * 60 + minutes);
 }
 
-// Corrects the zone at the end of a stamp in `line`. No zone has more than 14 hours. The one in -05:00:aa 55 01
-// is a zone, because the bytes are not joined by colons.
-void settle_zone(std::string_view line, re2::StringPiece& stamp, std::string& zone) {
+// No zone has more than 14 hours.
+void drop_false_zone(re2::StringPiece& stamp, std::string& zone) {
   static const RE2 possible_zone(R"([+-](?:0\d|1[0-4])(?::?[0-5]\d)?)", RE2::Latin1);
-  static const RE2 zone_before_colon(
-      R"(^([+-](?:0\d|1[0-4]):[0-5]\d):[[:xdigit:]]{2}(?:[[:xdigit:]]{2}|(?: [[:xdigit:]]{2}){2}))",
-      RE2::Latin1);
-  if (zone.empty()) {
-    if (RE2::PartialMatch(re2_text({stamp.end(), line.end()}), zone_before_colon, &zone))
-      stamp = re2::StringPiece(stamp.data(), stamp.size() + zone.size());
-  } else if (!RE2::FullMatch(zone, possible_zone)) {
-    stamp.remove_suffix(zone.size());
-    zone.clear();
-  }
+  if (RE2::FullMatch(zone, possible_zone)) return;
+  stamp.remove_suffix(zone.size());
+  zone.clear();
 }
 
 // Whether what looks like a zone at the beginning of `text` is joined to bytes in their way, as in -05-aa-01.
@@ -109,7 +101,7 @@ std::optional<double> take_basic_time(std::string& line, std::size_t end) {
     whole.remove_suffix(zone.size());
     zone.clear();
   }
-  settle_zone(line, whole, zone);
+  drop_false_zone(whole, zone);
   blank_out(line, whole);
   return *date + (hour * 3600 + minute * 60 + second +
                   std::stod(concat({"0.", after_point, after_comma})) - zone_seconds(zone));
@@ -230,7 +222,7 @@ std::optional<double> time_reader::take(std::string& line) {
   if (before.size() < offset ||
       is_behind_data(before, std::string_view(line).substr(offset + whole.size())))
     if (const std::optional<double> time = take_basic_time(line, before.size())) return time;
-  settle_zone(line, whole, zone);
+  drop_false_zone(whole, zone);
   if (!half_of_day.empty()) hour = hour % 12 + (half_of_day == "P" ? 12 : 0);
   const double seconds = hour * 3600 + minute * 60 + second +
                          std::stod(concat({"0.", after_point, after_comma})) - zone_seconds(zone);
