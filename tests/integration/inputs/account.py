@@ -396,7 +396,8 @@ class Times(Log):
                 self.check_times(lambda second, data: stamp.format(second) + write(data), 1747556600)
 
     def test_a_zone_before_a_colon_holds_for_short_messages_and_for_bytes_that_could_be_seconds(self):
-        for stamp in ["2025-05-18T03:23:{}-05:00:", "20250518T0323{}-05:00:", "20250518T1023{}+02:00:"]:
+        for stamp in ["2025-05-18T03:23:{}-05:00:", "2025-05-18 03:23:{}-05:00:", "20250518T0323{}-05:00:",
+                      "20250518T1023{}+02:00:"]:
             for messages in [[b"\x01" + data for data in MESSAGES], [*MESSAGES, b"\xaa\x55", b"\x06", b"\xe5"]]:
                 self.check_times(lambda second, data: stamp.format(second) + data.hex(" "), 1747556600, messages=messages)
 
@@ -411,6 +412,20 @@ class Times(Log):
                              messages=short)
             self.check_times(lambda second, data: f"{stamp.format(second)} TX {data.hex(':')}", 1747556600,
                              messages=[*MESSAGES, b"\x01\x03\x10"])
+
+    def test_a_compact_stamp_that_counts_may_end_in_a_colon(self):
+        self.check_times(lambda second, data: f"20250518T0823{second}:DEBUG:timeout 00:00:05 TX {data.hex(' ')}", 1747556600)
+
+    def test_the_names_of_two_runs_give_way_to_a_clock_that_few_lines_lack(self):
+        runs = ["[20250518T082320]", "[20250518T091500]"]
+        log = lines(lambda index, data: f"{runs[index // 6]} 12:00:{20 + index}.250 TX {data.hex(' ')}")
+        found = self.messages(f"{runs[0]} started\n{log}")
+        self.assertEqual(column(found, "t"), [43220.25 + index for index in range(len(MESSAGES))])
+
+    def test_a_zone_in_the_data_keeps_its_colon(self):
+        messages = [f"\x02 2025-05-18T03:23:{20 + index}-05:00:1234\x03".encode() for index in range(12)]
+        for front in ["09:00:00 RX", "RX"]:
+            self.check(lines(lambda _, data: f"{front} {data!r}", messages), hexes=[data.hex() for data in messages])
 
     def test_a_compact_stamp_in_the_data_stays_as_it_is(self):
         messages = [f"\x02 20250518T0823{20 + index} 12:00:00\x03".encode() for index in range(12)]

@@ -76,9 +76,17 @@ const RE2& number_behind_stamp() {
 // Its groups are a stamp, what may be its zone, and the byte behind the colon that follows.
 const RE2& colon_behind_zone() {
   static const RE2 pattern(
-      R"(((?:(?:\dT\d)?\d:[0-5]\d:[0-5]\d|\d{8}T\d{6})(?:[.,]\d+)?)([+-](?:0\d|1[0-4]):[0-5]\d):([[:xdigit:]]{2}))",
+      R"(((?:(?:\dT\d|[-/]\d\d \d)?\d:[0-5]\d:[0-5]\d|\d{8}T\d{6})(?:[.,]\d+)?)([+-](?:0\d|1[0-4]):[0-5]\d):([[:xdigit:]]{2}))",
       RE2::Latin1);
   return pattern;
+}
+
+// What stands behind a quote or another clock may be data.
+bool has_own_stamp_before_colon(std::string_view line) {
+  static const RE2 quote_or_clock(R"(['"]|\d:\d\d:\d\d)", RE2::Latin1);
+  re2::StringPiece stamp;
+  return RE2::PartialMatch(re2_text(line), colon_behind_zone(), &stamp) &&
+         !RE2::PartialMatch(re2_text({line.data(), stamp.data()}), quote_or_clock);
 }
 
 struct line_times {
@@ -108,7 +116,7 @@ std::string in_extended_format(std::string_view compact) {
   std::string text(compact);
   RE2::Replace(&text, digits, R"(\1-\2-\3:\4:\5)");
   RE2::Replace(&text, short_zone, R"(\1:00)");
-  return text;
+  return text + ' ';  // A colon or comma behind it would continue the clock.
 }
 
 struct change_count {
@@ -146,11 +154,13 @@ void clock_form::learn_zone(sample_lines sample) {
     std::string stamp;
     std::string zone;
     std::string byte;
-    if (!RE2::FindAndConsume(&rest, colon_behind_zone(), &stamp, &zone, &byte)) continue;
+    if (!has_own_stamp_before_colon(line) ||
+        !RE2::FindAndConsume(&rest, colon_behind_zone(), &stamp, &zone, &byte))
+      continue;
     if (!RE2::FullMatch(zone, usual_zone) || RE2::PartialMatch(rest, joined)) return;
     has_more_bytes |= RE2::PartialMatch(rest, bytes);
     is_no_clock |= !RE2::FullMatch(byte, second);
-    if (stamp.find('T') != std::string::npos) dated_stamps.add(stamp);
+    if (stamp.find_first_of("T ") != std::string::npos) dated_stamps.add(stamp);
   }
   has_colon_behind_zone_ = has_more_bytes && (is_no_clock || dated_stamps.changes > 0);
 }
@@ -165,9 +175,9 @@ void clock_form::learn_compact_stamp(sample_lines sample) {
     stamps.add(compact);
     rivals.add(rival);
   }
-  prefers_compact_stamp_ =
-      stamps.changes > rivals.changes ||
-      (stamps.texts > rivals.texts && (stamps.changes > 0 || rivals.changes == 0));
+  prefers_compact_stamp_ = stamps.changes > rivals.changes ||
+                           (stamps.texts > rivals.texts && rivals.changes == 0) ||
+                           (stamps.texts > 2 * rivals.texts && stamps.changes > 0);
 }
 
 void clock_form::learn_comma(sample_lines sample) {
@@ -215,7 +225,8 @@ std::string clock_form::rewritten(std::string_view line) const {
   static const RE2 single_digit(R"(\d:\d\b)", RE2::Latin1);
   std::string text(line);
   if (has_byte_behind_comma_) RE2::Replace(&text, number_behind_stamp(), R"(\1, \2\3)");
-  if (has_colon_behind_zone_) RE2::Replace(&text, colon_behind_zone(), R"(\1\2 \3)");
+  if (has_colon_behind_zone_ && has_own_stamp_before_colon(text))
+    RE2::Replace(&text, colon_behind_zone(), R"(\1\2 \3)");
   const bool may_be_unusual = pattern_ && (is_unusual_ || RE2::PartialMatch(text, single_digit));
   if (const auto clock = may_be_unusual ? find_clock(text, *pattern_) : std::nullopt)
     text.replace(static_cast<std::size_t>(clock->text.data() - text.data()), clock->text.size(),
