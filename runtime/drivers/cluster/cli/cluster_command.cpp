@@ -170,8 +170,9 @@ void add_cluster_command(command_table& program) {
       "cluster status",
       "`troupe help cluster` is the guide.",
       {.notes = "--node is the HTTP address of a node, not its cluster port.\n\n"
-                "Exit codes: 0 done, 1 the node is partitioned or has not joined, 2 usage, 3 no "
-                "node there\nor it has rejected the command, 4 not drained within a minute.",
+                "Exit codes: 0 done, 1 `status` finds the node partitioned or not joined, or "
+                "`replay` has left\nsome letters, 2 usage, 3 no node there or it has rejected the "
+                "command, 4 `drain` has not\nfinished within a minute.",
        .asks_node = true});
   const auto add_order = [&](const std::string& order, const char* description,
                              const parameter_list& parameters = {}) {
