@@ -1,6 +1,6 @@
 #pragma once
 
-#include "runtime/drivers/cluster/cluster_state.hpp"
+#include "runtime/cluster/cluster_state.hpp"
 
 namespace troupe::chaos {
 

@@ -5,9 +5,9 @@
 
 #include <utility>
 
-#include "runtime/drivers/cluster/store_requests.hpp"
-#include "runtime/drivers/store/migrations.hpp"
-#include "runtime/drivers/store/sqlite.hpp"
+#include "runtime/cluster/store_requests.hpp"
+#include "runtime/store/migrations.hpp"
+#include "runtime/store/sqlite.hpp"
 
 namespace troupe::chaos {
 namespace {

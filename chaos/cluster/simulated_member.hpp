@@ -8,8 +8,8 @@
 
 #include "chaos/cluster/simulated_lender.hpp"
 #include "chaos/engine/network/simulated_network.hpp"
-#include "runtime/drivers/cluster/cluster_state.hpp"
-#include "runtime/drivers/store/database.hpp"
+#include "runtime/cluster/cluster_state.hpp"
+#include "runtime/store/database.hpp"
 
 namespace troupe::chaos {
 

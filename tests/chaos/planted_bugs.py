@@ -50,7 +50,7 @@ BUGS = [
     ("cluster: a lease counts from the response of the store", "actors/cluster/singleton.cpp",
      "activate(response->fencing, valid_until);",
      "activate(response->fencing, parts_.context.now + parts_.context.settings.lease_time * 9 / 10);", "cluster slow-store"),
-    ("cluster: a new owner keeps the fencing number", "runtime/drivers/store/leases.cpp",
+    ("cluster: a new owner keeps the fencing number", "runtime/store/leases.cpp",
      "fencing + 1, expires_ms = excluded", "fencing, expires_ms = excluded", "cluster pause"),
     ("a caller gets no answer if the actor that held its request has ended", "runtime/apps/discovery/completion.hpp",
      "    if (!delivered_.exchange(true)) done_(std::move(outcome));",

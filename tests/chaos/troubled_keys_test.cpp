@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 #include <nlohmann/json.hpp>
 
-#include "runtime/drivers/store/shared_state.hpp"
+#include "runtime/store/shared_state.hpp"
 #include "tests/support/contains.hpp"
 
 namespace troupe {

@@ -5,7 +5,7 @@
 
 #include <sstream>
 
-#include "runtime/drivers/store/backup_file.hpp"
+#include "runtime/store/backup_file.hpp"
 #include "tests/fuzz/must.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -34,18 +34,18 @@ from mutant_builds import broken, draw, execute, one_line, run, say  # noqa: E40
 FOLDERS = ["runtime/supervision", "runtime/routing", "runtime/node", "runtime/service", "runtime/apps/discovery",
            "actors/base", "actors/resilience", "actors/sla", "actors/apps/discovery/cache", "actors/apps/discovery/coordinator",
            "actors/breaker", "actors/apps/discovery/deadlines", "runtime/include/troupe/module",
-           "runtime/include/troupe/resilience", "runtime/include/troupe/cache", "runtime/interceptors", "runtime/drivers/redis"]
+           "runtime/include/troupe/resilience", "runtime/include/troupe/cache", "runtime/interceptors", "runtime/redis"]
 # The folders of cluster, store, rollouts and alerts, with the programs that test them.
 PROGRAMS = {"actors/cluster": ["cluster_core_test", "cluster_rounds_test", "simulated_cluster_test"],
-            "runtime/drivers/cluster": ["cluster_node_test", "simulated_cluster_test"],
-            "runtime/drivers/store": ["store_test", "simulation_kit_test", "modules_program_test"],
+            "runtime/cluster": ["cluster_node_test", "simulated_cluster_test"],
+            "runtime/store": ["store_test", "simulation_kit_test", "modules_program_test"],
             "actors/rollouts": ["rollouts_core_test", "rollouts_test"],
             "runtime/modules/rollouts": ["rollouts_test", "simulated_cluster_test"],
             "actors/alerts": ["alerts_core_test", "alerts_test"],
             "runtime/modules/alerts": ["alerts_test"]}
 CHOICES = [*FOLDERS, "runtime/http", *PROGRAMS]
 # The tests of the other folders are in tests/FOLDER, except for these.
-TESTS_OF = {"runtime/apps/discovery": "runtime/discovery", "runtime/drivers/redis": "runtime/discovery/cache",
+TESTS_OF = {"runtime/apps/discovery": "runtime/discovery", "runtime/redis": "runtime/discovery/cache",
             "runtime/include/troupe/module": "runtime/modules", "runtime/include/troupe/resilience": "actors/resilience",
             "runtime/include/troupe/cache": "actors/apps/discovery/cache", "actors/breaker": "actors/apps/discovery/breaker"}
 SHARED_TESTS = ["runtime/assessment", "runtime/cli", "runtime/cluster", "runtime/tracing", "chaos"]  # of several folders

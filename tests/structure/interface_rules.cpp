@@ -29,7 +29,7 @@ bool belongs_to_discovery(std::string_view path) {
 bool is_on_call_path(std::string_view path) {
   constexpr std::array folders{
       "actors/breaker/",        "actors/cluster/",          "actors/pipelines/",
-      "messages/failure_rules", "runtime/drivers/cluster/", "runtime/grpc/",
+      "messages/failure_rules", "runtime/cluster/", "runtime/grpc/",
       "runtime/include/",       "runtime/interceptors/",    "runtime/isolation/",
       "runtime/pipeline/",      "runtime/routing/",         "runtime/service/"};
   return is_cpp(path) && path != "actors/cluster/replies.cpp" &&

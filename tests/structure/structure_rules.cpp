@@ -246,7 +246,7 @@ violations chaos_engine_knows_no_module(const source_tree& tree) {
   for_each_include(tree, [&](const std::string& path, const include_line& include) {
     const std::string_view target = include.target;
     if (!is_general(path) || is_general(target)) return;
-    // "store" for both "runtime/drivers/store/x.hpp" and "troupe/store.hpp".
+    // "store" for both "runtime/store/x.hpp" and "troupe/store.hpp".
     const auto below_root = below_layer(target);
     const auto part = below_root.substr(0, below_root.find_first_of("/._"));
     const bool is_of_module = part == "discovery" || part == "cluster" || part == "store";

@@ -73,7 +73,7 @@ TEST(structure_rules, an_include_of_a_module_in_the_engine_or_the_kit_is_found) 
   };
   for (const auto* target :
        {"<troupe/discovery/work.hpp>", "<troupe/cluster_view.hpp>",
-        "\"runtime/drivers/store/x.hpp\"", "\"chaos/services/workload.hpp\""}) {
+        "\"runtime/store/x.hpp\"", "\"chaos/services/workload.hpp\""}) {
     EXPECT_TRUE(is_found("chaos/engine/world/x.cpp", target)) << target;
     EXPECT_TRUE(is_found("chaos/kit/x.cpp", target)) << target;
     EXPECT_FALSE(is_found("chaos/discovery/x.cpp", target)) << target;

@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "runtime/drivers/redis/redis_client.hpp"
+#include "runtime/redis/redis_client.hpp"
 
 namespace troupe::chaos {
 

@@ -5,7 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "messages/cluster.pb.h"
-#include "runtime/drivers/store/database.hpp"
+#include "runtime/store/database.hpp"
 #include "tests/chaos/outbox/outbox_fixture.hpp"
 
 namespace troupe::outbox_tests {

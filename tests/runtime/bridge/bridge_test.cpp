@@ -8,7 +8,7 @@
 #include <fstream>
 #include <future>
 
-#include "runtime/drivers/cluster/certificates.hpp"
+#include "runtime/cluster/certificates.hpp"
 #include "tests/runtime/bridge/order.hpp"
 #include "tests/runtime/bridge/plain_node.hpp"
 #include "tests/support/contains.hpp"

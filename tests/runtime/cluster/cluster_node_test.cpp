@@ -10,8 +10,8 @@
 #include <latch>
 #include <thread>
 
-#include "runtime/drivers/cluster/cluster_actor.hpp"
-#include "runtime/drivers/cluster/cluster_module.hpp"
+#include "runtime/cluster/cluster_actor.hpp"
+#include "runtime/cluster/cluster_module.hpp"
 #include "runtime/node/node_core.hpp"
 #include "tests/support/contains.hpp"
 #include "tests/support/temporary_folder.hpp"

@@ -1,6 +1,6 @@
-#include "runtime/drivers/cluster/group_commit.hpp"
+#include "runtime/cluster/group_commit.hpp"
 
-#include "runtime/drivers/cluster/store_requests.hpp"
+#include "runtime/cluster/store_requests.hpp"
 #include "tests/runtime/store/store_fixture.hpp"
 
 namespace troupe::cluster {

@@ -2,9 +2,9 @@
 
 #include "actors/cluster/key_outbox.hpp"
 #include "actors/cluster/outbox_call.hpp"
-#include "runtime/drivers/cluster/pending_queries.hpp"
-#include "runtime/drivers/cluster/store_requests.hpp"
-#include "runtime/drivers/store/key_indexes.hpp"
+#include "runtime/cluster/pending_queries.hpp"
+#include "runtime/cluster/store_requests.hpp"
+#include "runtime/store/key_indexes.hpp"
 #include "tests/runtime/store/store_fixture.hpp"
 
 namespace troupe::cluster {

@@ -1,11 +1,11 @@
-#include "runtime/drivers/cluster/tls.hpp"
+#include "runtime/cluster/tls.hpp"
 
 #include <gtest/gtest.h>
 
 #include <fstream>
 
-#include "runtime/drivers/cluster/certificates.hpp"
-#include "runtime/drivers/cluster/node_addresses.hpp"
+#include "runtime/cluster/certificates.hpp"
+#include "runtime/cluster/node_addresses.hpp"
 #include "tests/support/contains.hpp"
 #include "tests/support/temporary_folder.hpp"
 

@@ -10,7 +10,7 @@
 #include "messages/discovery.pb.h"
 #include "messages/discovery/forwarding.pb.h"
 #include "runtime/apps/discovery/discovery_module.hpp"
-#include "runtime/drivers/cluster/cluster_module.hpp"
+#include "runtime/cluster/cluster_module.hpp"
 #include "tests/support/paths.hpp"
 #include "tests/support/temporary_folder.hpp"
 

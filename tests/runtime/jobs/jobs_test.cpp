@@ -4,9 +4,9 @@
 
 #include <sstream>
 
-#include "runtime/drivers/store/backup_file.hpp"
-#include "runtime/drivers/store/store_module.hpp"
 #include "runtime/modules/jobs/planner.hpp"
+#include "runtime/store/backup_file.hpp"
+#include "runtime/store/store_module.hpp"
 #include "runtime/telemetry/metrics.hpp"
 #include "tests/runtime/store/store_fixture.hpp"
 

@@ -2,9 +2,9 @@
 
 #include <sstream>
 
-#include "runtime/drivers/store/backup_file.hpp"
-#include "runtime/drivers/store/maintenance.hpp"
-#include "runtime/drivers/store/presence.hpp"
+#include "runtime/store/backup_file.hpp"
+#include "runtime/store/maintenance.hpp"
+#include "runtime/store/presence.hpp"
 #include "tests/runtime/store/store_fixture.hpp"
 
 namespace troupe::store {

@@ -1,4 +1,4 @@
-#include "runtime/drivers/store/crash_note.hpp"
+#include "runtime/store/crash_note.hpp"
 
 #include "tests/runtime/store/store_fixture.hpp"
 

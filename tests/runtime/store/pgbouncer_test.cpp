@@ -4,7 +4,7 @@
 
 #include <csignal>
 
-#include "runtime/drivers/store/postgresql.hpp"
+#include "runtime/store/postgresql.hpp"
 #include "tests/runtime/store/store_fixture.hpp"
 
 namespace troupe::store {

@@ -6,8 +6,8 @@
 
 #include <csignal>
 
-#include "runtime/drivers/store/leases.hpp"
-#include "runtime/drivers/store/postgresql.hpp"
+#include "runtime/store/leases.hpp"
+#include "runtime/store/postgresql.hpp"
 #include "runtime/telemetry/memory_log.hpp"
 #include "tests/runtime/store/store_fixture.hpp"
 

@@ -8,7 +8,7 @@
 
 #include <fstream>
 
-#include "runtime/drivers/store/shared_state.hpp"
+#include "runtime/store/shared_state.hpp"
 #include "tests/support/contains.hpp"
 #include "tests/support/temporary_folder.hpp"
 

@@ -3,9 +3,9 @@
 
 #include <thread>
 
-#include "runtime/drivers/store/leases.hpp"
-#include "runtime/drivers/store/migrations.hpp"
-#include "runtime/drivers/store/sqlite.hpp"
+#include "runtime/store/leases.hpp"
+#include "runtime/store/migrations.hpp"
+#include "runtime/store/sqlite.hpp"
 #include "tests/runtime/store/store_fixture.hpp"
 
 namespace troupe::store {

@@ -9,9 +9,9 @@
 #include "runtime/cli/command_line.hpp"
 #include "runtime/cli/exit_deadline.hpp"
 #include "runtime/cli/own_node.hpp"
-#include "runtime/drivers/store/presence.hpp"
 #include "runtime/modules/jobs/job_routes.hpp"
 #include "runtime/modules/jobs/jobs_module.hpp"
+#include "runtime/store/presence.hpp"
 
 namespace troupe::jobs::commands {
 namespace {

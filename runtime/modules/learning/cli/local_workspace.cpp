@@ -2,10 +2,10 @@
 
 #include <iostream>
 
-#include "runtime/drivers/store/shared_state.hpp"
 #include "runtime/modules/learning/intake.hpp"
 #include "runtime/modules/learning/schema.hpp"
 #include "runtime/modules/rollouts/rollout_tables.hpp"
+#include "runtime/store/shared_state.hpp"
 
 namespace troupe::learning {
 

@@ -1,8 +1,8 @@
 #include <troupe/privacy.hpp>
 
 #include "runtime/cli/command_line.hpp"
-#include "runtime/drivers/store/shared_state.hpp"
 #include "runtime/modules/privacy/operations.hpp"
+#include "runtime/store/shared_state.hpp"
 
 namespace troupe::privacy {
 namespace {

@@ -1,6 +1,6 @@
 // The decisions of the client, without a socket and in virtual time.
 
-#include "runtime/drivers/redis/redis_client.hpp"
+#include "runtime/redis/redis_client.hpp"
 
 #include <gtest/gtest.h>
 

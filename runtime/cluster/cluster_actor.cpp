@@ -1,0 +1,197 @@
+#include "runtime/cluster/cluster_actor.hpp"
+
+#include <troupe/module/actor_base.hpp>
+#include <troupe/support/text.hpp>
+
+#include <unistd.h>
+#include <caf/io/middleman.hpp>
+#include <caf/io/network/default_multiplexer.hpp>
+
+#include <random>
+#include <thread>
+
+#include "runtime/cluster/cluster_driver.hpp"
+#include "runtime/cluster/last_words.hpp"
+#include "runtime/cluster/socket_network.hpp"
+#include "runtime/node/scheduler.hpp"
+
+namespace troupe::cluster {
+
+using poll_atom = caf::atom_constant<caf::atom("poll")>;
+
+/// The state of the cluster's actor in a real node.
+class broker_state {
+ public:
+  broker_state(caf::io::broker& self, const std::shared_ptr<cluster_hub>& hub,
+               std::shared_ptr<telemetry::metrics> metrics, std::uint64_t seed)
+      : self_(self),
+        hub_(hub),
+        sockets_(self, *hub),
+        driver_({.actor = self.address(),
+                 .hub = hub,
+                 .metrics = std::move(metrics),
+                 .peers = sockets_,
+                 .seed = seed,
+                 .now = now(),
+                 .wall_clock_offset = std::chrono::system_clock::now().time_since_epoch() -
+                                      now().time_since_epoch()}) {}
+
+  caf::behavior make_behavior() {
+    using namespace caf::io;
+    if (hub_->addresses.listen) last_words_.emplace(self_);
+    run([](cluster_state&) {});
+    return {
+        [this](const cluster_task& task) { run(task.run); },
+        [this](const new_data_msg& data) {
+          if (last_words_ && data.handle == last_words_->handle())
+            return announce_crash({data.buf.data(), data.buf.size()});
+          run([&](cluster_state& state) {
+            sockets_.received(data.handle, {data.buf.data(), data.buf.size()}, state.links());
+          });
+        },
+        [this](const new_connection_msg& added) {
+          run([&](cluster_state& state) { sockets_.accepted(added.handle, state.links()); });
+        },
+        [this](const connection_closed_msg& ended) {
+          run([&](cluster_state& state) { sockets_.closed(ended.handle, state.links()); });
+        },
+        [this](const data_transferred_msg& progress) {
+          sockets_.written(progress.handle, progress.written);
+        },
+        [this](poll_atom) { keep_polling(); },
+        [this](const acceptor_closed_msg&) {
+          self_.quit(make_error(errc::unavailable, "the cluster port was closed"));
+        },
+        [this](tick_atom) {
+          run([&](cluster_state& state) {
+            driver_.timer_rang();
+            sockets_.close_expired(state.links());
+          });
+        },
+    };
+  }
+
+ private:
+  [[nodiscard]] time_point now() const { return self_.clock().now(); }
+
+  void announce_crash(const std::string& blame) {
+    if (const auto entry = hub_->quarantine->read_blame(blame)) driver_.announce(*entry);
+    sockets_.flush();
+    last_words_->end_process();
+  }
+
+  // CAF does not catch the exceptions of all handlers of a broker.
+  template <class Action>
+  void run(const Action& action) try {
+    const auto time = now();
+    const auto delay = driver_.run(time, action);
+    // Under load, the frames of several messages share one system call.
+    constexpr unsigned max_batch = 16;
+    if (++runs_ % max_batch == 0 || self_.mailbox().blocked() || self_.mailbox().empty())
+      sockets_.flush();
+    if (delay) self_.delayed_send(&self_, *delay, tick_atom::value);
+    const auto poll_time = hub_->settings.busy_poll;
+    if (poll_time > duration{0} && !std::exchange(polls_until_, time + poll_time))
+      self_.send(&self_, poll_atom::value);
+  } catch (...) {
+    self_.quit(crash_error(std::current_exception(), {}, false));
+  }
+
+  // CAF looks at its sockets without waiting for as long as a broker has messages. By default it does so
+  // after every five, and that often the threads that this one waits for get the core.
+  void keep_polling() {
+    sockets_.flush();
+    if (now() >= *polls_until_) return polls_until_.reset();
+    if (++polls_ % 5 == 0) std::this_thread::yield();
+    self_.send(&self_, poll_atom::value);
+  }
+
+  caf::io::broker& self_;
+  const std::shared_ptr<cluster_hub> hub_;
+  socket_network sockets_;
+  cluster_driver driver_;
+  std::optional<last_words> last_words_;
+  std::optional<time_point> polls_until_;
+  unsigned polls_ = 0;
+  unsigned runs_ = 0;
+};
+
+class cluster_broker final : public caf::io::broker {
+ public:
+  cluster_broker(caf::actor_config& config, std::shared_ptr<cluster_hub> hub,
+                 std::shared_ptr<telemetry::metrics> metrics, int listener)
+      : broker(config), listener_(listener) {
+    // Nodes with the same `node.seed` must still have different ids.
+    std::random_device entropy;
+    driver_.emplace(*this, std::move(hub), std::move(metrics),
+                    std::uniform_int_distribution<std::uint64_t>()(entropy));
+    hand_over(this);
+  }
+
+  [[nodiscard]] const char* name() const override { return "cluster"; }
+  void on_exit() override { driver_.reset(); }
+
+  // A broker of CAF leaves its mailbox open when it ends, so the calls in it would never get a reply.
+  bool cleanup(caf::error&& reason, caf::execution_unit* unit) override {
+    close_all();
+    // NOLINTNEXTLINE(bugprone-parent-virtual-call): this is the function that closes the mailbox
+    return caf::scheduled_actor::cleanup(std::move(reason), unit);
+  }
+
+  using broker::enqueue;
+  void enqueue(caf::mailbox_element_ptr element, caf::execution_unit* unit) override {
+    hand_over(this);
+    broker::enqueue(std::move(element), unit);
+  }
+  caf::invoke_message_result consume(caf::mailbox_element& element) override {
+    take_over(this);
+    return broker::consume(element);
+  }
+
+ private:
+  caf::behavior make_behavior() override {
+    take_over(this);
+    detail::mark_thread_as_links(system());
+    if (listener_ >= 0) add_doorman(listener_);
+    return driver_->make_behavior();
+  }
+
+  int listener_;
+  std::optional<broker_state> driver_;
+};
+
+void load_io_module(caf::actor_system_config& config) {
+  config.load<caf::io::middleman>();
+  config.set("middleman.workers", 0);
+  config.set("middleman.attach-utility-actors", true);
+  // One busy link must not hold up writes and other links.
+  config.set("middleman.max-consecutive-reads", 1);
+}
+
+listening_socket::listening_socket(endpoint address) : address_(std::move(address)) {
+  descriptor_ = take();
+  address_.port = *caf::io::network::local_port_of_fd(descriptor_);
+}
+
+listening_socket::~listening_socket() {
+  if (descriptor_ >= 0) ::close(descriptor_);
+}
+
+int listening_socket::take() {
+  if (descriptor_ >= 0) return std::exchange(descriptor_, -1);
+  const auto opened = begin_listen(address_);
+  if (!opened)
+    throw std::runtime_error(
+        concat({"cluster.listen: cannot listen on ", address_.text(), ": ", opened.error().text}));
+  return *opened;
+}
+
+caf::actor spawn_cluster_actor(caf::actor_system& system, std::shared_ptr<cluster_hub> hub,
+                               std::shared_ptr<telemetry::metrics> metrics,
+                               listening_socket* socket) {
+  caf::actor_config config(&system.middleman().backend());
+  return system.spawn_class<cluster_broker, caf::no_spawn_options>(
+      config, std::move(hub), std::move(metrics), socket == nullptr ? -1 : socket->take());
+}
+
+}  // namespace troupe::cluster

@@ -1,0 +1,67 @@
+#pragma once
+
+#include "runtime/cluster/cluster_hub.hpp"
+#include "runtime/http/routing_key_client.hpp"
+#include "runtime/service/draining_client.hpp"
+
+namespace troupe::cluster {
+
+/// The client behind a `cluster_service`. A call that a free worker of this node can take is neither
+/// encoded nor seen by the cluster's actor.
+class cluster_client final : public detail::hosted_client,
+                             public detail::draining_client,
+                             public http::routing_key_client {
+ public:
+  struct target {
+    std::shared_ptr<const cluster_hub> hub;
+    std::string service;
+    detail::service_codecs codecs;
+    call_options calls;
+    bool uses_routing_key = false;  // see `by_routing_key`
+  };
+
+  explicit cluster_client(std::shared_ptr<const target> called, std::string key = {})
+      : hosted_client(called->hub->host, called->calls.deadline, called->hub->log),
+        target_(std::move(called)),
+        key_(std::move(key)) {}
+
+  [[nodiscard]] std::shared_ptr<cluster_client> for_key(std::string key) const {
+    return std::make_shared<cluster_client>(target_, std::move(key));
+  }
+  [[nodiscard]] std::shared_ptr<detail::open_request_count> awaited_calls() const override {
+    return target_->hub->open_calls;
+  }
+  [[nodiscard]] std::shared_ptr<detail::service_client> by_routing_key() const override;
+  void count_rejection() override;
+  [[nodiscard]] error invalidate(const detail::any_value& request) override;
+  [[nodiscard]] error post(detail::any_value&& message, const detail::shared_attributes& attributes,
+                           detail::send_mode mode) override;
+  [[nodiscard]] std::shared_ptr<detail::lost_messages> losses() const override {
+    return target_->hub->losses_of(target_->service);
+  }
+  [[nodiscard]] std::shared_ptr<detail::service_client> client_of_key(
+      std::optional<std::string>&& key) const override;
+  [[nodiscard]] std::string_view key_name() const override { return key_; }
+  [[nodiscard]] error watch_key(const std::shared_ptr<detail::service_client>& watcher,
+                                const detail::any_value& notice) override;
+
+ private:
+  /// Checks a call or a send, and completes its ids and attributes.
+  [[nodiscard]] error prepare(detail::outgoing_request& request);
+  [[nodiscard]] error try_send(detail::outgoing_request& request,
+                               std::function<void(detail::any_result)>& done) override;
+
+  const std::shared_ptr<const target> target_;
+  const std::string key_;
+  std::atomic<bool> is_unused_ = false;  // It stems from `new_key`, and has had no message.
+};
+
+/// Sends an invalidation to the other members that offer the service, without waiting for them.
+[[nodiscard]] error invalidate_elsewhere(const cluster_hub& hub, const std::string& service,
+                                         const detail::service_codecs& codecs,
+                                         const detail::any_value& request);
+
+[[nodiscard]] bool have_same_types(const detail::service_codecs& a,
+                                   const detail::service_codecs& b);
+
+}  // namespace troupe::cluster

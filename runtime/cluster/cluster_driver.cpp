@@ -1,0 +1,255 @@
+#include "runtime/cluster/cluster_driver.hpp"
+
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
+
+#include <utility>
+
+#include "runtime/cluster/clustered_keys.hpp"
+#include "runtime/cluster/hop_spans.hpp"
+#include "runtime/cluster/store_requests.hpp"
+#include "runtime/node/scheduler.hpp"
+#include "runtime/store/shared_state.hpp"
+
+namespace troupe::cluster {
+
+cluster_driver::cluster_driver(dependencies deps)
+    : actor_(std::move(deps.actor)),
+      hub_(std::move(deps.hub)),
+      metrics_(std::move(deps.metrics)),
+      key_writes_({.commit = std::bind_front(&cluster_driver::commit_group, this),
+                   .now = [this] { return state_.context().now; }}),
+      key_claims_({.commit = std::bind_front(&cluster_driver::commit_group, this),
+                   .now = [this] { return state_.context().now; }}),
+      state_({.settings = hub_->settings,
+              .peers = deps.peers,
+              .services = *this,
+              .store = *this,
+              .log = hub_->log,
+              .random = rng(deps.seed),
+              .now = deps.now,
+              .wall_clock_offset = deps.wall_clock_offset},
+             hub_->identity),
+      owner_(concat(
+          {hub_->identity.name, "#", hex_number(state_.members().self().record.node_id())})) {}
+
+cluster_driver::~cluster_driver() {
+  for (const auto& [name, service] : desired_->services) {
+    service->set_lease(0, {});
+    service->set_spill_threshold(local_service::never_spills);
+  }
+  hub_->view->update(
+      [](cluster_view& view) { view.problem = "the links of this node do not run"; });
+}
+
+void cluster_driver::add_kept_traces(wire::Heartbeat& sent) {
+  if (hub_->traces) write_kept_traces(*hub_->traces, sent);
+}
+
+void cluster_driver::keep_traces(const wire::Heartbeat& received) {
+  if (hub_->traces) read_kept_traces(*hub_->traces, received);
+}
+
+// To destroy a response is code of the program.
+void cluster_driver::empty_caches() {
+  detail::run_off_links([wanted = desired_, log = hub_->log] {
+    for (const auto& [name, service] : wanted->services) {
+      if (const error problem = service->empty_cache())
+        log.warn("cache_not_emptied", {{"service", name}, {"reason", problem.text}});
+    }
+  });
+}
+
+void cluster_driver::apply_desired_state() {
+  const auto wanted = hub_->desired.get();
+  if (wanted == desired_) return;
+  for (const auto& [name, service] : desired_->services) {
+    if (wanted->find(name) == service.get()) continue;
+    state_.incoming().withdraw(name);
+    self_ejections_.erase(name);
+  }
+  desired_ = wanted;
+  for (const auto& [name, service] : desired_->services) {
+    if (service->offer.signature().empty() || self_ejections_.contains(name)) continue;
+    state_.incoming().offer(service->offer, service->limits);
+    if (needs_shared_store(service->offer))
+      self_ejections_[name] =
+          std::make_shared<self_ejection>(service->offer, state_.context(), state_.members());
+  }
+  state_.links().schedule().set_seeds(desired_->seeds);
+  state_.links().connect();
+  if (desired_->uses_store) state_.incoming().announce_store();
+  state_.set_draining(desired_->draining);
+  if (desired_->leave_deadline) state_.leave(*desired_->leave_deadline);
+}
+
+void cluster_driver::review_ejections() {
+  for (const auto& [name, ejection] : self_ejections_) {
+    if (!ejection->review()) continue;
+    if (ejection->is_ejected()) {
+      hub_->log.warn("member_ejected", {{"service", name}, {"member", hub_->identity.name}});
+      state_.incoming().withdraw(name);
+    } else {
+      hub_->log.info("member_readmitted", {{"service", name}, {"member", hub_->identity.name}});
+      const local_service& service = *desired_->services.at(name);
+      state_.incoming().offer(service.offer, service.limits);
+    }
+  }
+}
+
+std::shared_ptr<self_ejection> cluster_driver::ejection_of(const std::string& name) const {
+  const auto found = self_ejections_.find(name);
+  return found == self_ejections_.end() ? nullptr : found->second;
+}
+
+void cluster_driver::publish(time_point time) {
+  const std::tuple summary(state_.members().self().record.revision(),
+                           state_.members().is_partitioned(), state_.has_departed());
+  if (std::exchange(published_summary_, summary) == summary && time < next_publication_) return;
+  next_publication_ = time + state_.context().interval / 3;
+  auto view = state_.view();
+  metrics_.update(view, state_.context().counters);
+  hub_->ability = state_.readiness().evaluate(hub_->ability);
+  hub_->ejections.set(ejections(time));
+  hub_->view->set(std::move(view));
+}
+
+std::vector<std::string> cluster_driver::ejections(time_point time) const {
+  std::vector<std::string> texts = state_.ejections();
+  for (const auto& [name, service] : desired_->services) {
+    if (!service->standing->has_relief || !service->standing->failures.has_lately_rested(time))
+      continue;
+    std::string text = ejection_text(hub_->identity.name, name);
+    if (std::ranges::count(texts, text) == 0) texts.push_back(std::move(text));
+  }
+  for (const auto& [name, ejection] : self_ejections_) {
+    if (ejection->is_ejected()) texts.push_back(ejection_text(hub_->identity.name, name));
+  }
+  return texts;
+}
+
+// Returns a function for any thread, which calls `done` on this actor.
+template <class Callback>
+auto cluster_driver::on_actor(Callback done) {
+  return [actor = actor_, done = std::move(done)](auto&&... results) mutable {
+    auto kept = std::make_shared<std::tuple<std::decay_t<decltype(results)>...>>(
+        std::forward<decltype(results)>(results)...);
+    post_to(actor, {[done = std::move(done), kept = std::move(kept)](cluster_state&) {
+              std::apply(done, std::move(*kept));
+            }});
+  };
+}
+
+void cluster_driver::execute(wire::Call&& call, time_point deadline, key_state state,
+                             call_control control, local_services::callback done) {
+  if (control.release_key) control.release_key = on_actor(std::move(control.release_key));
+  if (control.on_chunk) {
+    // What `on_actor` returns is for one call, so each chunk gets a copy.
+    control.on_chunk = [post = on_actor(std::move(control.on_chunk))](std::string payload,
+                                                                      std::function<void()> taken) {
+      auto once = post;
+      once(std::move(payload), std::move(taken));
+    };
+  }
+  auto service = desired_->services.at(call.service());
+  auto ejection = ejection_of(call.service());
+  const auto watched = ejection ? ejection->record_start(call) : self_ejection::watched_call{};
+  auto finish = [ejection = std::move(ejection), watched, done = std::move(done)](
+                    wire::Reply&& reply, key_state&& changed) {
+    if (ejection) ejection->record_end(watched, reply);
+    done(std::move(reply), std::move(changed));
+  };
+  // To decode the request is code of the program.
+  detail::run_off_links([service = std::move(service), deadline, done = on_actor(std::move(finish)),
+                         kept = std::make_shared<std::tuple<wire::Call, key_state, call_control>>(
+                             std::move(call), std::move(state), std::move(control))]() mutable {
+    auto& [its_call, its_state, its_control] = *kept;
+    service->execute(std::move(its_call), deadline, std::move(its_state), std::move(its_control),
+                     std::move(done));
+  });
+}
+
+std::unique_ptr<key_lender> cluster_driver::lender_of(const std::string& name) {
+  return make_key_lender(*desired_->services.at(name), actor_);
+}
+
+void cluster_driver::set_lease(const std::string& name, std::uint64_t fencing,
+                               time_point valid_until) {
+  if (const auto* service = desired_->find(name)) service->set_lease(fencing, valid_until);
+}
+
+std::uint32_t cluster_driver::load() const {
+  std::uint64_t open = 0;
+  for (const auto& [name, service] : desired_->services) {
+    const bool is_version =
+        name.find('@') != std::string::npos;  // Its service counts its requests.
+    if (service->client && !is_version) open += service->client->open_requests();
+  }
+  return static_cast<std::uint32_t>(open);
+}
+
+wire::ServiceLoad cluster_driver::load_of(const std::string& name) const {
+  wire::ServiceLoad report;
+  const local_service* service = desired_->find(name);
+  if (service == nullptr || !service->client) return report;
+  const service_workers workers = desired_->workers_of(name);
+  report.set_workers(workers.count);
+  const auto ejection = ejection_of(name);
+  report.set_failing(ejection ? ejection->reports_failure() : service->is_resting());
+  std::uint64_t calls = service->client->open_requests();
+  if (is_keyed(service->offer)) calls -= std::min(calls, workers.suspended);
+  report.set_calls(static_cast<std::uint32_t>(calls));
+  return report;
+}
+
+void cluster_driver::set_spill_threshold(const std::string& name, double calls_per_worker) {
+  if (const local_service* service = desired_->find(name))
+    service->set_spill_threshold(calls_per_worker);
+}
+
+void cluster_driver::commit_group(std::vector<store_request> writes, lease_store::callback done) {
+  hub_->has_used_keys = true;
+  const auto shared = hub_->store.implementation();
+  hub_->store_threads.run<store_response>(
+      2 * shared->settings.timeout,
+      [shared, owner = owner_, writes = std::move(writes)] {
+        return writes.front().kind == store_request::action::claim_key
+                   ? claim_keys_in(shared->pool, writes, owner)
+                   : write_keys_in(shared->pool, writes);
+      },
+      on_actor(std::move(done)));
+}
+
+void cluster_driver::execute(store_request request, lease_store::callback done) {
+  using action = store_request::action;
+  const auto shared = hub_->store.implementation();
+  if (group_commit::accepts(request))
+    return key_writes_.submit(std::move(request), 2 * shared->settings.timeout, std::move(done));
+  if (request.kind == action::claim_key)
+    return key_claims_.submit(std::move(request), 2 * shared->settings.timeout, std::move(done));
+  if (request.kind == action::build_indexes) {
+    return hub_->store_threads.run<store_response>(
+        index_build_time, [shared] { return build_indexes_in(shared->pool, shared->settings); },
+        on_actor(std::move(done)));
+  }
+  const auto lease_time = hub_->settings.lease_time;
+  const auto* service = desired_->find(request.lease);
+  const auto slot = service == nullptr ? nullptr : service->lease;
+  const bool is_release = request.kind == action::release;
+  lease_store::callback respond = on_actor(std::move(done));
+  if (slot && !is_release && slot->has_failed_within(2 * lease_time)) {
+    return respond(error{errc::fenced, "its worker cannot be made on this node"});
+  }
+  const auto work = [shared, lease_time, owner = owner_, request = std::move(request)] {
+    return execute_in(shared->pool, request, owner, lease_time);
+  };
+  const auto submit = [threads = slot ? hub_->lease_threads : hub_->store_threads, work, respond,
+                       max_time = 2 * shared->settings.timeout] {
+    threads.run<store_response>(max_time, work, respond);
+  };
+  // The work of a singleton ends before its successor begins, unless it outlasts the lease.
+  if (slot && is_release) return slot->when_returned(submit);
+  submit();
+}
+
+}  // namespace troupe::cluster

@@ -1,0 +1,362 @@
+#include "runtime/cluster/cluster_module.hpp"
+
+#include <troupe/module/configured_children.hpp>
+#include <troupe/support/text.hpp>
+
+#include "runtime/cluster/cluster_actor.hpp"
+#include "runtime/cluster/cluster_client.hpp"
+#include "runtime/cluster/cluster_metrics.hpp"
+#include "runtime/cluster/cluster_routes.hpp"
+#include "runtime/cluster/pending_privacy.hpp"
+#include "runtime/cluster/simulated_actor.hpp"
+#include "runtime/cluster/store_monitor.hpp"
+#include "runtime/store/store_module.hpp"
+#include "runtime/node/call_drain.hpp"
+#include "runtime/service/batch_job.hpp"
+#include "runtime/service/process/process_service.hpp"
+#include "runtime/service/service_module.hpp"
+
+namespace troupe::cluster {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr duration goodbye_time = 500ms;  // for the members to confirm that this node has left
+
+// Existing links keep their sessions, so nothing is interrupted. After an error the old files stay in use.
+error read_certificate(cluster_hub& hub, telemetry::metrics& metrics) {
+  const auto loaded = load_credentials(hub.settings, hub.identity.name);
+  if (!loaded) return loaded.error();
+  if (loaded->hash == hub.desired.get()->credentials.hash) return {};
+  hub.desired.update([&](desired_state& desired) { desired.credentials = *loaded; });
+  certificate_expiry(metrics).Set(static_cast<double>(loaded->expiry_seconds));
+  hub.log.info("certificate_loaded", {{"file", hub.settings.certificate_file}});
+  return {};
+}
+
+void throw_if(const error& problem) {
+  if (problem) throw std::runtime_error(problem.text);
+}
+
+// "services/shop/pricing" is known as "shop/pricing".
+std::string service_name_of(const std::string& path) { return path.substr(path.find('/') + 1); }
+
+// A call that cannot be repeated would be lost with the other node. A hit in a cache needs no worker, and a batch
+// takes the calls that wait. A rate limit counts on each node by itself.
+bool gains_by_spilling(const service_options& options) {
+  return options.retries.attempts > 1 && options.cache.time_to_live == duration{0} &&
+         options.batch.max_size == 1 && options.rate_limit.total == 0 &&
+         options.rate_limit.per_caller == 0;
+}
+
+void add_service(const std::shared_ptr<cluster_hub>& hub, const detail::service_roster* roster,
+                 const std::string& path, const detail::service_definition& definition,
+                 std::shared_ptr<detail::routed_service_client> client) {
+  const auto& options = definition.options;
+  local_service added{
+      .offer = {},
+      .codecs = definition.codecs,
+      .client = std::move(client),
+      .concurrency = std::uint64_t{options.workers} * detail::requests_per_worker(options)};
+  for (const detail::service_roster::branch& listed : roster->branches()) {
+    if (listed.client.lock() == added.client) added.calls = listed.calls.lock();
+  }
+  if (gains_by_spilling(options))
+    added.spill_threshold = std::make_shared<std::atomic<double>>(local_service::never_spills);
+  added.offer.set_service(service_name_of(path));
+  added.offer.set_repeatable(options.retries.attempts > 1);
+  added.offer.set_attempts(options.retries.attempts);
+  added.offer.set_deadline_ms(
+      std::chrono::duration_cast<std::chrono::milliseconds>(options.deadline).count());
+  if (definition.codecs.is_serializable()) added.offer.set_signature(definition.codecs.signature());
+  hub->offer(std::move(added));
+}
+
+void withdraw_services(const std::shared_ptr<cluster_hub>& hub, const std::string& path) {
+  const auto prefix = concat({service_name_of(path), "/"});
+  hub->change_desired([&](desired_state& desired) {
+    std::erase_if(desired.services, [&](const auto& named) {
+      return concat({named.first, "/"}).starts_with(prefix);
+    });
+  });
+}
+
+error pass_invalidation(const std::shared_ptr<cluster_hub>& hub, const std::string& path,
+                        const detail::any_value& request) {
+  const auto desired = hub->desired.get();
+  const local_service* local = desired->find(service_name_of(path));
+  if (local == nullptr) return {};
+  return invalidate_elsewhere(*hub, local->offer.service(), local->codecs, request);
+}
+
+std::shared_ptr<detail::service_client> client_of(const std::shared_ptr<cluster_hub>& hub,
+                                                  const std::string& name,
+                                                  const detail::service_codecs& codecs,
+                                                  const std::string& member) {
+  return std::make_shared<cluster_client>(
+      std::make_shared<cluster_client::target>(cluster_client::target{
+          .hub = hub, .service = name, .codecs = codecs, .calls = {.member = member}}));
+}
+
+// Waits for as long as keys leave the node.
+void await_handovers(const cluster_hub& hub, time_point until) {
+  constexpr duration max_standstill = 2s;
+  const auto is_done = [](const cluster_view& view) { return view.drained || view.keys == 0; };
+  while (hub.host->now() < until) {
+    const std::uint64_t keys = hub.view->get()->keys;
+    if (hub.wait_for_view(std::min(until, hub.host->now() + max_standstill), is_done) ||
+        hub.view->get()->keys >= keys)
+      return;
+  }
+}
+
+// Periodic tasks and versions do not count, nor do the services with which a node runs itself.
+bool serves_only_shared_state(const desired_state& desired, const detail::service_roster& roster) {
+  bool has_any = false;
+  for (const auto& [name, service] : desired.services) {
+    if (!service->client || name.find('@') != std::string::npos) continue;
+    const bool is_application = name == "discovery" || name.starts_with("detection_");
+    if (!is_application && roster.is_built_in(concat({"services/", name}))) continue;
+    if (!needs_shared_store(service->offer)) return false;
+    has_any = true;
+  }
+  return has_any;
+}
+
+// A member that has crashed without a link reports that by the store, at its next start.
+bool may_miss_last_words(const cluster_hub& hub) {
+  const auto view = hub.view->get();
+  return hub.store.status().problem.empty() &&
+         std::ranges::count(view->members, member_state::suspect, &cluster_member::state) > 0;
+}
+
+}  // namespace
+
+cluster_module::cluster_module(const module_context& node)
+    : cluster_handle(*this),
+      parts_(node.runtime->parts),
+      is_enabled_(node.actors.system().has_middleman() || node.runtime->tree.surroundings().links),
+      hub_(std::make_shared<cluster_hub>(parts_, detail::make_threaded_host(*node.runtime),
+                                         node.find<durable_store>())) {
+  if (is_enabled_) node.find<store::store_module>().serve_cluster();
+  if (node.find<store::store_module>().serves_modules())
+    hub_->desired.update([](desired_state& desired) { desired.uses_store = true; });
+  const auto& simulated = hub_->simulated = node.runtime->tree.surroundings().links;
+  auto addresses = simulated ? node_addresses{} : read_addresses(parts_.settings);
+  if (!addresses) throw std::runtime_error(addresses.error().text);
+  if (addresses->listen) {
+    socket_ = std::make_shared<listening_socket>(*addresses->listen);
+    addresses->listen = socket_->address();
+  }
+  hub_->addresses = *addresses;
+  const auto& identity = hub_->identity = identity_of(parts_.settings, addresses->listen);
+  if (simulated) {
+    hub_->identity.name = simulated->name();
+    hub_->identity.address = simulated->address();
+  }
+  if (socket_) throw_if(read_certificate(*hub_, *parts_.readable_metrics));
+  const bool joins = simulated || !addresses->seeds.empty();
+  if (joins) hub_->ability = serving_ability::never_joined;
+  const auto state = joins ? member_state::joining : member_state::up;
+  hub_->view->set({.self = identity.name,
+                   .address = identity.address,
+                   .state = state,
+                   .problem = joins ? "the node is starting" : "",
+                   .members = {{.name = identity.name,
+                                .state = state,
+                                .address = identity.address,
+                                .version = identity.version}}});
+  if (!is_enabled_) return;
+  *parts_.cluster = [view = hub_->view] { return *view->get(); };
+  monitor_ = std::make_shared<store_monitor>(hub_, node.parts.node_metrics,
+                                             node.find<store::store_module>().node_id());
+  *parts_.quarantine = hub_->quarantine;
+  hub_->quarantine->start(node.find<store::store_module>().blame());
+}
+
+group& cluster_module::services() const {
+  if (services_ == nullptr)
+    throw std::logic_error(
+        "a module adds to the cluster in `add_services`, not in its constructor");
+  return *services_;
+}
+
+void cluster_module::add_services(group& root) {
+  // What the program adds through the cluster is its own, and does not yield.
+  services_ = std::make_unique<group>(root.implementation());
+  if (!is_enabled_) return;
+  const auto hub = hub_;
+  const auto metrics = parts_.readable_metrics;
+  auto own = root.add_group("cluster");
+  constexpr worker_thread borrowed = worker_thread::borrowed;
+  hub->lease_threads = blocking_pool(own, "cluster-leases", 1, {}, borrowed);
+  hub->store_threads = blocking_pool(
+      own, "cluster-store", std::max(2U, parts_.settings.store.connections) - 1, {}, borrowed);
+  if (socket_) hub->dns_threads = blocking_pool(own, "cluster-dns", 2, {}, borrowed);
+
+  auto links = leaf_child(
+      parts_, "links", [hub, metrics, socket = socket_](supervision::spawn_context& context) {
+        auto actor = hub->simulated
+                         ? spawn_simulated_actor(context, hub, metrics)
+                         : spawn_cluster_actor(context.system, hub, metrics, socket.get());
+        hub->actor.set(actor);
+        return actor;
+      });
+  links.spec.restart_backoff.base = 100ms;  // The port is free again by then.
+  own.implementation()->add_actor(std::move(links), std::make_shared<detail::actor_slot>());
+  has_started_ = true;
+
+  // The store logs and counts its failures itself.
+  const auto catch_up = [hub, monitor = monitor_] {
+    static_cast<void>(hub->store.recover());
+    hub->quarantine->maintain();
+    if (may_miss_last_words(*hub)) hub->quarantine->synchronize();
+    monitor->tick();
+  };
+  own.every(1s, "outbox", catch_up, {.thread = borrowed});
+  if (hub->desired.get()->credentials.context)
+    own.every(10s, "certificate", [hub, metrics] { throw_if(read_certificate(*hub, *metrics)); },
+              {.thread = borrowed});
+  if (hub->simulated || !hub->addresses.seeds.empty()) {
+    const auto look_up = [hub] {
+      hub->change_desired(
+          [seeds = hub->simulated ? hub->simulated->seeds() : resolve_seeds(hub->addresses)](
+              desired_state& desired) { desired.seeds = seeds; });
+    };
+    own.every(2s, "seeds", look_up, {.first_after = 1ms, .thread = borrowed});
+  }
+  // The hub has a copy of these parts.
+  *parts_.member_client = [weak = std::weak_ptr(hub)](const auto&... target) {
+    return client_of(weak.lock(), target...);
+  };
+  *root.implementation()->environment().observer = {
+      .service_added = std::bind_front(add_service, hub,
+                                       &root.implementation()->environment().processes->roster),
+      .member_removed = std::bind_front(withdraw_services, hub),
+      .remote_client =
+          [hub](const std::string& name, const detail::service_codecs& codecs) {
+            return client_of(hub, name, codecs, {});
+          },
+      .view = *parts_.cluster,
+      .invalidated = std::bind_front(pass_invalidation, hub)};
+  if (socket_)
+    hub->log.info("cluster_listening",
+                  {{"name", hub->identity.name},
+                   {"address", hub->identity.address},
+                   {"open_to", hub->settings.ca_file.empty() ? "every local process"
+                                                             : "certificates of its CA"}});
+}
+
+std::vector<http_route> cluster_module::routes() { return cluster_routes(hub_, is_enabled_); }
+
+void cluster_module::reload(const options&) {
+  if (const auto problem = socket_ ? read_certificate(*hub_, *parts_.readable_metrics) : error{}) {
+    hub_->log.error("certificate_not_renewed", {{"reason", problem.text}});
+  }
+}
+
+error cluster_module::check_readiness() const {
+  const auto desired = hub_->desired.get();
+  if (desired->draining) return {errc::stopping, "the node drains"};
+  switch (hub_->ability.load()) {
+    case serving_ability::never_joined:
+      return {errc::unavailable, "the node has not joined its cluster yet"};
+    case serving_ability::awaiting_keys:
+      return {errc::unavailable, "keys are moving from other nodes into the store"};
+    case serving_ability::no_shared_state:
+      if (!serves_only_shared_state(*desired,
+                                    services().implementation()->environment().processes->roster))
+        break;
+      return {errc::unavailable,
+              "all services of the node need the store and a majority of the cluster; see /health"};
+    case serving_ability::full: break;
+  }
+  return {};
+}
+
+std::vector<component_health> cluster_module::health_report() const {
+  if (!is_enabled_) return {};
+  const auto view = hub_->view->get();
+  auto problem = view->problem;
+  for (const auto& shown : view->members) {
+    if (problem.empty() && shown.state == member_state::suspect)
+      problem = concat({shown.name, " does not respond"});
+  }
+  if (problem.empty()) problem = join(*hub_->ejections.get(), "; ");
+  auto [problems, pending_work] = monitor_->latest();
+  if (!problem.empty()) problems.push_back(problem);
+  std::vector<component_health> parts{
+      {"cluster", problems.empty() ? health::healthy : health::degraded, join(problems, "; ")}};
+  if (pending_work) parts.push_back(*pending_work);
+  return parts;
+}
+
+void cluster_module::prepare_stop(time_point until) {
+  if (!has_started_) return;
+  hub_->change_desired([](desired_state& desired) { desired.draining = true; });
+  // The node accepts requests meanwhile, and those need the other half of the time.
+  const auto now = stop_begun_ = hub_->host->now();
+  hub_->wait_for_view(now + (until - now) / 2,
+                      [](const cluster_view& view) { return view.drained; });
+}
+
+void cluster_module::close(time_point until) {
+  if (!has_started_) return;
+  *hub_->is_stopping = true;
+  const auto is_drained = [this] { return open_requests() == 0; };
+  hub_->open_calls->wait_for_none(hub_->host->prepare_wait(is_drained, until));
+  if (!hub_->simulated && detail::call_drain::is_extended(parts_.settings.node)) {
+    await_handovers(*hub_, stop_begun_ + detail::call_drain::max_extended_time - goodbye_time);
+    until = std::max(until, hub_->host->now() + goodbye_time);
+  }
+  hub_->change_desired([&](desired_state& desired) { desired.leave_deadline = until; });
+  const auto has_left = [](const cluster_view& view) { return view.state == member_state::left; };
+  hub_->wait_for_view(until, has_left);
+  hub_->wait_for_view(hub_->host->now() + goodbye_time, [&](const cluster_view& view) {
+    return has_left(view) && view.connections == 0;
+  });
+}
+
+}  // namespace troupe::cluster
+
+troupe::module_definition troupe::cluster_module(when_unconfigured mode) {
+  auto module = define_module<cluster::cluster_module>("cluster")
+                    .built_in()
+                    .settings(detail::cluster_keys())
+                    .needs("store");
+  module.alert({.name = "member_down",
+                .meaning = "A member of the cluster does not respond",
+                .values = {{"metric", "troupe_cluster_member_up"},
+                           {"by", "member"},
+                           {"operator", "<"},
+                           {"threshold", "1"},
+                           {"for", "30s"},
+                           {"severity", "error"}},
+                .yields = true});
+  module.alert({.name = "pending_work_stuck",
+                .meaning = "Sends or due timers of keys have waited for two minutes",
+                .values = {{"metric", "troupe_pending_work_age_seconds"},
+                           {"by", "service,kind"},
+                           {"threshold", "120"},
+                           {"severity", "error"}},
+                .yields = true});
+  module.alert({.name = "pending_work_dead",
+                .meaning = "Sends or timers of keys were refused or given up",
+                .values = {{"metric", "troupe_pending_work_dead_letters"},
+                           {"by", "service"},
+                           {"threshold", "0"}},
+                .yields = true});
+  module.keeps(cluster::pending_work_data([](const module_context& node) {
+    for (node_module* running : node.modules()) {
+      if (const auto* own = dynamic_cast<cluster::cluster_module*>(running)) return own->hub();
+    }
+    throw std::logic_error("the node has no module 'cluster'");
+  }));
+  module.declaration().is_foundation = true;
+  module.declaration().extend_system = [mode](const options& settings,
+                                              caf::actor_system_config& config) {
+    if (mode == when_unconfigured::cluster_of_one || settings.cluster.enabled())
+      cluster::load_io_module(config);
+  };
+  return module;
+}

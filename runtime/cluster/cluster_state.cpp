@@ -1,0 +1,247 @@
+#include "runtime/cluster/cluster_state.hpp"
+
+#include <troupe/support/number_text.hpp>
+
+#include <utility>
+
+namespace troupe {
+
+std::string_view to_string(member_state state) noexcept {
+  switch (state) {
+    case member_state::joining: return "joining";
+    case member_state::up: return "up";
+    case member_state::suspect: return "suspect";
+    case member_state::down: return "down";
+    case member_state::left: return "left";
+  }
+  return "unknown";
+}
+
+namespace cluster {
+namespace {
+
+wire::Member first_record(cluster_context& context, const node_identity& identity) {
+  wire::Member record;
+  record.set_name(identity.name);
+  record.set_node_id(context.random());
+  record.set_incarnation(1);
+  record.set_address(identity.address);
+  record.set_version(identity.version);
+  record.set_capacity(context.settings.capacity);
+  record.set_started_ms(context.wall_clock_ms());
+  return record;
+}
+
+// The binding does not compile if it lacks a member.
+cluster_context with_watched_store(cluster_context context, store_watch& watch) {
+  auto& [settings, peers, services, store, log, random, now, wall_clock_offset, protocol, interval,
+         counters] = context;
+  return {.settings = std::move(settings),
+          .peers = peers,
+          .services = services,
+          .store = watch,
+          .log = std::move(log),
+          .random = random,
+          .now = now,
+          .wall_clock_offset = wall_clock_offset,
+          .protocol = protocol,
+          .interval = interval,
+          .counters = counters};
+}
+
+wire::Frame quarantine_frame(const wire::Quarantine::Entry& entry) {
+  wire::Frame frame;
+  *frame.mutable_quarantine() = entry;
+  return frame;
+}
+
+member_state state_of(const member& node) {
+  if (node.is_gone()) return node.has_left() ? member_state::left : member_state::down;
+  if (node.is_suspect) return member_state::suspect;
+  return node.is_up() ? member_state::up : member_state::joining;
+}
+
+}  // namespace
+
+cluster_state::cluster_state(cluster_context context, const node_identity& identity)
+    : store_(context.store, &context_, &members_),
+      context_(with_watched_store(std::move(context), store_)),
+      members_(context_, first_record(context_, identity),
+               std::bind_front(&cluster_state::send, this)),
+      links_(context_, members_.table(), *this),
+      directory_(members_),
+      outgoing_(context_, members_, directory_, outliers_,
+                std::bind_front(&cluster_state::send, this)),
+      incoming_(
+          {.context = context_, .members = members_, .directory = directory_, .calls = outgoing_}),
+      next_tick_(context_.now) {
+  if (context_.settings.join.empty()) members_.form_new_cluster();
+}
+
+void cluster_state::link_up(const wire::Member& peer) {
+  last_drain_notice_ = context_.now;
+  for (const auto& entry : context_.services.quarantined())
+    links_.send(peer.name(), quarantine_frame(entry));
+  members_.link_up(peer);
+}
+
+void cluster_state::announce(const wire::Quarantine::Entry& entry) {
+  for (const auto& [name, node] : members_.table().all()) {
+    if (node.link) links_.send(name, quarantine_frame(entry));
+  }
+}
+
+void cluster_state::link_down(const std::string& name) {
+  members_.link_down(name);
+  outgoing_.link_down(name);
+  served_.link_down(name);
+}
+
+error cluster_state::send(const std::string& name, const wire::Frame& frame) {
+  if (name != members_.self().name()) return links_.send(name, frame);
+  own_frames_.push_back(frame);
+  return {};
+}
+
+void cluster_state::receive(const std::string& name, wire::Frame&& frame) {
+  apply_records();
+  switch (frame.content_case()) {
+    case wire::Frame::kHeartbeat:
+      outgoing_.choice().receive_loads(name, frame.heartbeat());
+      return members_.receive(name, std::move(*frame.mutable_heartbeat()));
+    case wire::Frame::kCall: return served_.serve(name, std::move(*frame.mutable_call()));
+    case wire::Frame::kReply: return outgoing_.receive(name, std::move(*frame.mutable_reply()));
+    case wire::Frame::kCancel: return served_.cancel(name, frame.cancel().id());
+    case wire::Frame::kChunk: return outgoing_.receive(name, std::move(*frame.mutable_chunk()));
+    case wire::Frame::kChunkTaken: return served_.confirm_chunk(name, frame.chunk_taken().id());
+    case wire::Frame::kView:
+      members_.receive(frame.view());
+      for (const auto& record : frame.view().members()) {
+        // Only the member's own word ends the link, because its last replies come before that.
+        if (record.name() == name && record.state() == wire::Member::LEFT) links_.disconnect(name);
+      }
+      if (frame.view().complete()) links_.connect();
+      return;
+    case wire::Frame::
+        kQuarantine:  // It thus reaches a member before this node's retry of the request.
+      if (context_.services.quarantine(frame.quarantine())) announce(frame.quarantine());
+      return;
+    default: return context_.count(event::unknown_frame);
+  }
+}
+
+void cluster_state::apply_records() {
+  const auto version = members_.table().version();
+  if (std::exchange(applied_version_, version) != version) incoming_.apply_placement();
+}
+
+void cluster_state::finish_run() {
+  if (context_.now >= next_tick_) tick();
+  apply_records();
+  const auto& self = members_.self();
+  if (self.record.leaving() && !self.has_left() &&
+      ((is_drained() && outgoing_.size() == 0 && sends_.empty()) ||
+       context_.now >= leave_deadline_)) {
+    members_.update_self([](wire::Member& record) { record.set_state(wire::Member::LEFT); });
+  }
+  outgoing_.wake();
+  do {
+    for (; !own_frames_.empty(); own_frames_.pop_front()) {
+      receive(std::string(members_.self().name()), std::move(own_frames_.front()));
+    }
+  } while (sends_.advance());
+}
+
+void cluster_state::tick() {
+  const auto lateness = context_.now - next_tick_;
+  const auto stall = lateness > 2 * context_.interval ? lateness : duration{0};
+  if (stall > duration{0}) {
+    context_.count(event::stalled);
+    context_.log.warn("node_stalled", {{"milliseconds", fixed_number(in_milliseconds(stall), 0)}});
+  }
+  // Nodes that start together first give the seeds of an existing cluster time to respond.
+  const bool has_waited =
+      context_.now - members_.self().since > membership::intervals_to_connect * context_.interval;
+  const auto& seeds = links_.schedule();
+  if (seeds.is_own_only_seed() || (has_waited && seeds.reaches_most_seeds()))
+    members_.form_new_cluster();
+  members_.tick(stall);
+  store_.tick(stall);
+  incoming_.tick();
+  served_.tick();
+  links_.tick(stall);
+  links_.connect();
+  outgoing_.avoid_suspects();
+  outliers_.review_members();
+  outgoing_.choice().review_members();
+  outgoing_.invalidations().tick();
+  next_tick_ = context_.now + context_.interval / 2;
+}
+
+void cluster_state::set_draining(bool is_draining) {
+  const auto& record = members_.self().record;
+  if (record.draining() != is_draining && !record.leaving()) announce_drain(is_draining, false);
+}
+
+void cluster_state::leave(time_point deadline) {
+  leave_deadline_ = std::min(deadline, leave_deadline_);
+  if (!members_.self().record.leaving()) announce_drain(true, true);
+}
+
+void cluster_state::announce_drain(bool is_draining, bool is_leaving) {
+  last_drain_notice_ = context_.now;
+  members_.update_self([&](wire::Member& record) {
+    record.set_draining(is_draining);
+    record.set_leaving(is_leaving);
+    record.set_drain_changes(record.drain_changes() + 1);
+  });
+  context_.log.info(is_leaving ? "leaving" : is_draining ? "draining" : "resumed");
+  incoming_.tick();
+}
+
+bool cluster_state::is_drained() const {
+  // Calls may be on their way from members that have not heard of the drain yet.
+  const bool others_know =
+      links_.connections() == 0 || context_.now - last_drain_notice_ >= context_.interval / 2;
+  return members_.self().record.draining() && others_know && links_.is_quiet() &&
+         incoming_.size() == 0 && !served_.has_streams() && incoming_.has_handed_over();
+}
+
+cluster_view cluster_state::view() {
+  const auto& self = members_.self();
+  cluster_view out{.self = self.name(),
+                   .address = self.record.address(),
+                   .state = state_of(self),
+                   .partitioned = members_.is_partitioned(),
+                   .draining = self.record.draining(),
+                   .drained = is_drained(),
+                   .problem = members_.check_writing().text,
+                   .connections = links_.connections(),
+                   .open_calls = outgoing_.size() + incoming_.size(),
+                   .keys = incoming_.keys()};
+  for (const auto& [name, node] : members_.table().all()) {
+    const auto& record = node.record;
+    const auto traffic = links_.traffic(name);
+    cluster_member shown{.name = name,
+                         .state = state_of(node),
+                         .address = record.address(),
+                         .version = record.version(),
+                         .incarnation = record.incarnation(),
+                         .capacity = record.capacity(),
+                         .load = node.link ? node.link->heartbeat.load() : 0,
+                         .draining = record.draining() && !node.is_gone(),
+                         .linked = node.link.has_value(),
+                         .sent_bytes = traffic.sent_bytes,
+                         .received_bytes = traffic.received_bytes,
+                         .backlog_bytes = traffic.backlog_bytes};
+    if (node.is_self) shown.load = context_.services.load();
+    for (const auto& offer : record.offers()) {
+      if (!offer.standby() && !node.is_gone()) shown.services.push_back(offer.service());
+    }
+    out.members.push_back(std::move(shown));
+  }
+  return out;
+}
+
+}  // namespace cluster
+}  // namespace troupe

@@ -1,0 +1,94 @@
+#pragma once
+
+#include <troupe/cluster_view.hpp>
+
+#include <deque>
+#include <string>
+
+#include "actors/cluster/cluster_readiness.hpp"
+#include "actors/cluster/incoming_calls.hpp"
+#include "actors/cluster/link_table.hpp"
+#include "runtime/cluster/member_outliers.hpp"
+#include "runtime/cluster/send_order.hpp"
+#include "runtime/cluster/served_calls.hpp"
+
+namespace troupe::cluster {
+
+struct node_identity {
+  std::string name;
+  std::string address;
+  std::string version;
+};
+
+/// Joins all decisions of one node about its cluster. It has no socket, thread or clock: the actor of a real
+/// node and the simulator drive it in the same way.
+///
+///   state.run(now, [&] { state.links().received(connection, bytes); });
+///   wake_up_at(state.next_due());
+class cluster_state final : private link_listener {
+ public:
+  cluster_state(cluster_context context, const node_identity& identity);
+
+  /// Calls `action`, which may use all other functions, and then does all that is due. Callbacks that the
+  /// state has passed to its driver must be called in this way, too.
+  template <class Action>
+  void run(time_point now, const Action& action) {
+    context_.now = now;
+    action();
+    finish_run();
+  }
+  [[nodiscard]] time_point next_due() const { return std::min(next_tick_, outgoing_.next_due()); }
+
+  /// A node that drains gets no calls that another can take, and hands over its keys and leases.
+  void set_draining(bool is_draining);
+  /// Drains, and leaves when that is complete or at `deadline`.
+  void leave(time_point deadline);
+  [[nodiscard]] bool is_drained() const;
+  /// Whether it has left, and the members have confirmed that by closing their links.
+  [[nodiscard]] bool has_departed() const {
+    return members_.self().has_left() && links_.connections() == 0;
+  }
+
+  /// Sends it to all members with a link. A new link gets the whole quarantine.
+  void announce(const wire::Quarantine::Entry& entry);
+
+  [[nodiscard]] cluster_view view();
+  [[nodiscard]] std::vector<std::string> ejections() const { return outliers_.ejections(); }
+  [[nodiscard]] cluster_context& context() noexcept { return context_; }
+  [[nodiscard]] membership& members() noexcept { return members_; }
+  [[nodiscard]] cluster_readiness& readiness() noexcept { return readiness_; }
+  [[nodiscard]] link_table& links() noexcept { return links_; }
+  [[nodiscard]] outgoing_calls& outgoing() noexcept { return outgoing_; }
+  [[nodiscard]] send_order& sends() noexcept { return sends_; }
+  [[nodiscard]] incoming_calls& incoming() noexcept { return incoming_; }
+
+ private:
+  void link_up(const wire::Member& peer) override;
+  void link_down(const std::string& name) override;
+  void receive(const std::string& name, wire::Frame&& frame) override;
+
+  error send(const std::string& name, const wire::Frame& frame);
+  void apply_records();
+  void announce_drain(bool is_draining, bool is_leaving);
+  void finish_run();
+  void tick();
+
+  store_watch store_;
+  cluster_context context_;
+  membership members_;
+  link_table links_;
+  service_directory directory_;
+  member_outliers outliers_{context_, directory_};
+  cluster_readiness readiness_{members_, directory_, store_};
+  outgoing_calls outgoing_;
+  send_order sends_{{context_, members_, directory_, outgoing_}};
+  incoming_calls incoming_;
+  served_calls served_{context_, incoming_, std::bind_front(&cluster_state::send, this)};
+  std::deque<wire::Frame> own_frames_;  // calls of this node to itself, and their replies
+  std::uint64_t applied_version_ = 0;
+  time_point next_tick_;
+  time_point last_drain_notice_;  // when a member has last learned of the drain, also by a new link
+  time_point leave_deadline_ = time_point::max();
+};
+
+}  // namespace troupe::cluster

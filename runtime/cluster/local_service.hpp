@@ -1,0 +1,85 @@
+#pragma once
+
+#include <troupe/cluster.hpp>
+
+#include <atomic>
+#include <limits>
+
+#include "actors/cluster/key_table.hpp"
+#include "runtime/cluster/failure_streak.hpp"
+#include "runtime/cluster/lease_slot.hpp"
+#include "runtime/service/service_client.hpp"
+
+namespace troupe::detail {
+class local_keys;
+}  // namespace troupe::detail
+
+namespace troupe::cluster {
+
+class clustered_keys;
+struct local_service;
+
+/// How a stateless service of this node fares beside those of the other members.
+struct service_standing {
+  failure_streak failures;
+  std::atomic<bool> has_relief = false;  // Another member takes calls, and does not fail.
+};
+
+/// Adds the outcome of one call on this node to the standing of its service.
+class watched_outcome {
+ public:
+  watched_outcome(const local_service& service, const detail::outgoing_request& request);
+
+  void record(const detail::any_result& response) const;
+  /// Whether another member should get the call after this error.
+  [[nodiscard]] bool goes_elsewhere(const error& problem) const;
+
+ private:
+  std::shared_ptr<service_standing> standing_;  // null if the call says nothing about the node
+  std::shared_ptr<const detail::service_client> clock_;
+  bool is_repeated_ = false;
+};
+
+/// A service of this node, as the cluster knows it.
+struct local_service {
+  static constexpr double never_spills = std::numeric_limits<double>::infinity();
+
+  // It has no signature if its types are not serializable, and is not offered then.
+  wire::Offer offer;
+  detail::service_codecs codecs = {};
+  std::shared_ptr<detail::routed_service_client> client = {};  // null for a periodic task
+  std::uint64_t concurrency =
+      0;  // requests that it handles at the same time with its first workers
+  std::shared_ptr<detail::dispatcher> calls = {};  // null for a direct service
+  // See `local_services::set_spill_threshold`. It is null if calls leave only beyond the concurrency.
+  std::shared_ptr<std::atomic<double>> spill_threshold = {};
+  key_limits limits = {};
+  std::shared_ptr<detail::local_keys> keys = {};         // if they are in memory
+  std::shared_ptr<clustered_keys> keys_in_cluster = {};  // likewise
+  std::shared_ptr<lease_slot> lease = {};                // of a singleton
+  std::shared_ptr<service_standing> standing = std::make_shared<service_standing>();
+
+  /// See `failure_streak`.
+  [[nodiscard]] bool is_resting() const {
+    return standing->failures.is_failing() && standing->failures.is_resting(client->now());
+  }
+  /// A service without a cache has nothing to do.
+  [[nodiscard]] error empty_cache() const;
+  void set_spill_threshold(double calls_per_worker) const;
+
+  /// Decodes the request, sends it to a worker, and encodes the response. `done` is called on any thread.
+  void execute(wire::Call&& call, time_point deadline, key_state state, call_control control,
+               local_services::callback done) const;
+  /// Makes or destroys the worker of a singleton.
+  void set_lease(std::uint64_t fencing, time_point valid_until) const;
+};
+
+/// Return the error of a conversion that the program has written, instead of its exception.
+[[nodiscard]] result<std::string> encode(const detail::codec& type, const detail::any_value& value);
+[[nodiscard]] detail::any_result decode(const detail::codec& type, const std::string& bytes);
+
+/// The supervised worker behind a singleton. It has the program's worker while the node has the lease.
+[[nodiscard]] std::unique_ptr<detail::any_worker> make_singleton_runner(
+    detail::singleton_factory make, std::shared_ptr<lease_slot> slot);
+
+}  // namespace troupe::cluster

@@ -1,0 +1,72 @@
+#include "runtime/cluster/open_messages.hpp"
+
+#include <troupe/support/mix.hpp>
+
+#include "actors/cluster/replies.hpp"
+#include "actors/cluster/service_directory.hpp"
+
+namespace troupe::cluster {
+
+std::uint64_t open_messages::receiver_hash(std::string_view service, std::string_view key) {
+  return mix(stable_hash(service), stable_hash(key));
+}
+
+bool open_messages::has_any(std::uint64_t receiver) const {
+  const std::lock_guard hold(lock_);
+  return by_receiver_.contains(receiver);
+}
+
+void open_messages::after_last(std::uint64_t receiver, std::function<void()> action) {
+  std::unique_lock hold(lock_);
+  if (by_receiver_.contains(receiver)) return after_last_[receiver].swap(action);
+  hold.unlock();
+  action();
+}
+
+void open_messages::add_call(std::uint64_t receiver) {
+  const std::lock_guard hold(lock_);
+  ++by_receiver_[receiver].messages;
+  ++total_;
+}
+
+error open_messages::add_send(std::uint64_t receiver, std::size_t bytes, detail::send_mode mode) {
+  const std::lock_guard hold(lock_);
+  const auto found = by_receiver_.find(receiver);
+  const amount own = found == by_receiver_.end() ? amount{} : found->second;
+  const bool may_wait = mode == detail::send_mode::if_room;
+  const std::size_t divisor = may_wait ? 2 : 1;
+  if (std::max(sends(), 2 * own.messages) >= max_sends / divisor ||
+      std::max(bytes_, 2 * own.bytes) >= max_bytes_ / divisor ||
+      (may_wait && own.messages >= enough_sends)) {
+    return on_the_way({errc::overloaded,
+                       "as many sends wait for the cluster as may: use send_when_ready",
+                       std::chrono::milliseconds(100)});
+  }
+  by_receiver_[receiver] = {own.messages + 1, own.bytes + bytes};
+  bytes_ += bytes;
+  ++sends_;
+  ++total_;
+  return {};
+}
+
+void open_messages::remove(std::uint64_t receiver, std::size_t bytes) {
+  std::unique_lock hold(lock_);
+  amount& own = by_receiver_.at(receiver);
+  own.bytes -= bytes;
+  bytes_ -= bytes;
+  --total_;
+  if (--own.messages > 0) return;
+  by_receiver_.erase(receiver);
+  const auto action = after_last_.extract(receiver);
+  hold.unlock();
+  if (action) action.mapped()();
+}
+
+void open_messages::remove_call(std::uint64_t receiver) { remove(receiver, 0); }
+
+void open_messages::remove_send(std::uint64_t receiver, std::size_t bytes) {
+  remove(receiver, bytes);
+  --sends_;
+}
+
+}  // namespace troupe::cluster

@@ -1,0 +1,163 @@
+#include "runtime/cluster/pending_privacy.hpp"
+
+#include <troupe/support/awaited_value.hpp>
+#include <troupe/support/hex.hpp>
+#include <troupe/support/text.hpp>
+
+#include <google/protobuf/unknown_field_set.h>
+
+#include <algorithm>
+#include <set>
+
+#include "actors/cluster/key_lease.hpp"
+#include "runtime/cluster/pending_queries.hpp"
+#include "runtime/cluster/topic_parts.hpp"
+
+namespace troupe::cluster {
+namespace {
+
+constexpr const char* work_in_memory_name = "pending work of keys in memory";
+
+// In the bytes of a message, a tag or a length may look like a letter of the name beside it. So each field is searched alone,
+// too. The raw bytes of an address count only as a whole field, since a match by chance would delete confirmed work.
+void add_request_fields(const std::string& bytes, int depth, packed_record& record) {
+  constexpr int max_depth = 16;
+  const bool may_be_address = depth > 0 && (bytes.size() == 4 || bytes.size() == 16);
+  record.values.push_back({may_be_address ? data_form::bytes : data_form::text, bytes});
+  google::protobuf::UnknownFieldSet fields;
+  if (depth == max_depth || !fields.ParseFromString(bytes)) return;
+  for (int index = 0; index < fields.field_count(); ++index) {
+    if (fields.field(index).type() == google::protobuf::UnknownField::TYPE_LENGTH_DELIMITED)
+      add_request_fields(fields.field(index).length_delimited(), depth + 1, record);
+  }
+}
+
+packed_record record_of_work(const pending_entry& entry) {
+  packed_record record{
+      .key = {entry.service, entry.key, entry.id, entry.is_timer ? "timer" : "send",
+              entry.is_dead ? "dead" : "pending"},
+      .values = {}};
+  for (const std::string& key : {entry.key, entry.receiver_key}) {
+    if (!key.empty() && key != stored_topic_key) record.values.push_back({data_form::text, key});
+  }
+  if (entry.is_timer) record.values.push_back({data_form::text, entry.name});
+  if (entry.is_dead) record.values.push_back({data_form::text, entry.reason});
+  add_request_fields(entry.request, 0, record);
+  return record;
+}
+
+void read_stored_work(store::sql_connection& connection,
+                      const std::function<void(const packed_record&)>& visit) {
+  for (const auto list : {list_pending_work, list_dead_letters}) {
+    pending_page page;
+    do {
+      page = list(connection, {}, page.next);
+      for (const pending_entry& entry : page.entries) visit(record_of_work(entry));
+    } while (!page.next.empty());
+  }
+}
+
+std::size_t remove_stored_work(store::sql_connection& connection,
+                               std::span<const std::vector<std::string>> keys) {
+  std::size_t count = 0;
+  for (const std::vector<std::string>& parts : keys) {
+    const pending_entry entry{.service = parts.at(0),
+                              .key = parts.at(1),
+                              .id = parts.at(2),
+                              .is_timer = parts.at(3) == "timer",
+                              .is_dead = parts.at(4) == "dead"};
+    if (drop_without_owner(connection, entry)) ++count;
+  }
+  return count;
+}
+
+bool is_work_about(const pending_entry& entry, const data_subject& subject) {
+  return std::ranges::any_of(record_of_work(entry).values, [&](const packed_record::value& value) {
+    return value.form == data_form::bytes ? subject.occurs_in_bytes(value.content)
+                                          : subject.occurs_in(value.content);
+  });
+}
+
+/// Deletes timers of keys in memory, and makes stored keys read their work again after the store has lost some of it.
+class work_in_memory final : public personal_data_holder {
+ public:
+  explicit work_in_memory(std::shared_ptr<cluster_hub> hub) : hub_(std::move(hub)) {}
+
+  [[nodiscard]] result<std::vector<personal_record>> export_data(
+      const data_subject& subject) override {
+    const result<copies> found = find(subject);
+    if (!found) return found.error();
+    std::vector<personal_record> records;
+    for (const auto& [entry, is_stored] : *found) {
+      if (!is_stored)
+        records.push_back({work_in_memory_name, concat({lease_of(entry.service, entry.key), " ",
+                                                        entry.id, " ", to_hex(entry.request)})});
+    }
+    return records;
+  }
+
+  [[nodiscard]] error erase_data(const data_subject& subject) override {
+    const result<copies> found = find(subject);
+    if (!found) return found.error();
+    std::set<std::array<std::string, 3>> chosen;
+    for (const auto& [entry, is_stored] : *found) {
+      // A node that has missed an erasure must not lose the only copy of everybody's timers.
+      if (is_stored || !subject.is_everyone()) chosen.insert({entry.service, entry.key, entry.id});
+    }
+    if (chosen.empty()) return {};
+    return forget([chosen = std::move(chosen)](const pending_entry& entry, bool /*is_stored*/) {
+      return chosen.contains({entry.service, entry.key, entry.id});
+    });
+  }
+
+ private:
+  using copies = std::vector<std::pair<pending_entry, bool>>;  // with whether the key is stored
+
+  // The search takes too long for the actor, which sends the heartbeats.
+  [[nodiscard]] result<copies> find(const data_subject& subject) const {
+    const auto all = std::make_shared<copies>();
+    const auto collect = [all](const pending_entry& entry, bool is_stored) {
+      all->emplace_back(entry, is_stored);
+      return false;
+    };
+    if (error problem = forget(collect)) return problem;
+    std::erase_if(*all, [&](const auto& copy) { return !is_work_about(copy.first, subject); });
+    return std::move(*all);
+  }
+
+  [[nodiscard]] error forget(std::function<bool(const pending_entry&, bool)> is_chosen) const {
+    const auto is_done = std::make_shared<awaited_value<bool>>();
+    const cluster_task task{[is_done, is_chosen = std::move(is_chosen)](cluster_state& state) {
+      state.incoming().forget_work(is_chosen);
+      is_done->set(true);
+    }};
+    if (hub_->run_simulated) hub_->run_simulated(task);
+    if (hub_->simulated || !hub_->post(task)) return {};  // Without the actor there are no keys.
+    if (is_done->wait_until(hub_->host->now() + std::chrono::seconds(5))) return {};
+    return {errc::unavailable, "the keys of this node were not searched within 5 s"};
+  }
+
+  const std::shared_ptr<cluster_hub> hub_;
+};
+
+}  // namespace
+
+std::vector<data_declaration> pending_work_data(hub_finder hub_of) {
+  const char* const kept = "until it has run, or an operator drops it";
+  return {{.name = "pending work of keys",
+           .medium = data_medium::packed,
+           .holds = "keys and requests of timers, sends, events and their dead letters",
+           .kept = kept,
+           .key = {"service", "key", "id", "kind", "state"},
+           .read_packed = read_stored_work,
+           .remove_packed = remove_stored_work},
+          {.name = work_in_memory_name,
+           .medium = data_medium::memory,
+           .holds = "keys and requests of timers, and copies of stored work",
+           .kept = kept,
+           .holder = [hub_of](const module_context& node) {
+             return std::make_unique<work_in_memory>(hub_of(node));
+           }}};
+}
+
+}  // namespace troupe::cluster

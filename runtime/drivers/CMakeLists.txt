@@ -1,3 +1,0 @@
-foreach(folder store redis cluster)
-  add_subdirectory(${folder})
-endforeach()

@@ -1,0 +1,129 @@
+#include "runtime/store/database.hpp"
+
+#include <utility>
+
+#include "runtime/telemetry/tracer.hpp"
+
+namespace troupe::store {
+namespace {
+
+// While it connects, libpq names the server before " failed: ", and hosts, users and files in quotes.
+std::string without_address(std::string message, const std::string& file, bool is_connected) {
+  if (const std::size_t offset = message.find(", " + file); offset != std::string::npos)
+    return message.erase(offset, file.size() + 2);
+  if (is_connected || !message.starts_with("PostgreSQL: ")) return message;
+  if (const std::size_t offset = message.find(" failed: "); offset != std::string::npos)
+    message.replace(0, offset, "PostgreSQL: the connection");
+  if (const std::size_t offset = message.find('"'); offset != std::string::npos)
+    message.replace(offset, std::string::npos, "(see the log of the node)");
+  return message;
+}
+
+}  // namespace
+
+// The span has no statement, because a program may have written values into it.
+error database::run(const std::function<void(sql_connection&)>& work) {
+  const std::string& system = settings_.system;
+  trace_span span = detail::span_in_running_call(system, [&system] {
+    return tracing::operation{.name = system,
+                              .kind = tracing::span_kind::client,
+                              .service = system,
+                              .attributes = {{"db.system.name", system}}};
+  });
+  error outcome = run_on_connection(work);
+  span.fail(outcome.code);
+  return outcome;
+}
+
+error database::run_on_connection(const std::function<void(sql_connection&)>& work) {
+  const auto arrival = std::chrono::steady_clock::now();
+  const auto deadline = arrival + settings_.timeout;
+  std::unique_lock hold(lock_);
+  const auto turn = waiters_.emplace(waiters_.end());
+  const bool has_room = turn->wait_until(hold, deadline, [&] {
+    return turn == waiters_.begin() && in_use_ < settings_.max_connections;
+  });
+  waiters_.erase(turn);
+  if (!waiters_.empty()) waiters_.front().notify_one();
+  if (!has_room) {
+    ++status_.failures;
+    ++exhausted_;
+    return {errc::unavailable, "no connection to the database was free within store.timeout"};
+  }
+  ++in_use_;
+  std::unique_ptr<sql_connection> connection;
+  if (!idle_.empty()) {
+    connection = std::move(idle_.back());
+    idle_.pop_back();
+  }
+  hold.unlock();
+
+  const auto start = std::chrono::steady_clock::now();
+  error outcome;
+  bool is_connected = false;
+  try {
+    if (!connection || !connection->begin_use(deadline)) connection = settings_.connect();
+    is_connected = true;
+    if (settings_.intercept != nullptr && *settings_.intercept) {
+      outcome = (*settings_.intercept)([&] { work(*connection); });
+    } else {
+      work(*connection);
+    }
+  } catch (const sql_error& failure) {
+    outcome = {failure.code, failure.what()};
+  } catch (const std::exception& failure) {
+    outcome = {errc::unavailable,
+               std::string("the database has unexpected content: ").append(failure.what())};
+  }
+  if (outcome && outcome.code != errc::fenced) connection.reset();
+
+  hold.lock();
+  --in_use_;
+  if (connection) idle_.push_back(std::move(connection));
+  record(outcome, is_connected);
+  // Each of them might take another timeout to fail.
+  if (outcome.code == errc::unavailable) idle_.clear();
+  if (!waiters_.empty()) waiters_.front().notify_one();
+  hold.unlock();
+
+  const std::lock_guard observing(observer_lock_);
+  if (observer_) observer_(start - arrival, std::chrono::steady_clock::now() - start);
+  return outcome;
+}
+
+void database::observe(observer watcher) {
+  const std::lock_guard hold(observer_lock_);
+  observer_ = std::move(watcher);
+}
+
+void database::hide_address(const std::string& file) {
+  const std::lock_guard hold(lock_);
+  hidden_file_ = file;
+}
+
+database::pool_status database::connections() const {
+  const std::lock_guard hold(lock_);
+  return {.max_connections = settings_.max_connections,
+          .in_use = in_use_,
+          .idle = idle_.size(),
+          .waiting = waiters_.size(),
+          .exhausted = exhausted_};
+}
+
+void database::record(error& outcome, bool is_connected) {
+  if (outcome.text == fenced_message) ++status_.fenced_writes;
+  const bool is_down = outcome.code == errc::unavailable || outcome.code == errc::bad_config;
+  if (is_down) ++status_.failures;
+  const bool was_down = !std::exchange(status_.problem, is_down ? outcome.text : "").empty();
+  if (is_down && !was_down) settings_.log.error("store_down", {{"reason", outcome.text}});
+  if (was_down && !is_down) settings_.log.info("store_back");
+  if (hidden_file_ && outcome)
+    outcome.text = without_address(std::move(outcome.text), *hidden_file_, is_connected);
+}
+
+store_status database::status() const {
+  const std::lock_guard hold(lock_);
+  return status_;
+}
+
+}  // namespace troupe::store

@@ -1,0 +1,189 @@
+#include "runtime/store/leases.hpp"
+
+#include <troupe/support/text.hpp>
+
+#include <algorithm>
+#include <tuple>
+
+namespace troupe::store {
+namespace {
+
+std::int64_t lease_milliseconds(duration time) {
+  return std::chrono::ceil<std::chrono::milliseconds>(time).count();
+}
+
+std::int64_t number_of(const lease_term& term) { return static_cast<std::int64_t>(term.fencing); }
+
+void require_owner(const sql_rows& changed, const std::string& name) {
+  if (changed.empty())
+    throw sql_error(errc::fenced, concat({"the lease '", name, "' belongs to another owner"}));
+}
+
+// `statement` and `parameters` may begin with a WITH clause.
+void upsert_values(sql_connection& connection, std::vector<leased_value> values,
+                   std::string statement, std::vector<sql_value> parameters) {
+  // All nodes lock rows in the same order, so that they cannot deadlock.
+  std::ranges::sort(values, {},
+                    [](const leased_value& row) { return std::tie(row.term.name, row.key); });
+  statement += "INSERT INTO troupe_values (lease, key, value, fencing) VALUES ";
+  const auto parameter = [&parameters](const auto& value) {
+    parameters.emplace_back(value);
+    return concat({"$", std::to_string(parameters.size())});
+  };
+  for (const leased_value& row : values) {
+    if (&row != values.data()) statement += ", ";
+    statement += concat({"(", parameter(row.term.name), ", ", parameter(row.key), ", ",
+                         parameter(row.value), ", ", parameter(number_of(row.term)), ")"});
+  }
+  statement +=
+      " ON CONFLICT (lease, key) DO UPDATE SET value = excluded.value, fencing = excluded.fencing";
+  connection.execute_list(statement, parameters);
+}
+
+constexpr std::string_view floor_of_leases =
+    "coalesce((SELECT fencing FROM troupe_leases WHERE name = ':floor'), 0)";
+
+}  // namespace
+
+std::string parameter_list(std::size_t first, std::size_t count, std::string_view before,
+                           std::string_view after) {
+  std::string list;
+  for (std::size_t index = 0; index < count; ++index)
+    list += concat({index == 0 ? "" : ", ", before, "$", std::to_string(first + index), after});
+  return list;
+}
+
+std::uint64_t acquire_lease(sql_connection& connection, const std::string& name,
+                            const std::string& owner, duration time) {
+  const auto rows = connection.execute(R"(
+      INSERT INTO troupe_leases (name, owner, fencing, expires_ms)
+      VALUES ($1, $2, 1, CASE WHEN CAST($3 AS BIGINT) > 0 THEN troupe_now() + $3 ELSE 0 END)
+      ON CONFLICT (name) DO UPDATE
+        SET owner = excluded.owner, fencing = troupe_leases.fencing + 1, expires_ms = excluded.expires_ms
+        WHERE troupe_leases.expires_ms <= troupe_now() OR troupe_leases.owner = excluded.owner
+      RETURNING fencing)",
+                                       {name, owner, lease_milliseconds(time)});
+  require_owner(rows, name);
+  return std::stoull(rows[0].at(0));
+}
+
+void renew_lease(sql_connection& connection, const lease_term& term, duration time) {
+  const auto rows = connection.execute(
+      "UPDATE troupe_leases SET expires_ms = troupe_now() + $3 WHERE name = $1 AND fencing = $2 "
+      "RETURNING 1",
+      {term.name, number_of(term), lease_milliseconds(time)});
+  require_owner(rows, term.name);
+}
+
+// The row stays, so that the numbers of a name never begin again.
+void release_lease(sql_connection& connection, const lease_term& term) {
+  const auto rows = connection.execute(
+      "UPDATE troupe_leases SET owner = '', fencing = fencing + 1, expires_ms = 0 WHERE name = $1 "
+      "AND fencing = $2 RETURNING 1",
+      {term.name, number_of(term)});
+  require_owner(rows, term.name);
+}
+
+void write_value(sql_connection& connection, const lease_term& term, const std::string& key,
+                 const std::string& value) {
+  connection.execute(R"(
+      INSERT INTO troupe_values (lease, key, value, fencing) VALUES ($1, $2, $3, $4)
+      ON CONFLICT (lease, key) DO UPDATE SET value = excluded.value, fencing = excluded.fencing)",
+                     {term.name, key, blob{value}, number_of(term)});
+}
+
+void write_leased_values(sql_connection& connection, std::vector<leased_value> values) {
+  upsert_values(connection, std::move(values), {}, {});
+}
+
+// No trigger checks a deletion, but that of the written values undoes it.
+void replace_values(sql_connection& connection, const std::vector<std::string>& deleted,
+                    std::vector<leased_value> values) {
+  constexpr std::ptrdiff_t max_values = 4000;  // of one statement
+  const bool is_small = std::ssize(values) <= max_values;
+  if (is_small && deleted.empty()) return write_leased_values(connection, std::move(values));
+  std::vector<sql_value> parameters{values.at(0).term.name};
+  parameters.insert(parameters.end(), deleted.begin(), deleted.end());
+  const std::string deletion = concat({"DELETE FROM troupe_values WHERE lease = $1 AND key IN (",
+                                       parameter_list(2, deleted.size()), ")"});
+  if (is_small && connection.language() == dialect::postgresql)
+    return upsert_values(connection, std::move(values),
+                         concat({"WITH deleted AS (", deletion, ") "}), parameters);
+  try {
+    connection.exclusive_transaction([&] {
+      for (auto first = values.begin(); first != values.end();) {
+        const auto end = first + std::min(max_values, values.end() - first);
+        write_leased_values(connection, {std::exchange(first, end), end});
+      }
+      if (!deleted.empty()) connection.execute_list(deletion, parameters);
+    });
+  } catch (const sql_error& failure) {
+    if (failure.code == errc::fenced)
+      connection.execute_script("ROLLBACK");  // The pool keeps the connection.
+    throw;
+  }
+}
+
+// In this order, no former owner can write after the values were read.
+std::map<std::string, taken_lease> take_leases(sql_connection& connection,
+                                               const std::set<std::string>& names,
+                                               const std::string& owner,
+                                               std::span<const std::string_view> conditions) {
+  std::vector<sql_value> parameters{owner};
+  parameters.insert(parameters.end(), names.begin(), names.end());
+  std::map<std::string, taken_lease> taken;
+  connection.for_each_row(
+      concat({"INSERT INTO troupe_leases (name, owner, fencing, expires_ms) VALUES ",
+              parameter_list(2, names.size(), "(", concat({", $1, ", floor_of_leases, " + 1, 0)"})),
+              R"(
+      ON CONFLICT (name) DO UPDATE SET owner = excluded.owner, fencing = troupe_leases.fencing + 1, expires_ms = 0
+        WHERE troupe_leases.expires_ms <= troupe_now() OR troupe_leases.owner = excluded.owner
+      RETURNING name, fencing)"}),
+      parameters,
+      [&](std::vector<std::string>& row) { taken[row.at(0)].fencing = std::stoull(row.at(1)); });
+  if (taken.size() < names.size()) require_owner({}, *names.begin());
+  parameters.erase(parameters.begin());
+  const auto select = [list = parameter_list(1, names.size())](std::string_view condition) {
+    return concat({"SELECT lease, key, value FROM troupe_values WHERE lease IN (", list, ") AND ",
+                   condition});
+  };
+  connection.for_each_row(join(conditions, " UNION ALL ", select), parameters,
+                          [&](std::vector<std::string>& row) {
+                            taken.at(row.at(0)).values[row.at(1)] = std::move(row.at(2));
+                          });
+  return taken;
+}
+
+std::uint64_t lease_floor(sql_connection& connection) {
+  return connection.select<std::uint64_t>(concat({"SELECT ", floor_of_leases})).at(0);
+}
+
+// It is a lease like those of keys, so that a restore raises it with them.
+void set_lease_floor(sql_connection& connection, std::uint64_t fencing) {
+  connection.execute(R"(
+      INSERT INTO troupe_leases (name, owner, fencing, expires_ms) VALUES (':floor', '#', $1, 0)
+      ON CONFLICT (name) DO UPDATE SET fencing = excluded.fencing)",
+                     {static_cast<std::int64_t>(fencing)});
+}
+
+std::map<std::string, std::string> read_values(sql_connection& connection, const std::string& lease,
+                                               const std::vector<std::string>& keys) {
+  std::vector<sql_value> parameters{lease};
+  parameters.insert(parameters.end(), keys.begin(), keys.end());
+  std::map<std::string, std::string> values;
+  connection.for_each_row(
+      concat({"SELECT key, value FROM troupe_values WHERE lease = $1 AND key IN (",
+              parameter_list(2, keys.size()), ")"}),
+      parameters, [&](std::vector<std::string>& row) { values[row.at(0)] = std::move(row.at(1)); });
+  return values;
+}
+
+std::optional<std::string> read_value(sql_connection& connection, const std::string& lease,
+                                      const std::string& key) {
+  auto rows = connection.execute("SELECT value FROM troupe_values WHERE lease = $1 AND key = $2",
+                                 {lease, key});
+  if (rows.empty()) return std::nullopt;
+  return std::move(rows[0].at(0));
+}
+
+}  // namespace troupe::store

@@ -1,0 +1,32 @@
+#pragma once
+
+#include "runtime/store/migrations.hpp"
+#include "runtime/store/outbox.hpp"
+#include "runtime/store/snapshot.hpp"
+
+namespace troupe::store {
+
+/// What the copies of a `durable_store` and its leases share.
+struct shared_state {
+  shared_state(const store_section& configured, logger log);
+
+  const store_section settings;  // with the names of both files
+  // A simulation sets these before the store is used.
+  struct {
+    std::function<std::int64_t()> clock_ms;
+    database::interception use;
+  } simulated;
+  database pool;
+  outbox queued;
+  snapshot last_seen;
+  std::atomic<std::uint64_t> stale_reads = 0;
+  // Returns why nothing may be written now. A cluster sets it before the store is used.
+  std::function<error()> check_writing = [] { return error{}; };
+  std::vector<module_tables> modules;  // The store module sets them before the store is used.
+  std::atomic<bool> has_module_tables = false;
+
+  /// Connects and upgrades the tables of the modules, unless that has succeeded before.
+  [[nodiscard]] error prepare_module_tables();
+};
+
+}  // namespace troupe::store
