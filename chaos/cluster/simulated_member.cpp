@@ -5,7 +5,7 @@
 
 #include <utility>
 
-#include "runtime/cluster/store_requests.hpp"
+#include "runtime/cluster/keys/store_requests.hpp"
 #include "runtime/store/migrations.hpp"
 #include "runtime/store/sqlite.hpp"
 

@@ -7,7 +7,7 @@
 
 #include "runtime/cluster/cluster_client.hpp"
 #include "runtime/cluster/cluster_module.hpp"
-#include "runtime/cluster/clustered_keys.hpp"
+#include "runtime/cluster/keys/clustered_keys.hpp"
 #include "runtime/service/keys/key_client.hpp"
 #include "runtime/service/process/process_service.hpp"
 #include "runtime/service/service_module.hpp"

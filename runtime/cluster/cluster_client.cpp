@@ -3,7 +3,7 @@
 #include <troupe/support/text.hpp>
 
 #include "runtime/cluster/cluster_send.hpp"
-#include "runtime/cluster/clustered_keys.hpp"
+#include "runtime/cluster/keys/clustered_keys.hpp"
 #include "runtime/cluster/hop_spans.hpp"
 #include "runtime/service/chunk_sink.hpp"
 #include "runtime/service/dispatcher.hpp"

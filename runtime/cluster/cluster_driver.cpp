@@ -5,9 +5,9 @@
 
 #include <utility>
 
-#include "runtime/cluster/clustered_keys.hpp"
 #include "runtime/cluster/hop_spans.hpp"
-#include "runtime/cluster/store_requests.hpp"
+#include "runtime/cluster/keys/clustered_keys.hpp"
+#include "runtime/cluster/keys/store_requests.hpp"
 #include "runtime/node/scheduler.hpp"
 #include "runtime/store/shared_state.hpp"
 

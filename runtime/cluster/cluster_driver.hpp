@@ -7,7 +7,7 @@
 
 #include "runtime/cluster/cluster_hub.hpp"
 #include "runtime/cluster/cluster_metrics.hpp"
-#include "runtime/cluster/group_commit.hpp"
+#include "runtime/cluster/keys/group_commit.hpp"
 #include "runtime/cluster/self_ejection.hpp"
 
 namespace troupe::cluster {

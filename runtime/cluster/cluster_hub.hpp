@@ -7,7 +7,7 @@
 
 #include "runtime/cluster/local_service.hpp"
 #include "runtime/cluster/node_addresses.hpp"
-#include "runtime/cluster/node_quarantine.hpp"
+#include "runtime/cluster/quarantine/node_quarantine.hpp"
 #include "runtime/cluster/open_messages.hpp"
 #include "runtime/cluster/tls.hpp"
 #include "runtime/node/simulated_process.hpp"

@@ -7,7 +7,7 @@
 #include "runtime/cluster/cluster_client.hpp"
 #include "runtime/cluster/cluster_metrics.hpp"
 #include "runtime/cluster/cluster_routes.hpp"
-#include "runtime/cluster/pending_privacy.hpp"
+#include "runtime/cluster/keys/pending_privacy.hpp"
 #include "runtime/cluster/simulated_actor.hpp"
 #include "runtime/cluster/store_monitor.hpp"
 #include "runtime/store/store_module.hpp"

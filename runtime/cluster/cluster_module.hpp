@@ -3,7 +3,7 @@
 #include <troupe/cluster.hpp>
 
 #include "runtime/cluster/cluster_hub.hpp"
-#include "runtime/cluster/key_inspection.hpp"
+#include "runtime/cluster/keys/key_inspection.hpp"
 #include "runtime/node/node_context.hpp"
 
 namespace troupe::cluster {

@@ -4,9 +4,9 @@
 
 #include <nlohmann/json.hpp>
 
-#include "runtime/cluster/listing_route.hpp"
-#include "runtime/cluster/pending_routes.hpp"
-#include "runtime/cluster/quarantine_routes.hpp"
+#include "runtime/cluster/keys/listing_route.hpp"
+#include "runtime/cluster/keys/pending_routes.hpp"
+#include "runtime/cluster/quarantine/quarantine_routes.hpp"
 
 namespace troupe::cluster {
 namespace {

@@ -3,7 +3,7 @@
 #include <troupe/module.hpp>
 
 #include "runtime/cluster/cluster_hub.hpp"
-#include "runtime/cluster/pending_queries.hpp"
+#include "runtime/cluster/keys/pending_queries.hpp"
 #include "runtime/cluster/store_witness.hpp"
 
 namespace troupe::cluster {

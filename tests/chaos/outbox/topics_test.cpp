@@ -5,7 +5,7 @@
 
 #include <future>
 
-#include "runtime/cluster/topic_buffer.hpp"
+#include "runtime/cluster/topics/topic_buffer.hpp"
 #include "tests/chaos/outbox/outbox_fixture.hpp"
 #include "tests/support/temporary_folder.hpp"
 

@@ -1,6 +1,6 @@
-#include "runtime/cluster/group_commit.hpp"
+#include "runtime/cluster/keys/group_commit.hpp"
 
-#include "runtime/cluster/store_requests.hpp"
+#include "runtime/cluster/keys/store_requests.hpp"
 #include "tests/runtime/store/store_fixture.hpp"
 
 namespace troupe::cluster {

@@ -2,8 +2,8 @@
 
 #include "actors/cluster/key_outbox.hpp"
 #include "actors/cluster/outbox_call.hpp"
-#include "runtime/cluster/pending_queries.hpp"
-#include "runtime/cluster/store_requests.hpp"
+#include "runtime/cluster/keys/pending_queries.hpp"
+#include "runtime/cluster/keys/store_requests.hpp"
 #include "runtime/store/key_indexes.hpp"
 #include "tests/runtime/store/store_fixture.hpp"
 

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "runtime/cluster/cluster_hub.hpp"
-#include "runtime/cluster/pending_queries.hpp"
+#include "runtime/cluster/keys/pending_queries.hpp"
 
 // What operators do with pending work, from any node. No function blocks. Each calls `done` on any thread.
 

@@ -1,4 +1,4 @@
-#include "runtime/cluster/quarantine_routes.hpp"
+#include "runtime/cluster/quarantine/quarantine_routes.hpp"
 
 #include <troupe/support/hex.hpp>
 #include <troupe/support/number_text.hpp>
@@ -8,7 +8,7 @@
 
 #include <set>
 
-#include "runtime/cluster/node_quarantine.hpp"
+#include "runtime/cluster/quarantine/node_quarantine.hpp"
 
 namespace troupe::cluster {
 namespace {

@@ -7,9 +7,9 @@
 #include <algorithm>
 
 #include "runtime/cluster/cluster_module.hpp"
-#include "runtime/cluster/stored_topic.hpp"
-#include "runtime/cluster/topic_publisher.hpp"
-#include "runtime/cluster/topic_subscription.hpp"
+#include "runtime/cluster/topics/stored_topic.hpp"
+#include "runtime/cluster/topics/topic_publisher.hpp"
+#include "runtime/cluster/topics/topic_subscription.hpp"
 
 namespace troupe {
 namespace {

@@ -1,10 +1,10 @@
-#include "runtime/cluster/store_requests.hpp"
+#include "runtime/cluster/keys/store_requests.hpp"
 
 #include <troupe/personal_data.hpp>
 
 #include "actors/cluster/key_rows.hpp"
-#include "runtime/cluster/pending_queries.hpp"
-#include "runtime/cluster/vacant_keys.hpp"
+#include "runtime/cluster/keys/pending_queries.hpp"
+#include "runtime/cluster/keys/vacant_keys.hpp"
 #include "runtime/store/catalog.hpp"
 #include "runtime/store/key_indexes.hpp"
 #include "runtime/store/leases.hpp"

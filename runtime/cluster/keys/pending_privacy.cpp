@@ -1,4 +1,4 @@
-#include "runtime/cluster/pending_privacy.hpp"
+#include "runtime/cluster/keys/pending_privacy.hpp"
 
 #include <troupe/support/awaited_value.hpp>
 #include <troupe/support/hex.hpp>
@@ -10,8 +10,8 @@
 #include <set>
 
 #include "actors/cluster/key_lease.hpp"
-#include "runtime/cluster/pending_queries.hpp"
-#include "runtime/cluster/topic_parts.hpp"
+#include "runtime/cluster/keys/pending_queries.hpp"
+#include "runtime/cluster/topics/topic_parts.hpp"
 
 namespace troupe::cluster {
 namespace {

@@ -1,4 +1,4 @@
-#include "runtime/cluster/group_commit.hpp"
+#include "runtime/cluster/keys/group_commit.hpp"
 
 #include <algorithm>
 #include <utility>

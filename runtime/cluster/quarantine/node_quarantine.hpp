@@ -6,7 +6,7 @@
 #include <map>
 #include <mutex>
 
-#include "runtime/cluster/quarantine_table.hpp"
+#include "runtime/cluster/quarantine/quarantine_table.hpp"
 #include "runtime/service/request_screen.hpp"
 #include "runtime/service/service_host.hpp"
 

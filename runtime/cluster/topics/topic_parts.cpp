@@ -1,4 +1,4 @@
-#include "runtime/cluster/topic_parts.hpp"
+#include "runtime/cluster/topics/topic_parts.hpp"
 
 #include <troupe/support/text.hpp>
 

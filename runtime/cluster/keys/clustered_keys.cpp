@@ -1,4 +1,4 @@
-#include "runtime/cluster/clustered_keys.hpp"
+#include "runtime/cluster/keys/clustered_keys.hpp"
 
 #include "runtime/service/keys/key_loans.hpp"
 

@@ -1,4 +1,4 @@
-#include "runtime/cluster/pending_orders.hpp"
+#include "runtime/cluster/keys/pending_orders.hpp"
 
 #include <troupe/support/text.hpp>
 
@@ -8,7 +8,7 @@
 #include "actors/cluster/key_lease.hpp"
 #include "actors/cluster/key_rows.hpp"
 #include "runtime/cluster/store_monitor.hpp"
-#include "runtime/cluster/topic_parts.hpp"
+#include "runtime/cluster/topics/topic_parts.hpp"
 #include "runtime/store/shared_state.hpp"
 
 namespace troupe::cluster {

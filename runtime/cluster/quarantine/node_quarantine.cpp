@@ -1,4 +1,4 @@
-#include "runtime/cluster/node_quarantine.hpp"
+#include "runtime/cluster/quarantine/node_quarantine.hpp"
 
 #include <troupe/process.hpp>
 #include <troupe/support/hex.hpp>

@@ -1,4 +1,4 @@
-#include "runtime/cluster/key_inspection.hpp"
+#include "runtime/cluster/keys/key_inspection.hpp"
 
 #include <troupe/support/text.hpp>
 

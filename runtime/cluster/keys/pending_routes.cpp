@@ -1,4 +1,4 @@
-#include "runtime/cluster/pending_routes.hpp"
+#include "runtime/cluster/keys/pending_routes.hpp"
 
 #include <troupe/personal_data.hpp>
 #include <troupe/support/number_text.hpp>
@@ -10,7 +10,7 @@
 #include "actors/cluster/key_lease.hpp"
 #include "actors/cluster/key_rows.hpp"
 #include "messages/printable_text.hpp"
-#include "runtime/cluster/pending_orders.hpp"
+#include "runtime/cluster/keys/pending_orders.hpp"
 #include "runtime/http/http_rules.hpp"
 #include "runtime/shared/utc_time.hpp"
 

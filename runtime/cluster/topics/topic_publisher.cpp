@@ -1,4 +1,4 @@
-#include "runtime/cluster/topic_publisher.hpp"
+#include "runtime/cluster/topics/topic_publisher.hpp"
 
 #include <algorithm>
 #include <set>

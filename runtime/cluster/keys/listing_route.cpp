@@ -1,4 +1,4 @@
-#include "runtime/cluster/listing_route.hpp"
+#include "runtime/cluster/keys/listing_route.hpp"
 
 #include <troupe/support/number_text.hpp>
 

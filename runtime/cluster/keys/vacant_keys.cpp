@@ -1,4 +1,4 @@
-#include "runtime/cluster/vacant_keys.hpp"
+#include "runtime/cluster/keys/vacant_keys.hpp"
 
 #include <troupe/support/text.hpp>
 
@@ -8,7 +8,7 @@
 #include "actors/cluster/key_janitor.hpp"
 #include "actors/cluster/key_rows.hpp"
 #include "actors/cluster/outbox_call.hpp"
-#include "runtime/cluster/pending_queries.hpp"
+#include "runtime/cluster/keys/pending_queries.hpp"
 #include "runtime/store/catalog.hpp"
 #include "runtime/store/key_indexes.hpp"
 #include "runtime/store/leases.hpp"

@@ -1,4 +1,4 @@
-#include "runtime/cluster/quarantine_table.hpp"
+#include "runtime/cluster/quarantine/quarantine_table.hpp"
 
 #include <algorithm>
 #include <tuple>

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "runtime/cluster/topic_buffer.hpp"
-#include "runtime/cluster/topic_parts.hpp"
+#include "runtime/cluster/topics/topic_buffer.hpp"
+#include "runtime/cluster/topics/topic_parts.hpp"
 
 namespace troupe::cluster {
 

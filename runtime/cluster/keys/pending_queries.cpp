@@ -1,4 +1,4 @@
-#include "runtime/cluster/pending_queries.hpp"
+#include "runtime/cluster/keys/pending_queries.hpp"
 
 #include <troupe/support/text.hpp>
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "runtime/cluster/topic_parts.hpp"
+#include "runtime/cluster/topics/topic_parts.hpp"
 
 namespace troupe::cluster {
 

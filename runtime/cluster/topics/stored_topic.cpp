@@ -1,4 +1,4 @@
-#include "runtime/cluster/stored_topic.hpp"
+#include "runtime/cluster/topics/stored_topic.hpp"
 
 #include <troupe/support/text.hpp>
 

@@ -1,4 +1,4 @@
-#include "runtime/cluster/topic_subscription.hpp"
+#include "runtime/cluster/topics/topic_subscription.hpp"
 
 #include <troupe/module/actor_base.hpp>
 
