@@ -3,10 +3,10 @@
 #include <map>
 #include <string>
 
-#include "actors/cluster/key_janitor.hpp"
-#include "actors/cluster/memory_keys.hpp"
+#include "actors/cluster/keys/key_janitor.hpp"
+#include "actors/cluster/keys/memory_keys.hpp"
 #include "actors/cluster/singleton.hpp"
-#include "actors/cluster/stored_keys.hpp"
+#include "actors/cluster/keys/stored_keys.hpp"
 
 namespace troupe::cluster {
 

@@ -5,7 +5,7 @@
 #include <atomic>
 #include <limits>
 
-#include "actors/cluster/key_table.hpp"
+#include "actors/cluster/keys/key_table.hpp"
 #include "runtime/cluster/failure_streak.hpp"
 #include "runtime/cluster/lease_slot.hpp"
 #include "runtime/service/service_client.hpp"

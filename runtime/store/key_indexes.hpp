@@ -4,7 +4,7 @@
 
 #include <string_view>
 
-// The partial indexes of `troupe_values` by which a cluster finds the work of its keys (actors/cluster/key_rows.hpp).
+// The partial indexes of `troupe_values` by which a cluster finds the work of its keys (actors/cluster/keys/key_rows.hpp).
 // They change no result, so they have no version of the tables, and older releases keep them up to date unawares.
 
 namespace troupe::store {

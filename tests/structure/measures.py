@@ -22,7 +22,7 @@ SOURCES = ("messages", "actors", "runtime", "chaos", "bench", "tests", "docs")
 PRODUCT = ("messages", "actors", "runtime", "chaos")
 # Each of these is compiled into the libraries of another folder, and counts as a part of it.
 PARTS = {"runtime/grpc/server": "runtime/http", "runtime/service/process": "runtime/service",
-         "runtime/service/keys": "runtime/service",
+         "runtime/service/keys": "runtime/service", "actors/cluster/keys": "actors/cluster",
          **{f"runtime/cluster/{part}": "runtime/cluster" for part in ("keys", "topics", "quarantine")}}
 SHORT_LINES = 3
 CLOSING = {"(": ")", "[": "]", "{": "}"}

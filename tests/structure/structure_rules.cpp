@@ -164,7 +164,11 @@ void check_words(const std::string& path, const source_lines& lines, violations&
 }
 
 /// "actors/pipeline/parser/" for "actors/apps/discovery/pipeline/parser/ber.hpp".
-std::string module_folder(std::string_view path) { return std::string(parent_of(path)) + "/"; }
+/// The keys of the cluster are a part of its folder.
+std::string module_folder(std::string_view path) {
+  if (path.starts_with("actors/cluster/keys/")) return "actors/cluster/";
+  return std::string(parent_of(path)) + "/";
+}
 
 /// Whether a file at `path` counts as a test of the cores in `folder`: it is in the corresponding
 /// folder of tests/, or it tests everything together with the real engines.

@@ -2,7 +2,7 @@
 
 #include <troupe/support/text.hpp>
 
-#include "actors/cluster/key_lease.hpp"
+#include "actors/cluster/keys/key_lease.hpp"
 #include "runtime/node/simulated_process.hpp"
 #include "runtime/service/keys/local_keys.hpp"
 #include "runtime/store/key_indexes.hpp"

@@ -6,7 +6,7 @@
 
 #include <set>
 
-#include "actors/cluster/key_lease.hpp"
+#include "actors/cluster/keys/key_lease.hpp"
 #include "runtime/http/http_rules.hpp"
 
 namespace troupe::cluster {

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <deque>
 
-#include "actors/cluster/key_lease.hpp"
-#include "actors/cluster/key_rows.hpp"
+#include "actors/cluster/keys/key_lease.hpp"
+#include "actors/cluster/keys/key_rows.hpp"
 #include "runtime/cluster/store_monitor.hpp"
 #include "runtime/cluster/topics/topic_parts.hpp"
 #include "runtime/store/shared_state.hpp"

@@ -9,7 +9,7 @@
 #include <algorithm>
 #include <set>
 
-#include "actors/cluster/key_lease.hpp"
+#include "actors/cluster/keys/key_lease.hpp"
 #include "runtime/cluster/keys/pending_queries.hpp"
 #include "runtime/cluster/topics/topic_parts.hpp"
 

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <array>
 
-#include "actors/cluster/key_lease.hpp"
-#include "actors/cluster/key_outbox.hpp"
+#include "actors/cluster/keys/key_lease.hpp"
+#include "actors/cluster/keys/key_outbox.hpp"
 #include "runtime/store/key_indexes.hpp"
 #include "runtime/store/leases.hpp"
 

@@ -6,7 +6,7 @@
 #include <set>
 
 #include "actors/cluster/cluster_context.hpp"
-#include "actors/cluster/pending_entry.hpp"
+#include "actors/cluster/keys/pending_entry.hpp"
 
 // Reads the pending work of all stored keys by the indexes of the store.
 // All functions are for a transaction of the caller. They block, and throw `sql_error`.

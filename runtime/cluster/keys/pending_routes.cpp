@@ -7,8 +7,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "actors/cluster/key_lease.hpp"
-#include "actors/cluster/key_rows.hpp"
+#include "actors/cluster/keys/key_lease.hpp"
+#include "actors/cluster/keys/key_rows.hpp"
 #include "messages/printable_text.hpp"
 #include "runtime/cluster/keys/pending_orders.hpp"
 #include "runtime/http/http_rules.hpp"

@@ -2,7 +2,7 @@
 
 #include <troupe/personal_data.hpp>
 
-#include "actors/cluster/key_rows.hpp"
+#include "actors/cluster/keys/key_rows.hpp"
 #include "runtime/cluster/keys/pending_queries.hpp"
 #include "runtime/cluster/keys/vacant_keys.hpp"
 #include "runtime/store/catalog.hpp"

@@ -4,10 +4,10 @@
 
 #include <algorithm>
 
-#include "actors/cluster/kept_requests.hpp"
-#include "actors/cluster/key_janitor.hpp"
-#include "actors/cluster/key_rows.hpp"
-#include "actors/cluster/outbox_call.hpp"
+#include "actors/cluster/keys/kept_requests.hpp"
+#include "actors/cluster/keys/key_janitor.hpp"
+#include "actors/cluster/keys/key_rows.hpp"
+#include "actors/cluster/keys/outbox_call.hpp"
 #include "runtime/cluster/keys/pending_queries.hpp"
 #include "runtime/store/catalog.hpp"
 #include "runtime/store/key_indexes.hpp"

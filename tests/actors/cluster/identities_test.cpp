@@ -1,4 +1,4 @@
-#include "actors/cluster/kept_requests.hpp"
+#include "actors/cluster/keys/kept_requests.hpp"
 #include "tests/actors/cluster/cluster_fixture.hpp"
 
 namespace troupe::cluster {

@@ -1,7 +1,7 @@
-#include "actors/cluster/key_rows.hpp"
+#include "actors/cluster/keys/key_rows.hpp"
 
-#include "actors/cluster/key_outbox.hpp"
-#include "actors/cluster/outbox_call.hpp"
+#include "actors/cluster/keys/key_outbox.hpp"
+#include "actors/cluster/keys/outbox_call.hpp"
 #include "runtime/cluster/keys/pending_queries.hpp"
 #include "runtime/cluster/keys/store_requests.hpp"
 #include "runtime/store/key_indexes.hpp"

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "actors/cluster/key_table.hpp"
+#include "actors/cluster/keys/key_table.hpp"
 
 namespace troupe::cluster {
 

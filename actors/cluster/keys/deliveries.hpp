@@ -6,9 +6,9 @@
 #include <string>
 
 #include "actors/cluster/cluster_parts.hpp"
-#include "actors/cluster/key_entries.hpp"
-#include "actors/cluster/outbox_call.hpp"
-#include "actors/cluster/timer_schedule.hpp"
+#include "actors/cluster/keys/key_entries.hpp"
+#include "actors/cluster/keys/outbox_call.hpp"
+#include "actors/cluster/keys/timer_schedule.hpp"
 
 namespace troupe::cluster {
 

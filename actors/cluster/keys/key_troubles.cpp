@@ -1,11 +1,11 @@
-#include "actors/cluster/key_troubles.hpp"
+#include "actors/cluster/keys/key_troubles.hpp"
 
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
 #include <utility>
 
-#include "actors/cluster/key_table.hpp"
+#include "actors/cluster/keys/key_table.hpp"
 
 namespace troupe::cluster {
 namespace {

@@ -1,4 +1,4 @@
-#include "actors/cluster/deliveries.hpp"
+#include "actors/cluster/keys/deliveries.hpp"
 
 #include <troupe/resilience/retry_backoff.hpp>
 #include <troupe/time_limit.hpp>
@@ -7,7 +7,7 @@
 #include <bit>
 #include <utility>
 
-#include "actors/cluster/key_table.hpp"
+#include "actors/cluster/keys/key_table.hpp"
 
 namespace troupe::cluster {
 namespace {

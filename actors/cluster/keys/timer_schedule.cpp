@@ -1,4 +1,4 @@
-#include "actors/cluster/timer_schedule.hpp"
+#include "actors/cluster/keys/timer_schedule.hpp"
 
 #include <troupe/time_limit.hpp>
 

@@ -6,10 +6,10 @@
 #include <unordered_map>
 #include <vector>
 
-#include "actors/cluster/kept_requests.hpp"
-#include "actors/cluster/key_lender.hpp"
-#include "actors/cluster/key_outbox.hpp"
-#include "actors/cluster/key_queue.hpp"
+#include "actors/cluster/keys/kept_requests.hpp"
+#include "actors/cluster/keys/key_lender.hpp"
+#include "actors/cluster/keys/key_outbox.hpp"
+#include "actors/cluster/keys/key_queue.hpp"
 
 namespace troupe::cluster {
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "actors/cluster/cluster_context.hpp"
-#include "actors/cluster/pending_entry.hpp"
+#include "actors/cluster/keys/pending_entry.hpp"
 
 // The rows under the lease of a stored key (docs/decisions/0081-pending-work-in-the-rows-of-its-key.md):
 //

@@ -1,4 +1,4 @@
-#include "actors/cluster/key_outbox.hpp"
+#include "actors/cluster/keys/key_outbox.hpp"
 
 #include <algorithm>
 #include <set>

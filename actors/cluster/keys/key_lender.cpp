@@ -1,4 +1,4 @@
-#include "actors/cluster/key_lender.hpp"
+#include "actors/cluster/keys/key_lender.hpp"
 
 #include <algorithm>
 

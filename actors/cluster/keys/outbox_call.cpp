@@ -1,10 +1,10 @@
-#include "actors/cluster/outbox_call.hpp"
+#include "actors/cluster/keys/outbox_call.hpp"
 
 #include <xxhash.h>
 #include <troupe/support/text.hpp>
 #include <troupe/time_limit.hpp>
 
-#include "actors/cluster/key_lease.hpp"
+#include "actors/cluster/keys/key_lease.hpp"
 
 namespace troupe::cluster {
 namespace {

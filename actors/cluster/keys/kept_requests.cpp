@@ -1,4 +1,4 @@
-#include "actors/cluster/kept_requests.hpp"
+#include "actors/cluster/keys/kept_requests.hpp"
 
 #include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/wire_format_lite.h>
@@ -9,7 +9,7 @@
 #include <algorithm>
 #include <cctype>
 
-#include "actors/cluster/key_rows.hpp"
+#include "actors/cluster/keys/key_rows.hpp"
 #include "actors/cluster/service_directory.hpp"
 
 namespace troupe::cluster {

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/cluster/key_table.hpp"
+#include "actors/cluster/keys/key_table.hpp"
 
 namespace troupe::cluster {
 

@@ -3,8 +3,8 @@
 #include <memory>
 #include <string>
 
-#include "actors/cluster/deliveries.hpp"
-#include "actors/cluster/key_troubles.hpp"
+#include "actors/cluster/keys/deliveries.hpp"
+#include "actors/cluster/keys/key_troubles.hpp"
 
 namespace troupe::cluster {
 

@@ -1,11 +1,11 @@
-#include "actors/cluster/stored_keys.hpp"
+#include "actors/cluster/keys/stored_keys.hpp"
 
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
 #include <utility>
 
-#include "actors/cluster/key_lease.hpp"
+#include "actors/cluster/keys/key_lease.hpp"
 
 namespace troupe::cluster {
 namespace {

@@ -1,4 +1,4 @@
-#include "actors/cluster/memory_keys.hpp"
+#include "actors/cluster/keys/memory_keys.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "actors/cluster/send_limits.hpp"
+#include "actors/cluster/keys/send_limits.hpp"
 
 #include <troupe/call_attributes.hpp>
 #include <troupe/support/text.hpp>

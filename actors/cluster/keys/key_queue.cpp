@@ -1,4 +1,4 @@
-#include "actors/cluster/key_queue.hpp"
+#include "actors/cluster/keys/key_queue.hpp"
 
 #include <algorithm>
 

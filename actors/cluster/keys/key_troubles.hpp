@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "actors/cluster/cluster_parts.hpp"
-#include "actors/cluster/key_entries.hpp"
+#include "actors/cluster/keys/key_entries.hpp"
 
 namespace troupe::cluster {
 

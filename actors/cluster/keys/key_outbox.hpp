@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/cluster/key_rows.hpp"
+#include "actors/cluster/keys/key_rows.hpp"
 
 namespace troupe::cluster {
 

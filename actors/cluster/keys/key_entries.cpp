@@ -1,4 +1,4 @@
-#include "actors/cluster/key_entries.hpp"
+#include "actors/cluster/keys/key_entries.hpp"
 
 namespace troupe::cluster {
 

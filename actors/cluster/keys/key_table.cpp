@@ -1,4 +1,4 @@
-#include "actors/cluster/key_table.hpp"
+#include "actors/cluster/keys/key_table.hpp"
 
 #include <troupe/support/text.hpp>
 

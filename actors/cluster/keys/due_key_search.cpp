@@ -1,6 +1,6 @@
-#include "actors/cluster/due_key_search.hpp"
+#include "actors/cluster/keys/due_key_search.hpp"
 
-#include "actors/cluster/key_lease.hpp"
+#include "actors/cluster/keys/key_lease.hpp"
 
 namespace troupe::cluster {
 

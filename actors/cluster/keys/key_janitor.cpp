@@ -1,4 +1,4 @@
-#include "actors/cluster/key_janitor.hpp"
+#include "actors/cluster/keys/key_janitor.hpp"
 
 #include <troupe/resilience/retry_backoff.hpp>
 

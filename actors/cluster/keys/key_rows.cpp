@@ -1,4 +1,4 @@
-#include "actors/cluster/key_rows.hpp"
+#include "actors/cluster/keys/key_rows.hpp"
 
 #include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>

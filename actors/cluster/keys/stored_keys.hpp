@@ -3,9 +3,9 @@
 #include <string>
 #include <vector>
 
-#include "actors/cluster/due_key_search.hpp"
-#include "actors/cluster/key_table.hpp"
-#include "actors/cluster/send_limits.hpp"
+#include "actors/cluster/keys/due_key_search.hpp"
+#include "actors/cluster/keys/key_table.hpp"
+#include "actors/cluster/keys/send_limits.hpp"
 
 namespace troupe::cluster {
 

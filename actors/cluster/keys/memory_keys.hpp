@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/cluster/key_table.hpp"
+#include "actors/cluster/keys/key_table.hpp"
 
 namespace troupe::cluster {
 
