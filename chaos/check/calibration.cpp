@@ -6,7 +6,7 @@
 #include <numeric>
 
 #include "chaos/engine/runner/scenario_runner.hpp"
-#include "runtime/service/worker_seam.hpp"
+#include "runtime/service/worker/worker_seam.hpp"
 
 namespace troupe::chaos {
 namespace {

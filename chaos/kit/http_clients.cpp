@@ -10,7 +10,7 @@
 #include <charconv>
 
 #include "chaos/kit/history_ledger.hpp"
-#include "runtime/service/worker_seam.hpp"
+#include "runtime/service/worker/worker_seam.hpp"
 
 namespace troupe::chaos {
 namespace {

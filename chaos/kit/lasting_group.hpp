@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "runtime/service/draining_client.hpp"
+#include "runtime/service/calls/draining_client.hpp"
 #include "runtime/service/supervised_group.hpp"
 
 // A real program runs its `main` again after a crash. A test adds its services once and keeps their

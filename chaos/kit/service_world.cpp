@@ -13,7 +13,7 @@
 #include "chaos/kit/pending_work.hpp"
 #include "chaos/kit/simulated_client.hpp"
 #include "runtime/http/http_rules.hpp"
-#include "runtime/service/worker_seam.hpp"
+#include "runtime/service/worker/worker_seam.hpp"
 #include "runtime/telemetry/tracer.hpp"
 
 namespace troupe::detail {

@@ -5,8 +5,8 @@
 #include "runtime/cluster/cluster_send.hpp"
 #include "runtime/cluster/keys/clustered_keys.hpp"
 #include "runtime/cluster/hop_spans.hpp"
-#include "runtime/service/chunk_sink.hpp"
-#include "runtime/service/dispatcher.hpp"
+#include "runtime/service/worker/chunk_sink.hpp"
+#include "runtime/service/calls/dispatcher.hpp"
 #include "runtime/service/keys/key_client.hpp"
 
 namespace troupe::cluster {

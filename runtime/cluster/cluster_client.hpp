@@ -2,7 +2,7 @@
 
 #include "runtime/cluster/cluster_hub.hpp"
 #include "runtime/http/routing_key_client.hpp"
-#include "runtime/service/draining_client.hpp"
+#include "runtime/service/calls/draining_client.hpp"
 
 namespace troupe::cluster {
 

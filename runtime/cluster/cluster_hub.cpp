@@ -7,7 +7,7 @@
 
 #include "runtime/store/shared_state.hpp"
 #include "runtime/node/scheduler.hpp"
-#include "runtime/service/dispatcher.hpp"
+#include "runtime/service/calls/dispatcher.hpp"
 
 namespace troupe::cluster {
 namespace {

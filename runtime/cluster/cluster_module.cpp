@@ -12,7 +12,7 @@
 #include "runtime/cluster/store_monitor.hpp"
 #include "runtime/store/store_module.hpp"
 #include "runtime/node/call_drain.hpp"
-#include "runtime/service/batch_job.hpp"
+#include "runtime/service/calls/batch_job.hpp"
 #include "runtime/service/process/process_service.hpp"
 #include "runtime/service/service_module.hpp"
 

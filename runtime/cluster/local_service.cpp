@@ -4,7 +4,7 @@
 #include <troupe/support/text.hpp>
 
 #include "runtime/cluster/hop_spans.hpp"
-#include "runtime/service/chunk_sink.hpp"
+#include "runtime/service/worker/chunk_sink.hpp"
 #include "runtime/service/keys/key_runner.hpp"
 
 namespace troupe::cluster {

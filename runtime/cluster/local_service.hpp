@@ -8,7 +8,7 @@
 #include "actors/cluster/keys/key_table.hpp"
 #include "runtime/cluster/failure_streak.hpp"
 #include "runtime/cluster/lease_slot.hpp"
-#include "runtime/service/service_client.hpp"
+#include "runtime/service/calls/service_client.hpp"
 
 namespace troupe::detail {
 class local_keys;

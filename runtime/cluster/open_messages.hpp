@@ -3,7 +3,7 @@
 #include <mutex>
 #include <unordered_map>
 
-#include "runtime/service/service_client.hpp"
+#include "runtime/service/calls/service_client.hpp"
 
 namespace troupe::cluster {
 

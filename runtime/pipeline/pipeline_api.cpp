@@ -2,7 +2,7 @@
 
 #include "runtime/http/routing_key_client.hpp"
 #include "runtime/pipeline/pipeline_worker.hpp"
-#include "runtime/service/draining_client.hpp"
+#include "runtime/service/calls/draining_client.hpp"
 #include "runtime/service/supervised_group.hpp"
 
 namespace troupe::detail {

@@ -6,7 +6,7 @@
 #include <mutex>
 #include <optional>
 
-#include "runtime/service/open_request_count.hpp"
+#include "runtime/service/calls/open_request_count.hpp"
 #include "runtime/shared/spin_lock.hpp"
 
 namespace troupe::pipelines {

@@ -4,7 +4,7 @@
 #include <troupe/support/text.hpp>
 
 #include "runtime/pipeline/pipeline_metrics.hpp"
-#include "runtime/service/service_client.hpp"
+#include "runtime/service/calls/service_client.hpp"
 
 namespace troupe::pipelines {
 namespace {

@@ -1,6 +1,6 @@
 #include <troupe/blocking_pool.hpp>
 
-#include "runtime/service/service_client.hpp"
+#include "runtime/service/calls/service_client.hpp"
 
 namespace troupe {
 

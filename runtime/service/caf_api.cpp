@@ -7,7 +7,7 @@
 #include <stdexcept>
 
 #include "messages/respond.hpp"
-#include "runtime/service/lost_messages.hpp"
+#include "runtime/service/calls/lost_messages.hpp"
 #include "runtime/service/supervised_group.hpp"
 
 namespace troupe {

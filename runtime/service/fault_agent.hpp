@@ -2,7 +2,7 @@
 
 #include <troupe/process.hpp>
 
-#include "runtime/service/worker_seam.hpp"
+#include "runtime/service/worker/worker_seam.hpp"
 
 namespace troupe::detail {
 

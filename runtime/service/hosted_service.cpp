@@ -7,8 +7,8 @@
 #include <stdexcept>
 
 #include "messages/versions.hpp"
+#include "runtime/service/calls/routed_versions.hpp"
 #include "runtime/service/process/process_service.hpp"
-#include "runtime/service/routed_versions.hpp"
 
 namespace troupe {
 namespace detail {

@@ -1,8 +1,8 @@
 #include <troupe/keeper.hpp>
 
 #include "runtime/node/node_context.hpp"
+#include "runtime/service/calls/service_client.hpp"
 #include "runtime/service/periodic_task_actor.hpp"
-#include "runtime/service/service_client.hpp"
 
 namespace troupe::detail {
 

@@ -8,8 +8,8 @@
 
 #include "messages/versions.hpp"
 #include "runtime/config/service_keys.hpp"
-#include "runtime/service/batch_job.hpp"
-#include "runtime/service/dispatcher.hpp"
+#include "runtime/service/calls/batch_job.hpp"
+#include "runtime/service/calls/dispatcher.hpp"
 #include "runtime/service/group_orders.hpp"
 #include "runtime/service/keys/key_branch.hpp"
 #include "runtime/service/process/process_service.hpp"

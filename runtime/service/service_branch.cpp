@@ -14,13 +14,13 @@
 
 #include "messages/versions.hpp"
 #include "runtime/node/sla_branch.hpp"
-#include "runtime/service/batch_job.hpp"
+#include "runtime/service/calls/batch_job.hpp"
 #include "runtime/service/keys/key_branch.hpp"
-#include "runtime/service/policy_branch.hpp"
+#include "runtime/service/policies/policy_branch.hpp"
 #include "runtime/service/process/process_service.hpp"
 #include "runtime/service/service_id.hpp"
-#include "runtime/service/service_router_actor.hpp"
-#include "runtime/service/service_worker_actor.hpp"
+#include "runtime/service/calls/service_router_actor.hpp"
+#include "runtime/service/worker/service_worker_actor.hpp"
 
 namespace troupe::detail {
 

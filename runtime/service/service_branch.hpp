@@ -7,7 +7,7 @@
 #include <memory>
 #include <string>
 
-#include "runtime/service/service_client.hpp"
+#include "runtime/service/calls/service_client.hpp"
 #include "runtime/service/supervised_group.hpp"
 
 namespace troupe::detail {

@@ -11,7 +11,7 @@
 #include "runtime/node/scheduler.hpp"
 #include "runtime/service/fault_agent.hpp"
 #include "runtime/service/keys/local_keys.hpp"
-#include "runtime/service/metrics_owner.hpp"
+#include "runtime/service/policies/metrics_owner.hpp"
 #include "runtime/service/process/process_service.hpp"
 
 namespace troupe::detail {

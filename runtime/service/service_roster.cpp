@@ -7,7 +7,7 @@
 #include <stdexcept>
 #include <utility>
 
-#include "runtime/service/dispatcher.hpp"
+#include "runtime/service/calls/dispatcher.hpp"
 #include "runtime/service/keys/local_keys.hpp"
 
 namespace troupe::detail {

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "runtime/service/service_client.hpp"
+#include "runtime/service/calls/service_client.hpp"
 #include "runtime/shared/lazy_pruner.hpp"
 
 namespace troupe::detail {

@@ -3,8 +3,8 @@
 #include <troupe/stream.hpp>
 
 #include "runtime/node/scheduler.hpp"
-#include "runtime/service/chunk_sink.hpp"
-#include "runtime/service/service_worker_actor.hpp"
+#include "runtime/service/worker/chunk_sink.hpp"
+#include "runtime/service/worker/service_worker_actor.hpp"
 
 namespace troupe::detail {
 

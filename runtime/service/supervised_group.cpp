@@ -17,7 +17,7 @@
 #include "runtime/service/keys/key_setup.hpp"
 #include "runtime/service/periodic_task_actor.hpp"
 #include "runtime/service/process/process_service.hpp"
-#include "runtime/service/routed_versions.hpp"
+#include "runtime/service/calls/routed_versions.hpp"
 #include "runtime/service/service_assembly.hpp"
 #include "runtime/shared/reserved_names.hpp"
 #include "runtime/supervision/managed_supervisor.hpp"

@@ -11,8 +11,8 @@
 #include <set>
 #include <string>
 
-#include "runtime/service/breaker_gate.hpp"
-#include "runtime/service/service_client.hpp"
+#include "runtime/service/policies/breaker_gate.hpp"
+#include "runtime/service/calls/service_client.hpp"
 
 namespace troupe {
 class version_keeper;

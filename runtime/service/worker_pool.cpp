@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <tuple>
 
-#include "runtime/service/dispatcher.hpp"
+#include "runtime/service/calls/dispatcher.hpp"
 #include "runtime/service/group_orders.hpp"
 #include "runtime/supervision/managed_supervisor.hpp"
 

@@ -9,7 +9,7 @@
 #include "chaos/engine/world/faulty_channel.hpp"
 #include "chaos/engine/world/interposer.hpp"
 #include "messages/respond.hpp"
-#include "runtime/service/service_job.hpp"
+#include "runtime/service/calls/service_job.hpp"
 
 namespace troupe::chaos {
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "chaos/engine/world/lifecycle_record.hpp"
-#include "runtime/service/service_worker_actor.hpp"
+#include "runtime/service/worker/service_worker_actor.hpp"
 
 namespace troupe::chaos {
 

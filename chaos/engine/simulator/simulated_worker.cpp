@@ -6,7 +6,7 @@
 #include <stdexcept>
 #include <utility>
 
-#include "runtime/service/request_screen.hpp"
+#include "runtime/service/worker/request_screen.hpp"
 
 namespace troupe::chaos {
 

@@ -9,7 +9,7 @@
 
 #include "chaos/engine/simulator/simulation.hpp"
 #include "chaos/engine/world/job_gate.hpp"
-#include "runtime/service/worker_seam.hpp"
+#include "runtime/service/worker/worker_seam.hpp"
 
 namespace troupe::chaos {
 

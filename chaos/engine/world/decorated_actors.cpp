@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "chaos/engine/world/faulty_channel.hpp"
-#include "runtime/service/worker_seam.hpp"
+#include "runtime/service/worker/worker_seam.hpp"
 
 namespace troupe::chaos {
 

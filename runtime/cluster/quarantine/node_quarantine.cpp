@@ -10,7 +10,7 @@
 #include "actors/cluster/service_directory.hpp"
 #include "messages/failure_rules.hpp"
 #include "runtime/node/simulated_process.hpp"
-#include "runtime/service/keyed_work.hpp"
+#include "runtime/service/calls/keyed_work.hpp"
 #include "runtime/store/audit_log.hpp"
 #include "runtime/store/catalog.hpp"
 #include "runtime/store/migrations.hpp"

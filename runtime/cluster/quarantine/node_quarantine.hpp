@@ -7,8 +7,8 @@
 #include <mutex>
 
 #include "runtime/cluster/quarantine/quarantine_table.hpp"
-#include "runtime/service/request_screen.hpp"
 #include "runtime/service/service_host.hpp"
+#include "runtime/service/worker/request_screen.hpp"
 
 namespace troupe::cluster {
 

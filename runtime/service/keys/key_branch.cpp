@@ -5,8 +5,8 @@
 #include <troupe/module/configured_children.hpp>
 #include <troupe/module/spawn_on.hpp>
 
+#include "runtime/service/calls/service_job.hpp"
 #include "runtime/service/keys/key_client.hpp"
-#include "runtime/service/service_job.hpp"
 
 namespace troupe::detail {
 namespace {

@@ -6,7 +6,7 @@
 #include <memory>
 #include <string>
 
-#include "runtime/service/keyed_work.hpp"
+#include "runtime/service/calls/keyed_work.hpp"
 
 namespace troupe::detail {
 

@@ -4,12 +4,12 @@
 
 #include "messages/failure_rules.hpp"
 #include "runtime/node/scheduler.hpp"
-#include "runtime/service/caller_list.hpp"
+#include "runtime/service/calls/caller_list.hpp"
 #include "runtime/service/keys/key_circle.hpp"
 #include "runtime/service/keys/key_client.hpp"
 #include "runtime/service/keys/running_session.hpp"
 #include "runtime/service/service_id.hpp"
-#include "runtime/service/worker_queue.hpp"
+#include "runtime/service/worker/worker_queue.hpp"
 
 namespace troupe::detail {
 namespace {

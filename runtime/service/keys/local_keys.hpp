@@ -1,7 +1,7 @@
 #pragma once
 
+#include "runtime/service/calls/service_client.hpp"
 #include "runtime/service/keys/key_ledger.hpp"
-#include "runtime/service/service_client.hpp"
 #include "runtime/shared/spin_lock.hpp"
 
 namespace troupe::detail {

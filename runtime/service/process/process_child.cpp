@@ -11,10 +11,10 @@
 
 #include "runtime/isolation/border_codec.hpp"
 #include "runtime/node/fatal_signal.hpp"
-#include "runtime/service/batch_job.hpp"
-#include "runtime/service/chunk_sink.hpp"
+#include "runtime/service/calls/batch_job.hpp"
 #include "runtime/service/process/process_child.hpp"
-#include "runtime/service/timer_table.hpp"
+#include "runtime/service/worker/chunk_sink.hpp"
+#include "runtime/service/worker/timer_table.hpp"
 #include "runtime/telemetry/tracer.hpp"
 
 namespace troupe::detail {

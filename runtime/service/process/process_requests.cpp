@@ -6,7 +6,7 @@
 #include "messages/error_with_cause.hpp"
 #include "messages/failure_rules.hpp"
 #include "runtime/isolation/border_codec.hpp"
-#include "runtime/service/batch_job.hpp"
+#include "runtime/service/calls/batch_job.hpp"
 
 namespace troupe::detail {
 namespace {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "runtime/isolation/child_watch.hpp"
-#include "runtime/service/dispatcher.hpp"
+#include "runtime/service/calls/dispatcher.hpp"
 #include "runtime/service/fault_agent.hpp"
 #include "runtime/service/process/failure_streak.hpp"
 #include "runtime/service/process/process_relay.hpp"

@@ -3,9 +3,9 @@
 #include <map>
 #include <memory>
 
-#include "runtime/service/chunk_sink.hpp"
+#include "runtime/service/calls/service_job.hpp"
 #include "runtime/service/process/process_relay.hpp"
-#include "runtime/service/service_job.hpp"
+#include "runtime/service/worker/chunk_sink.hpp"
 
 namespace troupe::detail {
 

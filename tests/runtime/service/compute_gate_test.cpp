@@ -1,4 +1,4 @@
-#include "runtime/service/compute_gate.hpp"
+#include "runtime/service/worker/compute_gate.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,7 +1,7 @@
 // What the health of a node says about its members, and what is left of removed ones.
 
+#include "runtime/service/calls/starved_calls.hpp"
 #include "runtime/service/process/process_service.hpp"
-#include "runtime/service/starved_calls.hpp"
 #include "tests/runtime/service/virtual_node.hpp"
 
 namespace troupe::test {

@@ -1,4 +1,4 @@
-#include "runtime/service/service_worker_actor.hpp"
+#include "runtime/service/worker/service_worker_actor.hpp"
 
 #include <troupe/heir.hpp>
 

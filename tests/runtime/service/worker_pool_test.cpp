@@ -2,7 +2,7 @@
 
 #include <troupe/node.hpp>
 
-#include "runtime/service/dispatcher.hpp"
+#include "runtime/service/calls/dispatcher.hpp"
 #include "runtime/service/process/process_service.hpp"
 #include "tests/runtime/service/quiet_node.hpp"
 #include "tests/runtime/service/virtual_node.hpp"

@@ -1,0 +1,90 @@
+#pragma once
+
+#include <memory>
+#include <troupe/module/alarm.hpp>
+#include "runtime/node/watchdog.hpp"
+#include "runtime/service/worker/posted_functions.hpp"
+#include "runtime/service/worker/timer_table.hpp"
+#include "runtime/service/worker/worker_ending.hpp"
+
+namespace troupe::detail {
+
+/// The scope of a worker, as its coroutines know it.
+class task_scope : public worker_scope {
+ public:
+  using worker_scope::worker_scope;
+
+  [[nodiscard]] virtual service_host& host() const = 0;
+
+  bool has_failed_task = false;    // The exception that is on its way has ended a coroutine.
+  std::uint8_t awaited_sends = 0;  // see `post_task`
+  posted_functions posts;
+  std::shared_ptr<const own_service> self;
+};
+
+/// Owns the worker object of the program, and runs its code: in its scope, in sight of the watchdog, and with its exceptions
+/// caught. `service_worker_state` decides what runs next.
+class handler_runner {
+ public:
+  handler_runner(service_worker_actor::pointer self, worker_dependencies deps);
+  ~handler_runner();
+  handler_runner(const handler_runner&) = delete;
+  handler_runner& operator=(const handler_runner&) = delete;
+
+  /// Null if no runner has made the context, as in the process of an isolated worker.
+  [[nodiscard]] static task_scope* scope_of(const call_context& context) noexcept;
+
+  /// To be called first, on the worker's thread.
+  void start();
+  /// `ticket` is null for a message. Returns `nullopt` if the request gets its response in another way.
+  std::optional<any_result> handle_request(const service_job& job, const attempt_ticket* ticket,
+                                           time_point now);
+  void run_later_work(std::uint64_t key, const std::function<void()>& work, time_point now);
+  /// Runs one timer that is due, and returns when it began.
+  std::optional<time_point> run_timer(time_point now);
+  [[nodiscard]] bool has_due_timer(time_point now) const { return timers_.next_due() <= now; }
+  /// Has `tick_atom` sent when the next timer or deadline is due.
+  void set_timer();
+  void record_tick(time_point now) { static_cast<void>(alarm_.rang(now)); }
+  void plan_restart();
+
+  [[nodiscard]] worker_queue& queue() const noexcept { return *queue_; }
+  [[nodiscard]] posted_functions& posts() const noexcept;
+  [[nodiscard]] worker_responses& responses() noexcept { return responses_; }
+  [[nodiscard]] std::size_t open_requests() const noexcept { return responses_.open_count(); }
+  [[nodiscard]] worker_screen& screen() noexcept { return screen_; }
+  [[nodiscard]] worker_ending& ending() noexcept { return ending_; }
+
+ private:
+  class scope;
+  class running_handler;
+
+  void watch(worker_dependencies& deps);
+  [[nodiscard]] bool lives_on_for_calls(const service_job& failed, std::uint64_t failed_key);
+  void fail(std::uint64_t key, request_id request, bool is_of_request);
+
+  service_worker_actor::pointer self_;
+  const std::shared_ptr<service_host> host_;
+  const code_site site_;
+  // The supervisor and the watchdog can tell the worker to stop.
+  std::stop_source stop_;
+  std::stop_callback<std::function<void()>> supervisor_stop_;
+  const std::shared_ptr<worker_queue> queue_;
+  worker_responses responses_;
+  worker_screen screen_;
+  std::shared_ptr<scope> scope_;
+  std::shared_ptr<worker_activity> activity_;  // null without a watchdog
+  const duration timer_time_;
+  timer_table timers_;
+  bool has_started_ = false;
+  std::unique_ptr<any_worker> worker_;
+  std::function<void()> create_;  // until the thread of the worker runs
+  bool repeats_begun_requests_;
+  const std::shared_ptr<dispatcher> calls_;
+  const duration drain_time_;
+  actor_clock time_;
+  alarm alarm_;
+  worker_ending ending_;
+};
+
+}  // namespace troupe::detail

@@ -1,0 +1,47 @@
+#include "runtime/service/worker/worker_responses.hpp"
+
+#include <utility>
+#include "messages/error_with_cause.hpp"
+#include "messages/failure_rules.hpp"
+
+namespace troupe::detail {
+
+// CAF would take an error without a code for a success without a value.
+[[gnu::noinline]] caf::error worker_responses::failure(error reason) {
+  if (!reason) reason = {errc::internal, "the worker responded with an error without a code"};
+  if (std::exchange(keeps_cause_, false)) return error_with_cause(reason);
+  return error_with_cause(from_handler(std::move(reason)));
+}
+
+void worker_responses::response_target::deliver(any_value&& value) const {
+  if (sender) return sender->promise.deliver(service_response{sender->request, std::move(value)});
+  owner->report(ticket, std::move(value));
+}
+
+[[gnu::noinline]] void worker_responses::response_target::deliver(caf::error reason) const {
+  if (sender) return sender->promise.deliver(std::move(reason));
+  owner->queue_->reports.emplace_back(ended_attempt<caf::error>{ticket, std::move(reason)});
+}
+
+worker_responses::response_target worker_responses::target_of(const service_job& job,
+                                                              const attempt_ticket* ticket) {
+  if (ticket != nullptr) return {.owner = this, .ticket = *ticket};
+  return {.sender = std::make_unique<message_sender>(
+              message_sender{self_->make_response_promise(), job.request})};
+}
+
+void worker_responses::finish(finished_request& finished) {
+  if (finished.response) {
+    open_.answer(finished.key, *std::move(finished.response));
+  } else {
+    open_.answer(finished.key, failure(finished.response.error()));
+  }
+}
+
+void worker_responses::deliver_finished() {
+  for (finished_request& finished : finished_) finish(finished);
+  finished_.clear();
+  publish_open_count();
+}
+
+}  // namespace troupe::detail
