@@ -7,7 +7,7 @@
 #include <cmath>
 #include <ctime>
 
-#include "actors/anomalies/series_monitor.hpp"
+#include "actors/modules/anomalies/series_monitor.hpp"
 #include "bench/support/samples.hpp"
 
 namespace troupe::anomalies {

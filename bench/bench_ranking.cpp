@@ -8,10 +8,10 @@
 #include <ctime>
 #include <stdexcept>
 
-#include "actors/learning/import/finding_file.hpp"
-#include "actors/learning/insights.hpp"
-#include "actors/learning/patterns.hpp"
-#include "actors/learning/ranking.hpp"
+#include "actors/modules/learning/import/finding_file.hpp"
+#include "actors/modules/learning/insights.hpp"
+#include "actors/modules/learning/patterns.hpp"
+#include "actors/modules/learning/ranking.hpp"
 
 namespace troupe::learning {
 namespace {

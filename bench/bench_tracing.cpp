@@ -9,10 +9,10 @@
 #include <ctime>
 #include <latch>
 
-#include "actors/tracing/latency.hpp"
-#include "actors/tracing/root_cause.hpp"
+#include "actors/modules/tracing/latency.hpp"
+#include "actors/modules/tracing/root_cause.hpp"
 #include "bench/support/samples.hpp"
-#include "tests/actors/tracing/span_maker.hpp"
+#include "tests/actors/modules/tracing/span_maker.hpp"
 
 namespace troupe::bench {
 namespace {

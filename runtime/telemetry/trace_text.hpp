@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/tracing/waterfall.hpp"
+#include "actors/modules/tracing/waterfall.hpp"
 
 namespace troupe::tracing {
 

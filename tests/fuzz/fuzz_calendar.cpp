@@ -2,7 +2,7 @@
 
 #include <troupe/support/text.hpp>
 
-#include "actors/jobs/calendar.hpp"
+#include "actors/modules/jobs/calendar.hpp"
 #include "tests/fuzz/must.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

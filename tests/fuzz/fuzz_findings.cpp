@@ -3,9 +3,9 @@
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/text.hpp>
 
-#include "actors/learning/import/finding_file.hpp"
-#include "actors/learning/patterns.hpp"
-#include "actors/learning/ranking.hpp"
+#include "actors/modules/learning/import/finding_file.hpp"
+#include "actors/modules/learning/patterns.hpp"
+#include "actors/modules/learning/ranking.hpp"
 #include "tests/fuzz/must.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -1,7 +1,7 @@
 // Reads any bytes as the package of a model, and as a signature and keys.
 #include <troupe/support/text.hpp>
 
-#include "actors/models/trust.hpp"
+#include "actors/modules/models/trust.hpp"
 #include "tests/fuzz/must.hpp"
 
 namespace {

@@ -2,7 +2,7 @@
 
 #include <troupe/support/text.hpp>
 
-#include "actors/serving/inference_wire.hpp"
+#include "actors/modules/serving/inference_wire.hpp"
 #include "messages/codecs/content_encoding.hpp"
 #include "tests/fuzz/must.hpp"
 

@@ -3,7 +3,7 @@
 #include <troupe/support/text.hpp>
 #include <troupe/tables/saved_text.hpp>
 
-#include "actors/anomalies/table_scores.hpp"
+#include "actors/modules/anomalies/table_scores.hpp"
 #include "runtime/modules/anomalies/cli/replay_report.hpp"
 #include "runtime/modules/anomalies/files/number_table.hpp"
 #include "runtime/modules/anomalies/files/saved_series.hpp"

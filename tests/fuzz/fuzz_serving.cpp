@@ -2,8 +2,8 @@
 
 #include <troupe/support/text.hpp>
 
-#include "actors/serving/model_data.hpp"
-#include "actors/serving/tree_scorer.hpp"
+#include "actors/modules/serving/model_data.hpp"
+#include "actors/modules/serving/tree_scorer.hpp"
 #include "tests/actors/trees/small_model.hpp"
 #include "tests/fuzz/must.hpp"
 

@@ -1,6 +1,6 @@
 // Takes the first line as the subject of an erasure, and the rest as what is stored.
 
-#include "actors/privacy/subject.hpp"
+#include "actors/modules/privacy/subject.hpp"
 #include "tests/fuzz/must.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size);

@@ -2,9 +2,9 @@
 
 #include <troupe/support/trace_state.hpp>
 
-#include "actors/tracing/latency.hpp"
-#include "actors/tracing/root_cause.hpp"
-#include "actors/tracing/waterfall.hpp"
+#include "actors/modules/tracing/latency.hpp"
+#include "actors/modules/tracing/root_cause.hpp"
+#include "actors/modules/tracing/waterfall.hpp"
 #include "runtime/modules/tracing/files/trace_file.hpp"
 #include "tests/fuzz/must.hpp"
 

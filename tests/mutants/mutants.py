@@ -39,9 +39,9 @@ FOLDERS = ["runtime/supervision", "runtime/routing", "runtime/node", "runtime/se
 PROGRAMS = {"actors/cluster": ["cluster_core_test", "cluster_rounds_test", "simulated_cluster_test"],
             "runtime/cluster": ["cluster_node_test", "simulated_cluster_test"],
             "runtime/store": ["store_test", "simulation_kit_test", "modules_program_test"],
-            "actors/rollouts": ["rollouts_core_test", "rollouts_test"],
+            "actors/modules/rollouts": ["rollouts_core_test", "rollouts_test"],
             "runtime/modules/rollouts": ["rollouts_test", "simulated_cluster_test"],
-            "actors/alerts": ["alerts_core_test", "alerts_test"],
+            "actors/modules/alerts": ["alerts_core_test", "alerts_test"],
             "runtime/modules/alerts": ["alerts_test"]}
 CHOICES = [*FOLDERS, "runtime/http", *PROGRAMS]
 # The tests of the other folders are in tests/FOLDER, except for these.

@@ -44,7 +44,7 @@ inline std::optional<std::string> include_chain_to_caf(const source_tree& tree,
 
 /// "store/x.hpp" for "runtime/store/x.hpp", and "sla/x.hpp" for "actors/sla/x.hpp".
 inline std::string_view below_layer(std::string_view path) {
-  const bool is_nested = path.starts_with("runtime/modules/") ||
+  const bool is_nested = path.starts_with("runtime/modules/") || path.starts_with("actors/modules/") ||
                          path.starts_with("runtime/apps/") || path.starts_with("actors/apps/");
   const std::string_view below_root = path.substr(path.find('/') + 1);
   return is_nested ? below_root.substr(below_root.find('/') + 1) : below_root;

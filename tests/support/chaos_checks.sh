@@ -98,7 +98,7 @@ check_mutants() { # a fixed sample of small changes by rule, all in one build
     --minimum 0.9 &&
     python3 -B "$root/tests/mutants/mutants.py" --tree "$root" --work "$root/build/mutants" --jobs "$jobs" \
       --count "${TROUPE_MUTANTS:-160}" --seed "${TROUPE_MUTANTS_SEED:-122701}" --without-headers --swarm-seeds 6 \
-      --only actors/{cluster,rollouts,alerts} runtime/{cluster,store} runtime/modules/{rollouts,alerts} \
+      --only actors/cluster actors/modules/{rollouts,alerts} runtime/{cluster,store} runtime/modules/{rollouts,alerts} \
       --finders tests,cluster --minimum 0.6
 }
 

@@ -7,7 +7,7 @@
 #include <algorithm>
 
 #include "actors/apps/detection/story_book.hpp"
-#include "actors/privacy/subject.hpp"
+#include "actors/modules/privacy/subject.hpp"
 #include "runtime/apps/detection/input/incident_json.hpp"
 #include "runtime/apps/detection/streams/flow_stream.hpp"
 

@@ -10,8 +10,8 @@
 #include <troupe/module_declaration.hpp>
 #include <troupe/store.hpp>
 
-#include "actors/alerts/ledger.hpp"
-#include "actors/alerts/retry_policy.hpp"
+#include "actors/modules/alerts/ledger.hpp"
+#include "actors/modules/alerts/retry_policy.hpp"
 
 namespace troupe::alerts {
 

@@ -3,8 +3,8 @@
 #include <troupe/alerts.hpp>
 #include <troupe/result.hpp>
 
-#include "actors/alerts/ledger.hpp"
-#include "actors/alerts/retry_policy.hpp"
+#include "actors/modules/alerts/ledger.hpp"
+#include "actors/modules/alerts/retry_policy.hpp"
 
 namespace troupe::alerts {
 

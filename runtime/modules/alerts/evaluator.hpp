@@ -7,8 +7,8 @@
 #include <functional>
 #include <set>
 
-#include "actors/alerts/metric_window.hpp"
-#include "actors/alerts/rule_state.hpp"
+#include "actors/modules/alerts/metric_window.hpp"
+#include "actors/modules/alerts/rule_state.hpp"
 #include "runtime/modules/alerts/event_table.hpp"
 
 namespace troupe::alerts {

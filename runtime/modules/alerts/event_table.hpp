@@ -4,7 +4,7 @@
 
 #include <mutex>
 
-#include "actors/alerts/rule_state.hpp"
+#include "actors/modules/alerts/rule_state.hpp"
 
 namespace troupe::alerts {
 

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "actors/privacy/subject.hpp"
+#include "actors/modules/privacy/subject.hpp"
 
 namespace troupe::alerts {
 namespace {

@@ -6,7 +6,7 @@
 
 #include <span>
 
-#include "actors/alerts/rule.hpp"
+#include "actors/modules/alerts/rule.hpp"
 
 namespace troupe::alerts {
 

@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/anomalies/correlator.hpp"
+#include "actors/modules/anomalies/correlator.hpp"
 #include "runtime/modules/anomalies/shard.hpp"
 
 namespace troupe::anomalies {

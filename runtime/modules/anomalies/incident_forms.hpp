@@ -5,7 +5,7 @@
 
 #include <nlohmann/json_fwd.hpp>
 
-#include "actors/anomalies/correlator.hpp"
+#include "actors/modules/anomalies/correlator.hpp"
 
 // Incidents as programs, routes and commands get them, whether they come from a node or from a file.
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/anomalies/recent_past.hpp"
+#include "actors/modules/anomalies/recent_past.hpp"
 
 namespace troupe::anomalies {
 

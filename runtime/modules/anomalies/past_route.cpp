@@ -7,7 +7,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "actors/anomalies/recent_past.hpp"
+#include "actors/modules/anomalies/recent_past.hpp"
 
 namespace troupe::anomalies {
 namespace {

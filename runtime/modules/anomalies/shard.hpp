@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "actors/anomalies/escalation.hpp"
-#include "actors/anomalies/relation_monitor.hpp"
-#include "actors/anomalies/series_monitor.hpp"
+#include "actors/modules/anomalies/escalation.hpp"
+#include "actors/modules/anomalies/relation_monitor.hpp"
+#include "actors/modules/anomalies/series_monitor.hpp"
 #include "runtime/modules/anomalies/signals.hpp"
 
 namespace troupe::anomalies {

@@ -10,9 +10,9 @@
 #include <string_view>
 #include <vector>
 
-#include "actors/anomalies/anomaly.hpp"
-#include "actors/anomalies/detector_options.hpp"
-#include "actors/anomalies/recent_past.hpp"
+#include "actors/modules/anomalies/anomaly.hpp"
+#include "actors/modules/anomalies/detector_options.hpp"
+#include "actors/modules/anomalies/recent_past.hpp"
 
 // Which series a node watches, how they follow from its metrics, and which of their departures matter.
 

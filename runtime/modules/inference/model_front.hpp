@@ -7,7 +7,7 @@
 #include <map>
 #include <mutex>
 
-#include "actors/serving/inference_wire.hpp"
+#include "actors/modules/serving/inference_wire.hpp"
 
 namespace troupe::inference {
 

@@ -3,7 +3,7 @@
 #include <troupe/module_declaration.hpp>
 #include <troupe/store_watch.hpp>
 
-#include "actors/jobs/run_state.hpp"
+#include "actors/modules/jobs/run_state.hpp"
 
 // The jobs of all nodes in the store. Each function is a part of a transaction of its caller.
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/learning/patterns.hpp"
+#include "actors/modules/learning/patterns.hpp"
 #include "runtime/modules/learning/learning_health.hpp"
 
 // The JSON of routes and commands.

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/learning/import/finding_file.hpp"
+#include "actors/modules/learning/import/finding_file.hpp"
 #include "runtime/modules/learning/workspace.hpp"
 
 // How findings get into the store.

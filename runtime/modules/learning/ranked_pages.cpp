@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <unordered_set>
 
-#include "actors/learning/ranking.hpp"
+#include "actors/modules/learning/ranking.hpp"
 #include "runtime/modules/learning/documents.hpp"
 
 namespace troupe::learning {

@@ -8,7 +8,7 @@
 #include <span>
 #include <unordered_set>
 
-#include "actors/learning/thresholds.hpp"
+#include "actors/modules/learning/thresholds.hpp"
 
 // Rows of the tables as values. All functions throw what the connection throws.
 

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "actors/learning/report.hpp"
+#include "actors/modules/learning/report.hpp"
 #include "runtime/modules/learning/changes.hpp"
 #include "runtime/modules/learning/documents.hpp"
 

@@ -4,7 +4,7 @@
 
 #include <mutex>
 
-#include "actors/learning/insights.hpp"
+#include "actors/modules/learning/insights.hpp"
 #include "runtime/modules/learning/workspace.hpp"
 
 namespace troupe::learning {

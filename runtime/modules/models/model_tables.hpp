@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/models/trust.hpp"
+#include "actors/modules/models/trust.hpp"
 
 // The tables of the registry. Nothing in them is believed: each node verifies what it reads.
 

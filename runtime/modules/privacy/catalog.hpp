@@ -10,7 +10,7 @@
 
 #include <span>
 
-#include "actors/privacy/subject.hpp"
+#include "actors/modules/privacy/subject.hpp"
 
 namespace troupe::privacy {
 

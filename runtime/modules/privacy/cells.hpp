@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/privacy/subject.hpp"
+#include "actors/modules/privacy/subject.hpp"
 
 // One value of a column, by its declared form.
 

@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <array>
 
-#include "actors/privacy/subject.hpp"
+#include "actors/modules/privacy/subject.hpp"
 
 namespace troupe::privacy {
 namespace {

@@ -9,7 +9,7 @@
 #include <array>
 #include <stdexcept>
 
-#include "actors/privacy/addresses.hpp"
+#include "actors/modules/privacy/addresses.hpp"
 #include "runtime/modules/privacy/key_fingerprints.hpp"
 
 namespace troupe {

@@ -6,7 +6,7 @@
 #include <mutex>
 #include <stdexcept>
 
-#include "actors/rollouts/step_recorder.hpp"
+#include "actors/modules/rollouts/step_recorder.hpp"
 #include "messages/versions.hpp"
 
 namespace troupe::rollouts {

@@ -7,7 +7,7 @@
 #include <memory>
 #include <string>
 
-#include "actors/rollouts/gate_rule.hpp"
+#include "actors/modules/rollouts/gate_rule.hpp"
 
 namespace troupe::rollouts {
 

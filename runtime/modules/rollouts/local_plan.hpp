@@ -2,7 +2,7 @@
 
 #include <troupe/module.hpp>
 
-#include "actors/rollouts/judge.hpp"
+#include "actors/modules/rollouts/judge.hpp"
 
 // Where one node cannot follow the stored plan of a service, or must not.
 

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "actors/rollouts/plan.hpp"
+#include "actors/modules/rollouts/plan.hpp"
 
 // What speaks against a rollout on this node, apart from the outcomes of its calls.
 

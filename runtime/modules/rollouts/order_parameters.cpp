@@ -8,8 +8,8 @@
 #include <algorithm>
 #include <array>
 
-#include "actors/rollouts/answer_changes.hpp"
-#include "actors/rollouts/gate_rule.hpp"
+#include "actors/modules/rollouts/answer_changes.hpp"
+#include "actors/modules/rollouts/gate_rule.hpp"
 
 namespace troupe::rollouts {
 namespace {

@@ -3,8 +3,8 @@
 #include <string>
 #include <vector>
 
-#include "actors/rollouts/gate_rule.hpp"
-#include "actors/rollouts/judge.hpp"
+#include "actors/modules/rollouts/gate_rule.hpp"
+#include "actors/modules/rollouts/judge.hpp"
 
 // The records of this module in the store: JSON objects with the member "format". A release may add members
 // without a new format, since readers skip those that they do not know and keep defaults for missing ones.

@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <cmath>
 
-#include "actors/rollouts/buckets.hpp"
+#include "actors/modules/rollouts/buckets.hpp"
 #include "messages/versions.hpp"
 
 namespace troupe::rollouts {

@@ -11,8 +11,8 @@
 #include <unordered_set>
 #include <vector>
 
-#include "actors/rollouts/answer_reader.hpp"
-#include "actors/rollouts/step_recorder.hpp"
+#include "actors/modules/rollouts/answer_reader.hpp"
+#include "actors/modules/rollouts/step_recorder.hpp"
 #include "messages/latency_histogram.hpp"
 
 namespace troupe::rollouts {

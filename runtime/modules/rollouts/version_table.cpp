@@ -8,7 +8,7 @@
 #include <stdexcept>
 #include <utility>
 
-#include "actors/rollouts/buckets.hpp"
+#include "actors/modules/rollouts/buckets.hpp"
 
 namespace troupe::rollouts {
 namespace {

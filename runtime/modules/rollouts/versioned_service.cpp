@@ -8,7 +8,7 @@
 #include <stdexcept>
 #include <utility>
 
-#include "actors/models/revocation.hpp"
+#include "actors/modules/models/revocation.hpp"
 #include "messages/versions.hpp"
 
 namespace troupe::rollouts {

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/rollouts/judge.hpp"
+#include "actors/modules/rollouts/judge.hpp"
 #include "runtime/modules/rollouts/split_router.hpp"
 #include "runtime/modules/rollouts/unused_series.hpp"
 

@@ -7,7 +7,7 @@
 #include <fstream>
 #include <stdexcept>
 
-#include "actors/serving/model_data.hpp"
+#include "actors/modules/serving/model_data.hpp"
 
 namespace troupe::serving {
 namespace {

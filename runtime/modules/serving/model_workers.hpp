@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/serving/tree_scorer.hpp"
+#include "actors/modules/serving/tree_scorer.hpp"
 #include "runtime/modules/serving/python_versions.hpp"
 
 namespace troupe::serving {

@@ -16,7 +16,7 @@
 #include <set>
 #include <stdexcept>
 
-#include "actors/serving/model_data.hpp"
+#include "actors/modules/serving/model_data.hpp"
 
 namespace troupe::serving {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <troupe/module_declaration.hpp>
 
-#include "actors/tracing/trace_baseline.hpp"
+#include "actors/modules/tracing/trace_baseline.hpp"
 #include "runtime/shared/optional_store.hpp"
 
 // The baseline of each node in the store, with a row for each trace and incident. Reading and writing block.

@@ -4,7 +4,7 @@
 
 #include <map>
 
-#include "actors/tracing/root_cause.hpp"
+#include "actors/modules/tracing/root_cause.hpp"
 #include "messages/tracing/otlp.pb.h"
 
 namespace troupe::tracing {

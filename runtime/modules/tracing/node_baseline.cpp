@@ -2,8 +2,8 @@
 
 #include <troupe/support/text.hpp>
 
-#include "actors/tracing/trace_index.hpp"
-#include "actors/tracing/usual_calls.hpp"
+#include "actors/modules/tracing/trace_index.hpp"
+#include "actors/modules/tracing/usual_calls.hpp"
 #include "runtime/modules/tracing/baseline_tables.hpp"
 #include "runtime/modules/tracing/cluster_events.hpp"
 

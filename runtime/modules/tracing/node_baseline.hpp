@@ -8,7 +8,7 @@
 #include <atomic>
 #include <mutex>
 
-#include "actors/tracing/trace_baseline.hpp"
+#include "actors/modules/tracing/trace_baseline.hpp"
 #include "runtime/modules/tracing/otlp.hpp"
 #include "runtime/shared/optional_store.hpp"
 

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "actors/tracing/trace_baseline.hpp"
-#include "actors/tracing/trace_store.hpp"
+#include "actors/modules/tracing/trace_baseline.hpp"
+#include "actors/modules/tracing/trace_store.hpp"
 #include "messages/tracing/otlp.pb.h"
 
 // Spans as messages of the OpenTelemetry Protocol, and those as its JSON.

@@ -9,7 +9,7 @@
 #include <unordered_set>
 #include <utility>
 
-#include "actors/tracing/trace_tree.hpp"
+#include "actors/modules/tracing/trace_tree.hpp"
 #include "runtime/modules/tracing/span_builder.hpp"
 
 namespace troupe::tracing {

@@ -10,8 +10,8 @@
 #include <optional>
 #include <unordered_map>
 
-#include "actors/tracing/tail_sampler.hpp"
-#include "actors/tracing/trace_store.hpp"
+#include "actors/modules/tracing/tail_sampler.hpp"
+#include "actors/modules/tracing/trace_store.hpp"
 #include "runtime/modules/tracing/otlp_exporter.hpp"
 
 namespace troupe::tracing {

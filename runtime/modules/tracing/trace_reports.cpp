@@ -9,11 +9,11 @@
 
 #include <algorithm>
 
-#include "actors/tracing/latency.hpp"
-#include "actors/tracing/root_cause.hpp"
-#include "actors/tracing/service_map.hpp"
-#include "actors/tracing/trace_index.hpp"
-#include "actors/tracing/waterfall.hpp"
+#include "actors/modules/tracing/latency.hpp"
+#include "actors/modules/tracing/root_cause.hpp"
+#include "actors/modules/tracing/service_map.hpp"
+#include "actors/modules/tracing/trace_index.hpp"
+#include "actors/modules/tracing/waterfall.hpp"
 
 namespace troupe::tracing {
 namespace {

@@ -8,7 +8,7 @@
 #include <optional>
 #include <string>
 
-#include "actors/tracing/trace_index.hpp"
+#include "actors/modules/tracing/trace_index.hpp"
 #include "runtime/modules/tracing/otlp.hpp"
 
 // The answers of the routes below /v1/traces. The commands make the same from a file.

@@ -6,9 +6,9 @@
 
 #include <cstdlib>
 
-#include "actors/tracing/root_cause.hpp"
-#include "actors/tracing/trace_index.hpp"
-#include "actors/tracing/waterfall.hpp"
+#include "actors/modules/tracing/root_cause.hpp"
+#include "actors/modules/tracing/trace_index.hpp"
+#include "actors/modules/tracing/waterfall.hpp"
 #include "runtime/modules/tracing/baseline_tables.hpp"
 #include "runtime/modules/tracing/cluster_events.hpp"
 #include "runtime/modules/tracing/trace_keepers.hpp"

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/tracing/export_queue.hpp"
+#include "actors/modules/tracing/export_queue.hpp"
 #include "messages/span.hpp"
 
 namespace troupe::tracing {

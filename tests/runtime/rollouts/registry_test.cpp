@@ -1,7 +1,7 @@
 #include <troupe/module.hpp>
 
-#include "actors/models/manifest.hpp"
-#include "actors/models/minisign.hpp"
+#include "actors/modules/models/manifest.hpp"
+#include "actors/modules/models/minisign.hpp"
 #include "tests/runtime/rollouts/simulated_shop.hpp"
 
 namespace troupe::test {

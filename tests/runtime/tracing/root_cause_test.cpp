@@ -6,7 +6,7 @@
 
 #include <iostream>
 
-#include "actors/tracing/root_cause.hpp"
+#include "actors/modules/tracing/root_cause.hpp"
 #include "runtime/modules/tracing/trace_collector.hpp"
 #include "tests/runtime/tracing/drawn_system.hpp"
 

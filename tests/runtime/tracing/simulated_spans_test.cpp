@@ -2,12 +2,12 @@
 #include <troupe/module.hpp>
 #include <troupe/tracing.hpp>
 
-#include "actors/tracing/waterfall.hpp"
+#include "actors/modules/tracing/waterfall.hpp"
 #include "runtime/modules/tracing/files/trace_file.hpp"
 #include "runtime/modules/tracing/node_baseline.hpp"
 #include "runtime/modules/tracing/otlp_exporter.hpp"
 #include "runtime/modules/tracing/tracing_setup.hpp"
-#include "tests/actors/tracing/span_maker.hpp"
+#include "tests/actors/modules/tracing/span_maker.hpp"
 #include "tests/runtime/tracing/drawn_system.hpp"
 #include "tests/support/contains.hpp"
 

@@ -5,7 +5,7 @@
 #include <lzma.h>
 #include <zstd.h>
 
-#include "actors/tracing/trace_tree.hpp"
+#include "actors/modules/tracing/trace_tree.hpp"
 #include "runtime/modules/tracing/files/json_stream.hpp"
 #include "runtime/modules/tracing/files/trace_file.hpp"
 #include "tests/support/contains.hpp"

@@ -1,8 +1,8 @@
 #pragma once
 
-#include "actors/anomalies/isolation_tree.hpp"
 #include "actors/apps/detection/base/engine.hpp"
 #include "actors/apps/detection/models/flow_sample.hpp"
+#include "actors/modules/anomalies/isolation_tree.hpp"
 
 namespace troupe::detection {
 

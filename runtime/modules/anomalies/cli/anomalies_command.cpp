@@ -4,9 +4,9 @@
 #include <troupe/support/setting_text.hpp>
 #include <troupe/tables/saved_text.hpp>
 
-#include "actors/anomalies/relation_monitor.hpp"
-#include "actors/anomalies/table_scores.hpp"
 #include "actors/files/input_file.hpp"
+#include "actors/modules/anomalies/relation_monitor.hpp"
+#include "actors/modules/anomalies/table_scores.hpp"
 #include "runtime/cli/command_line.hpp"
 #include "runtime/cli/kept_findings.hpp"
 #include "runtime/modules/anomalies/cli/replay_report.hpp"

@@ -2,7 +2,7 @@
 
 #include <troupe/result.hpp>
 
-#include "actors/anomalies/replay.hpp"
+#include "actors/modules/anomalies/replay.hpp"
 
 // Some sources, such as the load balancers of AWS, leave out each count that is zero. A series lacks a point
 // where its step leads to none, between the first and the last time of its file.

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/anomalies/replay.hpp"
+#include "actors/modules/anomalies/replay.hpp"
 
 namespace troupe::anomalies {
 

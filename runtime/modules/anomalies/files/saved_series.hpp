@@ -2,7 +2,7 @@
 
 #include <troupe/tables/times.hpp>
 
-#include "actors/anomalies/replay.hpp"
+#include "actors/modules/anomalies/replay.hpp"
 
 namespace troupe::anomalies {
 

@@ -5,7 +5,7 @@
 
 #include <future>
 
-#include "actors/jobs/calendar.hpp"
+#include "actors/modules/jobs/calendar.hpp"
 #include "runtime/cli/command_line.hpp"
 #include "runtime/cli/exit_deadline.hpp"
 #include "runtime/cli/own_node.hpp"

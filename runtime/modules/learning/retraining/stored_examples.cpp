@@ -2,7 +2,7 @@
 
 #include <troupe/support/text.hpp>
 
-#include "actors/models/minisign.hpp"
+#include "actors/modules/models/minisign.hpp"
 
 namespace troupe::retraining {
 namespace {

@@ -4,7 +4,7 @@
 #include <troupe/support/text.hpp>
 #include <troupe/tables/saved_text.hpp>
 
-#include "actors/models/trust.hpp"
+#include "actors/modules/models/trust.hpp"
 #include "runtime/modules/learning/retraining/stored_examples.hpp"
 
 namespace troupe::retraining {

@@ -5,7 +5,7 @@
 
 #include <fstream>
 
-#include "actors/models/manifest.hpp"
+#include "actors/modules/models/manifest.hpp"
 #include "runtime/cli/node_access.hpp"
 #include "runtime/modules/models/cli/local_files.hpp"
 

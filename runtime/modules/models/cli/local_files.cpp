@@ -7,7 +7,7 @@
 #include <cstring>
 #include <fstream>
 
-#include "actors/models/manifest.hpp"
+#include "actors/modules/models/manifest.hpp"
 #include "messages/versions.hpp"
 
 namespace troupe::cli {

@@ -2,7 +2,7 @@
 
 #include <troupe/models.hpp>
 
-#include "actors/models/minisign.hpp"
+#include "actors/modules/models/minisign.hpp"
 #include "runtime/cli/invocation.hpp"
 #include "runtime/shared/file_sets/file_listing.hpp"
 

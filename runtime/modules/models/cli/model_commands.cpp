@@ -1,7 +1,7 @@
 
 #include <algorithm>
 
-#include "actors/models/manifest.hpp"
+#include "actors/modules/models/manifest.hpp"
 #include "runtime/modules/models/cli/large_upload.hpp"
 #include "runtime/modules/models/cli/local_files.hpp"
 #include "runtime/modules/rollouts/cli/rollout_commands.hpp"

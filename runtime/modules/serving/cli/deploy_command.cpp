@@ -7,7 +7,7 @@
 
 #include <fstream>
 
-#include "actors/rollouts/plan.hpp"
+#include "actors/modules/rollouts/plan.hpp"
 #include "messages/versions.hpp"
 #include "runtime/modules/rollouts/cli/rollout_commands.hpp"
 #include "runtime/modules/rollouts/order_parameters.hpp"

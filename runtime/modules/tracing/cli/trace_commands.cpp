@@ -2,7 +2,7 @@
 #include <troupe/tables/saved_text.hpp>
 #include <troupe/tracing.hpp>
 
-#include "actors/tracing/waterfall.hpp"
+#include "actors/modules/tracing/waterfall.hpp"
 #include "runtime/cli/command_line.hpp"
 #include "runtime/modules/tracing/files/trace_file.hpp"
 #include "runtime/modules/tracing/trace_reports.hpp"

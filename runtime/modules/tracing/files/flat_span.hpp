@@ -4,7 +4,7 @@
 #include <string_view>
 #include <vector>
 
-#include "actors/tracing/trace_tree.hpp"
+#include "actors/modules/tracing/trace_tree.hpp"
 #include "messages/tracing/otlp.pb.h"
 #include "runtime/modules/tracing/files/json_stream.hpp"
 

@@ -5,7 +5,7 @@
 
 #include "actors/apps/detection/past_rows.hpp"
 #include "actors/apps/detection/story_book.hpp"
-#include "actors/privacy/subject.hpp"
+#include "actors/modules/privacy/subject.hpp"
 #include "tests/actors/apps/detection/played_flows.hpp"
 
 namespace troupe::detection::played {

@@ -1,0 +1,145 @@
+#include "actors/modules/learning/import/json_record.hpp"
+
+#include <arpa/inet.h>
+#include <fmt/core.h>
+#include <troupe/support/enum_named.hpp>
+#include <troupe/support/text.hpp>
+#include <troupe/tables/saved_text.hpp>
+#include <troupe/tables/written_time.hpp>
+
+#include <charconv>
+#include <cmath>
+
+namespace troupe::learning {
+namespace {
+
+constexpr double max_record_time = 4'102'444'800;  // the year 2100
+
+// Returns NaN for anything that is neither a number nor the text of one.
+double number_in_json(const nlohmann::json& value) {
+  if (value.is_number()) return value.get<double>();
+  double number = NAN;
+  if (!value.is_string()) return number;
+  const std::string_view text = trimmed(value.get_ref<const std::string&>());
+  return std::from_chars(text.begin(), text.end(), number).ptr == text.end() ? number : NAN;
+}
+
+// Returns NaN for a text that could mean two days.
+double seconds_in_text(std::string_view text) {
+  const auto written = tables::read_written_time(text);
+  if (!written || written->numbers.size() + (written->named_month > 0 ? 1 : 0) < 3) return NAN;
+  const auto day = written->date(tables::date_order::day_first, 0);
+  if (!day || day != written->date(tables::date_order::month_first, 0)) return NAN;
+  return static_cast<double>(std::chrono::sys_seconds(*day).time_since_epoch().count()) +
+         written->clock.value_or(0) - written->zone.value_or(0);
+}
+
+// As seconds, 20261201 would be a day in August 1970.
+bool is_compact_date(std::string_view text) {
+  return text.size() == 8 && tables::is_among(text.substr(0, 2), "19 20") &&
+         std::ranges::all_of(text, tables::is_digit);
+}
+
+}  // namespace
+
+json_record json_record::operator[](const std::string& key) const {
+  if (!*this) return {};
+  const auto member = value_->find(key);
+  return member == value_->end() ? json_record() : json_record(*member, member.key());
+}
+
+json_record json_record::item(std::int64_t index) const {
+  const auto position = static_cast<std::size_t>(index);
+  if (!is_array() || position >= value_->size()) return {};
+  return {(*value_)[position], name_};
+}
+
+std::vector<json_record> json_record::items() const {
+  std::vector<json_record> all;
+  if (!*this) return all;
+  if (!value_->is_structured()) reject("a list");
+  for (const nlohmann::json& each : *value_) all.emplace_back(each, name_);
+  return all;
+}
+
+std::vector<std::string_view> json_record::names() const {
+  std::vector<std::string_view> all;
+  if (!*this || !value_->is_object()) return all;
+  all.reserve(value_->size());
+  for (const auto& member : value_->get_ref<const nlohmann::json::object_t&>())
+    all.emplace_back(member.first);
+  return all;
+}
+
+std::string json_record::text(std::string_view fallback) const {
+  if (!*this) return std::string(fallback);
+  if (value_->is_structured()) reject("a text");
+  if (value_->is_number_float()) return fmt::format("{}", value_->get<double>());  // 12.0 is "12".
+  // Many results can refer to one long text.
+  return is_text() ? value_->get_ref<const std::string&>().substr(0, 2 * max_text_bytes)
+                   : value_->dump();
+}
+
+std::optional<double> json_record::number(double min, double max) const {
+  if (!*this || (is_text() && text().empty())) return std::nullopt;
+  const double parsed = number_in_json(*value_);
+  if (!(parsed >= min && parsed <= max)) reject(fmt::format("a number from {} to {}", min, max));
+  return parsed;
+}
+
+std::int64_t json_record::integer(std::int64_t min, std::int64_t max, std::int64_t fallback) const {
+  const std::optional<double> parsed = number(static_cast<double>(min), static_cast<double>(max));
+  if (parsed && *parsed != std::floor(*parsed)) reject("a whole number");
+  return parsed ? static_cast<std::int64_t>(*parsed) : fallback;
+}
+
+std::uint16_t json_record::port() const {
+  return static_cast<std::uint16_t>(integer(0, 65'535, 0));
+}
+
+std::string json_record::address() const {
+  std::string written(trimmed(text()));
+  in6_addr bytes{};
+  std::array<char, INET6_ADDRSTRLEN> shortest{};
+  if (::inet_pton(AF_INET6, written.c_str(), &bytes) != 1) return written;
+  return ::inet_ntop(AF_INET6, &bytes, shortest.data(), shortest.size());
+}
+
+severity json_record::level() const {
+  const std::string word = tables::lower_case(trimmed(text("medium")));
+  if (const auto known = enum_named(word, severities)) return *known;
+  if (tables::is_among(word, "none informational")) return severity::info;
+  if (tables::is_among(word, "note minor")) return severity::low;
+  if (tables::is_among(word, "warning moderate")) return severity::medium;
+  if (tables::is_among(word, "error major")) return severity::high;
+  reject("info, low, medium, high or critical");
+}
+
+unix_seconds json_record::time() const {
+  if (text().empty()) return 0;
+  double seconds = number_in_json(*value_);
+  if (name_.ends_with("_ms") || seconds > 100 * max_record_time) seconds /= 1000;
+  if (std::isnan(seconds)) seconds = seconds_in_text(text());
+  if (!name_.ends_with("_ms") && !value_->is_number_float() && is_compact_date(text()))
+    seconds = seconds_in_text(text().insert(6, "-").insert(4, "-"));
+  if (!(seconds >= 0 && seconds < max_record_time))
+    reject("a time such as 2024-03-05T12:00:00Z, or seconds since 1970");
+  return static_cast<unix_seconds>(seconds);
+}
+
+std::optional<double> json_record::graded_confidence() const {
+  const std::string word = is_text() ? tables::lower_case(text()) : std::string();
+  if (word == "very-high") return 0.9;
+  if (word == "high") return 0.75;
+  if (word == "medium") return 0.5;
+  return word == "low" ? std::optional(0.25) : std::nullopt;
+}
+
+void json_record::reject(std::string_view expected) const {
+  const std::string found =
+      value_->is_structured() ? concat({"an ", value_->type_name()}) : tables::quoted_cell(text());
+  throw record_error(
+      fmt::format("{} is {}, but must be {}", tables::quoted_cell(name_), found, expected));
+}
+
+}  // namespace troupe::learning
