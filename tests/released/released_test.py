@@ -17,7 +17,7 @@ from servers import postgresql, redis
 from user_builds import BUILD, PREFIX, build
 
 FIRST, SECOND, THIRD, FOURTH = HERE / "a11a076", HERE / "6f3ceb9", HERE / "8acc372", HERE / "00a7140"
-FIFTH = HERE / "5714fd0"
+FIFTH, SIXTH = HERE / "5714fd0", HERE / "d250096"
 EXAMPLES = ROOT / "docs/examples"
 CAPTURES = ROOT / "tests/captures"
 
@@ -74,12 +74,15 @@ class Files(InFolder):
     def test_the_files_and_names_of_0_5_pass_its_own_check(self):
         self.check(FIFTH)
 
-    def test_each_log_event_of_0_4_and_0_5_is_still_named_in_the_sources(self):
+    def test_the_files_and_names_of_0_6_pass_its_own_check(self):
+        self.check(SIXTH)
+
+    def test_each_log_event_since_0_4_is_still_named_in_the_sources(self):
         """No run can cause all events, so this only notices one that was renamed or removed."""
         sources = (file for folder in ("messages", "actors", "runtime") for file in (ROOT / folder).rglob("*")
                    if file.suffix in (".cpp", ".hpp", ".py"))
         names = {name for file in sources for name in re.findall(r'"(\w+)"', file.read_text("utf-8"))}
-        for release in FOURTH, FIFTH:
+        for release in FOURTH, FIFTH, SIXTH:
             self.assertEqual(set((release / "state/log_events.txt").read_text().split()) - names, set())
 
     def test_each_element_and_each_checksum_has_the_identity_that_0_2_gave_it(self):
@@ -222,8 +225,19 @@ class Sources(InFolder):
         driven = run(sys.executable, FIFTH / "programs/drive.py", built.binaries / "ledger", **built.options)
         self.assertIn("ok     routes and metrics", driven.stdout)
 
-    def test_the_files_that_0_4_and_0_5_have_added_are_still_installed(self):
-        files = [file for release in (FOURTH, FIFTH) for file in (release / "programs/installed.txt").read_text().split()]
+    def test_the_program_of_0_6_goes_on_with_the_backlog_and_the_dead_letters_in_its_store(self):
+        built = self.build(SIXTH / "programs", "accounts")
+        built.options["env"]["CHECK_PORT"] = str(free_port())
+        driven = run(sys.executable, SIXTH / "programs/drive.py", built.binaries / "accounts", **built.options)
+        self.assertIn("ok     metrics and health", driven.stdout)
+
+    def test_the_actors_of_0_6_chat(self):
+        built = self.build(EXAMPLES if equals_example(SIXTH / "programs", "chat.cpp") else SIXTH / "programs", "chat")
+        self.assertEqual(built.run("chat").stdout, "Hello\nBob has left\nAnyone?\n1 is listening\n")
+
+    def test_the_files_that_were_added_since_0_4_are_still_installed(self):
+        lists = (release / "programs/installed.txt" for release in (FOURTH, FIFTH, SIXTH))
+        files = [file for each in lists for file in each.read_text().split()]
         self.assertEqual([file for file in files if not (PREFIX / file).exists()], [])
 
     def call_cluster(self, built):

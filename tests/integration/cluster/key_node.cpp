@@ -1,4 +1,4 @@
-// The program of key_trials.py. With TROUPE_LAST_RELEASE it compiles against the last release.
+// The program of key_trials.py. With TROUPE_LAST_RELEASE it compiles against an old release.
 //
 //   key_test_node empty|store|shop-1|shop-2 KEY=VALUE...
 // is a member, whose service "carts" has this recovery, or which runs this release of shop_clerk.hpp.

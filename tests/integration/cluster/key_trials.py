@@ -5,7 +5,7 @@
   failover    the same through a failover of PostgreSQL to a synchronous standby
   restart     a rolling restart loses no key in memory
   upgrade     state and timers of the last release survive a rolling upgrade under load, and one with all nodes down
-  outboxes    the same for the outboxes and the topic of a shop, also those that release 0.5.0 has deadlocked
+  outboxes    the same from release 0.5.0 for the outboxes and the topic of a shop, also those that it has deadlocked
   shop        its books agree after bursts, kills, a deploy and its rollback, and nothing stays pending
   kafka       stored keys count each record of a topic once, although members are killed
 
@@ -31,6 +31,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[3]
 FAULTS = ["kill", "pause", "hears nobody", "is not heard", "one link", "no responses of the store"]
 LIBRARIES = ("caf_core caf_io protobuf spdlog fmt yaml-cpp prometheus-cpp-core ssl crypto z xxhash "
              "SQLiteCpp sqlite3 pq rdkafka")
+DEADLOCKING_RELEASE = "5714fd0"  # Only the outboxes of 0.5.0 wait for each other, which `outboxes` needs.
 sys.path += [str(ROOT / "tests" / folder) for folder in ("released", "runtime/kafka", "engines/kafka_brokers")]
 
 
@@ -115,10 +116,10 @@ def restart(bed, arguments, report):
     cluster.stop_all()
 
 
-def build_old_node(release, program):
-    """`release` is an installed copy, or a tree that has been built."""
+def build_old_node(release, program, commit=None):
+    """`release` is an installed copy, or a tree that has been built. Without it, `commit` or the last release is built."""
     from mixed_cluster import LAST_RELEASE, build_release
-    release = release or build_release(LAST_RELEASE, ROOT / "build/released").parents[2]
+    release = release or build_release(commit or LAST_RELEASE, ROOT / "build/released").parents[2]
     run(os.environ.get("CXX", "g++"), "-std=c++20", "-DTROUPE_LAST_RELEASE", "-DSPDLOG_FMT_EXTERNAL",
         f"-I{release}/include", f"-I{release}/runtime/include", f"-I{ROOT}",
         pathlib.Path(__file__).with_name("key_node.cpp"), "-o", program, "-Wl,--start-group",
@@ -171,7 +172,7 @@ def upgrade(bed, arguments, report):
 
 
 def outboxes(bed, arguments, report):
-    old_node = arguments.old_node or build_old_node(arguments.release, bed.folder / "old_node")
+    old_node = arguments.old_node or build_old_node(arguments.release, bed.folder / "old_node", DEADLOCKING_RELEASE)
     upgrade_shop(bed, three_hosts(), old_node, report)
 
 
@@ -235,8 +236,8 @@ def main():
     parser.add_argument("--unprotected", action="store_true",
                         help="expect a violation: faults without idempotency keys, failover to an asynchronous standby")
     parser.add_argument("--recovery", choices=["empty", "store"], default="empty", help="of the keys after the restart")
-    parser.add_argument("--release", type=pathlib.Path, help="an installed copy of the last release; otherwise it is built")
-    parser.add_argument("--old-node", type=pathlib.Path, help="key_test_node, already compiled against the last release")
+    parser.add_argument("--release", type=pathlib.Path, help="an installed copy of the old release; otherwise it is built")
+    parser.add_argument("--old-node", type=pathlib.Path, help="key_test_node, already compiled against the old release")
     parser.add_argument("--program-folder", type=pathlib.Path, default=ROOT / "build/release/bin")
     arguments = parser.parse_args()
     enter_own_namespaces()
