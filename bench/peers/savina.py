@@ -1,4 +1,4 @@
-"""Runs 13 programs of the Savina suite and Skynet with Troupe, plain CAF and Apache Pekko, and prints Markdown tables."""
+"""Runs 17 programs of the Savina suite and two more with Troupe, plain CAF and Apache Pekko, and prints Markdown tables."""
 import argparse
 import select
 import subprocess
@@ -10,9 +10,11 @@ from typing import NamedTuple
 
 from main import BUILD, SOURCES, prepare_java
 
-SIZES = {"ping_pong": 40_000, "ring": 100_000, "counting": 200_000, "fork_join": 40_000, "chameneos": 20_000, "big": 400,
-         "dictionary": 2_000, "philosophers": 1_500, "banking": 20_000,
-         "trapezoid": 100_000, "queens": 12, "sieve": 50_000, "quicksort": 500_000, "skynet": 100_000}
+SIZES = {"ping_pong": 40_000, "ring": 100_000, "counting": 200_000, "fork_join": 40_000, "throughput": 2_500,
+         "chameneos": 20_000, "big": 400,
+         "dictionary": 2_000, "philosophers": 1_500, "banking": 20_000, "bounded_buffer": 750, "logistic_map": 2_500,
+         "trapezoid": 100_000, "queens": 12, "sieve": 50_000, "quicksort": 500_000, "filter_bank": 4_000,
+         "skynet": 100_000, "pairs": 52_000}
 SYSTEMS = ("troupe", "caf", "pekko")
 ROUND_SECONDS, JVM_WARM_UP_SECONDS, MAX_RUN_SECONDS = 0.15, 20, 90
 
@@ -90,16 +92,44 @@ def check(contestants: list[Contestant], programs: list[Program], threads: int) 
 
 
 def cell_of(times: list[float]) -> str:
-    return f"{median(times) * 1000:,.0f} ms ({(max(times) - min(times)) / median(times):.0%})"
+    return f"{median(times) * 1000:,.1f} ms ({(max(times) - min(times)) / median(times):.0%})"
+
+
+def label_of(threads: int) -> str:
+    return "one thread" if threads == 1 else f"{threads} threads"
+
+
+def means_of(rounds: Rounds, names: list[str]) -> list[float]:
+    """For each contestant, the geometric mean of its times over all programs."""
+    return [geometric_mean(median(row[name]) for row in rounds.values()) for name in names]
+
+
+def rate_cells(means: list[float]) -> list[str]:
+    """The rate of the first contestant against each other one."""
+    return ["", *(f"{seconds / means[0]:.2f}" for seconds in means[1:])]
+
+
+def print_rows(head: list[str], rows: list[list[str]]) -> None:
+    print("", *(f"| {' | '.join(row)} |" for row in [head, ["---"] * len(head), *rows]), sep="\n", flush=True)
 
 
 def print_table(rounds: Rounds, names: list[str], threads: int) -> None:
-    means = [geometric_mean(median(row[name]) for row in rounds.values()) for name in names]
-    rows = [["one thread" if threads == 1 else f"{threads} threads", *names], ["---"] * (len(names) + 1),
-            *([f"`{program}`", *map(cell_of, row.values())] for program, row in rounds.items()),
-            ["geometric mean", *(f"{seconds * 1000:,.0f} ms" for seconds in means)],
-            [f"rate of {names[0]} against it", "", *(f"{seconds / means[0]:.2f}" for seconds in means[1:])]]
-    print("", *(f"| {' | '.join(row)} |" for row in rows), sep="\n", flush=True)
+    means = means_of(rounds, names)
+    print_rows([label_of(threads), *names],
+               [*([f"`{program}`", *map(cell_of, row.values())] for program, row in rounds.items()),
+                ["geometric mean", *(f"{seconds * 1000:,.1f} ms" for seconds in means)],
+                [f"rate of {names[0]} against it", *rate_cells(means)]])
+
+
+def print_summary(rounds_by_threads: dict[int, Rounds], names: list[str]) -> None:
+    rows = [[f"rate of {names[0]} against it on {label_of(threads)}, geometric mean", *rate_cells(means_of(rounds, names))]
+            for threads, rounds in rounds_by_threads.items()]
+    pairs = {threads: rounds["pairs"] for threads, rounds in rounds_by_threads.items() if "pairs" in rounds}
+    if 1 in pairs:
+        rows += [[f"`pairs`: its rate on {threads} threads against one",
+                  *(f"{median(pairs[1][name]) / median(times[name]):.2f}" for name in names)]
+                 for threads, times in pairs.items() if threads > 1]
+    print_rows(["summary", *names], rows)
 
 
 def main() -> None:
@@ -118,13 +148,17 @@ def main() -> None:
     with ExitStack() as cleanup:
         reference = Contestant("the reference", [str(folder / "savina-troupe"), "results"], cleanup)
         programs = [Program(name, sizes[name], reference.run(name, sizes[name])[0]) for name in arguments.workloads]
+    rounds_by_threads: dict[int, Rounds] = {}
     for threads in arguments.threads:
         with ExitStack() as cleanup:
             contestants = [Contestant(name, [*command, str(threads)], cleanup) for name, command in commands.items()]
             if arguments.quick:
                 check(contestants, programs, threads)
             else:
-                print_table(measure(contestants, programs, arguments.rounds), list(commands), threads)
+                rounds_by_threads[threads] = measure(contestants, programs, arguments.rounds)
+                print_table(rounds_by_threads[threads], list(commands), threads)
+    if len(rounds_by_threads) > 1:
+        print_summary(rounds_by_threads, list(commands))
 
 
 if __name__ == "__main__":

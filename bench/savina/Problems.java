@@ -1,3 +1,4 @@
+import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
@@ -8,6 +9,8 @@ class Problems {
   static final int RING_LENGTH = 100, CREATURES = 100, PEERS = 120, READERS = 20, SEATS = 20, ACCOUNTS = 1000;
   static final int OPENING_BALANCE = 1_000_000, STRIPS = 100, SOLVERS = 20, DISTRIBUTED_ROWS = 4;
   static final int PRIMES_IN_FILTER = 1000, MAX_SORTED_ALONE = 2048, SKYNET_WIDTH = 10;
+  static final int PAIRS = 8, RECEIVERS = 60, SUPPLIERS = 40, CONSUMERS = 20, BUFFER_CAPACITY = 50, SERIES = 10;
+  static final int CHANNELS = 8, STAGES_IN_CHANNEL = 3, TAPS = 16, FIRST_TERM = 1 << 22;
 
   static int scatter(long index) {
     long product = (index + 1) * 0x9e3779b97f4a7c15L;
@@ -56,6 +59,49 @@ class Problems {
       return new Payment(source, source + 1 + scatter(2 * index + 1) % (ACCOUNTS - source - 1), 1 + index % 100);
     }
   }
+
+  /** It holds the messages themselves as its items, so that nothing is boxed. */
+  abstract static class ItemBuffer<Item> {
+    private record Blocked<Item>(int supplier, Item item) {}
+
+    private final ArrayDeque<Integer> idle = new ArrayDeque<>();
+    private final ArrayDeque<Item> items = new ArrayDeque<>();
+    private final ArrayDeque<Blocked<Item>> blocked = new ArrayDeque<>();
+
+    ItemBuffer() {
+      for (int consumer = 0; consumer < CONSUMERS; ++consumer) idle.add(consumer);
+    }
+
+    abstract void resume(int supplier);
+
+    abstract void deliver(int consumer, Item item);
+
+    void put(int supplier, Item item) {
+      if (!idle.isEmpty()) {
+        deliver(idle.remove(), item);
+      } else if (items.size() < BUFFER_CAPACITY) {
+        items.add(item);
+      } else {
+        blocked.add(new Blocked<>(supplier, item));
+        return;
+      }
+      resume(supplier);
+    }
+
+    void take(int consumer) {
+      if (items.isEmpty()) {
+        idle.add(consumer);
+        return;
+      }
+      deliver(consumer, items.remove());
+      if (blocked.isEmpty()) return;
+      var first = blocked.remove();
+      items.add(first.item);
+      resume(first.supplier);
+    }
+  }
+
+  static long nextTerm(int series, long term) { return (3700 + 30 * series) * term * ((1L << 24) - term) >>> 34; }
 
   static double height(double x) { return Math.sqrt(1 + x * x * x) / (1 + x); }
 
@@ -106,6 +152,43 @@ class Problems {
     System.arraycopy(parts[1], 0, values, parts[0].length, parts[1].length);
     System.arraycopy(parts[2], 0, values, values.length - parts[2].length, parts[2].length);
     return values;
+  }
+
+  static final class SignalFilter {
+    private final int channel;
+    private final boolean isSampler;
+    private final long[] weights = new long[TAPS], history = new long[TAPS];
+
+    SignalFilter(int channel, int position) {
+      this.channel = channel;
+      isSampler = position == 1;
+      Arrays.setAll(weights, tap -> scatter((channel * STAGES_IN_CHANNEL + position) * TAPS + tap) % 256);
+    }
+
+    long apply(int step, long value) {
+      if (isSampler) return step % CHANNELS == channel ? value : 0;
+      history[step & (TAPS - 1)] = value;
+      long sum = 0;
+      for (int tap = 0; tap < TAPS; ++tap) sum += weights[tap] * history[(step - tap) & (TAPS - 1)];
+      return sum;
+    }
+  }
+
+  static final class ChannelMixer {
+    private final long[] sums, counts;
+    long checksum;
+
+    ChannelMixer(int steps) {
+      sums = new long[steps];
+      counts = new long[steps];
+    }
+
+    boolean add(int step, long value) {
+      sums[step] += value;
+      if (++counts[step] < CHANNELS) return false;
+      checksum = checksum * 31 + sums[step];
+      return step + 1 == sums.length;
+    }
   }
 
   static long checksum(long[] values) {

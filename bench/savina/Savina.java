@@ -24,7 +24,12 @@ public final class Savina extends Problems {
   record Transfer(long amount, ActorRef<Message> target) implements Message {}
   record Board(long freeColumns, long rising, long falling, int rows) implements Message {}
   record Sorted(int side, long[] values) implements Message {}
-  enum Signal implements Message { EAT, RECEIPT, CLOSE }
+  record Supplied(int supplier, long item) implements Message {}
+  record Consumed(int consumer, long digest) implements Message {}
+  record Compute(int series, long term, ActorRef<Message> replyTo) implements Message {}
+  record Report(int series, long term) implements Message {}
+  record Sample(int step, long value) implements Message {}
+  enum Signal implements Message { EAT, RECEIPT, CLOSE, RESUME, ADVANCE }
 
   /** The state of most actors. */
   static final class Tally {
@@ -70,6 +75,11 @@ public final class Savina extends Problems {
     });
   }
 
+  static Behavior<Message> pairs(ActorContext<Message> context, int size, ActorRef<Message> total) {
+    spawn(context, PAIRS, index -> Behaviors.setup(pinger -> pingPong(pinger, size, total)));
+    return Behaviors.empty();
+  }
+
   static Behavior<Message> ringMember(int index, ActorRef<Message> next, ActorRef<Message> total) {
     return Behaviors.receiveMessage(message -> switch (message) {
       case Token(int hopsLeft, long sum) ->
@@ -94,6 +104,20 @@ public final class Savina extends Problems {
   static Behavior<Message> forkJoin(ActorContext<Message> context, int size, ActorRef<Message> total) {
     Behavior<Message> forked = Behaviors.receiveMessage(message -> finish(total, new Value(scatter(((Value) message).value))));
     for (int index = 0; index < size; ++index) context.spawnAnonymous(forked).tell(new Value(index));
+    return Behaviors.empty();
+  }
+
+  static Behavior<Message> receiver(int size, ActorRef<Message> total) {
+    var tally = new Tally();
+    return Behaviors.receiveMessage(message -> {
+      tally.sum += scatter(((Value) message).value);
+      return ++tally.count == size ? tell(total, new Value(tally.sum)) : Behaviors.same();
+    });
+  }
+
+  static Behavior<Message> throughput(ActorContext<Message> context, int size, ActorRef<Message> total) {
+    var receivers = spawn(context, RECEIVERS, index -> receiver(size, total));
+    for (int index = 0; index < size * RECEIVERS; ++index) receivers.get(index % RECEIVERS).tell(new Value(index));
     return Behaviors.empty();
   }
 
@@ -233,6 +257,69 @@ public final class Savina extends Problems {
     });
   }
 
+  static Behavior<Message> supplier(int index, int size, ActorRef<Message> manager) {
+    manager.tell(new Supplied(index, index));
+    var steps = new Tally();
+    return Behaviors.receiveMessage(resume ->
+        ++steps.count < size ? tell(manager, new Supplied(index, steps.count * SUPPLIERS + index)) : Behaviors.same());
+  }
+
+  static Behavior<Message> consumer(int index, ActorRef<Message> manager) {
+    return Behaviors.receiveMessage(message -> tell(manager, new Consumed(index, scatter(((Supplied) message).item))));
+  }
+
+  static Behavior<Message> boundedBuffer(ActorContext<Message> context, int size, ActorRef<Message> total) {
+    var consumers = spawn(context, CONSUMERS, index -> consumer(index, context.getSelf()));
+    var suppliers = spawn(context, SUPPLIERS, index -> supplier(index, size, context.getSelf()));
+    var buffer = new ItemBuffer<Supplied>() {
+      @Override void resume(int supplier) { suppliers.get(supplier).tell(Signal.RESUME); }
+
+      @Override void deliver(int consumer, Supplied item) { consumers.get(consumer).tell(item); }
+    };
+    var tally = new Tally();
+    return Behaviors.receiveMessage(message -> {
+      if (message instanceof Supplied item) {
+        buffer.put(item.supplier, item);
+        return Behaviors.same();
+      }
+      var receipt = (Consumed) message;
+      buffer.take(receipt.consumer);
+      tally.sum += receipt.digest;
+      return ++tally.count == size * SUPPLIERS ? tell(total, new Value(tally.sum)) : Behaviors.same();
+    });
+  }
+
+  /** Its master waits for each report, so no message can arrive before the response, and it needs no stash. */
+  static Behavior<Message> seriesWorker(int index, ActorRef<Message> master) {
+    return Behaviors.setup(context -> {
+      var computer = context.spawnAnonymous(Behaviors.<Compute>receiveMessage(request -> {
+        request.replyTo.tell(new Value(nextTerm(request.series, request.term)));
+        return Behaviors.same();
+      }));
+      var state = new Object() { long term = FIRST_TERM; };
+      return Behaviors.receiveMessage(message -> {
+        if (message == Signal.ADVANCE) {
+          computer.tell(new Compute(index, state.term, context.getSelf()));
+          return Behaviors.same();
+        }
+        state.term = ((Value) message).value;
+        return tell(master, new Report(index, state.term));
+      });
+    });
+  }
+
+  static Behavior<Message> logisticMap(ActorContext<Message> context, int size, ActorRef<Message> total) {
+    var workers = spawn(context, SERIES, index -> seriesWorker(index, context.getSelf()));
+    for (var worker : workers) worker.tell(Signal.ADVANCE);
+    long[] steps = new long[SERIES], sums = new long[SERIES];
+    return Behaviors.receiveMessage(message -> {
+      var report = (Report) message;
+      sums[report.series] += report.term;
+      if (++steps[report.series] == size) return tell(total, new Value(sums[report.series]));
+      return tell(workers.get(report.series), Signal.ADVANCE);
+    });
+  }
+
   static Behavior<Message> trapezoid(ActorContext<Message> context, int size, ActorRef<Message> total) {
     spawn(context, STRIPS, strip -> Behaviors.setup(child -> finish(total, new Value(stripArea(strip, size)))));
     return Behaviors.empty();
@@ -310,6 +397,38 @@ public final class Savina extends Problems {
     return Behaviors.receiveMessage(message -> tell(total, new Value(checksum(((Sorted) message).values))));
   }
 
+  static Behavior<Message> mixer(int size, ActorRef<Message> total) {
+    var channels = new ChannelMixer(size);
+    return Behaviors.receiveMessage(message -> {
+      var input = (Sample) message;
+      return channels.add(input.step, input.value) ? tell(total, new Value(channels.checksum)) : Behaviors.same();
+    });
+  }
+
+  static Behavior<Message> filterStage(int channel, int position, ActorRef<Message> next) {
+    var filter = new SignalFilter(channel, position);
+    return Behaviors.receiveMessage(message -> {
+      var input = (Sample) message;
+      return tell(next, new Sample(input.step, filter.apply(input.step, input.value)));
+    });
+  }
+
+  static Behavior<Message> filterBank(ActorContext<Message> context, int size, ActorRef<Message> total) {
+    var sink = context.spawnAnonymous(mixer(size, total));
+    var channels = spawn(context, CHANNELS, channel -> {
+      var next = sink;
+      for (int position = STAGES_IN_CHANNEL - 1; position > 0; --position) {
+        next = context.spawnAnonymous(filterStage(channel, position, next));
+      }
+      return filterStage(channel, 0, next);
+    });
+    for (int step = 0; step < size; ++step) {
+      var sample = new Sample(step, scatter(step));
+      for (var channel : channels) channel.tell(sample);
+    }
+    return Behaviors.empty();
+  }
+
   static Behavior<Message> subtree(long first, int size, ActorRef<Message> parent) {
     return Behaviors.setup(context -> {
       if (size == 1) return finish(parent, new Value(first));
@@ -334,19 +453,24 @@ public final class Savina extends Problems {
         case "ring" -> ring(context, size, sumOf(context, 1));
         case "counting" -> counting(size, sumOf(context, size));
         case "fork_join" -> forkJoin(context, size, sumOf(context, size));
+        case "throughput" -> throughput(context, size, sumOf(context, RECEIVERS));
         case "chameneos" -> chameneos(context, size, sumOf(context, CREATURES));
         case "big" -> big(context, size, sumOf(context, PEERS));
         case "dictionary" -> dictionary(context, size, sumOf(context, READERS));
         case "philosophers" -> philosophers(context, size, sumOf(context, SEATS));
         case "banking" -> banking(context, size, sumOf(context, ACCOUNTS));
+        case "bounded_buffer" -> boundedBuffer(context, size, sumOf(context, 1));
+        case "logistic_map" -> logisticMap(context, size, sumOf(context, SERIES));
         case "trapezoid" -> trapezoid(context, size, sumOf(context, STRIPS));
         case "queens" -> queens(context, size, sumOf(context, 1));
         case "sieve" -> sieve(context, size, sumOf(context, 1));
         case "quicksort" -> quicksort(context, size, sumOf(context, 1));
+        case "filter_bank" -> filterBank(context, size, sumOf(context, 1));
         case "skynet" -> {
           context.spawnAnonymous(subtree(0, size, sumOf(context, 1)));
           yield Behaviors.empty();
         }
+        case "pairs" -> pairs(context, size, sumOf(context, PAIRS));
         default -> throw new IllegalArgumentException(name);
       };
     }

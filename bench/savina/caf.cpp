@@ -57,6 +57,11 @@ behavior pinger(self_pointer self, number size, const actor& total) {
 
 void ping_pong(arena& host, number size) { host.system.spawn(pinger, size, host.sum_of(1)); }
 
+void pairs(arena& host, number size) {
+  const actor total = host.sum_of(pair_count);
+  for (number index = 0; index < pair_count; ++index) host.system.spawn(pinger, size, total);
+}
+
 // ---- thread ring
 
 behavior ring_member(stateful<actor> self, number index, const actor& total) {
@@ -100,6 +105,26 @@ void forker(self_pointer self, number size, const actor& total) {
 }
 
 void fork_join(arena& host, number size) { host.system.spawn(forker, size, host.sum_of(size)); }
+
+// ---- fork-join throughput
+
+behavior receiver(self_pointer self, number missing, const actor& total) {
+  return {[=, sum = number{0}](number index) mutable {
+    sum += scatter(index);
+    if (--missing == 0) self->send(total, sum);
+  }};
+}
+
+void distributor(self_pointer self, number size, const actor& total) {
+  actors receivers(receiver_count);
+  for (actor& handle : receivers) handle = self->spawn(receiver, size, total);
+  for (number index = 0; index < size * receiver_count; ++index)
+    self->send(receivers[index % receiver_count], index);
+}
+
+void throughput(arena& host, number size) {
+  host.system.spawn(distributor, size, host.sum_of(receiver_count));
+}
 
 // ---- chameneos
 
@@ -253,6 +278,79 @@ void banking(arena& host, number size) {
   host.system.spawn(teller, size, host.sum_of(account_count));
 }
 
+// ---- bounded buffer
+
+behavior supplier(self_pointer self, number index, number size, const actor& manager) {
+  self->send(manager, caf::put_atom::value, index, index);
+  return {[=, step = number{1}](caf::ok_atom) mutable {
+    if (step < size)
+      self->send(manager, caf::put_atom::value, index, step++ * supplier_count + index);
+  }};
+}
+
+behavior consumer(self_pointer self, number index, const actor& manager) {
+  return {[=](number item) { self->send(manager, caf::get_atom::value, index, scatter(item)); }};
+}
+
+behavior buffer_manager(stateful<item_buffer> self, number size, const actor& total) {
+  actors consumers(consumer_count);
+  for (number index = 0; index < consumer_count; ++index)
+    consumers[index] = self->spawn(consumer, index, actor(self));
+  actors suppliers(supplier_count);
+  for (number index = 0; index < supplier_count; ++index)
+    suppliers[index] = self->spawn(supplier, index, size, actor(self));
+  const auto resume = [=](number index) { self->send(suppliers[index], caf::ok_atom::value); };
+  const auto deliver = [=](number index, number item) { self->send(consumers[index], item); };
+  return {
+      [=](caf::put_atom, number index, number item) {
+        self->state.put(index, item, resume, deliver);
+      },
+      [=, count = number{0}, sum = number{0}](caf::get_atom, number index, number digest) mutable {
+        self->state.take(index, resume, deliver);
+        sum += digest;
+        if (++count == size * supplier_count) self->send(total, sum);
+      }};
+}
+
+void bounded_buffer(arena& host, number size) {
+  host.system.spawn(buffer_manager, size, host.sum_of(1));
+}
+
+// ---- logistic map
+
+behavior term_computer() {
+  return {[](number series, number term) { return next_term(series, term); }};
+}
+
+behavior series_worker(stateful<number> self, number index, const actor& master) {
+  self->state = first_term;
+  const actor computer = self->spawn(term_computer);
+  return {[=](caf::get_atom) {
+    self->request(computer, caf::infinite, index, self->state).await([=](number term) {
+      self->state = term;
+      self->send(master, index, term);
+    });
+  }};
+}
+
+behavior series_master(self_pointer self, number size, const actor& total) {
+  actors workers(series_count);
+  for (number index = 0; index < series_count; ++index) {
+    workers[index] = self->spawn(series_worker, index, actor(self));
+    self->send(workers[index], caf::get_atom::value);
+  }
+  return {[=, steps = numbers(series_count), sums = numbers(series_count)](number series,
+                                                                           number term) mutable {
+    sums[series] += term;
+    if (++steps[series] == size) return self->send(total, sums[series]);
+    self->send(workers[series], caf::get_atom::value);
+  }};
+}
+
+void logistic_map(arena& host, number size) {
+  host.system.spawn(series_master, size, host.sum_of(series_count));
+}
+
 // ---- trapezoidal approximation
 
 void integrator(self_pointer self, number strip, number size, const actor& total) {
@@ -353,6 +451,35 @@ behavior sort_client(self_pointer self, number size, const actor& total) {
 
 void quicksort(arena& host, number size) { host.system.spawn(sort_client, size, host.sum_of(1)); }
 
+// ---- filter bank
+
+behavior mixer(self_pointer self, number size, const actor& total) {
+  return {[=, channels = channel_mixer(size)](number step, number value) mutable {
+    if (channels.add(step, value)) self->send(total, channels.checksum());
+  }};
+}
+
+behavior filter_stage(self_pointer self, number channel, number position, const actor& next) {
+  return {[=, filter = signal_filter(channel, position)](number step, number value) mutable {
+    self->send(next, step, filter.apply(step, value));
+  }};
+}
+
+void signal_source(self_pointer self, number size, const actor& total) {
+  actors channels(channel_count, self->spawn(mixer, size, total));
+  for (number channel = 0; channel < channel_count; ++channel) {
+    for (number position = stages_in_channel; position-- > 0;)
+      channels[channel] = self->spawn(filter_stage, channel, position, channels[channel]);
+  }
+  for (number step = 0; step < size; ++step) {
+    for (const actor& channel : channels) self->send(channel, step, scatter(step));
+  }
+}
+
+void filter_bank(arena& host, number size) {
+  host.system.spawn(signal_source, size, host.sum_of(1));
+}
+
 // ---- Skynet
 
 behavior subtree(self_pointer self, number first, number size, const actor& parent) {
@@ -376,14 +503,25 @@ void skynet(arena& host, number size) {
 }
 
 [[noreturn]] void run(const std::string& policy, std::size_t threads) {
-  const std::map<std::string, void (*)(arena&, number)> programs{
-      {"ping_pong", ping_pong},   {"ring", ring},
-      {"counting", counting},     {"fork_join", fork_join},
-      {"chameneos", chameneos},   {"big", big},
-      {"dictionary", dictionary}, {"philosophers", philosophers},
-      {"banking", banking},       {"trapezoid", trapezoid},
-      {"queens", queens},         {"sieve", sieve},
-      {"quicksort", quicksort},   {"skynet", skynet}};
+  const std::map<std::string, void (*)(arena&, number)> programs{{"ping_pong", ping_pong},
+                                                                 {"ring", ring},
+                                                                 {"counting", counting},
+                                                                 {"fork_join", fork_join},
+                                                                 {"throughput", throughput},
+                                                                 {"chameneos", chameneos},
+                                                                 {"big", big},
+                                                                 {"dictionary", dictionary},
+                                                                 {"philosophers", philosophers},
+                                                                 {"banking", banking},
+                                                                 {"bounded_buffer", bounded_buffer},
+                                                                 {"logistic_map", logistic_map},
+                                                                 {"trapezoid", trapezoid},
+                                                                 {"queens", queens},
+                                                                 {"sieve", sieve},
+                                                                 {"quicksort", quicksort},
+                                                                 {"filter_bank", filter_bank},
+                                                                 {"skynet", skynet},
+                                                                 {"pairs", pairs}};
   caf::actor_system_config config;
   config.set("scheduler.policy", caf::atom_from_string(policy));
   config.set("scheduler.max-threads", threads);

@@ -8,7 +8,9 @@
 #include <cmath>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 namespace troupe::bench::savina {
@@ -29,6 +31,15 @@ constexpr number distributed_rows = 4;
 constexpr number primes_in_filter = 1000;
 constexpr number max_sorted_alone = 2048;
 constexpr number skynet_width = 10;
+constexpr number pair_count = 8;
+constexpr number receiver_count = 60;
+constexpr number supplier_count = 40;
+constexpr number consumer_count = 20;
+constexpr number buffer_capacity = 50;
+constexpr number series_count = 10;
+constexpr number channel_count = 8;
+constexpr number stages_in_channel = 3;
+constexpr number tap_count = 16;
 
 /// A pseudorandom number of 31 bits.
 constexpr number scatter(number index) {
@@ -93,6 +104,56 @@ struct payment {
   number target;
   number amount;
 };
+
+/// A queue between suppliers and consumers. `resume` gets each supplier that may put its next item, and `deliver` a
+/// consumer and its item. An item that does not fit waits outside, and its supplier with it.
+class item_buffer {
+ public:
+  item_buffer() {
+    for (number consumer = 0; consumer < consumer_count; ++consumer) idle_.push_back(consumer);
+  }
+
+  void put(number supplier, number item, const auto& resume, const auto& deliver) {
+    if (!idle_.empty()) {
+      deliver(pop(idle_), item);
+    } else if (items_.size() < buffer_capacity) {
+      items_.push_back(item);
+    } else {
+      blocked_.emplace_back(supplier, item);
+      return;
+    }
+    resume(supplier);
+  }
+  void take(number consumer, const auto& resume, const auto& deliver) {
+    if (items_.empty()) return idle_.push_back(consumer);
+    deliver(consumer, pop(items_));
+    if (blocked_.empty()) return;
+    const auto [supplier, item] = pop(blocked_);
+    items_.push_back(item);
+    resume(supplier);
+  }
+
+ private:
+  template <class Value>
+  static Value pop(std::deque<Value>& queue) {
+    const Value first = queue.front();
+    queue.pop_front();
+    return first;
+  }
+
+  std::deque<number> idle_;
+  std::deque<number> items_;
+  std::deque<std::pair<number, number>> blocked_;
+};
+
+/// Terms of the logistic map are in units of 2^-24, since it would magnify any difference in rounding.
+constexpr number first_term = number{1} << 22;
+
+/// The rate of a series is in units of 2^-10, and between 3.6 and 3.9.
+constexpr number next_term(number series, number term) {
+  const number rate = 3700 + 30 * series;
+  return rate * term * ((number{1} << 24) - term) >> 34;
+}
 
 /// The area below a curve between `strip` and `strip + 1`, in millionths.
 inline number strip_area(number strip, number trapezoids) {
@@ -165,6 +226,51 @@ inline numbers joined(const partition& parts) {
   for (const numbers& part : parts) values.insert(values.end(), part.begin(), part.end());
   return values;
 }
+
+/// A stage of a filter bank. The middle one of a channel zeroes seven of eight samples, and the others are FIR filters.
+class signal_filter {
+ public:
+  signal_filter() = default;
+  signal_filter(number channel, number position) : channel_(channel), is_sampler_(position == 1) {
+    for (number tap = 0; tap < tap_count; ++tap)
+      weights_[tap] = scatter((channel * stages_in_channel + position) * tap_count + tap) % 256;
+  }
+
+  number apply(number step, number value) {
+    if (is_sampler_) return step % channel_count == channel_ ? value : 0;
+    history_[step % tap_count] = value;
+    number sum = 0;
+    for (number tap = 0; tap < tap_count; ++tap)
+      sum += weights_[tap] * history_[(step - tap) % tap_count];
+    return sum;
+  }
+
+ private:
+  number channel_ = 0;
+  bool is_sampler_ = false;
+  std::array<number, tap_count> weights_ = {};
+  std::array<number, tap_count> history_ = {};
+};
+
+/// Adds the channels of a filter bank for each step, and keeps the `checksum` of these sums.
+class channel_mixer {
+ public:
+  explicit channel_mixer(number steps = 0) : sums_(steps), counts_(steps) {}
+
+  /// Returns whether the last step is complete.
+  bool add(number step, number value) {
+    sums_[step] += value;
+    if (++counts_[step] < channel_count) return false;
+    checksum_ = checksum_ * 31 + sums_[step];
+    return step + 1 == sums_.size();
+  }
+  [[nodiscard]] number checksum() const { return checksum_; }
+
+ private:
+  numbers sums_;
+  numbers counts_;
+  number checksum_ = 0;
+};
 
 /// It depends on the order.
 inline number checksum(const numbers& values) {

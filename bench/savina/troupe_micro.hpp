@@ -1,6 +1,6 @@
 #pragma once
 
-// Savina's micro-benchmarks and Skynet, with keys. README.md describes them.
+// Savina's micro-benchmarks, Skynet and the pairs, with keys. README.md describes them.
 
 #include "bench/savina/troupe_arena.hpp"
 
@@ -50,6 +50,12 @@ inline void ponger::operator()(const ping& message) const { message.sender.send(
 inline void ping_pong(arena& host, number size) {
   host.spawn<pinger>("pingers").send(
       pinger::start{size, host.spawn<ponger>("pongers"), host.sum_of(1)});
+}
+
+inline void pairs(arena& host, number size) {
+  const actor_ref<adder> total = host.sum_of(pair_count);
+  for (number index = 0; index < pair_count; ++index)
+    host.spawn<pinger>("pingers").send(pinger::start{size, host.spawn<ponger>("pongers"), total});
 }
 
 // ---- thread ring
@@ -138,6 +144,46 @@ struct forker {
 inline void fork_join(arena& host, number size) {
   host.spawn<forker>("forkers").send(
       forker::start{size, host.service_of<forked>("forked"), host.sum_of(size)});
+}
+
+// ---- fork-join throughput
+
+struct receiver {
+  struct start {
+    number missing = 0;
+    actor_ref<adder> total;
+  };
+  using requests = one_of<start, number>;
+
+  start run;
+  number sum = 0;
+
+  void operator()(const start& message) { run = message; }
+  void operator()(number index) {
+    sum += scatter(index);
+    if (--run.missing == 0) run.total.send(sum);
+  }
+};
+
+struct distributor {
+  struct start {
+    number size;
+    std::vector<actor_ref<receiver>> receivers;
+    actor_ref<adder> total;
+  };
+
+  void operator()(const start& run) const {
+    for (const actor_ref<receiver>& target : run.receivers)
+      target.send(receiver::start{run.size, run.total});
+    for (number index = 0; index < run.size * receiver_count; ++index)
+      run.receivers[index % receiver_count].send(index);
+  }
+};
+
+inline void throughput(arena& host, number size) {
+  host.spawn<distributor>("distributors")
+      .send(distributor::start{size, host.spawn<receiver>("receivers", receiver_count),
+                               host.sum_of(receiver_count)});
 }
 
 // ---- chameneos
@@ -266,7 +312,7 @@ struct subtree {
   number missing = skynet_width;
   number sum = 0;
 
-  void operator()(const actor_ref<adder>& receiver) { total = receiver; }
+  void operator()(const actor_ref<adder>& target) { total = target; }
   void operator()(const start& run, call_context& context) {
     parent = run.parent;
     if (run.leaves == 1) return finish(run.first, context);

@@ -143,4 +143,84 @@ inline void quicksort(arena& host, number size) {
   host.spawn<sorter>("sorters").call(unsorted(size), std::chrono::minutes(1), report);
 }
 
+// ---- filter bank
+
+struct sample {
+  number step;
+  number value;
+};
+
+struct mixer {
+  struct start {
+    number size;
+    actor_ref<adder> total;
+  };
+  using requests = one_of<start, sample>;
+
+  channel_mixer channels;
+  actor_ref<adder> total;
+
+  void operator()(const start& message) {
+    channels = channel_mixer(message.size);
+    total = message.total;
+  }
+  void operator()(sample input) {
+    if (channels.add(input.step, input.value)) total.send(channels.checksum());
+  }
+};
+
+struct filter_stage {
+  struct start {
+    number channel = 0;
+    number position = 0;
+    actor_ref<filter_stage> next;  // The last stage has none.
+    actor_ref<mixer> sink;
+  };
+  using requests = one_of<start, sample>;
+
+  start run;
+  signal_filter filter;
+
+  void operator()(const start& message) {
+    run = message;
+    filter = signal_filter(run.channel, run.position);
+  }
+  void operator()(sample input) {
+    const sample output{input.step, filter.apply(input.step, input.value)};
+    if (run.position + 1 < stages_in_channel) {
+      run.next.send(output);
+    } else {
+      run.sink.send(output);
+    }
+  }
+};
+
+struct signal_source {
+  struct start {
+    number size;
+    std::vector<actor_ref<filter_stage>> channels;
+  };
+
+  void operator()(const start& run) const {
+    for (number step = 0; step < run.size; ++step) {
+      for (const auto& channel : run.channels) channel.send(sample{step, scatter(step)});
+    }
+  }
+};
+
+inline void filter_bank(arena& host, number size) {
+  const auto sink = host.spawn<mixer>("mixers");
+  sink.send(mixer::start{size, host.sum_of(1)});
+  std::vector<actor_ref<filter_stage>> channels(channel_count);
+  for (number channel = 0; channel < channel_count; ++channel) {
+    for (number position = stages_in_channel; position-- > 0;) {
+      const auto stage = host.spawn<filter_stage>("stages");
+      stage.send(filter_stage::start{
+          .channel = channel, .position = position, .next = channels[channel], .sink = sink});
+      channels[channel] = stage;
+    }
+  }
+  host.spawn<signal_source>("signals").send(signal_source::start{size, channels});
+}
+
 }  // namespace troupe::bench::savina::keys
