@@ -2,10 +2,15 @@
 // `idle_key` prints the bytes that eight times COUNT keys take, with their names and states.
 
 #include <troupe/actors.hpp>
+#include <troupe/module.hpp>
+#include <troupe/tracing.hpp>
+#include <troupe/validate.hpp>
 
+#include <google/protobuf/wrappers.pb.h>
 #include <gperftools/malloc_extension_c.h>
 
 #include <latch>
+#include <tuple>
 
 #include "bench/calls/counting.hpp"
 #include "bench/peers/services.hpp"
@@ -13,12 +18,13 @@
 namespace troupe::bench::peers::services {
 namespace {
 
+struct token {
+  int hops_left;
+  std::latch* running;
+};
+
 /// A member of a ring. The count of a send includes its delivery and this handler.
 struct relay {
-  struct token {
-    int hops_left;
-    std::latch* running;
-  };
   using requests = one_of<actor_ref<relay>, token>;
 
   actor_ref<relay> next;
@@ -31,9 +37,46 @@ struct relay {
   }
 };
 
+/// A member of a ring that finds the next one by name for each send. Each message changes its state.
+template <bool Saves>
+struct named_relay {
+  std::string next;
+  std::int64_t hops = 0;
+
+  void operator()(const token& message, call_context& context) {
+    ++hops;
+    if (message.hops_left == 0) return message.running->count_down();
+    const token passed{message.hops_left - 1, message.running};
+    if (const error problem = this_service<named_relay>(context).for_key(next).send(passed))
+      fail(problem.text);
+  }
+  [[nodiscard]] google::protobuf::Int64Value save() const requires Saves {
+    google::protobuf::Int64Value saved;
+    saved.set_value(hops);
+    return saved;
+  }
+  void restore(const google::protobuf::Int64Value& saved) requires Saves { hops = saved.value(); }
+};
+
+static_assert(keyed_worker<named_relay<true>> && !keyed_worker<named_relay<false>>);
+
 // Each token has its own ring, so that no message shares the cost of waking its receiver with another.
-[[noreturn]] void count_sends(const std::function<actor_ref<relay>(const std::string&)>& make_relay,
-                              int count) {
+template <class Relay>
+void pass_tokens(const std::vector<actor_ref<Relay>>& rings, int hops) {
+  std::latch running(client_count);
+  for (const actor_ref<Relay>& ring : rings) {
+    if (const error problem = ring.send(token{hops - 1, &running})) fail(problem.text);
+  }
+  running.wait();
+}
+
+template <class Relay>
+[[noreturn]] void count_sends(const std::vector<actor_ref<Relay>>& rings, int count) {
+  count_calls([&](int hops) { pass_tokens(rings, hops); }, count);
+}
+
+std::vector<actor_ref<relay>> close_rings(
+    const std::function<actor_ref<relay>(const std::string&)>& make_relay) {
   std::vector<actor_ref<relay>> rings;
   for (int index = 0; index < client_count; ++index) {
     const actor_ref<relay> first = make_relay("first" + std::to_string(index));
@@ -42,12 +85,77 @@ struct relay {
       fail("a ring is not closed");
     rings.push_back(first);
   }
-  const auto pass_tokens = [&](int hops) {
-    std::latch running(client_count);
-    for (const actor_ref<relay>& ring : rings) ring.send(relay::token{hops - 1, &running});
-    running.wait();
+  return rings;
+}
+
+std::vector<actor_ref<relay>> rings_of_services(node& host) {
+  return close_rings([&](const std::string& member) { return host.add<relay>(member); });
+}
+
+std::vector<actor_ref<relay>> rings_of_keys(node& host, const service_options& settings = {}) {
+  const auto relays = host.add_keyed<relay>("relays", {.service = settings});
+  return close_rings([&](const std::string& member) { return relays.for_key(member); });
+}
+
+template <class Relay>
+std::vector<actor_ref<Relay>> rings_of_names(node& host) {
+  const auto relays = host.add_keyed<Relay>("relays", {}, [](const std::string& key) {
+    return Relay{.next =
+                     (key.starts_with("first") ? "second" : "first") + key.substr(key.size() - 1)};
+  });
+  std::vector<actor_ref<Relay>> rings(client_count);
+  for (std::size_t index = 0; index < rings.size(); ++index)
+    rings[index] = relays.for_key("first" + std::to_string(index));
+  return rings;
+}
+
+interceptor_definition token_validator(int max_hops) {
+  const auto hops_of = [](const relay::requests& request) {
+    const token* message = std::get_if<token>(&request.value);
+    return message != nullptr ? message->hops_left : 0;
   };
-  count_calls(pass_tokens, count);
+  return validate::rules<relay::requests>()
+      .request(hops_of, validate::number_bounds("hops", 0, max_hops))
+      .rejecting();
+}
+
+[[noreturn]] void count_traced_sends(const options& settings, int count) {
+  node host(settings, {tracing_module()});
+  const std::vector<actor_ref<relay>> rings = rings_of_keys(host);
+  // All hops of a token are one trace, and a quiet node keeps its few traces. After these short ones it samples as under load.
+  for (int round = 0; round < 500; ++round) pass_tokens(rings, 1);
+  const auto pass_and_collect = [&](int hops) {
+    pass_tokens(rings, hops);
+    // A query collects the spans, so that their cost counts whether or not the timer of the collector is due.
+    std::ignore = host.find_module<tracing_handle>().show({1, 1});
+  };
+  count_calls(pass_and_collect, count);
+}
+
+/// A key that awaits one call after another to a key of its own.
+struct awaiting_key {
+  actor_ref<server> target;
+
+  task<bool> operator()(const int& count) const {
+    for (std::int64_t number = 0; number < count; ++number) {
+      const result<std::int64_t> response = co_await target.call(number);
+      if (!response) fail(response.error().text);
+      if (*response != number + 1) fail("a key has the wrong response");
+    }
+    co_return true;
+  }
+};
+
+[[noreturn]] void count_calls_between_keys(node& host, int count) {
+  const auto servers = host.add_keyed<server>("servers");
+  const auto keys = host.add_keyed<awaiting_key>("callers", {}, [servers](const std::string& key) {
+    return awaiting_key{servers.for_key(key)};
+  });
+  std::vector<count_service> callers;
+  callers.reserve(client_count);
+  for (int index = 0; index < client_count; ++index)
+    callers.push_back(keys.for_key(std::to_string(index)).as_service());
+  count_calls([&](int calls) { await_calls(callers, calls); }, count);
 }
 
 struct name_list {
@@ -109,13 +217,19 @@ void print_bytes_of_keys(node& host, int keys) {
 void run(std::string_view name, int count) {
   options settings;
   settings.log.level = "off";
+  if (name == "send_all_traced") settings.of<tracing_settings>().sampler = "all";
+  if (name == "send_traced" || name == "send_all_traced") count_traced_sends(settings, count);
   node host(settings);
-  if (name == "send")
-    count_sends([&](const std::string& member) { return host.add<relay>(member); }, count);
-  if (name == "send_to_key") {
-    const auto relays = host.add_keyed<relay>("relays");
-    count_sends([&](const std::string& member) { return relays.for_key(member); }, count);
-  }
+  if (name == "send") count_sends(rings_of_services(host), count);
+  if (name == "send_to_key") count_sends(rings_of_keys(host), count);
+  if (name == "send_validated")
+    count_sends(rings_of_keys(host, {.interceptors = {token_validator(count)}}), count);
+  if (name == "send_with_objective")
+    count_sends(rings_of_keys(host, {.objective = {.latency = std::chrono::milliseconds(100)}}),
+                count);
+  if (name == "send_by_name") count_sends(rings_of_names<named_relay<false>>(host), count);
+  if (name == "send_with_save") count_sends(rings_of_names<named_relay<true>>(host), count);
+  if (name == "key_to_key") count_calls_between_keys(host, count);
   if (name == "local_key") count_key_calls(host, 1000, 0, count);
   if (name == "large_key") count_key_calls(host, 10, 10'000, count);
   if (name != "idle_key") fail("there is no such workload");

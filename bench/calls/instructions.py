@@ -35,9 +35,16 @@ WORKLOADS = {
     "remote": Workload(49_500, 400, slowdown=30),  # The nodes need their timers to join.
     "pipeline": Workload(10_450, 1024),
     "send": Workload(4_500, 1000, program="actor-workloads"),
-    "send_to_key": Workload(4_500, 1000, program="actor-workloads"),
-    "local_key": Workload(8_500, 1000, program="actor-workloads"),
-    "large_key": Workload(8_500, 1000, program="actor-workloads"),
+    "send_to_key": Workload(700, 1000, program="actor-workloads"),
+    "send_validated": Workload(9_000, 1000, program="actor-workloads"),
+    "send_with_objective": Workload(9_000, 1000, program="actor-workloads"),
+    "send_traced": Workload(9_000, 1000, program="actor-workloads"),
+    "send_all_traced": Workload(9_000, 1000, program="actor-workloads"),
+    "send_by_name": Workload(2_300, 1000, program="actor-workloads"),
+    "send_with_save": Workload(4_400, 1000, program="actor-workloads"),
+    "key_to_key": Workload(3_000, 1000, program="actor-workloads"),
+    "local_key": Workload(4_500, 1000, program="actor-workloads"),
+    "large_key": Workload(4_500, 1000, program="actor-workloads"),
     "idle_key": Workload(300, 12_500, program="actor-workloads", unit="bytes"),
 }
 
@@ -85,7 +92,7 @@ def main() -> int:
     for name in arguments.workloads:
         count, limit = lowest_count(name, arguments.profiles), WORKLOADS[name].limit
         verdict = "within" if count <= limit else "ABOVE"
-        print(f"{name:14}{count:8,.0f} {WORKLOADS[name].unit}, {verdict} {limit:,}", flush=True)
+        print(f"{name:20}{count:8,.0f} {WORKLOADS[name].unit}, {verdict} {limit:,}", flush=True)
         passes &= count <= limit
     return 0 if passes else 1
 
