@@ -24,12 +24,12 @@ struct latency_histogram {
   std::array<std::uint64_t, bounded + 1> buckets{};
   duration sum{0};
 
-  void observe(duration elapsed) noexcept {
+  void observe(duration elapsed, std::uint64_t count = 1) noexcept {
     const auto ns = static_cast<std::uint64_t>(std::max<duration::rep>(elapsed.count(), 1));
     const auto power = static_cast<unsigned>(std::bit_width(ns - 1));  // smallest p with ns <= 2^p
     const auto bucket = power <= first_power ? 0U : power - first_power;
-    ++buckets[std::min<std::size_t>(bucket, bounded)];
-    sum += elapsed;
+    buckets[std::min<std::size_t>(bucket, bounded)] += count;
+    sum += elapsed * static_cast<duration::rep>(count);
   }
 
   /// Returns the upper bound of bucket `b`, for b < bounded.

@@ -25,6 +25,11 @@ retry_budget::retry_budget(options settings)
   ++sum_.first_attempts;
 }
 
+void retry_budget::first_attempts(std::uint64_t count, time_point now) {
+  move_to(now).first_attempts += count;
+  sum_.first_attempts += count;
+}
+
 bool retry_budget::try_take(extra kind, time_point now) {
   auto& slice = move_to(now);
   const auto used = sum_.retries + sum_.hedges;

@@ -7,13 +7,13 @@
 namespace troupe::chaos {
 
 lasting_client::lasting_client(const std::shared_ptr<lasting_host>& host, finder find)
-    : hosted_client(host, dynamic_cast<const hosted_client&>(*find()).deadline(), {}),
+    : standalone_client(host, dynamic_cast<const hosted_client&>(*find()).deadline(), {}),
       host_(host),
       find_(std::move(find)),
       key_(find_()->key_name()) {}
 
 lasting_client::lasting_client(const lasting_client& all, std::string key, finder find)
-    : hosted_client(all.host_, all.deadline(), {}),
+    : standalone_client(all.host_, all.deadline(), {}),
       host_(all.host_),
       find_(std::move(find)),
       key_(std::move(key)) {}

@@ -53,7 +53,7 @@ class lasting_host final : public detail::service_host, public detail::draining_
   caf::actor_system& system_;
 };
 
-class lasting_client final : public detail::hosted_client {
+class lasting_client final : public detail::standalone_client {
  public:
   /// Returns the client of the latest start. It is called only while the node exists.
   using finder = std::function<std::shared_ptr<detail::service_client>()>;

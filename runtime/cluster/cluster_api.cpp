@@ -142,7 +142,7 @@ std::shared_ptr<detail::service_client> cluster_handle::make_client(
 
 void cluster_handle::add_keyed_service(const std::string& name, const keyed_options& settings,
                                        const detail::service_codecs& codecs,
-                                       detail::keyed_factory make, bool declares_requests) {
+                                       detail::keyed_factory make, detail::suspension_test suspends, bool declares_requests) {
   if (is_worker_process()) return;
   auto& hub = *running_hub(module_);
   constexpr std::uint32_t default_max_timers = 100;  // as on a plain node
@@ -151,8 +151,10 @@ void cluster_handle::add_keyed_service(const std::string& name, const keyed_opti
   const auto shared = std::make_shared<cluster::clustered_keys>(hub.settings);
   auto added = add_runners(
       module_,
-      detail::define_keys(name, codecs, {std::move(make), codecs.request.encode, max_timers},
-                          {.options = settings,
+      detail::define_keys(name, codecs,
+ {.options = settings,
+ .runners = {std::move(make), codecs.request.encode, max_timers},
+ .suspends = suspends,
                            .uses_all_threads = declares_requests,
                            .cluster = shared,
                            .max_ahead = hub.settings.max_calls / 64}),

@@ -7,6 +7,7 @@
 #include "runtime/cluster/hop_spans.hpp"
 #include "runtime/service/worker/chunk_sink.hpp"
 #include "runtime/service/calls/dispatcher.hpp"
+#include "runtime/service/keys/key_checkout.hpp"
 #include "runtime/service/keys/key_client.hpp"
 
 namespace troupe::cluster {
@@ -270,13 +271,6 @@ error call_key_in_memory(const std::shared_ptr<const cluster_client::target>& ta
   return {};
 }
 
-// A key that has only watches ends when it is advanced.
-void end_key_unless_begun(const std::shared_ptr<detail::local_keys>& keys, const std::string& key) {
-  keys->change([&](detail::key_ledger& ledger, detail::key_steps& steps) {
-    if (detail::key_cell* cell = ledger.cells().find(key)) ledger.advance(*cell, steps);
-  });
-}
-
 error removed_service(const std::string& name) {
   return {errc::unavailable, concat({"the service '", name, "' was removed"})};
 }
@@ -368,10 +362,11 @@ error cluster_client::watch_key(const std::shared_ptr<detail::service_client>& w
   if (key_in_memory(local, *target_, key_, {}) == nullptr || !local->keys_in_cluster->is_own(key_))
     return hosted_client::watch_key(watcher, notice);
   const bool may_begin = has_open_messages(*target_, key_);
-  error problem = local->keys->watch(key_, {watcher, notice}, is_unused_ || may_begin);
+  const auto cell = local->keys->directory().find_or_add(std::string(key_));
+  error problem = local->keys->watch(*cell, {watcher, notice}, is_unused_ || may_begin);
   if (may_begin) {
     target_->hub->messages.after_last(open_messages::receiver_hash(target_->service, key_),
-                                      std::bind_front(end_key_unless_begun, local->keys, key_));
+                                      [keys = local->keys, key = key_] { detail::end_key_unless_begun(*keys, key); });
   }
   return problem;
 }

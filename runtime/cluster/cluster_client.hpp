@@ -1,16 +1,13 @@
 #pragma once
 
 #include "runtime/cluster/cluster_hub.hpp"
-#include "runtime/http/routing_key_client.hpp"
 #include "runtime/service/calls/draining_client.hpp"
 
 namespace troupe::cluster {
 
 /// The client behind a `cluster_service`. A call that a free worker of this node can take is neither
 /// encoded nor seen by the cluster's actor.
-class cluster_client final : public detail::hosted_client,
-                             public detail::draining_client,
-                             public http::routing_key_client {
+class cluster_client final : public detail::standalone_client, public detail::draining_client {
  public:
   struct target {
     std::shared_ptr<const cluster_hub> hub;
@@ -21,7 +18,7 @@ class cluster_client final : public detail::hosted_client,
   };
 
   explicit cluster_client(std::shared_ptr<const target> called, std::string key = {})
-      : hosted_client(called->hub->host, called->calls.deadline, called->hub->log),
+      : standalone_client(called->hub->host, called->calls.deadline, called->hub->log),
         target_(std::move(called)),
         key_(std::move(key)) {}
 

@@ -34,14 +34,15 @@ class job_queues {
     for (own_queue& each : own_) each.seen_first.resize(threads);
   }
 
-  /// For threads outside of the set.
-  void add(Job* job) {
+  /// For threads outside of the set. If `prefers_idle_thread`, no busy thread takes the job while an idle one wakes up.
+  void add(Job* job, bool prefers_idle_thread = false) {
     std::unique_lock hold(lock_);
     shared_.push_back(job);
-    shared_size_ = shared_.size();
-    auto& idle_thread = claim_sleeper() ? sleepers_ : watcher_;
+    const bool has_sleeper = claim_sleeper();
+    if (!prefers_idle_thread || !(has_sleeper || (is_watched_ && own_.size() > 1)))
+      shared_size_ = shared_.size();
     hold.unlock();
-    idle_thread.notify_one();
+    (has_sleeper ? sleepers_ : watcher_).notify_one();
   }
 
   /// For the thread with this number.

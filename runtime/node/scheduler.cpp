@@ -8,6 +8,7 @@
 
 #include "runtime/node/borrowed_threads.hpp"
 #include "runtime/node/job_queues.hpp"
+#include "runtime/node/pool_thread.hpp"
 #include "runtime/node/timer_thread.hpp"
 
 namespace troupe::detail {
@@ -16,6 +17,7 @@ namespace {
 
 thread_local caf::execution_unit* unit_of_this_thread = nullptr;
 thread_local bool is_marked_shared = false;
+thread_local bool prefers_idle_thread = false;
 thread_local caf::actor_system* system_of_links = nullptr;
 
 class function_job final : public caf::ref_counted, public caf::resumable {
@@ -52,7 +54,7 @@ class local_first : public caf::policy::unprofiled {
 
   template <class Coordinator>
   void central_enqueue(Coordinator* self, caf::resumable* job) {
-    self->data().queues.add(job);
+    self->data().queues.add(job, prefers_idle_thread);
   }
   template <class Worker>
   void external_enqueue(Worker* self, caf::resumable* job) {
@@ -73,6 +75,7 @@ class local_first : public caf::policy::unprofiled {
   template <class Worker>
   caf::resumable* dequeue(Worker* self) {
     unit_of_this_thread = self;
+    this_pool_thread = {&self->system(), self->id()};
     auto& queues = self->parent()->data().queues;
     for (;;) {
       caf::resumable* job = queues.next(self->id());
@@ -134,6 +137,17 @@ caf::execution_unit* borrowed_threads_of(caf::actor_system& system) {
 caf::execution_unit* current_unit(const caf::actor_system& system) noexcept {
   auto* unit = unit_of_this_thread;
   return unit != nullptr && &unit->system() == &system ? unit : nullptr;
+}
+
+// Without a unit, CAF hands each actor that it wakes to the coordinator.
+waking_idle_threads::waking_idle_threads() noexcept
+    : unit_(std::exchange(unit_of_this_thread, nullptr)) {
+  prefers_idle_thread = true;
+}
+
+waking_idle_threads::~waking_idle_threads() {
+  prefers_idle_thread = false;
+  unit_of_this_thread = unit_;
 }
 
 bool on_shared_thread() noexcept { return unit_of_this_thread != nullptr || is_marked_shared; }

@@ -27,4 +27,16 @@ void run_off_links(std::function<void()> function);
 /// Calls the function exactly once, on the pool. It must not throw.
 void run_on_pool(caf::actor_system& system, std::function<void()> function);
 
+/// While it exists, the actors that this thread wakes go to idle threads, if there are any. No code of the program may run.
+class waking_idle_threads {
+ public:
+  waking_idle_threads() noexcept;
+  ~waking_idle_threads();
+  waking_idle_threads(const waking_idle_threads&) = delete;
+  waking_idle_threads& operator=(const waking_idle_threads&) = delete;
+
+ private:
+  caf::execution_unit* const unit_;
+};
+
 }  // namespace troupe::detail

@@ -27,15 +27,43 @@ void watchdog::stop() {
 void watchdog::run() {
   mark_thread_as_shared();
   std::unique_lock hold(lock_);
+  next_check_ = time_point::min() + held_grace;
   while (!is_stopped_) {
-    next_check_ = time_point::max();
-    hold.unlock();
-    const time_point due = check(std::chrono::steady_clock::now());
-    hold.lock();
-    next_check_ = std::min(next_check_.load(), due);
-    while (!is_stopped_ && std::chrono::steady_clock::now() < next_check_.load())
-      changed_.wait_until(hold, next_check_.load());
+    const time_point now = std::chrono::steady_clock::now();
+    if (now >= next_tick_) {
+      tick(hold, now);
+    } else if (now >= next_check_.load()) {
+      next_check_ = time_point::max();
+      hold.unlock();
+      const time_point due = check(now);
+      hold.lock();
+      next_check_ = std::min(next_check_.load(), due);
+    } else {
+      changed_.wait_until(hold, std::min(next_check_.load(), next_tick_));
+    }
   }
+}
+
+void watchdog::start_ticks(const std::shared_ptr<ticked_work>& work) {
+  std::unique_lock hold(lock_);
+  ticked_.insert(work);
+  if (next_tick_ != time_point::max()) return;
+  next_tick_ = std::chrono::steady_clock::now() + tick_period;
+  hold.unlock();
+  changed_.notify_one();
+}
+
+// Work that asks again while it declines stays, since it is then in the new set.
+void watchdog::tick(std::unique_lock<std::mutex>& hold, time_point now) {
+  auto due = std::exchange(ticked_, {});
+  hold.unlock();
+  std::erase_if(due, [now](const std::weak_ptr<ticked_work>& work) {
+    const std::shared_ptr<ticked_work> alive = work.lock();
+    return !alive || !alive->tick(now);
+  });
+  hold.lock();
+  ticked_.merge(due);
+  next_tick_ = ticked_.empty() ? time_point::max() : std::chrono::steady_clock::now() + tick_period;
 }
 
 void watchdog::add_calls(const std::shared_ptr<watched_calls>& added) {

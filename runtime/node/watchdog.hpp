@@ -10,6 +10,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 #include <thread>
 #include <vector>
@@ -19,7 +20,8 @@
 namespace troupe::detail {
 
 /// What one incarnation of a worker is doing, as the watchdog sees it.
-struct worker_activity {
+struct alignas(64)
+    worker_activity {  // Its worker writes it for each handler, so it shares no cache line.
   static constexpr time_point idle = time_point::max();
 
   std::string path;
@@ -40,6 +42,13 @@ class watched_calls : public interface {
   virtual time_point end_calls(time_point latest_deadline, const error& reason) = 0;
 };
 
+/// Work that is too quick to read the clock or to wake other threads, and leaves both to the watchdog.
+class ticked_work : public interface {
+ public:
+  /// Runs no code of the program. Returns whether it wants the next tick too.
+  virtual bool tick(time_point now) = 0;
+};
+
 /// A thread beside the actors of a node that keeps the promises which they cannot keep while code of the
 /// program holds their thread. It ends calls whose router cannot run, and gives up workers that hang.
 /// Thread-safe.
@@ -53,6 +62,7 @@ class watchdog {
   static constexpr duration held_grace = std::chrono::milliseconds(10);
   /// and else after this time. A handler that runs this long is named in the log.
   static constexpr duration period = std::chrono::milliseconds(100);
+  static constexpr duration tick_period = std::chrono::milliseconds(1);
   static constexpr duration stall_time = std::chrono::seconds(20);
   static constexpr const char* stall_reason = "all shared threads have been held for 20 s";
 
@@ -85,6 +95,9 @@ class watchdog {
   /// Watches a worker for as long as the object exists.
   void add_worker(const std::shared_ptr<const worker_activity>& added);
 
+  /// The work gets ticks until it declines or is destroyed. An idle node has none. Asking twice doubles nothing.
+  void start_ticks(const std::shared_ptr<ticked_work>& work);
+
   /// Does what is due, and returns when to call it again. Only one thread calls it.
   time_point check(time_point now);
 
@@ -104,6 +117,7 @@ class watchdog {
   };
 
   void run();
+  void tick(std::unique_lock<std::mutex>& hold, time_point now);
   void check_by(time_point due);
   void check_pool(time_point now);
   /// Returns whether a handler holds a shared thread.
@@ -124,6 +138,8 @@ class watchdog {
   std::vector<watched_worker> new_workers_;
   std::vector<std::weak_ptr<watched_calls>> services_;
   std::atomic<time_point> next_check_ = time_point::max();  // is written under the lock
+  std::set<std::weak_ptr<ticked_work>, std::owner_less<>> ticked_;
+  time_point next_tick_ = time_point::max();
   bool is_stopped_ = false;
   std::thread thread_;
 

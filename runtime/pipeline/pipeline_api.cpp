@@ -1,6 +1,5 @@
 // The functions behind <troupe/pipeline.hpp>.
 
-#include "runtime/http/routing_key_client.hpp"
 #include "runtime/pipeline/pipeline_worker.hpp"
 #include "runtime/service/calls/draining_client.hpp"
 #include "runtime/service/supervised_group.hpp"
@@ -40,8 +39,7 @@ std::shared_ptr<running_pipeline> start_pipeline(group& parent, pipeline_definit
 }
 
 std::shared_ptr<service_client> cluster_client_by_routing_key(const service_client* client) {
-  const auto* const of_cluster = dynamic_cast<const http::routing_key_client*>(client);
-  return of_cluster != nullptr ? of_cluster->by_routing_key() : nullptr;
+  return client != nullptr ? client->by_routing_key() : nullptr;
 }
 
 void append_transform(std::vector<stage_definition>& stages, item_transform next) {

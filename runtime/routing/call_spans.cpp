@@ -91,16 +91,46 @@ call_spans::operations call_spans::describe() const {
       .cache_miss = operation_of(target_, "miss", cache(false))};
 }
 
-bool call_spans::begin(std::uint32_t call, trace_id& trace, time_point start) {
-  if (trace == trace_id{} || !target_.traces->wants(trace)) return false;
+inline const tracing::operation& call_spans::operation_of_call(const trace_id& trace) {
   if (!operations_) operations_.emplace(describe());
   const bool is_served = trace.position.origin != trace_position::source::node;
-  const tracing::operation& source = is_served ? operations_->served_call : operations_->call;
-  if (auto begun = target_.traces->begin(source, trace, start)) {
+  return is_served ? operations_->served_call : operations_->call;
+}
+
+bool call_spans::begin(std::uint32_t call, trace_id& trace, time_point start) {
+  if (trace == trace_id{} || !target_.traces->wants(trace)) return false;
+  if (auto begun = target_.traces->begin(operation_of_call(trace), trace, start)) {
     if (call >= calls_.size()) calls_.resize(call + 1);
     calls_[call].spans.push_back(*std::move(begun));
   }
   return true;
+}
+
+std::vector<span> call_spans::begin_alone(trace_id& trace, time_point start, time_point now) {
+  std::vector<span> spans;
+  std::optional<span> call = target_.traces->begin(operation_of_call(trace), trace, start);
+  if (!call) return spans;
+  spans.reserve(2);
+  spans.push_back(*std::move(call));
+  spans.push_back(
+      target_.traces->child_of(spans.front(), operations_->attempt, now.time_since_epoch()));
+  spans.back().attempt = 1;
+  trace = spans.back().trace;
+  return spans;
+}
+
+void call_spans::end_alone(std::vector<span>& spans, time_point now) const {
+  for (span& ended : spans) ended.end = std::max(ended.start, now.time_since_epoch());
+  spans.front().queued = uncovered_time(spans);
+  target_.traces->record(spans);
+}
+
+void call_spans::adopt(std::uint32_t call, std::vector<span> spans, const attempt& sent) {
+  if (spans.empty()) return;
+  if (!operations_) operations_.emplace(describe());
+  if (call >= calls_.size()) calls_.resize(call + 1);
+  const auto unknown = [] { return std::optional<time_point>(); };
+  calls_[call] = {.spans = std::move(spans), .running = {{sent.sequence, 1, unknown}}};
 }
 
 trace_id call_spans::begin_attempt(std::uint32_t call, const attempt& sent, time_point now) {

@@ -20,12 +20,23 @@ class call_spans {
   call_spans(span_target target, const interceptors::chain* gate);
 
   [[nodiscard]] bool is_on() const { return target_.traces && target_.traces->is_on(); }
+  [[nodiscard]] bool wants(const trace_id& trace) const {
+    return target_.traces && target_.traces->wants(trace);
+  }
   /// Moves the trace to the span of its call, and opens the call if that is recorded. Returns false if the
   /// trace stays as it is. Requires `is_on`.
   bool begin(std::uint32_t call, trace_id& trace, time_point start);
   [[nodiscard]] bool is_open(std::uint32_t call) const noexcept {
     return call < calls_.size() && !calls_[call].spans.empty();
   }
+
+  /// For a worker that begins a call by itself. Returns the spans of the call and of its attempt, or none if they are not
+  /// recorded. Moves the trace like `begin`. Requires `wants`. Either `end_alone` follows, or `adopt` of the router's object.
+  [[nodiscard]] std::vector<tracing::span> begin_alone(trace_id& trace, time_point start,
+                                                       time_point now);
+  /// Records them as a success.
+  void end_alone(std::vector<tracing::span>& spans, time_point now) const;
+  void adopt(std::uint32_t call, std::vector<tracing::span> spans, const attempt& sent);
 
   // The rest is for calls that are open.
 
@@ -64,6 +75,7 @@ class call_spans {
   };
 
   [[nodiscard]] operations describe() const;
+  [[nodiscard]] const tracing::operation& operation_of_call(const trace_id& trace);
   static void stop(open_call& call, const running_attempt& stopped, errc code, time_point now);
   void add_cache(open_call& call, const std::vector<interceptors::call_table::visit>& visits,
                  bool was_accepted) const;

@@ -85,6 +85,16 @@ void job_router::accept(const job_spec& job, detail::call_content&& content, tim
   publish_metrics();
 }
 
+dispatch job_router::adopt(const job_spec& job, const call_attributes* attributes, bool is_admitted,
+                           const std::string& worker, time_point arrival, time_point start) {
+  const dispatch sent = table_.adopt(job, worker, arrival, start, is_admitted);
+  if (!sent.attempt) return sent;
+  const std::uint32_t call = calls_.reserve();
+  add_job(call, attributes);
+  link(call, sent.job);
+  return sent;
+}
+
 void job_router::resume(resumed_call call) {
   const auto now = read_clock();
   if (call.key.interceptor_index == detail::held_call_key::cancellation) {

@@ -57,6 +57,17 @@ class job_router {
   /// In place of `answered`, for such a call while it is open. The transport counts it, responds, and continues sending.
   void succeed(const dispatch& sent, time_point now);
 
+  /// Like `start`, for a job that a worker has begun by itself. See `routing_table::adopt`.
+  [[nodiscard]] dispatch adopt(const job_spec& job, const call_attributes* attributes,
+                               bool is_admitted, const std::string& worker, time_point arrival,
+                               time_point start);
+  void count_successes(const std::string& worker, std::uint64_t count, duration run_time,
+                       time_point now) {
+    table_.count_successes(worker, count, run_time, now);
+    publish_metrics();
+  }
+  [[nodiscard]] bool is_under_pressure() const { return table_.is_under_pressure(); }
+
   /// Returns `nullopt` if the job has ended.
   [[nodiscard]] std::optional<std::uint32_t> call_of(const dispatch& sent) const {
     return table_.is_open(sent.job) ? std::optional(call_of_[sent.job.index]) : std::nullopt;

@@ -57,6 +57,42 @@ routing_table::admission_result routing_table::admit(const job_spec& spec, time_
   return {job.key, first};
 }
 
+dispatch routing_table::adopt(const job_spec& spec, const std::string& path, time_point arrival,
+                              time_point start, bool is_admitted) {
+  const worker_index worker = workers_.index_or_first(path);
+  if (worker == no_worker || stopping_) return {};
+  job_record& job = jobs_.add(spec, lane_of(spec));
+  job.arrival = arrival;
+  job.is_admitted = is_admitted;
+  const attempt first = workers_.assign(worker);
+  jobs_.start(job, first, start);
+  retry_budget_.first_attempt(start);
+  ++counters_.accepted;
+  return {job.key, first};
+}
+
+void routing_table::count_successes(const std::string& path, std::uint64_t count, duration run_time,
+                                    time_point now) {
+  constexpr std::uint64_t max_evidence = 32;  // The shedder remembers no more.
+  counters_.accepted += count;
+  counters_.answered += count;
+  retry_budget_.first_attempts(count, now);
+  const worker_index worker = workers_.index_or_first(path);
+  for (std::uint64_t index = 0; index < std::min(count, max_evidence); ++index) {
+    shedder_.record_success(run_time, now);
+    if (worker == no_worker) continue;
+    // This sequence is that of no probe.
+    workers_.record_end({.worker = worker, .sequence = UINT64_MAX},
+                        outlier_detector::outcome::success, run_time, now);
+  }
+}
+
+bool routing_table::is_under_pressure() const {
+  constexpr duration max_queue_time = std::chrono::milliseconds(2);
+  return stopping_ || workers_up() == 0 || has_outliers() || shedder_.is_shedding() ||
+         (waiting() > 0 && queue_time() > max_queue_time);
+}
+
 placement routing_table::lane_of(const job_spec& spec) const {
   return spec.cost < settings_.pool_cost ? placement::pool : placement::detached;
 }

@@ -123,6 +123,16 @@ class routing_table {
   /// `admit` and `next` in one step. Does nothing, and returns no attempt, unless the job can leave at once.
   [[nodiscard]] dispatch start(const job_spec& spec, time_point now, bool is_admitted = false);
 
+  /// Adds a job that the worker at `path` has begun by itself. `answered` or `lost` must follow. Returns no attempt if no
+  /// worker is known.
+  [[nodiscard]] dispatch adopt(const job_spec& spec, const std::string& path, time_point arrival,
+                               time_point start, bool is_admitted);
+  /// Counts jobs that this worker has begun by itself, and has answered in time.
+  void count_successes(const std::string& path, std::uint64_t count, duration run_time,
+                       time_point now);
+  /// Whether it must see each job before a worker begins it: to keep it from an outlier, to shed it, or to give it its turn.
+  [[nodiscard]] bool is_under_pressure() const;
+
   /// Returns the next job that can leave the queue. Call it until it returns `nullopt`.
   [[nodiscard]] std::optional<dispatch> next(time_point now);
   /// Returns the next job to send to a second worker. Call it until it returns `nullopt`.

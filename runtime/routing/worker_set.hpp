@@ -119,6 +119,11 @@ class worker_set {
   /// See `worker_monitor::is_busy`. An index of no worker is ignored.
   void record_progress(worker_index worker);
 
+  /// The first worker stands for one that is not announced yet. Returns `no_worker` if none is.
+  [[nodiscard]] worker_index index_or_first(const std::string& path) const {
+    const worker_index index = index_of(path);
+    return index == no_worker && !workers_.empty() ? 0 : index;
+  }
   /// Takes a slot of the worker for a new attempt.
   attempt assign(worker_index worker);
   // These do for the worker of an attempt what `worker_slots` describes.

@@ -14,13 +14,13 @@ namespace {
 using started_service = result<std::shared_ptr<service_client>>;
 
 /// Stands for a service until that runs, and keeps its first calls.
-class starting_client final : public hosted_client,
+class starting_client final : public standalone_client,
                               public std::enable_shared_from_this<starting_client> {
  public:
   starting_client(std::shared_ptr<supervised_group> parent, service_definition definition,
                   bool yields)
-      : hosted_client(parent->environment().host, definition.options.deadline,
-                      parent->environment().host->parts().log),
+      : standalone_client(parent->environment().host, definition.options.deadline,
+                          parent->environment().host->parts().log),
         definition_(std::move(definition)),
         yields_(yields),
         losses_(std::make_shared<lost_messages>(parent->environment().host,

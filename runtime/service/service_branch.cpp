@@ -121,9 +121,10 @@ supervised_child worker_child(const tree_parts& parts, const service_definition&
   // A singleton must not exist twice, and the exception of a key does not end its worker.
   const bool may_overlap = !blocks && definition.unoffered_codecs.request.type == nullptr;
   const auto overlap = may_overlap ? std::make_shared<worker_overlap>() : nullptr;
+  const worker_lanes lanes = lanes_of_worker(definition.options, connections, id);
   auto child = leaf_child(
       parts, id,
-      [factory, host = connections.host, log = parts.log, traces = parts.traces, runs_on,
+      [make_lane = lanes.make, factory, host = connections.host, log = parts.log, traces = parts.traces, runs_on,
        as_caller = std::make_shared<const call_attributes>(call_attributes{connections.caller}),
        timer_time = std::min<duration>(definition.options.deadline, std::chrono::years(1)),
        hang_time = definition.options.direct ? duration{0} : definition.options.hang_time,
@@ -163,9 +164,11 @@ supervised_child worker_child(const tree_parts& parts, const service_definition&
                 .screen = screen,
                 .overlap = overlap,
                 .service_id = own_id,
-                .self = self});
+                .self = self,
+                .lane = make_lane ? make_lane() : nullptr});
       },
       runs_on);
+  child.publish = lanes.publish;
   return child;
 }
 
@@ -188,11 +191,8 @@ supervised_child router_child(const tree_parts& parts, const service_definition&
       !parts.watch || !(options.blocking || options.isolated) || options.hang_time == duration{0};
   setup.rules.detached_depth = connections.requests_per_thread;
   // The copies for a shadow have a limit of their own.
-  const call_protection protection{
-      .is_on = connections.requests_per_thread == 1,
-      .frees_slots = options.concurrent == service_options().concurrent &&
-                     !options.stated.concurrent && !options.blocking && !options.isolated &&
-                     options.batch.max_size == 1};
+  const call_protection protection{.is_on = connections.requests_per_thread == 1,
+                                   .frees_slots = frees_slots(options)};
   auto child = leaf_child(parts, "router",
                           [setup, protection, calls = connections.calls,
                            pool = connections.pool](spawn_context& context) {
@@ -249,6 +249,11 @@ error check(const service_options& options) {
     return {errc::bad_config, concat({"version: ", plain_name_rule})};
   }
   return check_policies(options);
+}
+
+bool frees_slots(const service_options& options) {
+  return options.concurrent == service_options().concurrent && !options.stated.concurrent &&
+         !options.blocking && !options.isolated && options.batch.max_size == 1;
 }
 
 std::string objective_name(const std::string& path) {

@@ -37,6 +37,9 @@ struct service_connections {
 /// Returns `bad_config` with the reason if the options cannot hold.
 [[nodiscard]] error check(const service_options& options);
 
+/// See `call_protection`.
+[[nodiscard]] bool frees_slots(const service_options& options);
+
 /// The name of the objective of the service at `path`.
 [[nodiscard]] std::string objective_name(const std::string& path);
 

@@ -132,8 +132,10 @@ result<background_work> service_module::inspect_work() const {
   for (const service_roster::branch& listed : root_->environment().processes->roster.branches()) {
     const std::shared_ptr<const local_keys> keys = listed.keys.lock();
     if (!keys) continue;
-    const auto next_timer = [](const key_ledger& ledger) { return ledger.cells().next_timer(); };
-    work.next_timer = std::min(work.next_timer, keys->inspect(next_timer));
+    if (keys->setup().cluster) continue;  // The cluster has their timers.
+    keys->inspect([&](const key_cell& cell) {
+      if (cell.has_timers() && cell.alarm) work.next_timer = std::min(work.next_timer, cell.alarm->due);
+    });
   }
   return work;
 }

@@ -106,10 +106,16 @@ void metrics::before_next_read(std::function<void()> hand_over) {
   pending_.push_back(std::move(hand_over));
 }
 
+void metrics::before_each_read(std::function<bool()> hand_over) {
+  const std::lock_guard lock(pending_lock_);
+  repeated_.push_back(std::move(hand_over));
+}
+
 void metrics::catch_up() const noexcept {
   const std::lock_guard lock(pending_lock_);
   for (const auto& hand_over : pending_) hand_over();
   pending_.clear();
+  std::erase_if(repeated_, [](const auto& hand_over) { return !hand_over(); });
 }
 
 void metrics::remove_callbacks() {

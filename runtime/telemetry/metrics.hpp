@@ -78,6 +78,8 @@ class metrics final : public metric_registry {
 
   /// Calls the function once, before metrics are next read. It hands over what its owner has counted in plain numbers.
   void before_next_read(std::function<void()> hand_over);
+  /// The same before each reading, until the function returns false.
+  void before_each_read(std::function<bool()> hand_over);
   /// For readers that keep a metric or a family.
   void catch_up() const noexcept;
 
@@ -99,6 +101,7 @@ class metrics final : public metric_registry {
   mutable std::mutex
       pending_lock_;  // is also held while they run, so that no reader overtakes them
   mutable std::vector<std::function<void()>> pending_;
+  mutable std::vector<std::function<bool()>> repeated_;
   mutable std::mutex mutex_;
   std::vector<callback_family> callback_families_;
   std::shared_ptr<exemplar_table> exemplars_;

@@ -1,13 +1,12 @@
 #include "runtime/cluster/keys/clustered_keys.hpp"
 
-#include "runtime/service/keys/key_loans.hpp"
+#include "runtime/service/keys/key_checkout.hpp"
 
 namespace troupe::cluster {
 namespace {
 
 using detail::key_cell;
 using detail::key_contents;
-using detail::key_ledger;
 
 // The cluster's decisions do not know the runtime, so each has its own type.
 template <class To, class From>
@@ -30,49 +29,44 @@ class local_lender final : public key_lender {
       post_to(actor,
               {[later = std::move(later), kept](cluster_state&) { later(std::move(*kept)); }});
     };
-    auto lent = detail::borrow_key(*keys_, key, ignores_limit, std::move(on_actor));
+    auto lent = detail::check_out_key(*keys_, key, ignores_limit, std::move(on_actor));
     if (!lent) return lent.error();
     std::optional<key_contents>& at_once = *lent;
     return at_once ? std::optional(converted_loan<lent_key>(*std::move(at_once))) : std::nullopt;
   }
   void give_back(const std::string& key, lent_key lent, bool was_used) override {
-    detail::give_back_key(*keys_, key, converted_loan<key_contents>(std::move(lent)), was_used);
+    detail::check_in_key(*keys_, key, converted_loan<key_contents>(std::move(lent)), was_used);
   }
   void clear() override { detail::clear_keys(*keys_); }
   [[nodiscard]] bool has_state(const std::string& key) override {
-    return keys_->inspect([&](const key_ledger& ledger) {
-      const key_cell* cell = ledger.cells().find(key);
-      return cell != nullptr && cell->has_bytes();
-    });
+    bool has_bytes = false;
+    detail::inspect_key(*keys_, key, [&](const key_cell& cell) { has_bytes = cell.has_bytes(); });
+    return has_bytes;
   }
-  [[nodiscard]] std::size_t size() override {
-    return keys_->inspect([](const key_ledger& ledger) { return ledger.cells().alive(); });
-  }
+  [[nodiscard]] std::size_t size() override { return keys_->lifecycle().alive(); }
 
   void for_each(const key_visitor& visit) override {
-    keys_->inspect([&](const key_ledger& ledger) {
-      for (const auto& [name, cell] : ledger.cells().all())
-        visit({.name = name,
-               .has_state = cell.has_bytes(),
-               .waiting = cell.mailbox.size(),
-               .busy_time = cell.busy_time});
+    keys_->inspect([&](const key_cell& cell) {
+      visit({.name = cell.name,
+             .has_state = cell.has_bytes(),
+             .waiting = cell.mailbox.waiting(),
+             .busy_time = cell.extras ? cell.extras->busy_time : duration{0}});
     });
   }
 
   void set_ownership(const key_ownership& own, bool is_open) override {
     shared_->set_ownership(own);
-    detail::set_key_gate(
-        *keys_, is_open ? std::bind_front(&key_ownership::includes, own) : detail::key_gate());
+    detail::set_key_gate(*keys_, is_open ? std::bind_front(&key_ownership::includes, own)
+                                         : detail::key_gate::rule());
   }
 
   [[nodiscard]] key_holder holder_of(const std::string& key) override {
     key_holder holder;
     std::weak_ptr<const detail::keyed_request> awaiting;
-    keys_->inspect([&](const key_ledger& ledger) {
-      const key_cell* cell = ledger.cells().find(key);
-      if (cell == nullptr || cell->turn == nullptr) return;
-      holder.hold = cell->turn->hold;
-      awaiting = cell->turn->message().awaiting;
+    detail::inspect_key(*keys_, key, [&](const key_cell& cell) {
+      if (cell.holder == nullptr) return;
+      holder.hold = cell.holder->hold;
+      awaiting = cell.holder->awaiting;
     });
     if (const auto request = awaiting.lock()) holder.awaited_by = key_hold_of(*request);
     return holder;
@@ -81,9 +75,8 @@ class local_lender final : public key_lender {
   [[nodiscard]] std::map<std::string, key_news> take_news() override {
     std::map<std::string, key_news> news = shared_->take_news();
     for (auto& named : news) {
-      keys_->inspect([&](const key_ledger& ledger) {
-        const key_cell* cell = ledger.cells().find(named.first);
-        if (cell != nullptr && cell->has_timers()) named.second.timers = cell->extras->timers;
+      detail::inspect_key(*keys_, named.first, [&](const key_cell& cell) {
+        if (cell.has_timers()) named.second.timers = cell.extras->timers;
       });
     }
     return news;

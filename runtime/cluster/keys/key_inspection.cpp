@@ -41,7 +41,7 @@ void add_timers_in_memory(const std::string& owner, const detail::key_cell& key,
       found.next_timer = std::min(found.next_timer, timer.due);
     } else {
       const std::string due = std::to_string(timer.due.time_since_epoch().count());
-      found.pending[concat({lease_of(owner, *key.name), " ", name, " ", due})] =
+      found.pending[concat({lease_of(owner, key.name), " ", name, " ", due})] =
           concat({"due timers of ", owner});
     }
   }
@@ -68,10 +68,8 @@ result<detail::background_work> inspect_keys(const cluster_hub& hub) {
   const auto desired = hub.desired.get();
   for (const auto& named : desired->services) {
     if (!named.second->keys) continue;
-    named.second->keys->inspect([&](const detail::key_ledger& ledger) {
-      for (const auto& [name, key] : ledger.cells().all())
-        add_timers_in_memory(named.first, key, now, found);
-    });
+    named.second->keys->inspect(
+        [&](const detail::key_cell& key) { add_timers_in_memory(named.first, key, now, found); });
   }
   const auto rows = hub.store.query(R"(SELECT lease, value FROM troupe_values
       WHERE key = 'timers' AND lease LIKE '%:%' AND length(value) > 0)",

@@ -14,7 +14,6 @@
 #include "runtime/grpc/server/grpc_channel.hpp"
 #include "runtime/grpc/server/nghttp2_server.hpp"
 #include "runtime/http/idempotency_key.hpp"
-#include "runtime/http/routing_key_client.hpp"
 
 namespace troupe {
 namespace {
@@ -241,8 +240,7 @@ http_route grpc_route(grpc_method method) {
 http_route detail::grpc_service_route(const std::string& name, const protobuf_service& target,
                                       duration max_time) {
   protobuf_service routed = target;
-  if (const auto* client = dynamic_cast<const http::routing_key_client*>(target.client.get()))
-    routed.client = client->by_routing_key();
+  if (auto client = target.client->by_routing_key()) routed.client = std::move(client);
   http_route route =
       grpc_route({.name = name,
                   .description = "Calls a service.",

@@ -76,8 +76,8 @@ class actor_ref {
   template <class Message>
   // NOLINTNEXTLINE(modernize-use-nodiscard): most callers can do nothing about the error
   error send(Message&& message) const {
-    return client_->post(content(std::forward<Message>(message)), attributes_,
-                         detail::send_mode::plain);
+    auto request = detail::request_for<Worker>(std::forward<Message>(message));
+    return detail::post_message(*client_, request, attributes_);
   }
   template <class Message>
   [[nodiscard]] error send_when_ready(Message&& message, time_limit max_time) const {
@@ -86,7 +86,8 @@ class actor_ref {
   template <class Message>
   task<success> send_when_ready(Message&& message) const {
     detail::check_awaited_temporary<Message>();
-    return detail::post_task(plan(std::forward<Message>(message)));
+    return detail::posting_task(
+        client_, detail::request_for<Worker>(std::forward<Message>(message)), attributes_);
   }
 
   /// For `co_await`.

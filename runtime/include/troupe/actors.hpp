@@ -32,7 +32,7 @@ concept returns_state = !std::is_void_v<decltype(std::declval<Worker&>().save())
 [[nodiscard]] service_definition define_local_keys(const std::string& name,
                                                    const keyed_options& options,
                                                    const service_codecs& codecs, keyed_factory make,
-                                                   bool saves);
+                                                   suspension_test suspends, bool saves);
 
 }  // namespace detail
 
@@ -46,9 +46,9 @@ auto group::add_keyed(const std::string& name, const keyed_options& options, Mak
   auto make_worker = [make = std::move(make)](const std::string& key) {
     return std::make_shared<detail::typed_keyed_worker<Worker, false>>(make, key);
   };
-  return keyed_service<Worker>(add_service(
-      detail::define_local_keys(name, options, detail::codecs_of<detail::service_of<Worker>>(),
-                                std::move(make_worker), keyed_worker<Worker>)));
+  return keyed_service<Worker>(add_service(detail::define_local_keys(
+      name, options, detail::codecs_of<detail::service_of<Worker>>(), std::move(make_worker),
+      &detail::typed_worker<Worker>::suspends, keyed_worker<Worker>)));
 }
 
 template <class Worker>

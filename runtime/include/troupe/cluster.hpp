@@ -90,7 +90,7 @@ class cluster_handle {
   template <keyed_worker Worker, class Make = detail::construct<Worker>>
   auto add_keyed(const std::string& name, const keyed_options& settings = {}, Make make = {}) {
     add_keyed_service(name, settings, codecs_for<Worker>(), factory_for<Worker>(std::move(make)),
-                      detail::declares_requests<Worker>);
+                      &detail::typed_worker<Worker>::suspends, detail::declares_requests<Worker>);
     return added_handle<Worker, keyed_service<Worker>>(name);
   }
 
@@ -176,7 +176,7 @@ class cluster_handle {
       const std::string& name, detail::service_codecs codecs, const call_options& calls) const;
   void add_keyed_service(const std::string& name, const keyed_options& settings,
                          const detail::service_codecs& codecs, detail::keyed_factory make,
-                         bool declares_requests);
+                         detail::suspension_test suspends, bool declares_requests);
   void add_version_of_keys(const std::string& name, const std::string& version,
                            const detail::service_codecs& codecs, detail::keyed_factory make);
   void add_singleton_service(const std::string& name, service_options settings,

@@ -127,6 +127,9 @@ struct key_session : key_lifetime {
 
 class any_keyed_worker : public any_worker {
  public:
+  /// In place of `handle`, unless the handler of this request may respond later.
+  [[nodiscard]] virtual immediate_run::outcome handle_at_once(const void* request,
+                                                              immediate_run& run) = 0;
   [[nodiscard]] virtual bool has_open_tasks() const = 0;
   [[nodiscard]] virtual bool only_reads(const any_value& request) const = 0;
   [[nodiscard]] virtual request_maker maker_of_requests() const = 0;
@@ -135,6 +138,8 @@ class any_keyed_worker : public any_worker {
 };
 
 using keyed_factory = std::function<std::shared_ptr<any_keyed_worker>(const std::string& key)>;
+/// Whether the handler of a request may respond later.
+using suspension_test = bool (*)(const void* request) noexcept;
 
 /// Unless its state `Travels`, no other release reads it, and the program need not link the cluster.
 template <service_worker Worker, bool Travels = true>
@@ -146,6 +151,10 @@ class typed_keyed_worker final : public any_keyed_worker {
   [[nodiscard]] std::optional<any_result> handle(const any_value& request, call_context& context,
                                                  const make_late_response& later) override {
     return typed_.handle(request, context, later);
+  }
+  [[nodiscard]] immediate_run::outcome handle_at_once(const void* request,
+                                                      immediate_run& run) override {
+    return typed_.handle_at_once(request, run);
   }
   [[nodiscard]] bool has_open_tasks() const override { return typed_.has_open_tasks(); }
   [[nodiscard]] bool only_reads(const any_value& request) const override {

@@ -135,6 +135,8 @@ template <class Worker, class... Message>
 struct all_handlers<Worker, one_of<Message...>> {
   static constexpr bool takes_batches = false;
   [[maybe_unused]] static constexpr std::array are_const{handler_for<Worker, Message>::is_const...};
+  [[maybe_unused]] static constexpr std::array suspend{
+      may_suspend<handler_for<Worker, Message>>...};
   using request = one_of<Message...>;
   using response =
       typename distinct<one_of<>, typename handler_for<Worker, Message>::response...>::type;
@@ -155,7 +157,17 @@ class typed_worker<Worker> final : public any_worker {
   [[nodiscard]] Worker& worker() noexcept { return worker_; }
   [[nodiscard]] bool has_open_tasks() const noexcept { return !tasks_.empty(); }
   [[nodiscard]] static bool only_reads(const any_value& content) noexcept {
-    return all_handlers<Worker>::are_const[message_in(content).index()];
+    return all_handlers<Worker>::are_const[message_in(content.get()).index()];
+  }
+  [[nodiscard]] static bool suspends(const void* request) noexcept {
+    return all_handlers<Worker>::suspend[message_in(request).index()];
+  }
+
+  [[nodiscard]] immediate_run::outcome handle_at_once(const void* request, immediate_run& run) {
+    const auto call = [&]<class Message>(const Message& message) {
+      return run_handler_at_once<handler_for<Worker, Message>, responses>(worker_, message, run);
+    };
+    return std::visit(call, message_in(request));
   }
 
   [[nodiscard]] std::optional<any_result> handle(const any_value& content, call_context& context,
@@ -170,14 +182,14 @@ class typed_worker<Worker> final : public any_worker {
         return run_handler<handler, responses>(worker_, tasks_, message, content, context, later);
       }
     };
-    return std::visit(run, message_in(content));
+    return std::visit(run, message_in(content.get()));
   }
 
  private:
   using responses = typename all_handlers<Worker>::response;
 
-  static const auto& message_in(const any_value& content) {
-    return static_cast<const typename Worker::requests*>(content.get())->value;
+  static const auto& message_in(const void* request) {
+    return static_cast<const typename Worker::requests*>(request)->value;
   }
   template <class Value>
   static any_result wrap(any_result response) {

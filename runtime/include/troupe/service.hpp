@@ -9,8 +9,10 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstddef>
 #include <functional>
 #include <memory>
+#include <new>
 #include <optional>
 #include <string_view>
 #include <string>
@@ -43,6 +45,28 @@ enum class send_mode : std::uint8_t {
   if_alive  // Like `plain`, but it begins no key.
 };
 
+/// What the runtime can do with a message whose type it does not know.
+struct value_operations {
+  std::size_t bytes;
+  void (*move)(void* from, void* storage) noexcept;
+  void (*destroy)(void* value) noexcept;
+  any_value (*share)(void* from);  // moves it too
+};
+
+template <class T>
+inline constexpr value_operations operations_of{
+    .bytes = sizeof(T),
+    .move = [](void* from,
+               void* storage) noexcept { ::new (storage) T(std::move(*static_cast<T*>(from))); },
+    .destroy = [](void* value) noexcept { std::destroy_at(static_cast<T*>(value)); },
+    .share = [](void* from) -> any_value {
+      return std::make_shared<T>(std::move(*static_cast<T*>(from)));
+    }};
+
+template <class T>
+concept moves_into_message =
+    std::is_nothrow_move_constructible_v<T> && alignof(T) <= alignof(std::max_align_t);
+
 /// Sends requests to one service. It stays valid over restarts, and after the service was removed
 /// or the node was destroyed. Thread-safe.
 class service_client : public interface {
@@ -63,13 +87,30 @@ class service_client : public interface {
                                    send_mode /*mode*/) {
     return not_run({errc::unavailable, "this handle takes no sends: call its service instead"});
   }
+  /// Like `post`, and moves from the message. The client of a key puts it into the mailbox without an `any_value`.
+  [[nodiscard]] virtual error post_moved(void* message, const value_operations& operations,
+                                         const shared_attributes& attributes) {
+    return post(operations.share(message), attributes, send_mode::plain);
+  }
+  /// Like `post_moved` with `send_mode::if_room`, for the usual case. After false, `message` has its value, and `post` must decide.
+  [[nodiscard]] virtual bool try_post(void* /*message*/, const value_operations& /*operations*/) {
+    return false;
+  }
   /// The client of one key of the service, or null if it has none. `nullopt` asks for a key that was never used.
   [[nodiscard]] virtual std::shared_ptr<service_client> client_of_key(
       std::optional<std::string>&& /*key*/) const {
     return nullptr;
   }
+  /// A client that takes the key of each call from its routing key, unless this one has a key. That is not the default,
+  /// because nested calls inherit a routing key that a stranger may have chosen. Null if the service cannot have keys.
+  [[nodiscard]] virtual std::shared_ptr<service_client> by_routing_key() const { return nullptr; }
   /// It is empty unless this is the client of a key.
   [[nodiscard]] virtual std::string_view key_name() const { return {}; }
+  /// Sends a call for which `frame` waits, and resumes that as `awaited_call` does. Returns null to leave it to `send`.
+  [[nodiscard]] virtual std::shared_ptr<suspension::state> send_awaited(planned_call& /*call*/,
+                                                                        task_frame& /*frame*/) {
+    return nullptr;
+  }
   /// See `actor_ref::watch`.
   [[nodiscard]] virtual error watch_key(const std::shared_ptr<service_client>& /*watcher*/,
                                         const any_value& /*notice*/) {
@@ -77,9 +118,36 @@ class service_client : public interface {
   }
 };
 
+/// Moves from the message.
+template <class T>
+[[nodiscard]] error post_message(service_client& client, T& message,
+                                 const shared_attributes& attributes) {
+  if constexpr (moves_into_message<T>) {
+    return client.post_moved(std::addressof(message), operations_of<T>, attributes);
+  } else {
+    return client.post(to_any(std::move(message)), attributes, send_mode::plain);
+  }
+}
+
 // The two forms of `service::send_when_ready`.
 [[nodiscard]] error post_when_ready(const planned_call& message, duration max_time);
 task<success> post_task(planned_call message);
+
+/// `service_client::try_post`, unless it is time for the running coroutine to let others run.
+[[nodiscard]] bool try_post_in_task(service_client& client, void* message,
+                                    const value_operations& operations);
+
+template <class T>
+task<success> posting_task(std::shared_ptr<service_client> client, T message,
+                           shared_attributes attributes) {
+  if constexpr (moves_into_message<T>) {
+    if (!attributes && try_post_in_task(*client, std::addressof(message), operations_of<T>))
+      co_return success{};
+  }
+  task<success> waiting =
+      post_task({std::move(client), to_any(std::move(message)), std::move(attributes)});
+  co_return co_await std::move(waiting);
+}
 
 template <class Request>
 constexpr void check_awaited_temporary() {
@@ -251,7 +319,7 @@ class service {
   /// That and each later failure is counted and logged. Within a handler, it continues the trace of the request, but
   /// has neither its deadline nor its cancellation. See docs/guides/actors.md.
   error send(Request message) const {
-    return client_->post(detail::to_any(std::move(message)), attributes_, detail::send_mode::plain);
+    return detail::post_message(*client_, message, attributes_);
   }
 
   /// Like `send`, but blocks while the receiver has many messages. After `max_time` it returns `deadline_exceeded`.
@@ -261,11 +329,11 @@ class service {
   }
   /// The same for `co_await`, until the deadline of the task.
   task<success> send_when_ready(const Request& message) const {
-    return detail::post_task({client_, detail::to_any(message), attributes_});
+    return detail::posting_task<Request>(client_, message, attributes_);
   }
   task<success> send_when_ready(Request&& message) const {
     detail::check_awaited_temporary<Request>();
-    return detail::post_task({client_, detail::to_any(std::move(message)), attributes_});
+    return detail::posting_task<Request>(client_, std::move(message), attributes_);
   }
 
   /// Removes the cached response to this request, or all of them. Later calls on this node get none

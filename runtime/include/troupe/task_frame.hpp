@@ -78,6 +78,8 @@ class suspension : public awaitable {
  public:
   struct state {
     explicit state(task_frame& waiting) : frame(&waiting) {}
+    /// Resumes the frame of the `state` at this address, unless its wait has ended.
+    static void resume(void* wait);
 
     task_frame* frame;                   // null once the wait has ended
     std::optional<any_result> response;  // Any thread sets it, and then posts the resumption.

@@ -130,6 +130,11 @@ class worker_scope : public interface {
   /// blame. Thread-safe.
   virtual void post(std::uint64_t open_request_key, std::function<void()> function) = 0;
   /// See `call_context::simulated_cost`.
+  /// Like `post`, for a plain function and its argument.
+  virtual void post_to(std::uint64_t open_request_key, void (*function)(void*),
+                       std::shared_ptr<void>&& argument) {
+    post(open_request_key, [function, kept = std::move(argument)] { function(kept.get()); });
+  }
   virtual void simulate_cost(duration cost) = 0;
   /// Returns the id of the timer. These three are for the worker's own thread.
   virtual std::uint64_t start_timer(timer_order /*order*/) { return 0; }
@@ -248,6 +253,16 @@ class call_context {
   [[nodiscard]] std::uint64_t open_request_key() const noexcept { return open_request_key_; }
   void set_open_request_key(std::uint64_t key) noexcept { open_request_key_ = key; }
   [[nodiscard]] const std::shared_ptr<detail::key_lifetime>& key() const noexcept { return key_; }
+  /// Makes this the context of another request of the same worker.
+  void reuse_for(const log_context& ids, time_point request_deadline,
+                 const detail::shared_attributes& request_attributes,
+                 const detail::call_origin& request_origin) noexcept {
+    id_ = ids.request;
+    trace_ = ids.trace;
+    deadline_ = request_deadline;
+    attributes_ = request_attributes;
+    origin_ = request_origin;
+  }
   void set_key(std::shared_ptr<detail::key_lifetime> session) noexcept {
     key_ = std::move(session);
   }

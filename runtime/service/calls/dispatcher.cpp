@@ -31,6 +31,11 @@ ended_attempt<caf::error> dropped(const assigned_attempt& attempt) {
   call.respond(not_run(to_error(caf::sec::request_receiver_down)));
 }
 
+void respond_unrouted(service_call& call, attempt_outcome& outcome) {
+  if (auto* const value = std::get_if<any_value>(&outcome)) return call.respond(std::move(*value));
+  call.respond(to_error(std::get<caf::error>(outcome)));
+}
+
 bool is_recalled(const worker_queue& queue, std::uint64_t sequence) {
   return sequence <= queue.recalled && sequence > queue.claimed;
 }
@@ -72,6 +77,7 @@ void dispatcher::submit(std::shared_ptr<service_call>&& call) {
     if (!queue->shares_thread || queue->is_awake || !queue->is_free) continue;
     queue->is_awake = true;
     woken_to_route_ = queue.get();
+    queue->is_needed.store(true, std::memory_order_relaxed);
     return queue->wake(&hold);
   }
   wake_router(hold);
@@ -164,6 +170,13 @@ inline void dispatcher::begin_round(lock& hold, worker_queue* queue) {
 inline void dispatcher::end_round(lock& hold) {
   hold.lock();
   is_routing_ = is_stuck_ = false;
+  if (has_keys_) publish_pressure();
+}
+
+[[gnu::noinline]] void dispatcher::publish_pressure() {
+  const bool is_needed =
+      !only_counts_ || !router_ || !transport_ || transport_->router().is_under_pressure();
+  if (needs_permits_.load(std::memory_order_relaxed) != is_needed) needs_permits_ = is_needed;
 }
 
 inline void dispatcher::accept_round_calls() {
@@ -219,7 +232,9 @@ void dispatcher::assign(worker_queue* queue, assigned_attempt&& attempt) {
     return;
   }
   queue->assigned.push_back(std::move(attempt));
-  if (!std::exchange(queue->is_awake, true)) queue->wake(&hold);
+  if (std::exchange(queue->is_awake, true)) return;
+  queue->is_needed.store(true, std::memory_order_relaxed);
+  queue->wake(&hold);
 }
 
 void dispatcher::begin(const caf::actor_addr& router, routing::router_setup setup,
@@ -269,6 +284,7 @@ void dispatcher::end(const caf::actor_addr& router) {
   if (router != router_) return;
   router_ = nullptr;
   is_open_ = false;
+  needs_permits_ = true;
   inbox_.emplace_back([this] {
     ++epoch_;
     transport_.reset();
@@ -295,6 +311,31 @@ void dispatcher::list_held(held_resources& held) const {
   const std::lock_guard hold(lock_);
   if (is_routing_) return held.add("jobs", 1);
   if (transport_) transport_->router().list_held(held);
+}
+
+void dispatcher::adopt(std::shared_ptr<service_call> call, own_attempt attempt, bool routes) {
+  auto take_over = [this, call = std::move(call), attempt = std::move(attempt)]() mutable {
+    if (!transport_ || !transport_->adopt(call, attempt)) respond_unrouted(*call, attempt.outcome);
+  };
+  run_between_callbacks(std::move(take_over), routes);
+}
+
+void dispatcher::count_successes(std::shared_ptr<const worker_queue> queue,
+                                 const own_successes& successes, bool routes) {
+  auto count = [this, queue = std::move(queue), successes] {
+    if (!transport_) return;
+    const time_point now = transport_->router().read_clock();
+    transport_->router().count_successes(queue->path, successes.count, successes.run_time, now);
+    if (breaker_) breaker_->count_successes(successes, now);
+  };
+  run_between_callbacks(std::move(count), routes);
+}
+
+void dispatcher::run_between_callbacks(std::function<void()> function, bool routes) {
+  lock hold(lock_);
+  inbox_.emplace_back(std::move(function));
+  if (routes) route(hold, nullptr);
+  wake_router(hold);
 }
 
 void dispatcher::publish_cordon(routing::shared_paths cordoned) {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "runtime/node/watchdog.hpp"
+#include "runtime/service/calls/own_attempt.hpp"
 #include "runtime/service/policies/service_policies.hpp"
 #include "runtime/service/worker/later_work.hpp"
 #include "runtime/service/worker/worker_queue.hpp"
@@ -74,6 +75,27 @@ class dispatcher final : public std::enable_shared_from_this<dispatcher> {
   std::vector<caf::actor> end_replaced_workers();
   void list_held(held_resources& held) const;
 
+  // For keys in memory, whose workers begin messages by themselves. With `routes`, the calling thread may execute the event
+  // and callbacks at once. It must then be one of the pool, outside of any handler.
+
+  /// To be called before the router starts.
+  void serve_keys() noexcept { has_keys_ = true; }
+  /// Whether the router must see each call before a worker begins it.
+  [[nodiscard]] bool needs_permits() const noexcept {
+    return needs_permits_.load(std::memory_order_relaxed) ||
+           (breaker_ && breaker_->closed_permit().generation == 0);
+  }
+  [[nodiscard]] bool has_router() const {
+    const std::lock_guard hold(lock_);
+    return router_ != nullptr;
+  }
+  /// The router takes the call over as if it had sent that attempt: it counts it, and tries again or responds.
+  void adopt(std::shared_ptr<service_call> call, own_attempt attempt, bool routes);
+  void count_successes(std::shared_ptr<const worker_queue> queue, const own_successes& successes,
+                       bool routes);
+  /// Calls the function once, between the callbacks of other calls. It must not throw.
+  void run_between_callbacks(std::function<void()> function, bool routes);
+
   // For the `worker_pool`.
   /// Shows `worker_set::cordoned` to `summarize_workers`, which any thread may call.
   void publish_cordon(routing::shared_paths cordoned);
@@ -108,6 +130,7 @@ class dispatcher final : public std::enable_shared_from_this<dispatcher> {
   void route(lock& hold, worker_queue* queue);
   void begin_round(lock& hold, worker_queue* queue);
   void end_round(lock& hold);
+  void publish_pressure();
   void accept_round_calls();
   void execute(routing_event& event);
   /// Handles the current exception.
@@ -120,7 +143,12 @@ class dispatcher final : public std::enable_shared_from_this<dispatcher> {
   const service_batch batch_options_;
   const std::shared_ptr<batch_metrics> batch_metrics_;  // null without batches
 
-  later_work later_work_;
+  bool has_keys_ = false;
+  // Each message to a key reads these two, so they are not beside the lock.
+  std::atomic<bool> needs_permits_ = true;
+  std::atomic<bool> is_open_ = false;
+
+  alignas(cache_line_bytes) later_work later_work_;
 
   mutable spin_lock lock_;
   std::vector<std::shared_ptr<service_call>> arrivals_;
@@ -128,7 +156,6 @@ class dispatcher final : public std::enable_shared_from_this<dispatcher> {
   std::vector<std::shared_ptr<worker_queue>> queues_;
   routing::shared_paths cordoned_;  // may be null
   caf::actor_addr router_;          // null while none runs
-  std::atomic<bool> is_open_ = false;
   std::atomic<std::uint64_t> capacity_ = 0;
   bool is_routing_ = false;
   bool is_stuck_ = false;  // `run_alone` has waited in vain.

@@ -88,6 +88,30 @@ bool dispatcher::transport::accept(std::shared_ptr<service_call>&& call, time_po
   return false;
 }
 
+bool dispatcher::transport::adopt(const std::shared_ptr<service_call>& call, own_attempt& attempt) {
+  const service_job& job = call->job;
+  const std::uint32_t index = router_.next_call();
+  const routing::dispatch sent =
+      router_.adopt(spec_of(job), job.attributes.get(), job.origin.is_admitted, attempt.worker,
+                    job.sent, attempt.start);
+  if (!sent.attempt) return false;
+  if (index >= calls_.size()) calls_.resize(index + 1);
+  calls_[index] = call;
+  call->has_bypassed = true;
+  call->routed = job.sent;
+  if (owner_.breaker_) call->permit = owner_.breaker_->closed_permit();
+  router_.spans().adopt(index, std::move(attempt.spans), sent.attempt);
+  static_cast<void>(queue_of(sent.attempt.worker));  // `failed` needs its link.
+  const time_point now = router_.read_clock();
+  if (auto* const value = std::get_if<any_value>(&attempt.outcome)) {
+    answered(sent, std::move(*value), now);
+    return true;
+  }
+  if (now >= job.deadline) router_.expire(now);
+  failed(sent, std::get<caf::error>(attempt.outcome));
+  return true;
+}
+
 void dispatcher::transport::describe(std::uint32_t call, interceptors::call_table& table) {
   const service_call& record = *calls_[call];
   if (!record.has_bypassed) return;
@@ -186,7 +210,6 @@ bool dispatcher::transport::is_about_to_begin(routing::worker_index index) {
 bool dispatcher::transport::has_room(routing::worker_index index,
                                      const routing::worker_slots& slots, routing::slot_claim claim,
                                      time_point now) {
-  constexpr std::uint32_t max_awaited_calls = 1000;
   constexpr std::uint64_t max_backlog = 16;
   worker_queue* const queue = queue_of(index);
   if (queue == nullptr) return !slots.full();
@@ -198,7 +221,7 @@ bool dispatcher::transport::has_room(routing::worker_index index,
     return false;
   if (!slots.full()) return true;
   if (is_new && !protection_.frees_slots) return false;
-  if (claim == routing::slot_claim::none && queue->awaited_calls >= max_awaited_calls) return false;
+  if (claim == routing::slot_claim::none && queue->awaits_many_calls()) return false;
   // A handler that blocks may be the one that waits for the job.
   if (!queue->can_skip) return queue->pace.has_backlog_below(1) && queue->is_free;
   return queue->pace.has_backlog_below(max_backlog);
@@ -213,6 +236,7 @@ void dispatcher::transport::set_ejected(routing::worker_index index, bool is_eje
   } else {
     queue->log.info("worker_readmitted", {{"worker", queue->path}});
   }
+  queue->is_needed = true;
   queue->wake();
 }
 

@@ -17,6 +17,8 @@ class dispatcher::transport final : private routing::job_transport,
 
   /// Returns true if no code of the program has run.
   bool accept(std::shared_ptr<service_call>&& call, time_point now);
+  /// See `dispatcher::adopt`. Returns false if the router stops or knows no worker.
+  [[nodiscard]] bool adopt(const std::shared_ptr<service_call>& call, own_attempt& attempt);
   /// `now` may be empty.
   void receive(ended_attempt<any_value>& answer, time_point now) {
     if (batches_) return batches_->answered(answer.ticket.sent, answer.outcome);

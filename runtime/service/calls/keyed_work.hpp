@@ -53,6 +53,14 @@ class isolating_worker : public any_worker {
   virtual void discard(std::uint64_t open_request_key) = 0;
 };
 
+/// The key whose handler this thread runs, if that needs no search to find its own handle.
+struct running_key {
+  const key_lifetime* session = nullptr;
+  const std::shared_ptr<service_client>* client = nullptr;
+};
+// NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): each thread has its own
+inline constinit thread_local running_key key_of_thread;
+
 /// Exists while this thread sends a call that a coroutine waits for.
 struct awaiting_key {
   explicit awaiting_key(const key_lifetime* held) noexcept { of_thread = held; }

@@ -3,6 +3,7 @@
 #include <troupe/actor_ref.hpp>
 #include <troupe/keyed.hpp>
 
+#include "runtime/service/calls/keyed_work.hpp"
 #include "runtime/service/calls/service_client.hpp"
 #include "runtime/service/worker/handler_runner.hpp"
 
@@ -77,6 +78,15 @@ error post_when_ready(const planned_call& message, duration max_time) {
   }
 }
 
+bool try_post_in_task(service_client& client, void* message, const value_operations& operations) {
+  task_scope* const scope = task_scope::of_thread;
+  if (scope == nullptr || scope->awaited_sends == UINT8_MAX ||
+      !client.try_post(message, operations))
+    return false;
+  ++scope->awaited_sends;
+  return true;
+}
+
 task<success> post_task(planned_call message) {
   const call_context* const sender = co_await occasional_yield();
   for (;;) {
@@ -101,7 +111,11 @@ task<success> post_task(planned_call message) {
     throw std::logic_error("this_actor and this_service need the class of the running handler");
   if (wanted == own_handle::keys && !context.key())
     throw std::logic_error("this_service is for the workers of `add_keyed`");
-  std::shared_ptr<service_client> client = scope->self->client();
+  if (wanted == own_handle::actor && scope->own_keys && context.key() &&
+      context.key().get() == key_of_thread.session)
+    return *key_of_thread.client;
+  std::shared_ptr<service_client> client =
+      scope->own_keys ? scope->own_keys : scope->self->client();
   if (client && wanted == own_handle::actor && context.key())
     client = client->client_of_key(static_cast<const key_session&>(*context.key()).key);
   if (!client) client = missing_service();

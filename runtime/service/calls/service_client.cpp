@@ -143,7 +143,7 @@ const std::string* key_of(const any_value& request) {
 void hosted_client::send(outgoing_request request, std::function<void(any_result)> done) {
   const bool is_outermost = !std::exchange(is_sending, true);
   if (auto problem = try_send(request, done)) {
-    deliver_rejection(done, problem, log_);
+    deliver_rejection(done, problem, home_->log);
   }
   if (!is_outermost) return;
   if (has_early_responses) deliver_early_responses();
@@ -189,7 +189,7 @@ void deliver_response(std::function<void(any_result)> done, any_result response,
 }
 
 routed_service_client::routed_service_client(dependencies deps)
-    : hosted_client(deps.host, deps.deadline, deps.log),
+    : standalone_client(deps.host, deps.deadline, deps.log),
       deps_(std::move(deps)),
       id_(service_id(concat({"services/", deps_.span_name}))) {
   const std::shared_ptr<watchdog> watch = deps_.host->watch();
@@ -370,6 +370,21 @@ inline bool routed_service_client::has_room(bool is_admitted) const {
   return {};
 }
 
+std::shared_ptr<service_call> routed_service_client::make_begun_call(
+    outgoing_request&& request, std::function<void(any_result)>&& done) const {
+  const auto make_job = [&] {
+    return service_job{.id = request.id,
+                       .trace = request.trace,
+                       .deadline = request.deadline,
+                       .cost = deps_.cost,
+                       .request = std::move(request.content),
+                       .attributes = std::move(request.attributes),
+                       .sent = request.sent,
+                       .origin = request.origin};
+  };
+  return std::make_shared<open_call>(make_job, open_, std::move(done));
+}
+
 [[gnu::noinline]] error routed_service_client::reject(const outgoing_request& request,
                                                       error reason) const {
   count_failure(reason.code, request.origin);
@@ -402,7 +417,7 @@ inline bool routed_service_client::has_room(bool is_admitted) const {
 
 // The response is only stored, so it may arrive at any moment, also while this thread delivers others.
 any_result hosted_client::call(outgoing_request request) {
-  if (auto problem = host_->check_blocking()) return not_run(std::move(problem));
+  if (auto problem = host().check_blocking()) return not_run(std::move(problem));
   const auto deadline = request.deadline;
   const auto response = std::make_shared<awaited_value<any_result>>();
   std::function<void(any_result)> done = [response](any_result value) {
@@ -410,7 +425,7 @@ any_result hosted_client::call(outgoing_request request) {
   };
   const bool was_sending = std::exchange(is_sending, false);
   auto problem = try_send(request, done);
-  auto value = problem ? std::nullopt : wait_for(*host_, *response, deadline + router_grace);
+  auto value = problem ? std::nullopt : wait_for(host(), *response, deadline + router_grace);
   is_sending = was_sending;
   if (problem) return not_run(std::move(problem));
   if (value) return *std::move(value);

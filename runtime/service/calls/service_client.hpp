@@ -87,14 +87,20 @@ class watched_callback {
   watchdog::callback done_;
 };
 
+/// What a client needs of its node and its service.
+struct client_home {
+  std::shared_ptr<service_host> host;
+  duration deadline{0};  // for the requests of other actors
+  logger log;
+};
+
 /// What all clients in a node have in common: how they wait, and how they deliver a rejection.
 class hosted_client : public service_client {
  public:
-  /// `deadline` is for the requests of other actors.
-  hosted_client(std::shared_ptr<service_host> host, duration deadline, logger log)
-      : host_(std::move(host)), deadline_(deadline), log_(std::move(log)) {}
+  /// `home` must outlive it. It is shared, because each key in memory is a client.
+  explicit hosted_client(const client_home* home) noexcept : home_(home) {}
 
-  [[nodiscard]] time_point now() const final { return host_->now(); }
+  [[nodiscard]] time_point now() const final { return host().now(); }
   void send(outgoing_request request, std::function<void(any_result)> done) final;
   [[nodiscard]] any_result call(outgoing_request request) final;
   /// A send is a call whose failure is counted.
@@ -108,24 +114,35 @@ class hosted_client : public service_client {
                                                   const shared_attributes& attributes) const;
   /// Nobody waits for a send, so a burst of them may take long.
   [[nodiscard]] duration send_time() const noexcept {
-    return std::clamp<duration>(deadline_, std::chrono::minutes(1), std::chrono::years(1));
+    return std::clamp<duration>(deadline(), std::chrono::minutes(1), std::chrono::years(1));
   }
 
-  [[nodiscard]] duration deadline() const noexcept { return deadline_; }
-  [[nodiscard]] service_host& host() const noexcept { return *host_; }
+  [[nodiscard]] duration deadline() const noexcept { return home_->deadline; }
+  [[nodiscard]] service_host& host() const noexcept { return *home_->host; }
+
+ protected:
+  [[nodiscard]] const client_home& home() const noexcept { return *home_; }
 
  private:
   /// Takes over `done` unless it returns an error.
   [[nodiscard]] virtual error try_send(outgoing_request& request,
                                        std::function<void(any_result)>& done) = 0;
 
-  const std::shared_ptr<service_host> host_;
-  const duration deadline_;
-  const logger log_;
+  const client_home* const home_;
+};
+
+/// A client that has its own `client_home`.
+class standalone_client : public hosted_client {
+ public:
+  standalone_client(std::shared_ptr<service_host> its_host, duration its_deadline, logger log)
+      : hosted_client(&own_home_), own_home_{std::move(its_host), its_deadline, std::move(log)} {}
+
+ private:
+  const client_home own_home_;
 };
 
 /// Sends requests to the router of one service.
-class routed_service_client final : public hosted_client {
+class routed_service_client final : public standalone_client {
  public:
   struct dependencies {
     std::string name;
@@ -183,6 +200,15 @@ class routed_service_client final : public hosted_client {
   }
   [[nodiscard]] error send_to_router(outgoing_request& request,
                                      std::function<void(any_result)>& done, bool is_nested);
+
+  /// Whether a call must pass this client before a worker may begin it. See also `dispatcher::needs_permits`.
+  [[nodiscard]] bool needs_permits() const noexcept {
+    return versions_.load(std::memory_order_relaxed) != nullptr;
+  }
+  /// A call whose first attempt a worker has made without the router. See `dispatcher::adopt`.
+  [[nodiscard]] std::shared_ptr<service_call> make_begun_call(
+      outgoing_request&& request, std::function<void(any_result)>&& done) const;
+  [[nodiscard]] const dependencies& parts() const noexcept { return deps_; }
 
  private:
   class open_call;

@@ -56,6 +56,7 @@ using wake_atom = caf::atom_constant<caf::atom("wake")>;
 struct posted_function {
   std::function<void()> call;
   std::uint64_t open_request_key = 0;  // of the request that it belongs to
+  std::shared_ptr<void> kept = {};     // what `call` points at, if it is too small to own that
 };
 
 /// The response to an earlier request of a worker.

@@ -4,9 +4,12 @@
 #include <troupe/module/alarm.hpp>
 #include <troupe/module/configured_children.hpp>
 #include <troupe/module/spawn_on.hpp>
+#include <troupe/support/text.hpp>
 
 #include "runtime/service/calls/service_job.hpp"
 #include "runtime/service/keys/key_client.hpp"
+#include "runtime/service/keys/key_lane.hpp"
+#include "runtime/service/worker_pool.hpp"
 
 namespace troupe::detail {
 namespace {
@@ -18,6 +21,11 @@ class key_alarm_state {
 
   key_alarm_state(handle::pointer self, std::weak_ptr<local_keys> keys, actor_clock time)
       : self_(self), keys_(std::move(keys)), time_(std::move(time)) {}
+  ~key_alarm_state() {
+    if (const auto keys = keys_.lock()) keys->attach(nullptr);
+  }
+  key_alarm_state(const key_alarm_state&) = delete;
+  key_alarm_state& operator=(const key_alarm_state&) = delete;
 
   handle::behavior_type make_behavior() {
     if (const auto keys = keys_.lock()) keys->attach(caf::actor_cast<caf::actor>(self_));
@@ -34,7 +42,7 @@ class key_alarm_state {
     const std::shared_ptr<local_keys> keys = keys_.lock();
     if (!keys) return;
     const time_point due = keys->tick();
-    if (const auto delay = alarm_.set(due, keys->parts().host->now(), std::chrono::milliseconds(1)))
+    if (const auto delay = alarm_.set(due, keys->now(), std::chrono::milliseconds(1)))
       time_.send_after(self_, *delay, tick_atom::value);
   }
 
@@ -62,14 +70,14 @@ void add_key_gauges(telemetry::metrics& metrics, const std::string& service,
   const auto add = [&](const char* name, const char* help, auto read) {
     const auto value = [weak = std::weak_ptr(keys), read] {
       const std::shared_ptr<local_keys> alive = weak.lock();
-      return static_cast<double>(alive ? alive->inspect(read) : 0);
+      return static_cast<double>(alive ? read(*alive) : 0);
     };
     metrics.observable_gauge(name, help, value, {{"service", service}});
   };
   add("troupe_service_keys", "Keys whose state is only in the memory of this node",
-      [](const key_ledger& ledger) { return ledger.cells().alive(); });
+      [](local_keys& all) { return all.lifecycle().alive(); });
   add("troupe_service_key_messages", "Messages that wait in the mailboxes of keys",
-      [](const key_ledger& ledger) { return ledger.waiting(); });
+      [](local_keys& all) { return all.turns().waiting(); });
 }
 
 std::shared_ptr<local_keys> open_keys(service_definition& definition,
@@ -77,17 +85,50 @@ std::shared_ptr<local_keys> open_keys(service_definition& definition,
                                       std::shared_ptr<routed_service_client> runners) {
   if (!definition.keys || definition.keys->options.recovery != key_recovery::empty) return nullptr;
   const tree_parts& parts = connections.host->parts();
+  std::vector<std::string> worker_paths;
+  for (std::uint32_t number = 1; connections.calls && number <= definition.options.workers;
+       ++number)
+    worker_paths.push_back(concat({connections.path, "/workers/", worker_pool::worker_id(number)}));
   const auto keys = std::make_shared<local_keys>(
       local_keys::dependencies{.path = connections.path,
                                .setup = definition.keys,
                                .host = connections.host,
                                .runners = std::move(runners),
                                .open_in_node = connections.node.open_requests,
-                               .log = parts.log},
+                               .log = parts.log,
+                               .chain = connections.policies.chain,
+                               .worker_paths = std::move(worker_paths)},
       definition.options);
   if (const auto watcher = connections.host->watch()) watcher->add_calls(keys);
-  if (definition.options.direct) tick_in_worker(definition, keys);
+  if (!connections.calls) {
+    tick_in_worker(definition, keys);
+    return keys;
+  }
+  std::vector<std::shared_ptr<success_tally>> tallies;
+  for (const lane_slot& slot : keys->scheduler().slots()) tallies.push_back(slot.successes);
+  connections.policies.metrics->add_tallies(std::move(tallies));
+  connections.calls->serve_keys();
   return keys;
+}
+
+worker_lanes lanes_of_worker(const service_options& options, const service_connections& connections,
+                             const std::string& id) {
+  const std::shared_ptr<local_keys> keys = connections.keys.lock();
+  if (!keys) return {};
+  std::vector<lane_slot>& slots = keys->scheduler().slots();
+  const auto slot =
+      std::ranges::find(slots, concat({connections.path, "/workers/", id}), &lane_slot::path);
+  if (slot == slots.end()) return {};
+  return {.make =
+              [weak = connections.keys, &slot = *slot,
+               settings = lane_options::of(options, frees_slots(options), connections.spans)] {
+                std::shared_ptr<local_keys> alive = weak.lock();
+                return alive ? make_key_lane(std::move(alive), slot, settings) : nullptr;
+              },
+          .publish =
+              [weak = connections.keys, &slot = *slot](const caf::actor& handle) {
+                if (const auto alive = weak.lock()) slot.handle.set(handle);
+              }};
 }
 
 key_owner::key_owner(std::shared_ptr<local_keys> keys)

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/service/service_branch.hpp"
+#include "runtime/service/worker/worker_lane.hpp"
 
 namespace troupe::detail {
 
@@ -8,6 +9,15 @@ namespace troupe::detail {
 [[nodiscard]] std::shared_ptr<local_keys> open_keys(service_definition& definition,
                                                     const service_connections& connections,
                                                     std::shared_ptr<routed_service_client> runners);
+
+/// What one worker needs for keys in memory. Both are empty if its service has none.
+struct worker_lanes {
+  std::function<std::shared_ptr<worker_lane>()> make = {};  // for each incarnation
+  std::function<void(const caf::actor&)> publish = {};
+};
+[[nodiscard]] worker_lanes lanes_of_worker(const service_options& options,
+                                           const service_connections& connections,
+                                           const std::string& id);
 
 /// They show 0 when the keys are gone.
 void add_key_gauges(telemetry::metrics& metrics, const std::string& service,

@@ -1,61 +1,16 @@
 #pragma once
 
-#include <list>
-#include <map>
-#include <stop_token>
 #include <vector>
 
-#include "runtime/service/keys/key_crowd.hpp"
-#include "runtime/service/keys/key_setup.hpp"
-
-// The records of the keys in memory. The lock of their `local_keys` guards them, unless a comment says otherwise.
+#include "runtime/service/calls/service_client.hpp"
+#include "runtime/service/keys/owned_message.hpp"
+#include "runtime/service/keys/ready_keys.hpp"
+#include "runtime/service/keys/shedding_rule.hpp"
+#include "runtime/shared/spin_lock.hpp"
 
 namespace troupe::detail {
 
 class local_keys;
-struct key_cell;
-struct key_turn;
-
-/// A key while the cluster has borrowed it.
-struct key_contents {
-  key_state state = {};
-  std::uint64_t version = 0;  // counts the changes of the state
-  duration busy_time{0};
-  duration turn_time{0};
-};
-using key_borrower = std::function<void(key_contents)>;
-
-enum class message_kind : std::uint8_t {
-  send,
-  notice,  // a send that begins no key
-  timer,   // It gets its content when its turn begins.
-  outside_call,
-  nested_call,
-  admitted_call,  // A request of the same service waits for it.
-  loan            // Its content is a `key_borrower`.
-};
-
-struct key_message {
-  using cancellation = std::stop_callback<std::function<void()>>;
-
-  key_message(outgoing_request&& sent, message_kind its_kind) noexcept
-      : request(std::move(sent)), kind(its_kind) {}
-
-  outgoing_request request;
-  message_kind kind;
-  // The rest is for calls.
-  bool is_awaited = false;  // by `awaiting`
-  std::uint64_t serial = 0;
-  key_callback done = {};
-  std::weak_ptr<const keyed_request> awaiting = {};
-  std::unique_ptr<cancellation> on_cancel = {};
-
-  [[nodiscard]] bool is_send() const noexcept { return kind <= message_kind::timer; }
-  [[nodiscard]] bool is_call() const noexcept { return !is_send() && kind != message_kind::loan; }
-};
-
-/// Messages move between lists, so that none is made or destroyed under the lock.
-using key_mailbox = std::list<key_message>;
 
 struct key_watch {
   std::shared_ptr<service_client> watcher;
@@ -65,71 +20,100 @@ struct key_watch {
 /// What most keys without `save` never need.
 struct key_extras {
   std::optional<std::string> bytes;
-  std::uint64_t version = 0;
+  std::uint64_t version = 0;  // counts the changes of the state
+  duration busy_time{0};
+  const void* borrower =
+      nullptr;  // the lane that holds the key without a request; see `in_place_run`
   key_timers timers;
   std::vector<key_watch> watches;
 };
 
-using key_schedule = std::multimap<time_point, key_cell*>;
+/// The place of a key in the schedule of its timers and its idle time.
+struct key_alarm : scheduled_item {
+  key_cell* cell = nullptr;
+  time_point due = time_point::max();  // under the lock of the cell
+};
 
-/// One key. It exists while it has a state, a message or a watch.
-struct key_cell {
-  const std::string* name = nullptr;
-  std::shared_ptr<void> worker;
-  key_mailbox mailbox;
-  key_turn* turn = nullptr;  // that has the key
-  std::unique_ptr<key_extras> extras;
-  std::unique_ptr<key_crowd> crowd;  // while calls wait
-  key_schedule::iterator alarm;      // if it `has_alarm`
-  time_point used;
-  duration busy_time{0};
-  usual_turn_time turn_time;
-  std::uint8_t ready_in = 0;  // a bit for each `turn_window` that lists it
-  bool is_lent = false;
-  bool is_alive = false;  // It counts for `max_keys`.
-  bool has_alarm = false;
-  bool awaits_timer = false;  // Its mailbox has the message for one.
+/// Who has a key. It handles one message at a time.
+///
+///   idle -> ready -> running -> idle or ready again
+///                       +-> held -> likewise
+///   whenever it is free and a checkout is its next message: checked_out -> likewise
+enum class key_phase : std::uint8_t {
+  idle,     // Its mailbox is empty.
+  ready,    // It is listed in a `ready_keys`.
+  running,  // One thread has claimed it, and alone may use its `worker` without the lock.
+  held,     // `holder` has its state, or a lane has borrowed it.
+  checked_out
+};
 
-  [[nodiscard]] bool is_held() const noexcept { return turn != nullptr || is_lent; }
-  [[nodiscard]] bool is_busy() const noexcept { return is_held() || !mailbox.empty(); }
+/// One key in memory, and the client that its handles point at. It stays in the `key_directory` while it has a handle, a
+/// state, a message or a watch, so a handle names a key and not one life of it.
+///
+/// Any thread may call its functions as a client. `lock` guards the members that follow it. It is never held while code of
+/// the program runs, or while the last reference to this cell is released.
+struct key_cell final : hosted_client, std::enable_shared_from_this<key_cell> {
+  key_cell(local_keys& keys, std::string&& its_name, std::uint32_t its_hash) noexcept;
+  ~key_cell() override;
+
+  [[nodiscard]] error post(any_value&& message, const shared_attributes& attributes,
+                           send_mode mode) override;
+  [[nodiscard]] error post_moved(void* message, const value_operations& operations,
+                                 const shared_attributes& attributes) override;
+  [[nodiscard]] bool try_post(void* message, const value_operations& operations) override;
+  [[nodiscard]] std::shared_ptr<suspension::state> send_awaited(planned_call& call,
+                                                                task_frame& frame) override;
+  [[nodiscard]] std::shared_ptr<service_client> client_of_key(
+      std::optional<std::string>&& key) const override;
+  [[nodiscard]] std::shared_ptr<service_client> by_routing_key() const override;
+  [[nodiscard]] std::string_view key_name() const override { return name; }
+  [[nodiscard]] error watch_key(const std::shared_ptr<service_client>& watcher,
+                                const any_value& notice) override;
+  void count_rejection() override;
+  [[nodiscard]] std::shared_ptr<lost_messages> losses() const override;
+
+  [[nodiscard]] local_keys& keys() const noexcept;
+
+  // These need the lock.
+  [[nodiscard]] bool is_busy() const noexcept { return phase != key_phase::idle; }
   [[nodiscard]] bool has_bytes() const noexcept { return extras && extras->bytes; }
   [[nodiscard]] bool has_timers() const noexcept { return extras && !extras->timers.empty(); }
+  /// Otherwise only handles keep the cell.
+  [[nodiscard]] bool exists() const noexcept {
+    return is_alive || is_busy() || (extras && !extras->watches.empty());
+  }
   key_extras& more() { return *(extras ? extras : extras = std::make_unique<key_extras>()); }
+  void pin() {
+    if (!self) self = shared_from_this();
+  }
+
+  key_cell* next_in_bucket = nullptr;  // belongs to the directory
+  const std::uint32_t hash;
+
+  mutable spin_lock lock;
+  key_phase phase = key_phase::idle;
+  std::uint8_t listed_in =
+      0;                  // a bit for each `ready_queue` that has it, also if it is no longer ready
+  bool is_alive = false;  // It counts for `max_keys`.
+  std::uint32_t open_gate = 0;  // the generation of the `key_gate` that has let it pass
+  bool is_new = false;          // It stems from `new_key`, and has had no message.
+  bool is_cleared = false;      // while it was running; that thread drops its state
+  bool awaits_timer = false;    // Its mailbox has the message for one.
+  detail::mailbox mailbox;
+  std::shared_ptr<service_client>
+      self;  // while it exists or is listed; it does not change while the key is running
+  std::shared_ptr<void> worker;
+  key_request* holder = nullptr;
+  std::unique_ptr<key_extras> extras;
+  std::unique_ptr<key_alarm> alarm;
+  time_point used;  // the end of its latest turn
+  usual_turn_time turn_time;
+
+  // It needs no lock, and is last because it shares a cache line with the count of references to the next cell.
+  const std::string name;
+
+ private:
+  [[nodiscard]] error try_send(outgoing_request& request, key_callback& done) override;
 };
-
-struct turn_window;
-
-/// A message that has its key, as a call to the runners of the service.
-///
-/// Without `save` there is only one worker, so the key is free when both its handler and that call have ended.
-/// Whichever ends last frees it:
-///
-///   sent -> running -> handled -> responded       or       sent -> running -> responded -> handled
-///   sent -> responded: the handler never begins
-struct key_turn : keyed_request {
-  enum class phase : std::uint8_t { sent, running, handled, responded };
-
-  key_turn() noexcept { is_turn = true; }
-  [[nodiscard]] key_message& message() noexcept { return taken.front(); }
-
-  key_mailbox taken;  // its one message
-  std::shared_ptr<local_keys> keys;
-  std::shared_ptr<key_turn> self;  // until the response
-  key_turn* next = nullptr;        // in `key_steps`
-  key_cell* cell = nullptr;        // null once it has lost or freed the key
-  turn_window* window = nullptr;   // in which it counts until the response
-  time_point start;
-  std::uint32_t rejections = 0;
-  bool is_active = true;  // see `turn_window`
-  // These two need no lock.
-  std::atomic<phase> reached = phase::sent;
-  std::atomic<bool> has_awaited_key = false;
-};
-
-/// Null for a request that the cluster has made.
-[[nodiscard]] inline key_turn* turn_of(const keyed_request& request) noexcept {
-  // NOLINTNEXTLINE(cppcoreguidelines-pro-type-const-cast,cppcoreguidelines-pro-type-static-cast-downcast): only its envelope is constant
-  return request.is_turn ? const_cast<key_turn*>(static_cast<const key_turn*>(&request)) : nullptr;
-}
 
 }  // namespace troupe::detail

@@ -1,9 +1,13 @@
 #include "runtime/service/keys/key_client.hpp"
 
-#include "runtime/http/routing_key_client.hpp"
+#include "runtime/service/keys/key_names.hpp"
 
 namespace troupe::detail {
 namespace {
+
+bool is_fit_key(const std::string& key) noexcept {
+  return !key.empty() && key.size() <= max_routing_key_bytes;
+}
 
 [[gnu::noinline]] error unfit_key(const std::string& key) {
   if (key.empty())
@@ -11,59 +15,41 @@ namespace {
   return {errc::too_large, "a key has at most 512 bytes"};
 }
 
-// A client keeps its keys, and they keep the host. All threads would contend for a further count.
-std::shared_ptr<service_host> borrowed_host(const local_keys& keys) {
-  return {std::shared_ptr<void>(), keys.parts().host.get()};
-}
-
-class key_client final : public hosted_client, public http::routing_key_client {
+class key_client final : public hosted_client {
  public:
   enum class target : std::uint8_t {
-    named_key,
-    new_key,      // until its first message
+    unfit_key,    // Each of its messages gets the error.
     routing_key,  // unless the call is nested, since it may have inherited that of a stranger
     any_routing_key
   };
 
-  key_client(std::shared_ptr<local_keys> keys, target kind, std::string&& key = {})
-      : hosted_client(borrowed_host(*keys), keys->parts().runners->deadline(), keys->parts().log),
-        keys_(std::move(keys)),
-        key_(std::move(key)),
-        target_(kind) {}
+  key_client(std::shared_ptr<local_keys> keys, target kind, std::string key = {})
+      : hosted_client(keys.get()), keys_(std::move(keys)), key_(std::move(key)), target_(kind) {}
 
-  [[nodiscard, gnu::hot, gnu::flatten]] error post(any_value&& message,
-                                                   const shared_attributes& attributes,
-                                                   send_mode mode) override {
-    const log_context ids = call_of_thread == nullptr ? log_context{} : call_of_thread->ids;
-    outgoing_request request{.content = std::move(message),
-                             .deadline = {},  // It begins with its turn.
-                             .id = ids.request,
-                             .trace = ids.trace,
-                             .attributes = attributes,
-                             .origin = {.source = call_origin::kind::send}};
-    const std::string& key = key_for(request);
-    if (error problem = admit(key, request)) {
-      losses()->count(problem);
-      return not_run(std::move(problem));
-    }
-    return note(keys_->post(key, request, mode));
+  [[nodiscard]] error post(any_value&& message, const shared_attributes& attributes,
+                           send_mode mode) override {
+    const std::string& key = key_for(attributes, false);
+    if (is_fit_key(key))
+      return keys_->directory()
+          .find_or_add(std::string(key))
+          ->post(std::move(message), attributes, mode);
+    const error problem = unfit_key(key);
+    losses()->count(problem);
+    return not_run(problem);
   }
 
   [[nodiscard]] std::shared_ptr<service_client> client_of_key(
       std::optional<std::string>&& key) const override {
-    if (key) return std::make_shared<key_client>(keys_, target::named_key, *std::move(key));
-    return std::make_shared<key_client>(keys_, target::new_key, new_key_name(host()));
+    return find_key_client(*keys_, std::move(key));
   }
   [[nodiscard]] std::shared_ptr<service_client> by_routing_key() const override {
-    if (target_ < target::routing_key) return client_of_key(key_);
+    if (target_ == target::unfit_key) return client_of_key(key_);
     return std::make_shared<key_client>(keys_, target::any_routing_key);
   }
   [[nodiscard]] std::string_view key_name() const override { return key_; }
-
-  [[nodiscard]] error watch_key(const std::shared_ptr<service_client>& watcher,
-                                const any_value& notice) override {
-    if (key_.empty() || key_.size() > max_routing_key_bytes) return unfit_key(key_);
-    return keys_->watch(key_, {watcher, notice}, target_ == target::new_key);
+  [[nodiscard]] error watch_key(const std::shared_ptr<service_client>& /*watcher*/,
+                                const any_value& /*notice*/) override {
+    return unfit_key(key_);
   }
 
   void count_rejection() override { keys_->parts().runners->count_rejection(); }
@@ -74,39 +60,23 @@ class key_client final : public hosted_client, public http::routing_key_client {
 
  private:
   [[nodiscard]] error try_send(outgoing_request& request, key_callback& done) override {
-    const std::string& key = key_for(request);
-    if (error problem = admit(key, request)) return problem;
-    return note(keys_->call(key, request, done));
+    const std::string& key = key_for(request.attributes, request.origin.is_nested);
+    if (!is_fit_key(key)) return unfit_key(key);
+    if (error problem = prepare_message(host(), request.id, request.trace, request.attributes))
+      return problem;
+    std::optional<error> outcome = keys_->call(key, request, done);
+    return outcome ? *std::move(outcome) : only_for_cluster();
   }
 
-  [[nodiscard]] const std::string& key_for(const outgoing_request& request) const {
-    const target kind = target_.load(std::memory_order_relaxed);
-    if (kind < target::routing_key || (kind == target::routing_key && request.origin.is_nested))
-      return key_;
-    return or_defaults(request.attributes).routing_key;
-  }
-
-  // With its ids, a message gets its turn also while the node drains.
-  [[nodiscard]] error admit(const std::string& key, outgoing_request& request) const {
-    if (key.empty() || key.size() > max_routing_key_bytes) return unfit_key(key);
-    if (!request.id) {
-      const auto permit = host().enter();
-      if (!permit) return permit.error();
-      host().assign_ids(request.id, request.trace);
-    }
-    return request.attributes ? check_attributes(request.attributes) : error();
-  }
-
-  [[nodiscard]] error note(std::optional<error>&& outcome) {
-    if (!outcome) return {errc::unavailable, "only its cluster can reach this key now"};
-    if (*outcome) return *std::move(outcome);
-    if (target_.load(std::memory_order_relaxed) == target::new_key) target_ = target::named_key;
-    return {};
+  [[nodiscard]] const std::string& key_for(const shared_attributes& attributes,
+                                           bool is_nested) const {
+    if (target_ == target::unfit_key || (target_ == target::routing_key && is_nested)) return key_;
+    return or_defaults(attributes).routing_key;
   }
 
   const std::shared_ptr<local_keys> keys_;
   const std::string key_;
-  std::atomic<target> target_;
+  const target target_;
 };
 
 }  // namespace
@@ -115,24 +85,44 @@ std::shared_ptr<service_client> make_key_client(std::shared_ptr<local_keys> keys
   return std::make_shared<key_client>(std::move(keys), key_client::target::routing_key);
 }
 
+std::shared_ptr<service_client> find_key_client(local_keys& keys,
+                                                std::optional<std::string>&& key) {
+  if (!key) return keys.directory().add_new(new_key_name(*keys.host));
+  if (is_fit_key(*key)) return keys.directory().find_or_add(*std::move(key));
+  return std::make_shared<key_client>(keys.shared_from_this(), key_client::target::unfit_key,
+                                      *std::move(key));
+}
+
 std::shared_ptr<local_keys> keys_of(const service_client& client) {
   const auto* const of_keys = dynamic_cast<const key_client*>(&client);
   return of_keys == nullptr ? nullptr : of_keys->keys();
 }
 
-// It has 84 bits of a new trace id, and is short enough to need no allocation.
-std::string new_key_name(service_host& host) {
-  constexpr std::string_view digits =
-      "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz-_";
-  request_id id;
-  trace_id trace;
-  host.assign_ids(id, trace);
-  std::string name(15, '~');
-  for (std::size_t index = 0; index < 7; ++index) {
-    name[1 + index] = digits[(trace.high >> (6 * index)) % 64];
-    name[8 + index] = digits[(trace.low >> (6 * index)) % 64];
+[[gnu::noinline]] error prepare_message(service_host& host, request_id& id, trace_id& trace,
+                                        const shared_attributes& attributes) {
+  if (!id) {
+    const auto permit = host.enter();
+    if (!permit) return permit.error();
+    host.assign_ids(id, trace);
   }
-  return name;
+  return attributes ? check_attributes(attributes) : error();
+}
+
+[[gnu::noinline]] error only_for_cluster() {
+  return {errc::unavailable, "only its cluster can reach this key now"};
+}
+
+// A thread of a pool serves one node, and counts on from one random id of that.
+std::string new_key_name(service_host& host) {
+  static constinit thread_local trace_id latest;
+  if (latest.high == 0 || this_pool_thread.system == nullptr) {
+    request_id id;
+    latest = {};
+    host.assign_ids(id, latest);
+  } else {
+    ++latest.low;
+  }
+  return make_key_name(latest.high, latest.low);
 }
 
 }  // namespace troupe::detail

@@ -4,25 +4,12 @@
 #include <map>
 #include <utility>
 
-#include "runtime/node/scheduler.hpp"
 #include "runtime/service/keys/local_keys.hpp"
 #include "runtime/service/keys/running_session.hpp"
+#include "runtime/service/worker/handler_runner.hpp"
 
 namespace troupe::detail {
 namespace {
-
-/// The deleter of a key's worker.
-struct worker_owner {
-  std::shared_ptr<any_keyed_worker> worker;
-  std::shared_ptr<const void> origin;  // see `key_runner_setup`
-  // What it saved before its first request, if the key has other bytes or none, and until a request changes it.
-  std::unique_ptr<const std::string> first_state = {};
-  bool has_saved = false;
-
-  void operator()(any_keyed_worker* /*address*/) {
-    run_off_links([ending = std::move(worker)] {});
-  }
-};
 
 std::unique_ptr<const std::string> first_state_of(any_keyed_worker& worker,
                                                   const key_state& key) try {
@@ -51,98 +38,246 @@ key_state state_after_read(const std::shared_ptr<any_keyed_worker>& worker,
           .was_only_read = true};
 }
 
+/// Brings a response from any thread to a function on the runner, where the state can be saved.
+template <class Receive>
+class posted_response final : public late_response {
+ public:
+  /// `drop_hint` ends the text of the error that `receive` gets if this is destroyed without a response.
+  posted_response(const call_context& context, const running_session& session, Receive receive,
+                  const char* drop_hint)
+      : scope_(context.scope()),
+        key_(context.open_request_key()),
+        session_(session),
+        receive_(std::move(receive)),
+        drop_hint_(drop_hint) {}
+  ~posted_response() override {
+    if (delivered_) return;
+    post(error{errc::unavailable,
+               std::string("the worker dropped the request without a response") + drop_hint_});
+  }
+  posted_response(const posted_response&) = delete;
+  posted_response& operator=(const posted_response&) = delete;
+
+  // A coroutine responds on its runner, as the last thing that it does.
+  void deliver(any_result response) override {
+    if (delivered_.exchange(true)) return;
+    const bool is_over = task_scope::of_thread == scope_.get() && session_.is_suspended_coroutine;
+    is_over ? receive_(std::move(response)) : post(std::move(response));
+  }
+
+ private:
+  void post(any_result&& response) {
+    scope_->post(key_, std::bind_front(std::move(receive_), std::move(response)));
+  }
+
+  const std::shared_ptr<worker_scope> scope_;
+  const std::uint64_t key_;
+  const running_session& session_;  // `receive_` keeps it.
+  Receive receive_;
+  const char* const drop_hint_;
+  std::atomic<bool> delivered_ = false;
+};
+
+template <class Receive>
+std::shared_ptr<late_response> make_posted_response(const call_context& context,
+                                                    const running_session& session, Receive receive,
+                                                    const char* drop_hint = "") {
+  return std::make_shared<posted_response<Receive>>(context, session, std::move(receive),
+                                                    drop_hint);
+}
+
 class key_runner final : public isolating_worker {
  public:
   explicit key_runner(key_runner_setup setup) : setup_(std::move(setup)) {}
+  // NOLINTNEXTLINE(bugprone-exception-escape): it reads the error of a result only after a check
+  ~key_runner() override {
+    while (!open_.empty()) discard(open_.begin()->first);
+  }
+  key_runner(const key_runner&) = delete;
+  key_runner& operator=(const key_runner&) = delete;
 
   [[nodiscard]] std::optional<any_result> handle(const any_value& content, call_context& context,
                                                  const make_late_response& later) override {
     const keyed_request& job = job_in(content);
-    job.depends_on_key = false;
-    attempt current{content, worker_for(job)};
-    current.session = session_for(content, *current.worker);
-    current.only_reads = current.worker->only_reads(job.request);
-    worker_owner& owner = *std::get_deleter<worker_owner>(current.worker);
-    if (!current.only_reads && !std::exchange(owner.has_saved, true))
-      owner.first_state = first_state_of(*current.worker, job.state);
-    context.set_key(current.session);
-    const auto keep_open = [&] { return keep(current, later(), context); };
+    attempt current{content};
+    if (!setup_.saves) {
+      current.unsaved = request_in_memory(job);
+      if (auto first = key_request::progress::not_begun;
+          !current.unsaved->handler.compare_exchange_strong(first, key_request::progress::begun))
+        return error{errc::unavailable, "the request has begun or ended before"};
+    }
     try {
-      auto response = current.worker->handle(job.request, context, std::cref(keep_open));
-      if (!response) return std::nullopt;
-      return conclude(current, *std::move(response));
+      return run(current, context, later);
     } catch (...) {
-      current.session->is_over = true;
+      if (current.session) current.session->is_over = true;
+      if (current.unsaved == nullptr) throw;
+      open_.erase(context.open_request_key());
+      current.worker.reset();
+      give_back(current, false);
       throw;
     }
   }
 
-  void discard(std::uint64_t open_request_key) override {
-    const auto found = open_.find(open_request_key);
-    if (found == open_.end()) return;
-    found->second.expiry.cancel();
-    found->second.session->is_over = true;
-    open_.erase(found);
-  }
+  void discard(std::uint64_t open_request_key) override { end(open_request_key, false); }
 
  private:
   struct attempt {
     any_value content;
-    std::shared_ptr<any_keyed_worker> worker;
-    std::shared_ptr<key_session> session = {};
+    key_request* unsaved = nullptr;  // the request in `content`, if its key has no `save`
+    std::shared_ptr<any_keyed_worker> worker = {};
+    std::shared_ptr<running_session> session = {};
     bool only_reads = false;
     std::shared_ptr<late_response> response = {};
     worker_timer expiry = {};
   };
 
+  std::optional<any_result> run(attempt& current, call_context& context,
+                                const make_late_response& later) {
+    const keyed_request& job = job_in(current.content);
+    job.depends_on_key.store(false, std::memory_order_relaxed);
+    current.worker = worker_for(job);
+    current.session = session_for(current);
+    if (setup_.saves) note_first_state(current);
+    context.set_key(current.session);
+    const auto keep_open = [&] { return keep(current, later(), context); };
+    std::optional<any_result> response =
+        current.worker->handle(job.request, context, std::cref(keep_open));
+    if (!response) {
+      suspend(current, context);
+    } else if (setup_.saves) {
+      return conclude(current, *std::move(response));
+    } else {
+      if (!current.session->sends.empty()) response = check_no_outbox(current.session->sends);
+      give_back(current, true);
+    }
+    return response;
+  }
+
   [[nodiscard]] std::shared_ptr<any_keyed_worker> worker_for(const keyed_request& job) const {
     if (!job.is_worker_taken.exchange(true) && job.state.worker) {
       auto live = std::static_pointer_cast<any_keyed_worker>(std::exchange(job.state.worker, {}));
-      if (std::get_deleter<worker_owner>(live)->origin == setup_.origin) return live;
+      if (!setup_.saves || std::get_deleter<worker_owner>(live)->origin == setup_.origin)
+        return live;
     }
     std::shared_ptr<any_keyed_worker> fresh = setup_.make(job.key);
+    if (!setup_.saves) return fresh;
     if (job.state.bytes) fresh->restore(*job.state.bytes);
     auto* const address = fresh.get();
     return {address, worker_owner{std::move(fresh), setup_.origin}};
   }
 
-  [[nodiscard]] std::shared_ptr<key_session> session_for(const any_value& content,
-                                                         const any_keyed_worker& worker) const {
-    const keyed_request& job = job_in(content);
-    auto session = std::make_shared<running_session>(setup_, content, job, worker);
-    session->timers = job.state.timers;
+  static void note_first_state(attempt& current) {
+    const keyed_request& job = job_in(current.content);
+    current.only_reads = current.worker->only_reads(job.request);
+    worker_owner& owner = *std::get_deleter<worker_owner>(current.worker);
+    if (!current.only_reads && !std::exchange(owner.has_saved, true))
+      owner.first_state = first_state_of(*current.worker, job.state);
+  }
+
+  [[nodiscard]] std::shared_ptr<running_session> session_for(const attempt& current) const {
+    const keyed_request& job = job_in(current.content);
+    auto session = std::make_shared<running_session>(setup_, *current.worker);
+    session->request = std::shared_ptr<const keyed_request>(current.content, &job);
+    session->key.append(job.key);
+    if (!setup_.saves) {
+      if (!job.state.timers.empty()) session->timers.swap(job.state.timers);
+      return session;
+    }
+    if (!job.state.timers.empty()) session->timers = job.state.timers;
     // A timer may set itself again, whatever the options of this release are.
     if (job.is_timer)
       session->max_timers =
           std::max(setup_.max_timers, static_cast<std::uint32_t>(job.state.timers.size() + 1));
     if (!job.release) return session;
-    session->release = [weak = session->content] {
-      const any_value alive = weak.lock();
-      const auto* request = alive ? &job_in(alive) : nullptr;
-      if (request != nullptr && !request->is_released.exchange(true)) request->release();
+    // The session calls it, so that is alive.
+    session->release = [own = session.get()] {
+      const std::shared_ptr<const keyed_request> request = own->request.lock();
+      if (request && !request->is_released.exchange(true)) request->release();
     };
     return session;
   }
 
-  // A coroutine always ends by itself. A worker that keeps its `reply` may not.
-  std::shared_ptr<late_response> keep(attempt current, std::shared_ptr<late_response> response,
+  std::shared_ptr<late_response> keep(const attempt& current,
+                                      std::shared_ptr<late_response> response,
                                       const call_context& context) {
     const std::uint64_t id = context.open_request_key();
+    open_.emplace(id, current).first->second.response = response;
+    if (current.unsaved == nullptr) {
+      return make_posted_response(
+          context, *current.session, [this, id, session = current.session](any_result outcome) {
+            const auto found = open_.find(id);
+            if (found == open_.end()) return;
+            found->second.response->deliver(conclude(found->second, std::move(outcome)));
+            discard(id);
+          });
+    }
+    current.session->release = [] {};  // `suspend` sees `is_released`.
+    // A key that was released has ended its attempt, and may still respond.
+    return make_posted_response(
+        context, *current.session,
+        [this, id, session = current.session, &request = *current.unsaved,
+         content = current.content, response = std::move(response)](any_result outcome) {
+          if (!outcome && request.is_released && request.is_send())
+            request.cell->losses()->count(outcome.error());
+          end(id, true);
+          if (!session->sends.empty()) outcome = check_no_outbox(session->sends);
+          response->deliver(std::move(outcome));
+        },
+        "; a kept reply ends when its key is erased, throws, or has been idle for idle_time");
+  }
+
+  // A coroutine always ends by itself. A worker that keeps its `reply` may not.
+  [[gnu::noinline]] void suspend(attempt& current, const call_context& context) {
+    if (key_request* const request = request_in_memory(job_in(current.content)))
+      request->cell->keys().permits().suspend(*request);
+    const std::uint64_t id = context.open_request_key();
+    const std::shared_ptr<worker_scope>& scope = context.scope();
+    const bool is_coroutine = std::exchange(current.worker, {})->has_open_tasks();
+    if (!setup_.saves) {
+      current.session->is_suspended_coroutine = is_coroutine;
+      if (is_coroutine) return;
+      if (current.session->is_released) return release(id);
+      current.session->release = [this, id, scope] {
+        scope->post(id, [this, id] { release(id); });
+      };
+    }
     const auto expire = [this, id](call_context&) {
       open_.at(id).session->is_over = true;
-      if (!open_.at(id).worker->has_open_tasks()) open_.erase(id);
+      if (!open_.at(id).worker->has_open_tasks()) end(id, true);
     };
-    if (key_turn* const turn = turn_of(job_in(current.content))) turn->keys->suspend(*turn);
-    current.response = std::move(response);
-    current.expiry = {context.scope(),
-                      context.scope()->start_timer({.due = context.deadline(), .call = expire})};
-    open_.emplace(id, std::move(current));
-    return std::make_shared<posted_response>(context, [this, id](any_result outcome) {
-      const auto found = open_.find(id);
-      if (found == open_.end()) return;
-      found->second.response->deliver(conclude(found->second, std::move(outcome)));
-      discard(id);
-    });
+    open_.at(id).expiry = {scope, scope->start_timer({.due = context.deadline(), .call = expire})};
+  }
+
+  // Nobody waits for the reply to a send, so a stash of them holds neither slots nor the stop of the node.
+  // It ends as cancelled, which counts against nobody, because interceptors may read the value of a success.
+  void release(std::uint64_t id) {
+    const auto found = open_.find(id);
+    if (found == open_.end()) return;
+    key_request& request = *found->second.unsaved;
+    request.is_released = true;
+    if (request.is_send())
+      found->second.response->deliver(error{errc::cancelled, "the key keeps the send for later"});
+    end(id, true);
+  }
+
+  void end(std::uint64_t id, bool keeps_state) {
+    const auto node = open_.extract(id);
+    if (!node) return;
+    attempt& ended = node.mapped();
+    ended.expiry.cancel();
+    ended.session->is_over = true;
+    if (ended.unsaved != nullptr) give_back(ended, keeps_state);
+  }
+
+  // For a key without `save`. Another thread may have its worker when this returns.
+  static void give_back(attempt& ended, bool keeps_state) {
+    key_state& state = ended.unsaved->state;
+    if (keeps_state && !ended.session->is_erased) {
+      state.worker = std::move(ended.worker);
+      if (!ended.session->timers.empty()) state.timers.swap(ended.session->timers);
+    }
+    ended.worker.reset();
+    ended.unsaved->cell->keys().requests().end_handler(*ended.unsaved);
   }
 
   [[nodiscard]] any_result conclude(const attempt& ended, any_result response) {
@@ -185,11 +320,9 @@ error check_keyed_response(const keyed_response* response, const void* request) 
   return {errc::crashed, "an interceptor cannot respond for a keyed service"};
 }
 
-std::shared_ptr<const keyed_request> take_awaiting_request() {
-  const auto* session =
-      static_cast<const running_session*>(std::exchange(awaiting_key::of_thread, nullptr));
-  const any_value content = session == nullptr ? nullptr : session->content.lock();
-  return {content, content ? &job_in(content) : nullptr};
+std::shared_ptr<const keyed_request> request_of_session(const key_lifetime* session) {
+  return session == nullptr ? nullptr
+                            : static_cast<const running_session*>(session)->request.lock();
 }
 
 std::unique_ptr<any_worker> make_key_runner(key_runner_setup setup) {

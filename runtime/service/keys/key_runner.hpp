@@ -20,7 +20,7 @@ struct keyed_request : key_envelope {
   std::function<void()> release;  // frees the key; it may be empty
   mutable std::atomic<bool> is_worker_taken = false;
   mutable std::atomic<bool> is_released = false;
-  bool is_turn = false;  // It is a `key_turn`.
+  bool is_in_memory = false;  // It is a `key_request`.
 };
 
 struct keyed_response {
@@ -32,19 +32,28 @@ struct keyed_response {
 /// `response` is null if the value had no envelope.
 [[nodiscard]] error check_keyed_response(const keyed_response* response, const void* request);
 
+/// Null without a session, and once its request is gone.
+[[nodiscard]] std::shared_ptr<const keyed_request> request_of_session(const key_lifetime* session);
+
 /// If this thread sends a call for a coroutine of a key, returns the request of that coroutine, once.
-[[nodiscard]] std::shared_ptr<const keyed_request> take_awaiting_request();
+[[nodiscard]] inline std::shared_ptr<const keyed_request> take_awaiting_request() {
+  return request_of_session(std::exchange(awaiting_key::of_thread, nullptr));
+}
 
 struct key_runner_setup {
   keyed_factory make;
   std::string (*encode)(const any_value&) = nullptr;  // see `key_session`
   std::uint32_t max_timers = 0;
+  bool saves = true;
   // The runners of one version of the service share it, and mark the workers that they make with it.
   std::shared_ptr<const void> origin = std::make_shared<char>();
 };
 
 /// The supervised worker behind a keyed service. Each request brings the worker of its key along, and the
 /// response takes it back. A worker of another version is replaced by one that is restored from its state.
+///
+/// Without `save` it takes only a `key_request`, begins each once at most, and changes its state in place. After an exception,
+/// or if the runner ends during a handler, that state is empty.
 [[nodiscard]] std::unique_ptr<any_worker> make_key_runner(key_runner_setup setup);
 
 }  // namespace troupe::detail

@@ -2,13 +2,12 @@
 
 #include <troupe/actors.hpp>
 
-#include "runtime/service/keys/unsaved_key_runner.hpp"
 #include "runtime/telemetry/control_group.hpp"
 
 namespace troupe::detail {
 
 service_definition define_keys(const std::string& name, const service_codecs& codecs,
-                               key_runner_setup runners, key_setup keys) {
+                               key_setup keys) {
   const keyed_options& options = keys.options;
   if (options.max_keys == 0) throw std::invalid_argument("max_keys: at least 1");
   if (keys.max_messages() < 2) throw std::invalid_argument("max_messages: at least 2");
@@ -18,25 +17,28 @@ service_definition define_keys(const std::string& name, const service_codecs& co
   if (options.max_outbox > 0 && options.recovery != key_recovery::store)
     throw std::invalid_argument("max_outbox: it needs recovery = store");
   const auto setup = std::make_shared<const key_setup>(std::move(keys));
-  const auto make = setup->saves ? make_key_runner : make_unsaved_key_runner;
   return {.name = name,
           .options = setup->options.service,
-          .make_worker = [make,
-                          runners = std::move(runners)](worker_context&) { return make(runners); },
+          .make_worker = [setup](worker_context&) { return make_key_runner(setup->runners); },
           .work_id = [](const any_value&) { return std::uint64_t{0}; },
           .unoffered_codecs = codecs,
           .keys = setup};
 }
 
 service_definition define_local_keys(const std::string& name, const keyed_options& options,
-                                     const service_codecs& codecs, keyed_factory make, bool saves) {
+                                     const service_codecs& codecs, keyed_factory make,
+                                     suspension_test suspends, bool saves) {
   constexpr std::uint32_t default_max_timers = 100;
   if (options.recovery == key_recovery::store)
     throw std::invalid_argument("recovery = store: it needs `add_keyed` of a cluster");
+  const std::uint32_t max_timers =
+      options.max_timers == 0 ? default_max_timers : options.max_timers;
   return define_keys(
       name, codecs,
-      {std::move(make), nullptr, options.max_timers == 0 ? default_max_timers : options.max_timers},
-      {.options = options, .saves = saves, .uses_all_threads = true});
+      {.options = options,
+       .runners = {.make = std::move(make), .max_timers = max_timers, .saves = saves},
+       .suspends = suspends,
+       .uses_all_threads = true});
 }
 
 void fit_options_to_keys(service_definition& definition, std::uint32_t scheduler_threads) {
@@ -47,7 +49,7 @@ void fit_options_to_keys(service_definition& definition, std::uint32_t scheduler
     throw std::invalid_argument("direct: the keys of a node need the router of their service");
   if (keys.uses_all_threads && options.workers == 1 && !options.stated.workers && !options.direct)
     options.workers = scheduler_threads == 0 ? telemetry::usable_cores() : scheduler_threads;
-  if (keys.saves) return;
+  if (keys.saves()) return;
   // There is no earlier state on which a handler could run again.
   options.retries.attempts = std::min(options.retries.attempts, 1U);
   options.retries.hedge_ratio = 0;

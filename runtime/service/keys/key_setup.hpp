@@ -6,8 +6,6 @@
 
 namespace troupe::detail {
 
-using key_callback = std::function<void(any_result)>;
-
 /// What a cluster adds to the keys in the memory of one node. It runs their timers itself. Thread-safe.
 class key_cluster : public interface {
  public:
@@ -21,18 +19,20 @@ class key_cluster : public interface {
 
 struct key_setup {
   keyed_options options;  // With `recovery = store`, the service has only runners.
-  bool saves = true;
+  key_runner_setup runners;
+  suspension_test suspends = nullptr;
   bool uses_all_threads = false;
   std::shared_ptr<key_cluster> cluster = {};
   // A call that finds this many messages at its key is left to the cluster.
   std::size_t max_ahead = SIZE_MAX;
 
+  [[nodiscard]] bool saves() const noexcept { return runners.saves; }
   [[nodiscard]] std::size_t max_messages() const { return options.max_messages.value_or(250'000); }
 };
 
 /// Throws std::invalid_argument for options that cannot hold.
 [[nodiscard]] service_definition define_keys(const std::string& name, const service_codecs& codecs,
-                                             key_runner_setup runners, key_setup keys);
+                                             key_setup keys);
 
 /// Sets the options that follow from the keys of a service, after those of the configuration.
 void fit_options_to_keys(service_definition& definition, std::uint32_t scheduler_threads);

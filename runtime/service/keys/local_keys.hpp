@@ -1,16 +1,25 @@
 #pragma once
 
-#include "runtime/service/calls/service_client.hpp"
-#include "runtime/service/keys/key_ledger.hpp"
-#include "runtime/shared/spin_lock.hpp"
+#include "runtime/node/pool_thread.hpp"
+#include "runtime/service/calls/dispatcher.hpp"
+#include "runtime/service/keys/key_directory.hpp"
+#include "runtime/service/keys/key_gate.hpp"
+#include "runtime/service/keys/key_lifecycle.hpp"
+#include "runtime/service/keys/key_permits.hpp"
+#include "runtime/service/keys/key_requests.hpp"
 
 namespace troupe::detail {
 
-/// The keys of one service in the memory of one node (docs/decisions/0083-the-key-is-the-light-actor.md). It locks their
-/// `key_ledger`, and executes what that decides: each turn of a key is a call to the runners of the service.
+/// The keys of one service in the memory of one node (docs/decisions/0083-the-key-is-the-light-actor.md). It owns the parts
+/// that a message passes, and wakes them when something is due.
 ///
-/// Thread-safe. It has a lock because senders cannot wait for a message. No code of the program runs under it.
-class local_keys final : public watched_calls, public std::enable_shared_from_this<local_keys> {
+///   handle -> key_cell -> key_turns -> key_scheduler -> key_lane -> handler
+///                                            +-> key_permits -> router -> handler
+///
+/// Thread-safe. Its parts have locks because senders cannot wait for a message. No code of the program runs under them.
+class local_keys final : public client_home,
+                         public watched_calls,
+                         public std::enable_shared_from_this<local_keys> {
  public:
   struct dependencies {
     std::string path;
@@ -19,80 +28,113 @@ class local_keys final : public watched_calls, public std::enable_shared_from_th
     std::shared_ptr<routed_service_client> runners;
     std::shared_ptr<open_request_count> open_in_node;
     logger log;
+    std::shared_ptr<const interceptors::chain> chain;  // null for a direct service
+    std::vector<std::string> worker_paths;             // of its lanes; a direct service has none
   };
 
+  /// Needs a permit of the host.
   local_keys(dependencies deps, const service_options& options);
 
   /// These two take over their arguments unless they return an error, or `nullopt`: the message is left to the cluster.
   /// The caller has checked the key and the attributes, and the request has its ids. `post` counts its own errors.
   [[nodiscard]] std::optional<error> call(const std::string& key, outgoing_request& request,
                                           key_callback& done);
-  [[nodiscard]] std::optional<error> post(const std::string& key, outgoing_request& request,
+  [[nodiscard]] std::optional<error> post(const std::string& key, const outgoing_request& request,
                                           send_mode mode);
-  /// A key that does not exist has ended, unless it `is_new`.
-  [[nodiscard]] error watch(const std::string& key, key_watch added, bool is_new);
+  /// A key that does not exist has ended, unless it is new or `may_begin`.
+  [[nodiscard]] error watch(key_cell& cell, key_watch added, bool may_begin);
+  /// Calls `visit` under the lock of each key that exists.
+  void inspect(const std::function<void(const key_cell&)>& visit) const;
 
-  /// Calls `decide(ledger, steps)` under the lock, and then executes the steps, but not on the thread of a cluster's links.
-  template <class Decide>
-  void change(const Decide& decide) {
-    key_steps steps(deps_.host->now());
-    std::unique_lock hold(lock_);
-    decide(ledger_, steps);
-    end_decision(hold, steps);
-    if (steps.rare || steps.first_turn != nullptr) execute_off_links(std::move(steps));
+  /// Whether the router must see each message before a worker begins it. So it is with interceptors, limits, a fallback,
+  /// hedges or several versions, while the breaker is not closed, a worker is suspected or calls queue up, while faults act on
+  /// its messages, and whenever the service does not run.
+  [[nodiscard]] bool needs_permits() const {
+    return obstacles_.load(std::memory_order_relaxed) != 0 || calls_->needs_permits() ||
+           deps_.runners->needs_permits() || permits_.is_full() || !scheduler_->has_lanes() ||
+           (!calls_->is_open() && router_needs_messages());
   }
-  /// Returns `read(ledger)`, which runs under the lock.
-  template <class Read>
-  auto inspect(const Read& read) const {
-    const std::lock_guard hold(lock_);
-    return read(ledger_);
+  /// Sees to it that somebody takes the keys of the shared queue. Without `needs_lane`, a lane is on its way already.
+  void offer_ready_keys(bool needs_lane, bool has_calls);
+
+  /// The actor gets a `wake_atom` when `tick` is due earlier than it has said. Without one, the service is stopping.
+  void attach(const caf::actor& alarm);
+  void ring_by(time_point due) {
+    if (due < next_tick_.load()) wake_alarm(due);
   }
-
-  /// For a runner: the handler responds later.
-  void suspend(key_turn& turn);
-  /// For a runner of keys without `save`: the handler has ended, and `turn.state` is what the key has now.
-  void end_handler(key_turn& turn);
-
-  /// The actor gets a `wake_atom` when `tick` is due earlier than it has said.
-  void attach(const caf::actor& alarm) { alarm_.set(alarm); }
+  /// The same for a deadline, which holds also while all threads of the node are held.
+  void expect(time_point request_deadline) {
+    ring_by(request_deadline);
+    if (watchdog_) watchdog_->expect(request_deadline);
+  }
   /// Does what is due, and returns when to call it again.
   time_point tick();
-  time_point end_calls(time_point latest_deadline, const error& reason) override;
-  /// All keys end, and all messages fail from now on.
+  time_point end_calls(time_point latest_deadline, const error& reason) override {
+    return requests_.end_overdue(latest_deadline, reason);
+  }
+  /// All keys end, and their messages fail. `finish` gets what is left to do, and must call it.
+  void clear(const error& reason, const std::function<void(std::function<void()>)>& finish);
+  /// Like `clear`, and all messages fail from now on.
   void close();
 
   /// Its path without "services/".
-  [[nodiscard]] const std::string& name() const noexcept { return ledger_.cells().service(); }
-  [[nodiscard]] bool has_work() const noexcept { return has_work_; }
+  [[nodiscard]] const std::string& name() const noexcept { return lifecycle_.service(); }
+  [[nodiscard]] std::uint32_t id() const noexcept { return id_; }  // see `service_id`
+  [[nodiscard]] bool has_work() const { return activity_->has_any() || turns_.waiting() > 0; }
+  /// What all messages get after `close`.
+  [[nodiscard]] const error& closure() const noexcept;
+  /// Whether a message must ask `gate` or `closure`.
+  [[nodiscard]] bool is_restricted() const noexcept {
+    return is_restricted_.load(std::memory_order_relaxed);
+  }
+  [[nodiscard]] std::size_t thread() const noexcept { return pool_thread_index(system_); }
+  [[nodiscard]] time_point now() const { return host->now(); }
+
   [[nodiscard]] const dependencies& parts() const noexcept { return deps_; }
+  [[nodiscard]] const key_setup& setup() const noexcept { return *deps_.setup; }
+  [[nodiscard]] key_activity& activity() const noexcept { return *activity_; }
+  [[nodiscard]] key_scheduler& scheduler() const noexcept { return *scheduler_; }
+  [[nodiscard]] key_directory& directory() noexcept { return directory_; }
+  [[nodiscard]] key_gate& gate() noexcept { return gate_; }
+  [[nodiscard]] key_lifecycle& lifecycle() noexcept { return lifecycle_; }
+  [[nodiscard]] key_turns& turns() noexcept { return turns_; }
+  [[nodiscard]] key_requests& requests() noexcept { return requests_; }
+  [[nodiscard]] key_permits& permits() noexcept { return permits_; }
 
  private:
-  /// Releases the lock.
-  void end_decision(std::unique_lock<spin_lock>& hold, key_steps& steps);
-  void execute(key_steps& steps);
-  void execute_off_links(key_steps&& steps);
-  void execute_rare(key_steps::rare_steps& steps);
-  void run(key_turn& turn);
-  void finish(key_turn& turn, any_result&& response);
-  void finish_saved(key_turn& turn, any_result&& response);
-  [[nodiscard]] bool pause(key_turn& turn, const error& problem);
-  void free_key(key_turn& turn, key_state* changed);
-  void fail_call(key_mailboxes::call_id id, const error& reason);
-  void respond(key_turn& turn, any_result&& response) const;
-  void note_rejection(const std::string& key, const key_message& message,
-                      const error& reason) const;
-  void note_outcome(const std::string& key, const key_message& message, const error& problem) const;
-  [[nodiscard]] key_mailbox make_call(outgoing_request& request, key_callback& done);
+  enum obstacle : std::uint8_t { by_options = 1, no_alarm = 2, closed = 4 };
+
+  [[nodiscard]] bool router_needs_messages() const;
+  void wake_alarm(time_point due);
+  [[nodiscard]] bool lower_next_tick(time_point due) noexcept;
+  void drop_ready_keys();
+  void route_waiting_calls(time_point now);
+  void forget_dead_watchers();
 
   const dependencies deps_;
-  const std::uint32_t id_;                                          // see `service_id`
+  const std::uint32_t id_;
+  const void* const system_;
+  const std::size_t threads_;                                       // of its pool
+  const dispatcher* const calls_;                                   // null for a direct service
   const std::shared_ptr<watchdog> watchdog_ = deps_.host->watch();  // may be null
+  const std::shared_ptr<key_activity> activity_;
+  const std::shared_ptr<key_scheduler> scheduler_;
+  std::atomic<std::uint8_t> obstacles_;
+  std::atomic<bool> is_restricted_;
+  std::atomic<bool> has_waiting_calls_ = false;  // The alarm will look at them.
+  std::atomic<time_point> next_tick_ = time_point::max();
+  std::once_flag closing_;
+  error closure_;  // is written once, before `closed` is set
   actor_slot alarm_;
-  std::atomic<std::uint64_t> last_call_ = 0;
-  std::atomic<time_point> latest_time_ = time_point{};  // of a recent decision
-  std::atomic<bool> has_work_ = false;  // It then counts as one open request of the node.
-  mutable spin_lock lock_;
-  key_ledger ledger_;
+  key_gate gate_;
+  key_directory directory_{*this};
+  key_lifecycle lifecycle_;
+  key_turns turns_;
+  key_requests requests_{*this, threads_};
+  key_permits permits_;
 };
+
+/// Needs the lock of the cell, which is free. The cluster has the key from then on.
+[[nodiscard]] key_contents check_out_contents(key_cell& cell);
 
 }  // namespace troupe::detail

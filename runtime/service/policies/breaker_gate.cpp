@@ -156,6 +156,17 @@ void breaker_gate::count(const breaker_permit& permit, const call_origin& origin
   }
 }
 
+// More than a window of them change nothing but the metrics.
+void breaker_gate::count_successes(const own_successes& successes, time_point now) {
+  const call_origin origin{.source = successes.has_caller ? call_origin::kind::caller
+                                                          : call_origin::kind::send};
+  const std::uint64_t shown = std::min<std::uint64_t>(successes.count, rules_.calls);
+  counted_calls_ += successes.count - shown;
+  skipped_calls_ += static_cast<std::uint32_t>(successes.count - shown);
+  for (std::uint64_t index = 0; index < shown; ++index)
+    count(closed_permit(), origin, nullptr, call_outcome::succeeded, duration{0}, now);
+}
+
 [[gnu::noinline]] bool breaker_gate::counts_bad_call(const call_origin& origin,
                                                      const any_value& request, time_point now) {
   const bool is_background = origin.source != call_origin::kind::caller;

@@ -12,6 +12,8 @@
 #include <string>
 #include <unordered_map>
 
+#include "runtime/service/calls/own_attempt.hpp"
+
 namespace troupe::resilience {
 class circuit_breaker_metrics;
 }  // namespace troupe::resilience
@@ -24,7 +26,7 @@ namespace troupe::detail {
 ///
 /// A key has at most one failed or slow call in the window, so that it cannot open the breaker for the others.
 /// Neither can background work open it for callers, and an admitted call needs no permit.
-/// Thread-safe, but only the thread that routes calls `before`, `after`, `excuse_wait` and `count`.
+/// Thread-safe, but only the thread that routes calls `before`, `after`, `excuse_wait`, `count` and `count_successes`.
 class breaker_gate final : public interceptor, public std::enable_shared_from_this<breaker_gate> {
  public:
   /// Is set to whether the actor has responded.
@@ -43,6 +45,7 @@ class breaker_gate final : public interceptor, public std::enable_shared_from_th
   void excuse_wait(duration wait) noexcept { excused_wait_ = wait; }
   void count(const breaker_permit& permit, const call_origin& origin, const any_value& request,
              call_outcome outcome, duration elapsed, time_point now);
+  void count_successes(const own_successes& successes, time_point now);
 
   /// For each incarnation of the actor. The reference is weak.
   void attach(const caf::actor& actor);

@@ -1,6 +1,7 @@
 #include "runtime/service/policies/service_metrics.hpp"
 
 #include <chrono>
+#include <numeric>
 
 #include "messages/failure_rules.hpp"
 #include "runtime/service/calls/short_deadline.hpp"
@@ -108,7 +109,7 @@ void service_metrics::count_refusal(errc code) {
   const time_point now = now_();
   const std::lock_guard hold(backlog_->lock);
   recent_.add_refusal(code, successes(), now);
-  of_callers_.add_refusal(code, successes() - background_successes_, now);
+  of_callers_.add_refusal(code, successes_of_callers(), now);
 }
 
 [[gnu::noinline]] void service_metrics::count_failure(errc code) {
@@ -126,15 +127,41 @@ void service_metrics::count_for_callers(errc code, const call_origin& origin) {
   if (is_background(origin)) return;
   const time_point now = now_();
   const std::lock_guard hold(backlog_->lock);
-  of_callers_.add(code, successes() - background_successes_, now);
+  of_callers_.add(code, successes_of_callers(), now);
 }
 
 std::optional<recent_failures::summary> service_metrics::failing_majority() const {
   const time_point now = now_();
   const std::lock_guard hold(backlog_->lock);
   std::optional<recent_failures::summary> majority = recent_.majority(successes(), now);
-  if (!majority) majority = of_callers_.majority(successes() - background_successes_, now);
+  if (!majority) majority = of_callers_.majority(successes_of_callers(), now);
   return majority ? majority : starved_.summary(successes(), now);
+}
+
+std::uint64_t service_metrics::successes() const {
+  std::uint64_t sum = backlog_->calls + backlog_->other_successes;
+  for (const auto& tally : tallies_) sum += tally->background() + tally->of_callers();
+  return sum;
+}
+
+std::uint64_t service_metrics::successes_of_callers() const {
+  std::uint64_t sum = backlog_->calls + backlog_->other_successes - background_successes_;
+  for (const auto& tally : tallies_) sum += tally->of_callers();
+  return sum;
+}
+
+void service_metrics::add_tallies(std::vector<std::shared_ptr<success_tally>> tallies) {
+  tallies_ = tallies;
+  registry_.before_each_read([tallies = std::move(tallies), alive = std::weak_ptr(lifetime_),
+                              &seconds = seconds_, &good = good_] {
+    const bool goes_on = !alive.expired();
+    for (const auto& tally : tallies) {
+      latency_histogram times = tally->take_times();
+      good.Increment(static_cast<double>(std::reduce(times.buckets.begin(), times.buckets.end())));
+      telemetry::flush(times, seconds);
+    }
+    return goes_on;
+  });
 }
 
 [[gnu::noinline]] void service_metrics::hand_over_later() {

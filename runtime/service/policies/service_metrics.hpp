@@ -3,8 +3,10 @@
 #include <troupe/interceptor.hpp>
 
 #include <string>
+#include <vector>
 
 #include "runtime/service/calls/starved_calls.hpp"
+#include "runtime/service/policies/success_tally.hpp"
 #include "runtime/shared/spin_lock.hpp"
 #include "runtime/telemetry/metrics.hpp"
 
@@ -26,6 +28,11 @@ class service_metrics final : public interceptor {
   /// Counts a call that was refused after its handler had succeeded. For health it is then no success.
   void count_refusal(errc code);
 
+  /// From now on, the successes in these count too. They must be no slower than `max_quick_time`. To be called once,
+  /// before any request.
+  void add_tallies(std::vector<std::shared_ptr<success_tally>> tallies);
+  [[nodiscard]] duration max_quick_time() const noexcept { return max_quick_time_; }
+
   /// See `recent_failures` and `starved_calls`. A late response is a success here.
   [[nodiscard]] std::optional<recent_failures::summary> failing_majority() const;
 
@@ -43,10 +50,9 @@ class service_metrics final : public interceptor {
   void count_for_health(errc code);
   void count_for_callers(errc code, const call_origin& origin);
   void hand_over_later();
-  /// Needs the lock of the backlog.
-  [[nodiscard]] std::uint64_t successes() const {
-    return backlog_->calls + backlog_->other_successes;
-  }
+  /// These two need the lock of the backlog.
+  [[nodiscard]] std::uint64_t successes() const;
+  [[nodiscard]] std::uint64_t successes_of_callers() const;
 
   telemetry::metrics& registry_;
   const std::shared_ptr<backlog> backlog_ = std::make_shared<backlog>();
@@ -61,6 +67,8 @@ class service_metrics final : public interceptor {
   recent_failures of_callers_;  // Background work that succeeds must not hide that they all fail.
   std::uint64_t background_successes_ = 0;
   starved_calls starved_;
+  std::vector<std::shared_ptr<success_tally>> tallies_;
+  const std::shared_ptr<const void> lifetime_ = std::make_shared<char>();
 };
 
 }  // namespace troupe::detail

@@ -27,6 +27,12 @@ class compute_gate {
     closed_until_ = busy_time_ < min_busy_time ? time_point{} : end + busy_time_ / pause_weight;
   }
 
+  /// For any thread. Whether `admits` may hold requests back.
+  [[nodiscard]] bool is_pacing(time_point now) const noexcept {
+    return now < std::max(closed_until_.load(std::memory_order_relaxed),
+                          paced_until_.load(std::memory_order_relaxed));
+  }
+
   /// For the thread that routes. `is_stalled` says that the `open` requests do not end, as with long streams.
   /// Without `may_pace`, the cost of earlier requests holds none back.
   [[nodiscard]] bool admits(std::uint32_t open, bool is_stalled, time_point now,

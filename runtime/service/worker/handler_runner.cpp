@@ -21,14 +21,12 @@ class handler_runner::scope final : public task_scope {
   [[nodiscard]] service_host& host() const override { return *host_; }
   void simulate_cost(duration cost) override { host_->simulate_cost(cost); }
   void post(std::uint64_t open_request_key, std::function<void()> function) override {
-    if (!is_direct) {
-      if (posts.add({std::move(function), open_request_key})) queue_->wake();
-    } else if (const auto worker = caf::actor_cast<caf::strong_actor_ptr>(queue_->worker)) {
-      worker->enqueue(
-          caf::make_mailbox_element(nullptr, caf::make_message_id(), {},
-                                    posted_function{std::move(function), open_request_key}),
-          current_unit(*worker->home_system));
-    }
+    add({std::move(function), open_request_key});
+  }
+  void post_to(std::uint64_t open_request_key, void (*function)(void*),
+               std::shared_ptr<void>&& argument) override {
+    add({[function, address = argument.get()] { function(address); }, open_request_key,
+         std::move(argument)});
   }
   std::uint64_t start_timer(timer_order order) override {
     if (owner == nullptr) return 0;
@@ -54,41 +52,22 @@ class handler_runner::scope final : public task_scope {
   handler_runner* owner;  // null once the worker has ended
   bool is_direct =
       false;  // Its requests are messages, and posted functions keep their order with them.
-  static inline thread_local const scope* of_thread = nullptr;  // whose handler it runs
 
  private:
+  void add(posted_function&& function) {
+    if (is_direct) return send(std::move(function));
+    if (posts.add(std::move(function))) queue_->wake();
+  }
+  [[gnu::noinline]] void send(posted_function&& function) const {
+    const auto worker = caf::actor_cast<caf::strong_actor_ptr>(queue_->worker);
+    if (!worker) return;
+    worker->enqueue(
+        caf::make_mailbox_element(nullptr, caf::make_message_id(), {}, std::move(function)),
+        current_unit(*worker->home_system));
+  }
+
   const std::shared_ptr<worker_queue> queue_;
   const std::shared_ptr<service_host> host_;
-};
-
-/// Shows the watchdog and a fatal signal that code of the program runs.
-class handler_runner::running_handler {
- public:
-  running_handler(handler_runner& worker, time_point now, time_point deadline)
-      : worker_(worker),
-        alone_(worker.ending_.exclude_others()),
-        site_(worker.site_),
-        outer_(std::exchange(scope::of_thread, worker.scope_.get())) {
-    worker_.queue_->is_free.store(false, std::memory_order_relaxed);
-    if (!worker_.activity_) return;
-    worker_.activity_->begun.store(now, std::memory_order_relaxed);
-    worker_.activity_->deadline.store(deadline, std::memory_order_relaxed);
-  }
-  running_handler(const running_handler&) = delete;
-  running_handler& operator=(const running_handler&) = delete;
-  ~running_handler() {
-    scope::of_thread = outer_;
-    worker_.queue_->is_free.store(true, std::memory_order_relaxed);
-    if (!worker_.activity_) return;
-    worker_.activity_->begun.store(worker_activity::idle, std::memory_order_relaxed);
-    worker_.activity_->deadline.store(worker_activity::idle, std::memory_order_relaxed);
-  }
-
- private:
-  handler_runner& worker_;
-  const std::unique_lock<std::mutex> alone_;
-  const site_scope site_;
-  const scope* const outer_;
 };
 
 namespace {
@@ -159,11 +138,12 @@ handler_runner::handler_runner(service_worker_actor::pointer self, worker_depend
   queue_->schedule = deps.schedule;
   queue_->can_skip = deps.quick_time.has_value();
   queue_->through = 0;
-  scope_->is_direct = !calls_;
+  own_scope().is_direct = !calls_;
   scope_->service_id = deps.service_id;
   scope_->self = deps.self;
   scope_->awaited_calls = &queue_->awaited_calls;
-  scope_->as_caller = std::move(deps.as_caller);
+  // Each nested call counts a reference to it, so workers do not share it.
+  if (deps.as_caller) scope_->as_caller = std::make_shared<const call_attributes>(*deps.as_caller);
   scope_->traces = std::move(deps.traces);
   deps.context.stop = stop_.get_token();
   deps.context.timers = worker_timers(scope_);
@@ -187,7 +167,7 @@ handler_runner::handler_runner(service_worker_actor::pointer self, worker_depend
       create();
     }
   } catch (...) {
-    scope_->owner = nullptr;
+    own_scope().owner = nullptr;
     scope_->posts.close();
     throw;
   }
@@ -209,7 +189,9 @@ void handler_runner::start() {
   set_timer();
 }
 
-posted_functions& handler_runner::posts() const noexcept { return scope_->posts; }
+inline handler_runner::scope& handler_runner::own_scope() const noexcept {
+  return static_cast<scope&>(*scope_);
+}
 
 // No message reaches an actor whose handler hangs. So its supervisor is told that it has ended, and it gets
 // the order to end when the handler returns.
@@ -249,7 +231,7 @@ void handler_runner::set_timer() {
 // These requests were begun. If they must not run twice, they get an error of their own, because the
 // router sends requests again that get `request_receiver_down`.
 handler_runner::~handler_runner() {
-  scope_->owner = nullptr;
+  own_scope().owner = nullptr;
   const caf::error reason =
       repeats_begun_requests_
           ? caf::make_error(caf::sec::request_receiver_down)
@@ -267,6 +249,13 @@ handler_runner::~handler_runner() {
   queue_->is_replaced ? ending_.leave_overlap() : end_worker();
 }
 
+caf::error handler_runner::report_isolated_crash(request_id request) const {
+  const std::exception_ptr thrown = std::current_exception();
+  scope_->log.error("handler_threw", {{"worker", queue_->path}, {"reason", text_of(thrown)}},
+                    {request, {}});
+  return crash_error(thrown, request, true);
+}
+
 // Handles the current exception. The request with this key gets the error by which the router knows the culprit.
 [[gnu::noinline]] void handler_runner::fail(std::uint64_t key, request_id request,
                                             bool is_of_request) {
@@ -274,11 +263,9 @@ handler_runner::~handler_runner() {
   const bool drains = std::exchange(scope_->has_failed_task, false) && calls_;
   auto* const isolating = is_of_request ? dynamic_cast<isolating_worker*>(worker_.get()) : nullptr;
   // The supervisor logs only the reason of an end.
-  if (isolating != nullptr || ending_.has_begun()) {
-    scope_->log.error("handler_threw", {{"worker", queue_->path}, {"reason", text_of(thrown)}},
-                      {request, {}});
-  }
-  responses_.open().answer(key, crash_error(thrown, request, true));
+  const bool is_logged = isolating != nullptr || ending_.has_begun();
+  responses_.open().answer(
+      key, is_logged ? report_isolated_crash(request) : crash_error(thrown, request, true));
   if (isolating != nullptr) {
     set_timer();  // The request may have lowered `next_due`.
     return isolating->discard(key);
@@ -329,7 +316,7 @@ std::optional<any_result> handler_runner::handle_request(const service_job& job,
     context.set_open_request_key(key);
     responses_.publish_open_count();
     if (is_earliest) set_timer();
-    return std::make_shared<response_message<scope>>(scope_, key, job);
+    return std::make_shared<response_message<scope>>(std::static_pointer_cast<scope>(scope_), key, job);
   };
   try {
     // The notice that makes or destroys a singleton may wait for long, but not work for long.

@@ -20,12 +20,17 @@ class task_scope : public worker_scope {
   std::uint8_t awaited_sends = 0;  // see `post_task`
   posted_functions posts;
   std::shared_ptr<const own_service> self;
+  // The worker's own client of its keys, so that it shares no count with others. Null in a cluster.
+  std::shared_ptr<service_client> own_keys;
+  static inline constinit thread_local task_scope* of_thread = nullptr;  // whose handler it runs
 };
 
 /// Owns the worker object of the program, and runs its code: in its scope, in sight of the watchdog, and with its exceptions
 /// caught. `service_worker_state` decides what runs next.
 class handler_runner {
  public:
+  class running_handler;
+
   handler_runner(service_worker_actor::pointer self, worker_dependencies deps);
   ~handler_runner();
   handler_runner(const handler_runner&) = delete;
@@ -40,6 +45,8 @@ class handler_runner {
   std::optional<any_result> handle_request(const service_job& job, const attempt_ticket* ticket,
                                            time_point now);
   void run_later_work(std::uint64_t key, const std::function<void()>& work, time_point now);
+  /// Logs the current exception, which ends only its request, and returns the error by which the router knows that.
+  [[nodiscard]] caf::error report_isolated_crash(request_id request) const;
   /// Runs one timer that is due, and returns when it began.
   std::optional<time_point> run_timer(time_point now);
   [[nodiscard]] bool has_due_timer(time_point now) const { return timers_.next_due() <= now; }
@@ -49,7 +56,11 @@ class handler_runner {
   void plan_restart();
 
   [[nodiscard]] worker_queue& queue() const noexcept { return *queue_; }
-  [[nodiscard]] posted_functions& posts() const noexcept;
+  [[nodiscard]] const std::shared_ptr<worker_queue>& shared_queue() const noexcept {
+    return queue_;
+  }
+  [[nodiscard]] const std::shared_ptr<task_scope>& shared_scope() const noexcept { return scope_; }
+  [[nodiscard]] posted_functions& posts() const noexcept { return scope_->posts; }
   [[nodiscard]] worker_responses& responses() noexcept { return responses_; }
   [[nodiscard]] std::size_t open_requests() const noexcept { return responses_.open_count(); }
   [[nodiscard]] worker_screen& screen() noexcept { return screen_; }
@@ -57,8 +68,8 @@ class handler_runner {
 
  private:
   class scope;
-  class running_handler;
 
+  [[nodiscard]] scope& own_scope() const noexcept;
   void watch(worker_dependencies& deps);
   [[nodiscard]] bool lives_on_for_calls(const service_job& failed, std::uint64_t failed_key);
   void fail(std::uint64_t key, request_id request, bool is_of_request);
@@ -72,7 +83,7 @@ class handler_runner {
   const std::shared_ptr<worker_queue> queue_;
   worker_responses responses_;
   worker_screen screen_;
-  std::shared_ptr<scope> scope_;
+  std::shared_ptr<task_scope> scope_;          // a `scope`
   std::shared_ptr<worker_activity> activity_;  // null without a watchdog
   const duration timer_time_;
   timer_table timers_;
@@ -85,6 +96,36 @@ class handler_runner {
   actor_clock time_;
   alarm alarm_;
   worker_ending ending_;
+};
+
+/// Shows the watchdog and a fatal signal that code of the program runs.
+class handler_runner::running_handler {
+ public:
+  running_handler(handler_runner& worker, time_point now, time_point deadline)
+      : worker_(worker),
+        alone_(worker.ending_.exclude_others()),
+        site_(worker.site_),
+        outer_(std::exchange(task_scope::of_thread, worker.scope_.get())) {
+    worker_.queue_->is_free.store(false, std::memory_order_relaxed);
+    if (!worker_.activity_) return;
+    worker_.activity_->begun.store(now, std::memory_order_relaxed);
+    worker_.activity_->deadline.store(deadline, std::memory_order_relaxed);
+  }
+  running_handler(const running_handler&) = delete;
+  running_handler& operator=(const running_handler&) = delete;
+  ~running_handler() {
+    task_scope::of_thread = outer_;
+    worker_.queue_->is_free.store(true, std::memory_order_relaxed);
+    if (!worker_.activity_) return;
+    worker_.activity_->begun.store(worker_activity::idle, std::memory_order_relaxed);
+    worker_.activity_->deadline.store(worker_activity::idle, std::memory_order_relaxed);
+  }
+
+ private:
+  handler_runner& worker_;
+  const std::unique_lock<std::mutex> alone_;
+  const site_scope site_;
+  task_scope* const outer_;
 };
 
 }  // namespace troupe::detail

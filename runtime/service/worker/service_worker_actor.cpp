@@ -24,21 +24,40 @@ bool has_results(const worker_queue& queue) {
 
 }  // namespace
 
+/// See `worker_lane::step_aside`.
+class service_worker_state::stepped_aside {
+ public:
+  explicit stepped_aside(const service_worker_state& worker) : lane_(worker.lane_.get()) {
+    if (lane_ != nullptr) lane_->step_aside();
+  }
+  ~stepped_aside() {
+    if (lane_ != nullptr) lane_->step_back();
+  }
+  stepped_aside(const stepped_aside&) = delete;
+  stepped_aside& operator=(const stepped_aside&) = delete;
+
+ private:
+  worker_lane* const lane_;
+};
+
 service_worker_state::service_worker_state(handle::pointer self, dependencies deps)
     : self_(self),
       host_(deps.host.get()),
       calls_(deps.calls.get()),
       time_(deps.time),
       max_quick_time_(deps.quick_time.value_or(duration::min())),
+      lane_(std::move(deps.lane)),
       runner_(self, std::move(deps)) {}
 
 // The runner gives these attempts back to the dispatcher.
 service_worker_state::~service_worker_state() {
+  if (lane_) lane_->close();
   std::ranges::move(batch_, std::back_inserter(queue_->taken));
 }
 
 service_worker_state::handle::behavior_type service_worker_state::make_behavior() {
   runner_.start();
+  if (lane_) lane_->open(runner_);
   return {
       [this](wake_atom) { take_turn(); },
       [this](const service_job& job) { return handle_message(job); },
@@ -66,6 +85,7 @@ service_worker_state::handle::behavior_type service_worker_state::make_behavior(
 }
 
 void service_worker_state::run_timers() {
+  const stepped_aside aside(*this);
   const auto now = time_.now(self_);
   while (const auto start = runner_.run_timer(now)) {
     if (runner_.ending().end_if_due()) return;
@@ -91,20 +111,25 @@ inline void service_worker_state::exchange() {
   calls_->exchange(*queue_, !batch_.empty());
 }
 
+// In a simulation, the time of the latest work has passed.
+[[gnu::noinline]] void service_worker_state::end_pause() {
+  const time_point start = runner_.screen().end_pause();
+  if (host_->now() - start > max_short_run) queue_->pace.record_run(false);
+  if (calls_ && runner_.open_requests() > 0) calls_->record_later_work(*queue_, start, host_->now());
+  queue_->is_free = true;
+}
+
 void service_worker_state::take_turn() {
   queue_->now = {};
+  if (lane_) return take_turn_with_keys();
   if (runner_.screen().is_pausing()) {  // It only ends the turn in which that work began.
-    const time_point start = runner_.screen().end_pause();
-    if (host_->now() - start > max_short_run) queue_->pace.record_run(false);
-    if (calls_ && runner_.open_requests() > 0)
-      calls_->record_later_work(*queue_, start, host_->now());
-    queue_->is_free = true;
+    end_pause();
     if (has_run_posts_) queue_->wake();
     return run_requests(0, duration{0});
   }
   const bool defers_posts =
       has_run_posts_ || queue_->calls_came_first.load(std::memory_order_relaxed);
-  queue_->is_woken = false;
+  queue_->is_woken.exchange(false);
   if (runner_.ending().needs_restart()) runner_.plan_restart();
   posts_.collect();
   duration elapsed{0};
@@ -112,6 +137,63 @@ void service_worker_state::take_turn() {
   if (has_run_posts_ && !run_posts(elapsed)) return;
   has_run_posts_ = false;
   run_requests(requests_in_turn(*queue_), std::min(elapsed, max_turn_time / 2));
+}
+
+inline bool service_worker_state::has_requests() const noexcept {
+  return queue_->is_needed.load(std::memory_order_relaxed) || !batch_.empty() ||
+         !queue_->taken.empty() || has_results(*queue_);
+}
+
+inline bool service_worker_state::has_work() const noexcept {
+  return lane_->has_work() || posts_.has_added() || posts_.has_next() || has_requests();
+}
+
+inline bool service_worker_state::serve(source next, int& budget) {
+  constexpr int cost_of_step = worker_lane::turn_budget / max_turn_requests;
+  duration elapsed{0};
+  if (next == source::keys) {
+    if (!lane_->has_work()) return true;
+    lane_->run(budget);
+  } else if (next == source::posts) {
+    posts_.collect();
+    if (!posts_.has_next()) return true;
+    const stepped_aside aside(*this);
+    if (!run_posts(elapsed)) return false;
+    budget -= cost_of_step + static_cast<int>(std::min(elapsed, max_turn_time) *
+                                              worker_lane::turn_budget / max_turn_time);
+  } else {
+    if (!has_requests()) return true;
+    queue_->is_needed = false;
+    if (runner_.ending().needs_restart()) runner_.plan_restart();
+    const stepped_aside aside(*this);
+    const std::uint64_t before = queue_->through;
+    run_requests(requests_in_turn(*queue_), elapsed);
+    if (queue_->through != before) budget = 0;
+  }
+  if (runner_.ending().has_begun()) lane_->close();
+  return settle();
+}
+
+// The three sources of work take turns, also across pauses. Nobody needs to wake the worker until it has none left.
+[[gnu::hot, gnu::flatten, gnu::noinline]] void service_worker_state::take_turn_with_keys() {
+  queue_->is_woken.store(true, std::memory_order_relaxed);
+  int budget = queue_->shares_thread ? worker_lane::turn_budget : 1;
+  if (runner_.screen().is_pausing()) {  // It only ends the turn in which that work began.
+    end_pause();
+    lane_->end_pause();
+    run_requests(budget = 0, duration{0});
+  }
+  if (runner_.ending().has_begun()) lane_->close();
+  while (budget > 0 && has_work()) {
+    const source next = next_source_;
+    next_source_ = next == source::keys ? source::posts
+                                        : (next == source::posts ? source::requests : source::keys);
+    if (!serve(next, budget)) return;
+  }
+  if (budget > 0) next_source_ = source::keys;
+  // Whoever has added work without waking it has written the flag before.
+  queue_->is_woken.exchange(false);
+  if (has_work()) queue_->wake();
 }
 
 [[gnu::hot, gnu::flatten, gnu::noinline]] bool service_worker_state::run_posts(duration& elapsed) {
@@ -178,6 +260,7 @@ inline duration service_worker_state::run_attempt(const service_job& job,
 }
 
 caf::result<service_response> service_worker_state::handle_message(const service_job& job) {
+  const stepped_aside aside(*this);
   std::optional<any_result> response = runner_.handle_request(job, nullptr, host_->now());
   hand_in();
   if (!response) return caf::delegated<service_response>{};
@@ -188,7 +271,10 @@ caf::result<service_response> service_worker_state::handle_message(const service
 void service_worker_state::hand_in() {
   runner_.responses().publish_open_count();
   queue_->now = {};
-  if (settle() && has_results(*queue_)) run_requests(requests_in_turn(*queue_), duration{0});
+  if (lane_ && runner_.ending().has_begun()) lane_->close();
+  if (!settle() || !has_results(*queue_)) return;
+  const stepped_aside aside(*this);
+  run_requests(requests_in_turn(*queue_), duration{0});
 }
 
 void scheduled_worker::schedule(caf::strong_actor_ptr& actor, caf::execution_unit& unit) {

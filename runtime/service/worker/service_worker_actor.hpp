@@ -8,7 +8,7 @@
 namespace troupe::detail {
 
 /// One worker of a service. In each turn it gets requests from the dispatcher, has its `handler_runner` run them
-/// between timers and posted functions, and hands in the responses.
+/// between timers and posted functions, and hands in the responses. With keys in memory it also runs its `worker_lane`.
 ///
 /// An exception ends it. After that of a coroutine it first finishes its other open requests, and begins none.
 /// Its successor starts meanwhile, unless that needs its heir.
@@ -29,6 +29,15 @@ class service_worker_state {
   void list_held(held_resources& held) const { held.add("requests", runner_.open_requests()); }
 
  private:
+  enum class source : std::uint8_t { posts, requests, keys };
+  class stepped_aside;
+
+  void end_pause();
+  void take_turn_with_keys();
+  /// Returns false if the worker pauses or has ended.
+  bool serve(source next, int& budget);
+  [[nodiscard]] bool has_requests() const noexcept;
+  [[nodiscard]] bool has_work() const noexcept;
   /// Returns false if the worker pauses or has ended.
   bool run_posts(duration& elapsed);
   void run_requests(int count, duration elapsed);
@@ -59,11 +68,13 @@ class service_worker_state {
   dispatcher* const calls_;  // null for a direct service
   const actor_clock time_;
   const duration max_quick_time_;
+  const std::shared_ptr<worker_lane> lane_;  // may be null; it gets the runner's last responses
   handler_runner runner_;  // It keeps the host and the dispatcher alive.
   worker_queue* const queue_ = &runner_.queue();
   posted_functions& posts_ = runner_.posts();
   std::vector<assigned_attempt> batch_;  // from `queue_->taken`; the next one is the last
   std::uint64_t quick_requests_ = 0;     // in a row
+  source next_source_ = source::keys;
   bool has_run_posts_ = false;           // since requests have last had their turn
   bool has_due_timers_ = false;          // `timers_atom` is on its way.
 };

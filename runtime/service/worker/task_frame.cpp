@@ -75,9 +75,7 @@ std::function<void(any_result)> resumer_of(std::shared_ptr<suspension::state> wa
           key = context.open_request_key()](any_result&& response) mutable {
     if (open != nullptr) open->fetch_sub(1, std::memory_order_relaxed);
     wait->response.emplace(std::move(response));
-    scope->post(key, [wait = std::move(wait)] {
-      if (auto* caller = std::exchange(wait->frame, nullptr)) caller->resume();
-    });
+    scope->post_to(key, &suspension::state::resume, std::move(wait));
   };
 }
 
@@ -130,6 +128,11 @@ void task_frame::interrupt(error reason) {
   std::exchange(on_end_, {})();
 }
 
+void suspension::state::resume(void* wait) {
+  if (task_frame* const caller = std::exchange(static_cast<state*>(wait)->frame, nullptr))
+    caller->resume();
+}
+
 void awaited_sleep::begin(task_frame& frame) {
   state_ = std::make_shared<state>(frame);
   wait_until(frame.context().now() + std::max(time_, duration{1}), state_,
@@ -137,6 +140,8 @@ void awaited_sleep::begin(task_frame& frame) {
 }
 
 [[gnu::flatten]] void awaited_call::begin(task_frame& frame) {
+  state_ = call_->client->send_awaited(*call_, frame);
+  if (state_) return;
   state_ = std::make_shared<state>(frame);
   const call_context& context = frame.context();
   const awaiting_key awaiting(context.key().get());

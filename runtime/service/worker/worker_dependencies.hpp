@@ -9,6 +9,7 @@
 #include "runtime/service/own_service.hpp"
 #include "runtime/service/service_host.hpp"
 #include "runtime/service/worker/request_screen.hpp"
+#include "runtime/service/worker/worker_lane.hpp"
 #include "runtime/service/worker/worker_overlap.hpp"
 
 namespace troupe::detail {
@@ -47,6 +48,7 @@ struct worker_dependencies {
   std::shared_ptr<worker_overlap> overlap = {};       // null if its successor must wait for its end
   std::uint32_t service_id = 0;
   std::shared_ptr<const own_service> self = {};
+  std::shared_ptr<worker_lane> lane = {};  // null unless its service has keys in memory
 };
 
 }  // namespace troupe::detail

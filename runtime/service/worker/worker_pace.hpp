@@ -20,6 +20,8 @@ class worker_pace {
     if (!was_short) return short_runs_.store(0, std::memory_order_relaxed);
     if (!is_brisk()) ++short_runs_;
   }
+  /// For work that the router has not assigned. It counts as an attempt.
+  void record_own_work() noexcept { ++own_work_; }
   /// Returns whether the router waits for this.
   [[nodiscard]] bool set_through(std::uint64_t attempts) noexcept {
     if (attempts == through_.load(std::memory_order_relaxed)) return false;
@@ -31,15 +33,17 @@ class worker_pace {
   void record_assignment() noexcept { ++assigned_; }
   /// The attempts that it is not through with.
   [[nodiscard]] std::uint64_t backlog() const noexcept {
-    return assigned_ - std::min(assigned_, through_.load());
+    const std::uint64_t all = begun();
+    return all - std::min(all, through_.load());
   }
   [[nodiscard]] bool is_busy(time_point now) noexcept {
     const std::uint64_t through = through_;
-    if (through >= assigned_ || through != seen_through_) last_progress_ = now;
+    const std::uint64_t all = begun();
+    if (through >= all || through != seen_through_) last_progress_ = now;
     seen_through_ = through;
-    if (through >= assigned_ || (is_brisk() && now - last_progress_ < max_standstill)) return false;
+    if (through >= all || (is_brisk() && now - last_progress_ < max_standstill)) return false;
     is_awaited_ = true;
-    return through_ < assigned_;  // The worker may have missed the flag.
+    return through_ < all;  // The worker may have missed the flag.
   }
 
   /// If not, the worker notifies the router of its next progress.
@@ -52,12 +56,14 @@ class worker_pace {
   [[nodiscard]] bool keeps_up() const noexcept { return is_brisk() && !is_awaited_; }
 
  private:
+  [[nodiscard]] std::uint64_t begun() const noexcept { return assigned_ + own_work_; }
   [[nodiscard]] bool is_brisk() const noexcept {
     return short_runs_.load(std::memory_order_relaxed) >= min_short_runs;
   }
 
   std::atomic<std::uint32_t> short_runs_ = 0;
   std::atomic<std::uint64_t> through_ = 0;
+  std::atomic<std::uint64_t> own_work_ = 0;
   std::atomic<bool> is_awaited_ = false;
   std::uint64_t assigned_ = 0;
   std::uint64_t seen_through_ = 0;

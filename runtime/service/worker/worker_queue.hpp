@@ -36,7 +36,7 @@ using routing_event = std::variant<std::shared_ptr<service_call>, ended_attempt<
                                    ended_attempt<caf::error>, std::function<void()>>;
 
 /// Where one incarnation of a worker meets its dispatcher.
-struct worker_queue {
+struct alignas(64) worker_queue {  // It shares no cache line with that of a sibling.
   worker_queue(const worker_context& context, caf::actor_addr address, bool is_on_pool)
       : path(context.path),
         incarnation{context.incarnation},
@@ -46,6 +46,11 @@ struct worker_queue {
 
   /// Makes the worker take a turn. For any thread. The dispatcher passes its lock, which is then released.
   void wake(std::unique_lock<spin_lock>* hold = nullptr);
+  /// If so, only urgent requests begin, so that a burst does not overflow the queues of the called services.
+  [[nodiscard]] bool awaits_many_calls() const noexcept {
+    constexpr std::uint32_t max_awaited_calls = 1000;
+    return awaited_calls >= max_awaited_calls;
+  }
 
   const std::string path;
   const incarnation_id incarnation;
@@ -57,10 +62,12 @@ struct worker_queue {
   bool can_skip = false;  // It heeds `skips_next`.
   void (*schedule)(caf::strong_actor_ptr& actor, caf::execution_unit& unit) = nullptr;
 
-  std::atomic<std::size_t> suspended = 0;      // requests that it has begun, and responds to later
-  std::atomic<bool> is_free = false;           // It has started, and runs no code of the program.
-  std::atomic<bool> is_ejected = false;        // The worker is woken when this changes.
-  std::atomic<bool> is_woken = false;          // The worker resets it before that turn.
+  std::atomic<std::size_t> suspended = 0;  // requests that it has begun, and responds to later
+  std::atomic<bool> is_free = false;       // It has started, and runs no code of the program.
+  std::atomic<bool> is_ejected = false;    // The worker is woken when this changes.
+  std::atomic<bool> is_woken = false;      // The worker resets it before that turn.
+  std::atomic<bool> is_needed =
+      false;  // by the dispatcher. A worker with a lane asks it only then.
   std::atomic<bool> calls_came_first = false;  // It was woken for them, before any posted function.
   std::atomic<bool> is_replaced = false;       // see `worker_overlap`
   std::atomic<std::uint32_t> awaited_calls = 0;  // of its open requests

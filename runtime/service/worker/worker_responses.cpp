@@ -5,6 +5,27 @@
 #include "messages/failure_rules.hpp"
 
 namespace troupe::detail {
+namespace {
+
+class message_sender final : public worker_responses::receiver {
+ public:
+  message_sender(caf::response_promise promise, any_value request)
+      : promise_(std::move(promise)), request_(std::move(request)) {}
+
+  void receive(attempt_outcome&& outcome) override {
+    if (auto* const value = std::get_if<any_value>(&outcome)) {
+      promise_.deliver(service_response{request_, std::move(*value)});
+    } else {
+      promise_.deliver(std::get<caf::error>(std::move(outcome)));
+    }
+  }
+
+ private:
+  caf::response_promise promise_;
+  any_value request_;
+};
+
+}  // namespace
 
 // CAF would take an error without a code for a success without a value.
 [[gnu::noinline]] caf::error worker_responses::failure(error reason) {
@@ -14,20 +35,20 @@ namespace troupe::detail {
 }
 
 void worker_responses::response_target::deliver(any_value&& value) const {
-  if (sender) return sender->promise.deliver(service_response{sender->request, std::move(value)});
+  if (sender) return sender->receive(std::move(value));
   owner->report(ticket, std::move(value));
 }
 
 [[gnu::noinline]] void worker_responses::response_target::deliver(caf::error reason) const {
-  if (sender) return sender->promise.deliver(std::move(reason));
+  if (sender) return sender->receive(std::move(reason));
   owner->queue_->reports.emplace_back(ended_attempt<caf::error>{ticket, std::move(reason)});
 }
 
 worker_responses::response_target worker_responses::target_of(const service_job& job,
                                                               const attempt_ticket* ticket) {
   if (ticket != nullptr) return {.owner = this, .ticket = *ticket};
-  return {.sender = std::make_unique<message_sender>(
-              message_sender{self_->make_response_promise(), job.request})};
+  if (make_receiver_ != nullptr) return {.sender = (*make_receiver_)()};
+  return {.sender = std::make_unique<message_sender>(self_->make_response_promise(), job.request)};
 }
 
 void worker_responses::finish(finished_request& finished) {

@@ -46,6 +46,7 @@ class retry_budget {
   explicit retry_budget(options settings);
 
   void first_attempt(time_point now);
+  void first_attempts(std::uint64_t count, time_point now);
   /// Returns whether one more attempt is allowed, and takes it from the budget if so.
   [[nodiscard]] bool try_take(extra kind, time_point now);
   [[nodiscard]] attempt_counts read(time_point now);

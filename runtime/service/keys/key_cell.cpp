@@ -1,0 +1,111 @@
+#include "runtime/service/keys/key_cell.hpp"
+
+#include "runtime/service/keys/key_client.hpp"
+#include "runtime/service/keys/local_keys.hpp"
+
+namespace troupe::detail {
+namespace {
+
+/// A send continues the trace of the running handler.
+const log_context& ids_of_sender() noexcept {
+  static constexpr log_context none{};
+  return call_of_thread == nullptr ? none : call_of_thread->ids;
+}
+
+[[gnu::noinline]] error count_lost_send(const key_cell& cell, error problem, send_mode mode) {
+  if (mode != send_mode::if_room || problem.code != errc::overloaded) cell.losses()->count(problem);
+  return not_run(std::move(problem));
+}
+
+[[gnu::noinline]] error post_with_checks(key_cell& cell, key_message* made, send_mode mode) {
+  owned_message message(made);
+  error problem =
+      prepare_message(cell.host(), message->ids.request, message->ids.trace, message->attributes);
+  if (problem) return count_lost_send(cell, std::move(problem), mode);
+  const delivery outcome =
+      cell.keys().turns().accept(cell, message, mode == send_mode::if_room, problem);
+  if (outcome == delivery::accepted) return problem;
+  if (outcome == delivery::left_to_cluster) return only_for_cluster();
+  return count_lost_send(cell, std::move(problem), mode);
+}
+
+inline error post_to_cell(key_cell& cell, void* content, const value_operations& operations,
+                          const shared_attributes& attributes, send_mode mode) {
+  const message_kind kind = mode == send_mode::if_alive ? message_kind::notice : message_kind::send;
+  key_message* const message =
+      make_message(kind, ids_of_sender(), attributes, content, operations).release();
+  if (message->ids.request && !attributes &&
+      cell.keys().turns().try_accept(cell, *message, kind, mode == send_mode::if_room)) [[likely]]
+    return {};
+  return post_with_checks(cell, message, mode);
+}
+
+}  // namespace
+
+key_cell::key_cell(local_keys& keys, std::string&& its_name, std::uint32_t its_hash) noexcept
+    : hosted_client(&keys), hash(its_hash), name(std::move(its_name)) {}
+
+// The keys may end with their last cell, whose remaining members do not need them.
+key_cell::~key_cell() { keys().directory().forget(*this); }
+
+local_keys& key_cell::keys() const noexcept {
+  // It has no room for a second pointer.
+  return static_cast<local_keys&>(const_cast<client_home&>(home()));
+}
+
+error key_cell::post(any_value&& message, const shared_attributes& attributes, send_mode mode) {
+  return post_to_cell(*this, &message, shared_content, attributes, mode);
+}
+
+[[gnu::hot, gnu::flatten]] error key_cell::post_moved(void* message,
+                                                      const value_operations& operations,
+                                                      const shared_attributes& attributes) {
+  return post_to_cell(*this, message, operations, attributes, send_mode::plain);
+}
+
+[[gnu::hot, gnu::flatten]] bool key_cell::try_post(void* message,
+                                                   const value_operations& operations) {
+  const log_context& ids = ids_of_sender();
+  if (!ids.request) return false;
+  key_message* const made =
+      make_message(message_kind::send, ids, nullptr, message, operations).release();
+  if (keys().turns().try_accept(*this, *made, message_kind::send, true)) return true;
+  const owned_message rejected(made);
+  operations.destroy(message);
+  operations.move(storage_of(*rejected), message);
+  return false;
+}
+
+error key_cell::try_send(outgoing_request& request, key_callback& done) {
+  error problem = prepare_message(host(), request.id, request.trace, request.attributes);
+  if (!problem &&
+      keys().requests().call(*this, request, done, problem) == delivery::left_to_cluster)
+    return only_for_cluster();
+  return problem;
+}
+
+[[gnu::hot]] std::shared_ptr<suspension::state> key_cell::send_awaited(planned_call& call,
+                                                                       task_frame& frame) {
+  const call_context& context = frame.context();
+  if (keys().is_restricted() || call.attributes || !context.id()) return nullptr;
+  shared_attributes attributes = context.nested_attributes();
+  if (attributes != context.scope()->as_caller && check_attributes(attributes)) return nullptr;
+  return keys().requests().await({std::move(call.client), this}, std::move(call.request),
+                                 std::move(attributes), frame);
+}
+
+std::shared_ptr<service_client> key_cell::client_of_key(std::optional<std::string>&& key) const {
+  return find_key_client(keys(), std::move(key));
+}
+
+std::shared_ptr<service_client> key_cell::by_routing_key() const { return client_of_key(name); }
+
+error key_cell::watch_key(const std::shared_ptr<service_client>& watcher, const any_value& notice) {
+  return keys().watch(*this, {watcher, notice}, false);
+}
+
+void key_cell::count_rejection() { keys().parts().runners->count_rejection(); }
+
+std::shared_ptr<lost_messages> key_cell::losses() const { return keys().parts().runners->losses(); }
+
+}  // namespace troupe::detail

@@ -1,0 +1,58 @@
+#pragma once
+
+#include "runtime/service/keys/key_cell.hpp"
+
+namespace troupe::detail {
+
+/// A key while the cluster has checked it out.
+struct key_contents {
+  key_state state = {};
+  std::uint64_t version = 0;  // counts the changes of the state
+  duration busy_time{0};
+  duration turn_time{0};
+};
+
+/// The content of a message of the kind `checkout`.
+struct key_checkout {
+  std::function<void(key_contents)> receive;
+  mutable time_point deadline_of_move = {};  // see `key_permits::pause`; under the lock of the key
+};
+
+/// Where a key goes that has a message, once its lock is released.
+enum class key_destination : std::uint8_t {
+  none,
+  send_queue,
+  call_queue,
+  already_listed,
+  router  // Its call needs a permit at once. The key is `running` until then.
+};
+
+/// What is left to do after a change of one key, when its lock is released. See `key_turns::apply`.
+struct key_effects {
+  struct rejection {
+    owned_message message;
+    error reason;
+  };
+  struct rare_effects {
+    std::shared_ptr<key_cell> cell;  // of the rejections
+    std::vector<rejection> rejections;
+    owned_message checkout;
+    key_contents contents;
+    std::vector<std::unique_ptr<key_extras>> ended;  // Their watchers get their notices.
+    time_point alarm = time_point::max();
+  };
+
+  rare_effects& more() { return *(rare ? rare : rare = std::make_unique<rare_effects>()); }
+  void reject(key_cell& cell, owned_message message, error reason) {
+    if (!more().cell) rare->cell = cell.shared_from_this();
+    rare->rejections.push_back({std::move(message), std::move(reason)});
+  }
+
+  std::shared_ptr<service_client>
+      pin;                       // It may be the last reference to the cell, and so to all keys.
+  std::shared_ptr<void> worker;  // Its destructor is code of the program.
+  std::unique_ptr<rare_effects> rare;
+  key_destination destination = key_destination::none;
+};
+
+}  // namespace troupe::detail

@@ -1,0 +1,38 @@
+#pragma once
+
+#include <functional>
+#include <mutex>
+
+#include "runtime/service/keys/key_cell.hpp"
+
+namespace troupe::detail {
+
+/// Says which keys of a cluster local senders may reach without it. A cell remembers that it has passed, until the gate changes.
+///
+/// Thread-safe. A sender asks under the lock of its cell. So whoever locks a cell after `set` sees each message that the
+/// earlier rule has admitted.
+class key_gate {
+ public:
+  using rule = std::function<bool(std::string_view key)>;
+
+  /// An empty rule admits no key, as at the start. The rule is called under locks.
+  void set(rule admits_key) {
+    const std::lock_guard hold(lock_);
+    rule_.swap(admits_key);
+    if (++generation_ == 0) ++generation_;
+  }
+  [[nodiscard]] bool admits(key_cell& cell) const {
+    if (cell.open_gate == generation_) return true;
+    const std::lock_guard hold(lock_);
+    if (!rule_ || !rule_(cell.name)) return false;
+    cell.open_gate = generation_;
+    return true;
+  }
+
+ private:
+  std::atomic<std::uint32_t> generation_ = 1;
+  mutable spin_lock lock_;
+  rule rule_;
+};
+
+}  // namespace troupe::detail

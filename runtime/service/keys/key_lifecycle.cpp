@@ -1,0 +1,195 @@
+#include "runtime/service/keys/key_lifecycle.hpp"
+
+#include <troupe/resilience/retry_backoff.hpp>
+#include <troupe/support/text.hpp>
+
+#include "messages/failure_rules.hpp"
+#include "runtime/node/pool_thread.hpp"
+
+namespace troupe::detail {
+namespace {
+
+time_point next_run(const key_timers::value_type& named) {
+  return std::max(named.second.due, named.second.retry);
+}
+
+key_timers::iterator first_timer(key_cell& cell) {
+  return std::ranges::min_element(cell.extras->timers, {}, next_run);
+}
+
+}  // namespace
+
+key_lifecycle::key_lifecycle(std::string service, const key_setup& setup, service_host& host,
+                             const void* system, std::size_t threads)
+    : service_(std::move(service)),
+      setup_(setup),
+      host_(host),
+      system_(system),
+      alive_(threads, setup.options.max_keys),
+      watches_(threads, setup.max_messages()),
+      added_watches_(threads, setup.max_messages()) {}
+
+[[gnu::noinline]] error key_lifecycle::reason_not_to_begin(message_kind kind) const {
+  if (kind == message_kind::notice) return {errc::unavailable, "the watching key has ended"};
+  return caused_by(failure_cause::limit,
+                   {errc::overloaded,
+                    concat({"the service '", service_, "' has as many keys as max_keys allows"})});
+}
+
+void key_lifecycle::begin(key_cell& cell) noexcept {
+  if (!std::exchange(cell.is_alive, true)) alive_.add(pool_thread_index(system_), 1);
+}
+
+void key_lifecycle::lend(key_cell& cell, key_state& state) {
+  begin(cell);
+  state.worker.swap(cell.worker);
+  if (!cell.extras) return;
+  if (!setup_.saves()) return state.timers.swap(cell.extras->timers);
+  state.bytes = cell.extras->bytes;
+  if (!cell.extras->timers.empty()) state.timers = cell.extras->timers;
+}
+
+void key_lifecycle::store(key_cell& cell, key_state& state, key_effects& effects) {
+  if (state.is_erased || !(setup_.saves() ? state.bytes.has_value() : state.worker != nullptr))
+    return end(cell, effects);
+  cell.worker.swap(state.worker);
+  if (!setup_.saves() && state.timers.empty()) return;
+  cell.more().bytes.swap(state.bytes);
+  cell.extras->timers.swap(state.timers);
+}
+
+[[gnu::noinline]] void key_lifecycle::end(key_cell& cell, key_effects& effects) {
+  if (std::exchange(cell.is_alive, false)) alive_.add(pool_thread_index(system_), -1);
+  if (cell.phase != key_phase::running && cell.worker) effects.worker = std::move(cell.worker);
+  if (cell.extras || cell.alarm) end_extras(cell, effects);
+}
+
+[[gnu::noinline]] void key_lifecycle::end_extras(key_cell& cell, key_effects& effects) {
+  if (cell.alarm) {
+    alarm_shard& shard = shard_of(cell);
+    const std::lock_guard hold(shard.lock);
+    shard.schedule.remove(*cell.alarm);
+  }
+  cell.alarm.reset();
+  if (!cell.extras) return;
+  count_forgotten_watches(cell.extras->watches.size());
+  const std::uint64_t version = cell.extras->version;
+  effects.more().ended.push_back(std::move(cell.extras));
+  // The cluster compares the versions of a key for as long as it is busy.
+  if (setup_.cluster && cell.mailbox.first() != nullptr) cell.more().version = version;
+}
+
+[[gnu::noinline]] void key_lifecycle::rest(key_cell& cell, key_effects& effects) {
+  if (cell.has_timers()) {
+    if (!setup_.cluster) set_alarm(cell, next_run(*first_timer(cell)), effects);
+    return;
+  }
+  if (cell.is_alive) {
+    const duration idle_time = setup_.options.idle_time;
+    if (idle_time <= duration{0}) return;
+    const time_point now = host_.now();
+    if (const duration left = idle_time - (now - cell.used); left > duration{0})
+      return set_alarm(cell, deadline_after(now, left), effects);
+  }
+  end(cell, effects);
+  cell.turn_time = {};
+  if (cell.listed_in == 0 && cell.self) effects.pin = std::move(cell.self);
+}
+
+error key_lifecycle::add_watch(key_cell& cell, key_watch& added) {
+  const std::size_t thread = pool_thread_index(system_);
+  added_watches_.add(thread, 1);
+  const std::size_t own = cell.extras ? cell.extras->watches.size() : 0;
+  if (!watches_.is_below(setup_.max_messages()) || own >= setup_.max_messages() / 2) {
+    return caused_by(failure_cause::limit,
+                     {errc::overloaded, "there are as many watches as max_messages allows"});
+  }
+  cell.more().watches.push_back(std::move(added));
+  cell.pin();
+  watches_.add(thread, 1);
+  return {};
+}
+
+bool key_lifecycle::claim_search_for_watchers() noexcept {
+  const std::size_t added = added_watches_.value();
+  if (added < watches_.value() / 16) return false;
+  added_watches_.add(pool_thread::none, -static_cast<std::int64_t>(added));
+  return true;
+}
+
+void key_lifecycle::count_forgotten_watches(std::size_t count) noexcept {
+  if (count > 0) watches_.add(pool_thread_index(system_), -static_cast<std::int64_t>(count));
+}
+
+[[gnu::noinline]] key_timers::value_type* key_lifecycle::due_timer(key_cell& cell) const {
+  if (!cell.has_timers() || setup_.cluster) return nullptr;
+  const auto first = first_timer(cell);
+  return next_run(*first) <= host_.now() ? &*first : nullptr;
+}
+
+bool key_lifecycle::retry_timer(key_cell& cell, const error& problem, time_point now) const {
+  using namespace std::chrono_literals;
+  const auto first = first_timer(cell);
+  key_timer& timer = first->second;
+  timer.retry = now + resilience::exponential_backoff(100ms, 10s, ++timer.attempts);
+  if (!verdict_on(problem).is_final &&
+      now - timer.due < setup_.options.give_up_after.value_or(duration::max()))
+    return true;
+  cell.extras->timers.erase(first);  // Its request still has the message.
+  return false;
+}
+
+std::shared_ptr<void> key_lifecycle::lend_to_lane(key_cell& cell, const void* lane, time_point now,
+                                                  key_effects& effects) {
+  cell.phase = key_phase::held;
+  cell.extras->borrower = lane;
+  cell.used = now;
+  set_alarm(cell, now + cell.send_time(), effects);
+  return std::move(cell.worker);
+}
+
+bool key_lifecycle::ends_late_loan(key_cell& cell, time_point now, key_effects& effects) {
+  if (!cell.extras || cell.extras->borrower == nullptr) return false;
+  const time_point deadline = cell.used + cell.send_time();
+  if (now < deadline) set_alarm(cell, deadline, effects);
+  return now >= deadline && std::exchange(cell.extras->borrower, nullptr) != nullptr;
+}
+
+void key_lifecycle::set_alarm(key_cell& cell, time_point due, key_effects& effects) {
+  if (!cell.alarm) cell.alarm = std::make_unique<key_alarm>(key_alarm{{}, &cell});
+  if (cell.alarm->due <= due) return;
+  cell.alarm->due = effects.more().alarm = due;
+  alarm_shard& shard = shard_of(cell);
+  const std::lock_guard hold(shard.lock);
+  shard.schedule.set(*cell.alarm, due);
+}
+
+std::vector<std::shared_ptr<key_cell>> key_lifecycle::take_due(time_point now) {
+  constexpr std::size_t max_keys_of_shard = 256;  // Other actors need the thread too.
+  std::vector<std::pair<time_point, std::shared_ptr<key_cell>>> due;
+  for (alarm_shard& shard : alarms_) {
+    const std::lock_guard hold(shard.lock);
+    for (std::size_t count = 0; count < max_keys_of_shard; ++count) {
+      const time_point time = shard.schedule.next_due();
+      const key_alarm* const alarm = shard.schedule.take_due(now);
+      if (alarm == nullptr) break;
+      due.emplace_back(time, alarm->cell->shared_from_this());  // A key with an alarm is pinned.
+    }
+  }
+  std::ranges::stable_sort(due, {}, [](const auto& entry) { return entry.first; });
+  std::vector<std::shared_ptr<key_cell>> cells;
+  cells.reserve(due.size());
+  for (auto& entry : due) cells.push_back(std::move(entry.second));
+  return cells;
+}
+
+time_point key_lifecycle::next_alarm() const {
+  time_point next = time_point::max();
+  for (const alarm_shard& shard : alarms_) {
+    const std::lock_guard hold(shard.lock);
+    next = std::min(next, shard.schedule.next_due());
+  }
+  return next;
+}
+
+}  // namespace troupe::detail

@@ -1,0 +1,464 @@
+#include "runtime/service/keys/key_requests.hpp"
+
+#include "messages/error_with_cause.hpp"
+#include "messages/failure_rules.hpp"
+#include "runtime/service/calls/caller_list.hpp"
+#include "runtime/service/keys/key_cycles.hpp"
+#include "runtime/service/keys/lane_timing.hpp"
+#include "runtime/service/keys/local_keys.hpp"
+#include "runtime/service/keys/running_session.hpp"
+
+namespace troupe::detail {
+namespace {
+
+using stage = key_request::stage;
+using progress = key_request::progress;
+
+error cancelled_call() { return {errc::cancelled, "the call was cancelled"}; }
+
+call_origin origin_of_send(message_kind kind) noexcept {
+  return {.source =
+              kind == message_kind::timer ? call_origin::kind::timer : call_origin::kind::send};
+}
+
+/// For one in `lane_timing::mean_gap`. No simulation gets here, since it has no hot lanes.
+bool draws_sample() noexcept {
+  static constinit thread_local std::uint32_t state = 1;
+  state = state * 1'664'525U + 1'013'904'223U;
+  return state < UINT32_MAX / lane_timing::mean_gap;
+}
+
+bool have_same_times(const key_timers& a, const key_timers& b) {
+  const auto times = [](const auto& named) {
+    return std::tie(named.second.due, named.second.retry);
+  };
+  return std::ranges::equal(a, b, {}, times, times);
+}
+
+/// Sets `outcome` unless it returns an error.
+error read_saved_response(const any_result& response, const key_request& request,
+                          key_cluster* cluster, keyed_response& outcome) {
+  if (!response) return response.error();
+  const auto* const keyed = envelope_of<keyed_response>(*response);
+  error problem = check_keyed_response(keyed, request.request.get());
+  if (problem || keyed == nullptr) return problem;
+  if (keyed->state.bytes)
+    problem =
+        cluster != nullptr ? cluster->check(keyed->state) : check_no_outbox(keyed->state.sends);
+  if (!problem) outcome = *keyed;
+  return problem;
+}
+
+}  // namespace
+
+error lost_key() { return {errc::unavailable, "the node has lost the key during the request"}; }
+
+outgoing_request outgoing_request_of(const key_request& request) {
+  return {.content = enclose<key_envelope>(request.request, request.self),
+          .deadline = request.deadline,
+          .id = request.ids.request,
+          .trace = request.ids.trace,
+          .attributes = request.attributes,
+          .sent = request.start,
+          .is_item = request.is_item,
+          .origin = request.origin};
+}
+
+inline message_kind key_requests::kind_of_call(const call_origin& origin) const noexcept {
+  for (const std::uint32_t service : origin.waiting) {
+    if (service == keys_.id()) return message_kind::admitted_call;
+    if (service == 0) break;
+  }
+  return origin.is_nested ? message_kind::nested_call : message_kind::outside_call;
+}
+
+[[gnu::noinline]] void key_requests::watch_cancellation(key_request& call) {
+  call.on_cancel = std::make_unique<key_request::cancellation>(
+      call.attributes->cancel, [this, weak = std::weak_ptr(call.self)] {
+        if (const auto alive = weak.lock()) interrupt(*alive, cancelled_call());
+      });
+}
+
+inline bool key_requests::submit(key_request& call,
+                                 const std::shared_ptr<const keyed_request>& waiter,
+                                 delivery& outcome, error& problem) {
+  call.origin.is_admitted = call.kind == message_kind::admitted_call;
+  if (call.attributes && call.attributes->cancel.stop_possible()) watch_cancellation(call);
+  if (waiter) note_waiter(call, waiter);
+  watch_deadline(call);
+  key_cell& cell = *call.cell;
+  if (!keys_.turns().try_accept(cell, call, call.kind, false)) {
+    owned_message message(&call);
+    outcome = keys_.turns().accept(cell, message, false, problem);
+    if (outcome != delivery::accepted) return false;
+  }
+  if (call.on_cancel || (waiter && call.is_waiting)) check_accepted(call, waiter);
+  return true;
+}
+
+// The callback of a cancellation has no effect before the call is in the mailbox.
+[[gnu::noinline]] void key_requests::check_accepted(
+    key_request& call, const std::shared_ptr<const keyed_request>& waiter) {
+  if (call.on_cancel && call.attributes->cancel.stop_requested()) interrupt(call, cancelled_call());
+  if (!waiter || call.reached != stage::waiting) return;
+  if (const error cycle = check_cycle(waiter, *call.cell)) {
+    keys_.log.warn("keys_wait_in_circle", {{"service", keys_.name()}});
+    interrupt_waiting(call, cycle);
+  }
+}
+
+[[gnu::hot]] delivery key_requests::call(key_cell& cell, outgoing_request& request,
+                                         key_callback& done, error& problem) {
+  const key_lifetime* const session = std::exchange(awaiting_key::of_thread, nullptr);
+  const std::shared_ptr<const keyed_request> waiter = request_of_session(session);
+  const auto call = std::make_shared<key_request>(kind_of_call(request.origin),
+                                                  log_context{request.id, request.trace}, nullptr);
+  call->attributes.swap(request.attributes);
+  call->request.swap(request.content);
+  call->done.swap(done);
+  call->cell = cell.shared_from_this();
+  call->self = call;
+  call->origin = request.origin;
+  call->is_item = request.is_item;
+  call->deadline = request.deadline;
+  call->sent = request.sent == time_point{} ? keys_.now() : request.sent;
+  delivery outcome = delivery::accepted;
+  if (submit(*call, waiter, outcome, problem)) return outcome;
+  release(*call);
+  request.content.swap(call->request);
+  request.attributes = call->attributes;
+  done.swap(call->done);
+  if (outcome == delivery::rejected) note_rejection(cell, call.get(), call->origin, problem);
+  if (outcome == delivery::left_to_cluster) awaiting_key::of_thread = session;
+  if (outcome == delivery::left_to_cluster && waiter) --waiter->open_key_calls;
+  return outcome;
+}
+
+inline void key_requests::set_times(key_request& call, const task_frame& frame) const {
+  call.deadline = frame.context().deadline();
+  const lane_slot* const near = keys_.scheduler().slot_near(keys_.thread());
+  if (near != nullptr && near->is_hot.load(std::memory_order_relaxed) &&
+      near->samples.load(std::memory_order_relaxed) && !frame.max_time)
+    call.timed = draws_sample() ? key_request::timing::sample : key_request::timing::none;
+  call.sent = call.timed == key_request::timing::none ? near->latest_time() : keys_.now();
+  if (frame.max_time)
+    call.deadline = std::min(call.deadline, deadline_after(call.sent, *frame.max_time));
+}
+
+[[gnu::hot, gnu::flatten]] std::shared_ptr<suspension::state> key_requests::await(
+    std::shared_ptr<key_cell>&& cell, any_value&& request, shared_attributes&& attributes,
+    task_frame& frame) {
+  const call_context& context = frame.context();
+  const call_origin origin = context.nested_origin(true);
+  auto call = std::make_shared<awaited_request>(kind_of_call(origin),
+                                                log_context{context.id(), context.trace()}, frame);
+  call->attributes.swap(attributes);
+  call->request.swap(request);
+  call->cell.swap(cell);
+  call->self = call;
+  call->origin = origin;
+  call->scope = context.scope();
+  call->open_request_key = context.open_request_key();
+  if (auto* const open = call->scope->awaited_calls) open->fetch_add(1, std::memory_order_relaxed);
+  set_times(*call, frame);
+  delivery outcome = delivery::accepted;
+  error problem;
+  if (!submit(*call, request_of_session(context.key().get()), outcome, problem))
+    reject(*call->cell, owned_message(call.get()), not_run(std::move(problem)));
+  suspension::state* const wait = &call->wait;
+  return {std::move(call), wait};
+}
+
+// The scope keeps what `awaited_calls` points at.
+inline void key_requests::resume(key_request& request, any_result&& response) {
+  auto& call = static_cast<awaited_request&>(request);
+  const std::shared_ptr<worker_scope> scope = std::move(call.scope);
+  if (auto* const open = scope->awaited_calls) open->fetch_sub(1, std::memory_order_relaxed);
+  call.wait.response.emplace(std::move(response));
+  scope->post_to(call.open_request_key, &suspension::state::resume, {call.self, &call.wait});
+}
+
+inline void key_requests::watch_deadline(key_request& request) {
+  deadlines_.add(request, keys_.thread());
+  keys_.expect(request.deadline);
+}
+
+inline void key_requests::count_as_open(key_request& request) noexcept {
+  if (!std::exchange(request.is_open_work, true)) keys_.activity().add();
+}
+
+inline std::shared_ptr<key_request> key_requests::release(key_request& request) {
+  deadlines_.remove(request);
+  if (std::exchange(request.is_open_work, false)) keys_.activity().remove();
+  return std::move(request.self);
+}
+
+[[gnu::noinline]] void key_requests::reject(const key_cell& cell, owned_message message,
+                                            const error& reason) {
+  if (message->kind == message_kind::checkout) return;
+  if (message->is_send()) {
+    note_rejection(cell, nullptr, origin_of_send(message->kind), reason);
+    return cell.losses()->count(reason);
+  }
+  key_request& call = call_of(*message.release());
+  note_rejection(cell, &call, call.origin, reason);
+  call.is_awaited ? resume(call, reason)
+                  : deliver_response(std::move(call.done), reason, keys_.log);
+  release(call);
+}
+
+std::shared_ptr<key_request> key_requests::record_of(key_cell& cell, owned_message message,
+                                                     time_point now) {
+  if (message->is_call()) return call_of(*message.release()).self;
+  auto request = std::make_shared<key_request>(message->kind, message->ids, message->attributes);
+  request->request = message->operations->share(storage_of(*message));
+  request->cell = cell.shared_from_this();
+  request->self = request;
+  request->origin = origin_of_send(message->kind);
+  request->is_timer = message->kind == message_kind::timer;
+  request->sent = request->start = now;
+  request->deadline = now + cell.send_time();
+  return request;
+}
+
+bool key_requests::take_key(key_request& request) {
+  key_cell& cell = *request.cell;
+  const key_setup& setup = keys_.setup();
+  request.key.append(cell.name);
+  if (setup.cluster) {
+    request.service = keys_.name();
+    request.hold = ++last_hold_;
+  }
+  if (setup.saves() && !request.is_timer)
+    request.release = [this, &request] { free_key(request, nullptr); };
+  count_as_open(request);
+  cell_lock hold(cell.lock);
+  if (cell.is_cleared) {
+    hold.release();
+    keys_.turns().leave(cell);
+    finish(request, not_run(keys_.closure() ? keys_.closure() : lost_key()));
+    return false;
+  }
+  const key_timers::value_type* const timer =
+      request.is_timer ? keys_.lifecycle().due_timer(cell) : nullptr;
+  cell.phase = key_phase::held;
+  cell.holder = &request;
+  request.took_key = true;
+  keys_.lifecycle().lend(cell, request.state);
+  if (timer == nullptr) return true;
+  request.origin.is_repeated = timer->second.attempts > 0;
+  request.state.timers.erase(
+      request.state.timers.find(timer->first));  // The request has its message.
+  return true;
+}
+
+void key_requests::route(key_request& request) {
+  deadlines_.remove(request);
+  request.reached = stage::routed;
+  keys_.parts().runners->send(
+      outgoing_request_of(request),
+      [this, &request](any_result&& response) { finish(request, std::move(response)); });
+}
+
+void key_requests::begin(key_request& request, const std::string& worker, time_point now) {
+  request.worker = &worker;
+  request.attempt_start = now;
+  if (!request.is_call()) watch_deadline(request);
+  request.reached.store(stage::running, std::memory_order_release);
+}
+
+bool key_requests::claim(key_request& request) noexcept {
+  stage expected = stage::running;
+  return request.reached.compare_exchange_strong(expected, stage::in_transit);
+}
+
+[[gnu::noinline]] void key_requests::hand_over(key_request& request, attempt_outcome outcome,
+                                               bool routes) {
+  deadlines_.remove(request);
+  request.reached = stage::routed;
+  if (!request.took_key) request.key = request.cell->name;
+  own_attempt attempt{.worker = *request.worker,
+                      .start = request.attempt_start,
+                      .outcome = std::move(outcome),
+                      .spans = std::move(request.spans)};
+  const std::shared_ptr<local_keys> alive =
+      keys_.shared_from_this();  // The request may end at once.
+  const routed_service_client& runners = *keys_.parts().runners;
+  auto done = [this, &request](any_result&& response) { finish(request, std::move(response)); };
+  runners.parts().calls->adopt(runners.make_begun_call(outgoing_request_of(request), done),
+                               std::move(attempt), routes);
+}
+
+[[gnu::hot, gnu::flatten]] void key_requests::succeed(key_request& request, any_value&& response,
+                                                      time_point now, bool routes) {
+  if (!request.is_awaited || request.took_key)
+    return succeed_otherwise(request, std::move(response), now, routes);
+  if (const auto waiter = request.awaiting.lock()) --waiter->open_key_calls;
+  resume(request, std::move(response));
+  release(request);
+}
+
+// The callback of a nested call only posts to its worker. The others are promised to run one at a time.
+[[gnu::noinline]] void key_requests::succeed_otherwise(key_request& request, any_value&& response,
+                                                       time_point now, bool routes) {
+  key_effects effects;
+  any_result outcome(std::move(response));
+  const bool responds = !request.took_key || give_back_key(request, outcome, now, effects);
+  key_cell& cell = *request.cell;
+  keys_.turns().notify(effects);
+  if (!outcome || !request.is_call() || request.origin.is_nested) {
+    if (responds) respond(request, std::move(outcome));
+    keys_.turns().schedule(cell, effects.destination);
+    release(request);
+    return;
+  }
+  count_as_open(request);
+  std::function<void()> deliver = [this, call = request.self] { deliver_answer(*call); };
+  request.response = *std::move(outcome);
+  request.reached.store(stage::answered, std::memory_order_release);
+  keys_.parts().runners->parts().calls->run_between_callbacks(std::move(deliver), routes);
+  keys_.turns().schedule(cell, effects.destination);
+}
+
+void key_requests::deliver_answer(key_request& request) {
+  stage expected = stage::answered;
+  if (!request.reached.compare_exchange_strong(expected, stage::ended)) return;
+  respond(request, std::move(request.response));
+  release(request);
+}
+
+void key_requests::finish(key_request& request, any_result&& response) {
+  const std::shared_ptr<key_request> alive = request.self;
+  if (!response && keys_.permits().pause(request, response.error())) return;
+  key_effects effects;
+  const bool responds = !request.took_key || give_back_key(request, response, keys_.now(), effects);
+  const bool had_permit = keys_.permits().give_back(request);
+  keys_.turns().notify(effects);  // Notices go before the response.
+  if (responds) respond(request, std::move(response));
+  keys_.turns().schedule(*request.cell, effects.destination);
+  if (had_permit) keys_.offer_ready_keys(true, false);
+  release(request);
+}
+
+bool key_requests::give_back_key(key_request& request, any_result& response, time_point now,
+                                 key_effects& effects) {
+  const bool has_handler = request.handler.exchange(progress::responded) == progress::begun;
+  if (keys_.setup().saves()) return give_back_saved_key(request, response, now, effects);
+  if (!has_handler) {
+    const std::lock_guard hold(request.cell->lock);
+    free_key(request, &request.state, now, effects);
+  }
+  return request.is_call() ||
+         !request.is_released;  // The runner counts the failure of a stashed send.
+}
+
+bool key_requests::give_back_saved_key(key_request& request, any_result& response, time_point now,
+                                       key_effects& effects) {
+  key_cell& cell = *request.cell;
+  key_cluster* const cluster = keys_.setup().cluster.get();
+  keyed_response outcome;
+  error problem = read_saved_response(response, request, cluster, outcome);
+  key_state& state = outcome.state;
+  const bool has_new_times =
+      cluster != nullptr && state.bytes && !have_same_times(state.timers, request.state.timers);
+  cell_lock hold(cell.lock);
+  const bool has_key = cell.holder == &request;
+  const bool comes_again =
+      problem && request.is_timer && has_key && keys_.lifecycle().retry_timer(cell, problem, now);
+  if (state.bytes && !has_key && !request.is_released) problem = lost_key();
+  free_key(request, state.bytes ? &state : nullptr, now, effects);
+  hold.unlock();
+  if (has_new_times) cluster->report(cell.name, {});
+  response = problem ? any_result(std::move(problem)) : std::move(outcome.response);
+  return !comes_again;
+}
+
+void key_requests::free_key(key_request& request, key_state* changed, time_point now,
+                            key_effects& effects) {
+  key_cell& cell = *request.cell;
+  if (cell.holder != &request) return;
+  cell.used = now;
+  cell.turn_time.record(now - request.start);
+  if (changed != nullptr) {
+    keys_.lifecycle().store(cell, *changed, effects);
+  } else if (!cell.has_bytes()) {
+    keys_.lifecycle().end(cell, effects);
+  }
+  if (cell.extras) {
+    cell.extras->version += changed != nullptr ? 1 : 0;
+    cell.extras->busy_time += now - request.start;
+  }
+  keys_.turns().advance(cell, effects);
+}
+
+[[gnu::noinline]] void key_requests::free_key(key_request& request, key_state* changed) {
+  const time_point now = keys_.now();
+  key_effects effects;
+  cell_lock hold(request.cell->lock);
+  free_key(request, changed, now, effects);
+  hold.unlock();
+  keys_.turns().apply(*request.cell, effects);
+}
+
+void key_requests::end_handler(key_request& request) {
+  if (request.handler.exchange(progress::handled) == progress::responded || request.is_released)
+    free_key(request, &request.state);
+}
+
+void key_requests::respond(key_request& request, any_result&& response) {
+  if (!response) {
+    note_outcome(*request.cell, &request, response.error());
+    if (!request.is_call()) return request.cell->losses()->count(response.error());
+  } else if (const auto waiter = request.awaiting.lock()) {
+    --waiter->open_key_calls;
+  }
+  if (request.is_awaited) return resume(request, std::move(response));
+  invoke_callback(request.done, std::move(response), keys_.log);
+  request.done = nullptr;
+}
+
+void key_requests::note_outcome(const key_cell& cell, const key_request* call,
+                                const error& problem) const {
+  if (const auto waiter = call != nullptr ? call->awaiting.lock() : nullptr)
+    waiter->end_key_call(problem);
+  if (keys_.setup().cluster) keys_.setup().cluster->report(cell.name, problem);
+}
+
+void key_requests::note_rejection(const key_cell& cell, const key_request* call,
+                                  const call_origin& origin, const error& reason) const {
+  note_outcome(cell, call, reason);
+  if (verdict_on(reason).counts_against != blame::nobody)
+    keys_.parts().runners->count_rejection(origin);
+}
+
+[[gnu::noinline]] void key_requests::interrupt(key_request& request, const error& reason) {
+  if (request.reached == stage::waiting) {
+    // A call that has waited only for a worker is one of the router's, which knows the load.
+    if (keys_.permits().take_ready_call(*request.cell, &request, time_point::max())) return;
+    const bool is_alarm = reason.code == errc::deadline_exceeded && reason.text.empty();
+    return interrupt_waiting(request, is_alarm ? waited_too_long_for_key() : reason);
+  }
+  if (claim(request)) {
+    const error late{errc::deadline_exceeded, "no answer before the deadline"};
+    return hand_over(request, error_with_cause(reason.text.empty() ? late : reason), false);
+  }
+  if (request.reached == stage::answered && reason.code != errc::cancelled)
+    keys_.parts().runners->parts().calls->run_alone([&] { deliver_answer(request); });
+}
+
+void key_requests::interrupt_waiting(key_request& request, const error& reason) {
+  key_cell& cell = *request.cell;
+  cell_lock hold(cell.lock);
+  if (request.reached != stage::waiting) return;
+  owned_message removed = keys_.turns().remove(cell, request);
+  hold.unlock();
+  reject(cell, std::move(removed), not_run(reason));
+}
+
+time_point key_requests::end_overdue(time_point latest_deadline, const error& reason) {
+  for (const std::shared_ptr<key_request>& request : deadlines_.find_due(latest_deadline))
+    interrupt(*request, reason);
+  return deadlines_.next_due();
+}
+
+}  // namespace troupe::detail

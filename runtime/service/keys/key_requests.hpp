@@ -1,0 +1,95 @@
+#pragma once
+
+#include "runtime/service/calls/own_attempt.hpp"
+#include "runtime/service/keys/key_turns.hpp"
+#include "runtime/service/keys/request_deadlines.hpp"
+
+namespace troupe::detail {
+
+/// Takes each `key_request` of one service from its beginning to exactly one response.
+///
+/// A lane ends a request itself only if it has succeeded quickly. The router adopts any other as if it had sent the attempt,
+/// so the rules for retries, the breaker, ejection, shedding and health exist once.
+///
+/// Any thread may call it, without the lock of a cell. `routes` is that of `dispatcher::adopt`.
+class key_requests {
+ public:
+  key_requests(local_keys& keys, std::size_t threads) : keys_(keys), deadlines_(threads) {}
+
+  /// Takes over its arguments if it accepts the call. The request has its ids, and its attributes were checked.
+  [[nodiscard]] delivery call(key_cell& cell, outgoing_request& request, key_callback& done,
+                              error& problem);
+  /// The same for `service_client::send_awaited`, outside of a cluster. A rejection is its response.
+  [[nodiscard]] std::shared_ptr<suspension::state> await(std::shared_ptr<key_cell>&& cell,
+                                                         any_value&& request,
+                                                         shared_attributes&& attributes,
+                                                         task_frame& frame);
+  /// For a message that has left its mailbox, and will not run.
+  void reject(const key_cell& cell, owned_message message, const error& reason);
+
+  /// The record of a message that has left its mailbox. The time of a send begins at `now`.
+  [[nodiscard]] std::shared_ptr<key_request> record_of(key_cell& cell, owned_message message,
+                                                       time_point now);
+  /// Gives the request the running key and its state. Returns false, and ends it, if that key was cleared.
+  [[nodiscard]] bool take_key(key_request& request);
+  /// Asks the router for a worker.
+  void route(key_request& request);
+  /// A lane begins its attempt. Then either `claim` succeeds, or the router adopts it at its deadline or cancellation.
+  void begin(key_request& request, const std::string& worker, time_point now);
+  /// After true, `succeed` or `hand_over` must follow.
+  [[nodiscard]] static bool claim(key_request& request) noexcept;
+  void succeed(key_request& request, any_value&& response, time_point now, bool routes);
+  void hand_over(key_request& request, attempt_outcome outcome, bool routes);
+  /// For the router's response, or one in its place.
+  void finish(key_request& request, any_result&& response);
+
+  /// For a runner of keys without `save`: the handler has ended, and `request.state` is what the key has now.
+  void end_handler(key_request& request);
+
+  /// Ends the requests whose deadline is not after `latest_deadline`. Returns the earliest deadline of the others.
+  /// A reason without a text gets the one that fits each request.
+  time_point end_overdue(time_point latest_deadline, const error& reason);
+  [[nodiscard]] time_point next_deadline() { return deadlines_.next_due(); }
+
+ private:
+  [[nodiscard]] message_kind kind_of_call(const call_origin& origin) const noexcept;
+  void set_times(key_request& call, const task_frame& frame) const;
+  /// Returns whether the mailbox has accepted it. Otherwise it sets `outcome`.
+  [[nodiscard]] bool submit(key_request& call, const std::shared_ptr<const keyed_request>& waiter,
+                            delivery& outcome, error& problem);
+  void check_accepted(key_request& call, const std::shared_ptr<const keyed_request>& waiter);
+  void watch_cancellation(key_request& call);
+  void succeed_otherwise(key_request& request, any_value&& response, time_point now, bool routes);
+  static void resume(key_request& request, any_result&& response);
+  void watch_deadline(key_request& request);
+  void count_as_open(key_request& request) noexcept;
+  void interrupt(key_request& request, const error& reason);
+  void interrupt_waiting(key_request& request, const error& reason);
+  /// Returns false if the request is a timer that will come again.
+  [[nodiscard]] bool give_back_key(key_request& request, any_result& response, time_point now,
+                                   key_effects& effects);
+  [[nodiscard]] bool give_back_saved_key(key_request& request, any_result& response, time_point now,
+                                         key_effects& effects);
+  /// Needs the lock of the cell. `changed` may be null; see `key_lifecycle::store`.
+  void free_key(key_request& request, key_state* changed, time_point now, key_effects& effects);
+  void free_key(key_request& request, key_state* changed);
+  void respond(key_request& request, any_result&& response);
+  void deliver_answer(key_request& request);
+  void note_outcome(const key_cell& cell, const key_request* call, const error& problem) const;
+  void note_rejection(const key_cell& cell, const key_request* call, const call_origin& origin,
+                      const error& reason) const;
+  /// Returns the last reference that the keys had.
+  std::shared_ptr<key_request> release(key_request& request);
+
+  local_keys& keys_;
+  request_deadlines deadlines_;
+  alignas(cache_line_bytes) std::atomic<std::uint64_t> last_hold_ =
+      1ULL << 63U;  // The cluster counts its own from 0.
+};
+
+/// What the router gets for it.
+[[nodiscard]] outgoing_request outgoing_request_of(const key_request& request);
+
+[[nodiscard]] error lost_key();
+
+}  // namespace troupe::detail

@@ -1,0 +1,378 @@
+#include "runtime/service/keys/key_turns.hpp"
+
+#include "runtime/service/keys/local_keys.hpp"
+
+namespace troupe::detail {
+namespace {
+
+constexpr std::size_t active_messages_per_worker = 24;
+
+// The cluster finds cycles across nodes, and shares a hot key among the callers of all nodes.
+bool is_for_cluster(const key_cell& cell, key_message& message, std::size_t max_ahead) {
+  if (!message.is_call() || !cell.is_busy()) return false;
+  const key_request& call = call_of(message);
+  const std::size_t ahead = cell.mailbox.waiting();
+  const duration wait = cell.turn_time.mean() * static_cast<duration::rep>(ahead);
+  return !call.awaiting.expired() || ahead >= max_ahead || wait > (call.deadline - call.sent) / 8;
+}
+
+key_destination list_in(key_cell& cell, ready_queue queue) noexcept {
+  if ((cell.listed_in & bit_of(queue)) != 0) [[unlikely]]
+    return key_destination::already_listed;
+  cell.listed_in |= bit_of(queue);
+  return queue == ready_queue::sends ? key_destination::send_queue : key_destination::call_queue;
+}
+
+[[gnu::noinline]] void unlock_unlisted(key_cell& cell) {
+  std::shared_ptr<service_client> pin;
+  if (cell.listed_in == 0 && !cell.exists()) pin.swap(cell.self);
+  cell.lock.unlock();
+}
+
+bool unlock_unchanged(key_cell& cell) noexcept {
+  cell.lock.unlock();
+  return false;
+}
+
+/// A key that is alive or busy is kept already.
+void keep(key_cell& cell) {
+  cell.pin();
+  cell.is_new = false;
+}
+
+void mark_as_queued(key_message& message) {
+  if (message.is_call())
+    call_of(message).reached.store(key_request::stage::waiting, std::memory_order_relaxed);
+}
+
+}  // namespace
+
+std::size_t max_active_messages(const service_options& options) {
+  return std::clamp<std::size_t>(options.waiting_limit / 4, options.workers,
+                                 active_messages_per_worker * options.workers);
+}
+
+key_turns::key_turns(local_keys& keys, const service_options& options, std::size_t threads)
+    : keys_(keys),
+      max_first_messages_(max_active_messages(options)),
+      max_ready_calls_(std::clamp<std::size_t>(options.waiting_limit / 4, 1, 1024)),
+      has_idle_time_(keys.setup().options.idle_time > duration{0}),
+      bounds_(threads, keys.setup().max_messages(),
+              keys.setup().cluster ? SIZE_MAX : options.waiting_limit) {}
+
+// Other calls to an idle key always may: beyond `max_ready_calls_`, the router bounds them.
+inline bool key_turns::may_go_first(message_kind kind, const lane_slot* near) const noexcept {
+  if (kind == message_kind::outside_call || kind == message_kind::nested_call) return true;
+  const ready_keys& shared = keys_.scheduler().shared();
+  return (kind == message_kind::admitted_call ? shared.calls() : shared.size()) <
+             max_first_messages_ &&
+         (near == nullptr || near->own.size() < active_messages_per_worker);
+}
+
+// This is the usual case of `accept`, which decides alike.
+bool key_turns::try_accept(key_cell& cell, key_message& message, message_kind kind,
+                           bool sender_waits) {
+  const std::size_t thread = keys_.thread();
+  lane_slot* const near = keys_.scheduler().slot_near(thread);
+  const bool is_send = kind <= message_kind::timer;
+  cell.lock.lock();
+  if (keys_.is_restricted()) [[unlikely]]
+    return unlock_unchanged(cell);
+  const bool goes_first = !cell.is_busy() && may_go_first(kind, near);
+  if (!goes_first && !(is_send && bounds_.has_room(cell.mailbox, kind, sender_waits))) [[unlikely]]
+    return unlock_unchanged(cell);
+  if (cell.is_busy()) {
+    bounds_.push_send(cell.mailbox, message, thread);
+    cell.lock.unlock();
+    return true;
+  }
+  if (!cell.is_alive) [[unlikely]]
+    return try_begin(cell, message, goes_first, near);
+  goes_first ? cell.mailbox.push(message, false) : bounds_.push_send(cell.mailbox, message, thread);
+  if (!is_send) mark_as_queued(message);
+  cell.phase = key_phase::ready;
+  const key_destination destination =
+      is_send ? list_in(cell, ready_queue::sends) : make_ready(cell);
+  cell.lock.unlock();
+  list(cell, destination, near);
+  return true;
+}
+
+// It goes on with `try_accept` for an idle key that is not alive.
+[[gnu::hot, gnu::flatten, gnu::noinline]] bool key_turns::try_begin(key_cell& cell,
+                                                                    key_message& message,
+                                                                    bool goes_first,
+                                                                    lane_slot* near) {
+  if (!keys_.lifecycle().may_begin(message.kind)) return unlock_unchanged(cell);
+  const bool is_new = cell.is_new;
+  keep(cell);
+  if (goes_first) keys_.lifecycle().begin(cell);
+  goes_first ? cell.mailbox.push(message, false)
+             : bounds_.push_send(cell.mailbox, message, keys_.thread());
+  mark_as_queued(message);
+  const key_destination destination = make_ready(cell);
+  cell.lock.unlock();
+  if (!is_new || destination != key_destination::send_queue ||
+      !key_scheduler::add_child(cell, near))
+    list(cell, destination, near);
+  return true;
+}
+
+[[gnu::noinline]] delivery key_turns::accept(key_cell& cell, owned_message& message,
+                                             bool sender_waits, error& problem) {
+  cell_lock hold(cell.lock);
+  const key_setup& setup = keys_.setup();
+  if (setup.cluster &&
+      (!keys_.gate().admits(cell) || is_for_cluster(cell, *message, setup.max_ahead)))
+    return delivery::left_to_cluster;
+  key_effects effects;
+  key_lifecycle& lifecycle = keys_.lifecycle();
+  const bool is_idle = !cell.is_busy();
+  const bool goes_first =
+      is_idle && may_go_first(message->kind, keys_.scheduler().slot_near(keys_.thread()));
+  problem = keys_.closure();
+  if (!problem && is_idle && !cell.is_alive && !lifecycle.may_begin(message->kind))
+    problem = lifecycle.reason_not_to_begin(message->kind);
+  if (!problem && !goes_first) problem = find_room(cell, *message, sender_waits, effects);
+  if (!problem) {
+    if (goes_first) lifecycle.begin(cell);
+    goes_first ? cell.mailbox.push(*message, false)
+               : bounds_.push(cell.mailbox, *message, keys_.thread());
+    keep(cell);
+    mark_as_queued(*message.release());
+    if (is_idle) effects.destination = make_ready(cell);
+    if (!is_idle && cell.phase == key_phase::ready) effects.destination = list_for_calls(cell);
+  } else if (is_idle && !sender_waits && !cell.is_alive) {
+    // A watched key whose first message fails has ended, unless that will come again.
+    cell.is_new = false;
+    lifecycle.rest(cell, effects);
+  }
+  hold.unlock();
+  apply(cell, effects);
+  return problem ? delivery::rejected : delivery::accepted;
+}
+
+// A call may take the room of one of a larger caller.
+error key_turns::find_room(key_cell& cell, key_message& message, bool sender_waits,
+                           key_effects& effects) {
+  const bool is_outside = message.kind == message_kind::outside_call;
+  if (!is_outside && !bounds_.has_room(cell.mailbox, message.kind, sender_waits))
+    return overloaded_key("as many messages wait for the key or its service as may (max_messages)");
+  if (!message.is_call()) return {};
+  const key_request& call = call_of(message);
+  for (;;) {
+    error problem;
+    if (is_outside && !bounds_.has_room_for_outside(cell.mailbox, call)) {
+      problem =
+          overloaded_key("as many calls wait for the key or its service as may (waiting_limit)");
+    } else if (would_wait_too_long(cell.mailbox, call, cell.turn_time.mean(), call.sent)) {
+      problem = overloaded_key();
+    }
+    mailbox_call* const excess = problem ? make_room_for(cell.mailbox, call, call.sent) : nullptr;
+    if (excess == nullptr) return problem;
+    effects.reject(cell, remove(cell, *excess), std::move(problem));
+  }
+}
+
+void key_turns::push(key_cell& cell, owned_message message, key_effects& effects) {
+  bounds_.push(cell.mailbox, *message, keys_.thread());
+  keep(cell);
+  mark_as_queued(*message.release());
+  if (!cell.is_busy()) advance(cell, effects);
+}
+
+inline key_destination key_turns::make_ready(key_cell& cell) const {
+  cell.phase = key_phase::ready;
+  const message_kind first = cell.mailbox.first()->kind;
+  if (first <= message_kind::timer) [[likely]] {
+    const key_destination urgent =
+        cell.mailbox.calls() == nullptr ? key_destination::none : list_for_calls(cell);
+    return urgent != key_destination::none ? urgent : list_in(cell, ready_queue::sends);
+  }
+  const waiting_calls* const calls = cell.mailbox.calls();
+  const bool is_admitted =
+      first == message_kind::admitted_call || (calls != nullptr && calls->admitted > 0);
+  if (is_admitted ||
+      (!keys_.needs_permits() && keys_.scheduler().shared().calls() < max_ready_calls_))
+    return list_in(cell, ready_queue::calls);
+  cell.phase = key_phase::running;
+  return key_destination::router;
+}
+
+// A call must not wait for a burst to other keys because a send is ahead of it. While sends need permits they are paced,
+// and only those before an admitted call may pass, since the holders of slots wait for that.
+[[gnu::noinline]] key_destination key_turns::list_for_calls(key_cell& cell) const {
+  const waiting_calls* const calls = cell.mailbox.calls();
+  if (calls == nullptr || (calls->admitted == 0 && keys_.needs_permits()))
+    return key_destination::none;
+  return list_in(cell, ready_queue::calls);
+}
+
+inline void key_turns::list(key_cell& cell, key_destination destination, lane_slot* near) {
+  if (destination == key_destination::send_queue &&
+      keys_.scheduler().add_near({&cell, ready_queue::sends}, near)) [[likely]]
+    return;
+  if (destination == key_destination::call_queue &&
+      keys_.scheduler().add_near({&cell, ready_queue::calls}, near))
+    return;
+  list_for_all(cell, destination);
+}
+
+[[gnu::noinline]] void key_turns::list_for_all(key_cell& cell, key_destination destination) {
+  if (destination == key_destination::router) return keys_.permits().request_for_call(cell);
+  if (destination == key_destination::already_listed) return keys_.offer_ready_keys(false, true);
+  const bool is_call = destination == key_destination::call_queue;
+  const bool is_first =
+      keys_.scheduler().add_shared({&cell, is_call ? ready_queue::calls : ready_queue::sends});
+  keys_.offer_ready_keys(is_first, is_call);
+}
+
+void key_turns::schedule(key_cell& cell, key_destination destination) {
+  if (destination != key_destination::none)
+    list(cell, destination, keys_.scheduler().slot_near(keys_.thread()));
+}
+
+bool key_turns::claim(const ready_key& key) {
+  key_cell& cell = *key.cell;
+  cell.lock.lock();
+  cell.listed_in ^= bit_of(key.queue);
+  if (cell.phase != key_phase::ready) [[unlikely]] {
+    unlock_unlisted(cell);
+    return false;
+  }
+  cell.phase = key_phase::running;
+  return true;
+}
+
+owned_message key_turns::remove(key_cell& cell, key_message& message) {
+  bounds_.remove(cell.mailbox, message, keys_.thread());
+  if (message.is_call()) {
+    key_request& call = call_of(message);
+    call.reached.store(key_request::stage::in_transit, std::memory_order_relaxed);
+    call.start = std::max(call.sent, cell.used);
+  }
+  return owned_message(&message);
+}
+
+owned_message key_turns::remove_first_send(key_cell& cell) {
+  key_message& message = cell.mailbox.pop_send();
+  if (message.is_waiting) bounds_.count_popped_send(keys_.thread());
+  return owned_message(&message);
+}
+
+// After the rejection of a send the key is listed again, so that a long mailbox does not keep its lock.
+[[gnu::noinline]] owned_message key_turns::take(key_cell& cell, time_point now,
+                                                key_effects& effects) {
+  key_lifecycle& lifecycle = keys_.lifecycle();
+  for (key_message* first = cell.mailbox.first(); first != nullptr && !cell.is_cleared;) {
+    if (first->kind == message_kind::checkout) break;
+    if (first->kind == message_kind::timer) return take_timer(cell);
+    error problem;
+    if (first->is_call() && first->is_waiting)
+      problem = check_first_call(cell.mailbox, call_of(*first), cell.turn_time.mean(), now);
+    if (!problem && !cell.is_alive && !lifecycle.may_begin(first->kind))
+      problem = lifecycle.reason_not_to_begin(first->kind);
+    owned_message taken = remove(cell, *first);
+    if (!problem) {
+      lifecycle.begin(cell);
+      return taken;
+    }
+    effects.reject(cell, std::move(taken), std::move(problem));
+    first = cell.mailbox.first();
+    if (first != nullptr && !first->is_call()) break;
+  }
+  return nullptr;
+}
+
+[[gnu::noinline]] owned_message key_turns::take_and_unlock(key_cell& cell, time_point now) {
+  key_effects effects;
+  owned_message message = take(cell, now, effects);
+  if (!message) advance(cell, effects);
+  cell.lock.unlock();
+  apply(cell, effects);
+  return message;
+}
+
+owned_message key_turns::take_timer(key_cell& cell) {
+  cell.awaits_timer = false;
+  owned_message taken = remove(cell, *cell.mailbox.first());
+  const key_timers::value_type* const timer = keys_.lifecycle().due_timer(cell);
+  if (timer == nullptr) return nullptr;  // An earlier message has cancelled it.
+  *static_cast<any_value*>(storage_of(*taken)) = timer->second.message;
+  return taken;
+}
+
+void key_turns::leave(key_cell& cell) {
+  if (cell.mailbox.first() != nullptr || !cell.is_alive || has_idle_time_ || cell.has_timers() ||
+      cell.is_cleared) [[unlikely]]
+    return advance_and_unlock(cell);
+  cell.phase = key_phase::idle;
+  cell.lock.unlock();
+}
+
+[[gnu::hot, gnu::flatten, gnu::noinline]] void key_turns::advance_and_unlock(key_cell& cell) {
+  const key_message* const first = cell.mailbox.first();
+  if (first != nullptr && first->is_send() && cell.is_alive && !cell.is_cleared &&
+      !cell.has_timers()) {
+    const key_destination destination = make_ready(cell);
+    cell.lock.unlock();
+    return schedule(cell, destination);
+  }
+  key_effects effects;
+  advance(cell, effects);
+  cell.lock.unlock();
+  apply(cell, effects);
+}
+
+[[gnu::noinline]] void key_turns::advance(key_cell& cell, key_effects& effects) {
+  key_lifecycle& lifecycle = keys_.lifecycle();
+  cell.phase = key_phase::idle;
+  cell.holder = nullptr;
+  if (std::exchange(cell.is_cleared, false) || (!cell.is_alive && cell.worker))
+    lifecycle.end(cell, effects);
+  if (cell.has_timers() && !cell.awaits_timer && lifecycle.due_timer(cell) != nullptr) {
+    cell.awaits_timer = true;
+    bounds_.push(cell.mailbox, *make_message(message_kind::timer, nullptr).release(),
+                 keys_.thread());
+  }
+  const key_message* const first = cell.mailbox.first();
+  if (first == nullptr) return lifecycle.rest(cell, effects);
+  if (first->kind == message_kind::checkout) return check_out(cell, effects);
+  effects.destination = make_ready(cell);
+}
+
+void key_turns::check_out(key_cell& cell, key_effects& effects) {
+  effects.more().checkout = remove(cell, *cell.mailbox.first());
+  effects.more().contents = check_out_contents(cell);
+}
+
+void key_turns::clear(key_cell& cell, const error& reason, key_effects& effects) {
+  while (key_message* const first = cell.mailbox.first())
+    effects.reject(cell, remove(cell, *first), reason);
+  cell.awaits_timer = cell.is_new = false;
+  cell.is_cleared = cell.phase == key_phase::running;
+  if (!cell.is_cleared) cell.phase = key_phase::idle;
+  keys_.lifecycle().end(cell, effects);
+  if (!cell.is_cleared) advance(cell, effects);
+}
+
+void key_turns::notify(key_effects& effects) {
+  effects.worker.reset();
+  if (effects.rare) notify_rarely(*std::exchange(effects.rare, {}));
+}
+
+[[gnu::noinline]] void key_turns::notify_rarely(key_effects::rare_effects& effects) {
+  for (auto& [message, reason] : effects.rejections)
+    keys_.requests().reject(*effects.cell, std::move(message), not_run(std::move(reason)));
+  if (effects.checkout)
+    static_cast<const key_checkout*>(content_of(*effects.checkout))
+        ->receive(std::move(effects.contents));
+  for (const std::unique_ptr<key_extras>& ended : effects.ended) {
+    if (keys_.closure().code == errc::stopping) break;  // Their watchers end too.
+    for (auto& [watcher, notice] : ended->watches)      // The watcher counts a failure.
+      std::ignore = watcher->post(std::move(notice), nullptr, send_mode::if_alive);
+  }
+  keys_.ring_by(effects.alarm);
+}
+
+}  // namespace troupe::detail

@@ -1,0 +1,85 @@
+#pragma once
+
+#include <mutex>
+
+#include "runtime/service/keys/key_effects.hpp"
+#include "runtime/service/keys/key_scheduler.hpp"
+#include "runtime/service/keys/mailbox_bounds.hpp"
+
+namespace troupe::detail {
+
+using cell_lock = std::unique_lock<spin_lock>;
+
+enum class delivery : std::uint8_t { accepted, rejected, left_to_cluster };
+
+/// Moves keys through the phases of `key_phase`: it puts a message into its mailbox, makes the key ready, and hands the next
+/// message to whoever has claimed it. A key takes its messages in the order of their arrival.
+///
+/// Any thread may call it. `remove` and the functions that take
+/// `key_effects` need the lock of the cell, but for `notify`, `schedule` and `apply`, which follow its release.
+class key_turns {
+ public:
+  key_turns(local_keys& keys, const service_options& options, std::size_t threads);
+
+  /// Takes over the message if it accepts it. `problem` gets the reason of a rejection.
+  [[nodiscard]] delivery accept(key_cell& cell, owned_message& message, bool sender_waits,
+                                error& problem);
+  /// The same for the usual case. After false, nothing has changed, and `accept` must decide. `kind` is that of the
+  /// message, for the compiler.
+  [[nodiscard]] bool try_accept(key_cell& cell, key_message& message, message_kind kind,
+                                bool sender_waits);
+  /// Adds a message of the runtime beyond all bounds.
+  void push(key_cell& cell, owned_message message, key_effects& effects);
+
+  /// For a key that has left a ready queue. After true it is `running`, and the caller has its lock.
+  [[nodiscard]] static bool claim(const ready_key& key);
+  /// Removes the first message of a running key. Returns null if there is none to run.
+  [[nodiscard]] owned_message take(key_cell& cell, time_point now, key_effects& effects);
+  /// The same, and releases the lock, which the caller must have. Without a message, the key is no longer running.
+  [[nodiscard]] owned_message take_and_unlock(key_cell& cell, time_point now);
+  /// Removes any message that waits.
+  [[nodiscard]] owned_message remove(key_cell& cell, key_message& message);
+  [[nodiscard]] owned_message remove_first_send(key_cell& cell);
+  /// Frees a running key, and releases its lock, which the caller must have. The cell may be gone when it returns.
+  void leave(key_cell& cell);
+  /// For a key that is free: it rests, or goes on with its next message.
+  void advance(key_cell& cell, key_effects& effects);
+  /// The key ends. Its messages are rejected, and whoever has it loses it.
+  void clear(key_cell& cell, const error& reason, key_effects& effects);
+
+  /// The first half of `apply`: all that others may see. A response may go between the two.
+  void notify(key_effects& effects);
+  void schedule(key_cell& cell, key_destination destination);
+  void apply(key_cell& cell, key_effects& effects) {
+    notify(effects);
+    schedule(cell, effects.destination);
+  }
+
+  [[nodiscard]] std::size_t waiting() const noexcept { return bounds_.waiting(); }
+
+ private:
+  [[nodiscard]] bool may_go_first(message_kind kind, const lane_slot* near) const noexcept;
+  [[nodiscard]] bool try_begin(key_cell& cell, key_message& message, bool goes_first,
+                               lane_slot* near);
+  void advance_and_unlock(key_cell& cell);
+  void list_for_all(key_cell& cell, key_destination destination);
+  [[nodiscard]] error find_room(key_cell& cell, key_message& message, bool sender_waits,
+                                key_effects& effects);
+  [[nodiscard]] key_destination make_ready(key_cell& cell) const;
+  [[nodiscard]] key_destination list_for_calls(key_cell& cell) const;
+  void list(key_cell& cell, key_destination destination, lane_slot* near);
+  [[nodiscard]] owned_message take_timer(key_cell& cell);
+  void check_out(key_cell& cell, key_effects& effects);
+  void notify_rarely(key_effects::rare_effects& effects);
+
+  local_keys& keys_;
+  const std::size_t max_first_messages_;  // that are ready without counting as waiting
+  const std::size_t max_ready_calls_;
+  const bool has_idle_time_;
+  mailbox_bounds bounds_;
+};
+
+/// Enough messages to keep the workers busy, and few enough to leave slots of the router to callers.
+[[nodiscard]] std::size_t max_active_messages(const service_options& options);
+
+}  // namespace troupe::detail

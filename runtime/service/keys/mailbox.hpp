@@ -1,0 +1,126 @@
+#pragma once
+
+#include <troupe/service.hpp>
+
+#include <map>
+#include <memory>
+#include <string>
+
+#include "runtime/service/keys/linked_list.hpp"
+
+namespace troupe::detail {
+
+enum class message_kind : std::uint8_t {
+  send,
+  notice,    // a send that begins no key
+  timer,     // It gets its content when its turn begins.
+  checkout,  // The cluster takes the key for a turn of its own.
+  outside_call,
+  nested_call,
+  admitted_call  // A request of the same service waits for it.
+};
+
+/// What every message to a key begins with. A call is a `mailbox_call`. The content of the others follows this header.
+struct alignas(std::max_align_t) key_message {
+  key_message(message_kind its_kind, const log_context& its_ids,
+              const shared_attributes& its_attributes) noexcept
+      : ids(its_ids), kind(its_kind) {
+    if (its_attributes) [[unlikely]]
+      attributes = its_attributes;
+  }
+
+  [[nodiscard]] bool is_send() const noexcept { return kind <= message_kind::timer; }
+  [[nodiscard]] bool is_call() const noexcept { return kind >= message_kind::outside_call; }
+
+  key_message* next = nullptr;
+  key_message* previous = nullptr;
+  log_context ids;
+  shared_attributes attributes;
+  const value_operations* operations = nullptr;  // of the content; null for a call
+  message_kind kind;
+  bool has_spare_block = false;  // of `message_memory`
+  bool is_waiting = false;       // see `mailbox::push`
+};
+
+struct mailbox_call : key_message {
+  using key_message::key_message;
+
+  [[nodiscard]] const std::string& caller() const { return or_defaults(attributes).caller; }
+  [[nodiscard]] bool may_be_shed() const {
+    return kind != message_kind::admitted_call &&
+           or_defaults(attributes).priority != call_priority::urgent;
+  }
+
+  mailbox_call* next_call = nullptr;
+  mailbox_call* previous_call = nullptr;
+  time_point sent;
+  time_point deadline;
+};
+
+/// The calls that wait in one mailbox.
+struct waiting_calls {
+  linked_list<mailbox_call, &mailbox_call::next_call, &mailbox_call::previous_call> list;
+  std::size_t all = 0;
+  std::size_t outside = 0;
+  std::size_t admitted = 0;
+  std::map<std::string, std::size_t> by_caller;  // those that may be shed
+  time_point overloaded_until;                   // belongs to the shedding rule
+};
+
+/// The messages of one key in the order of their arrival. Any of them can leave early, as a call does at its deadline.
+/// It owns none of them, and has no bounds: see `mailbox_bounds` and shedding_rule.hpp.
+///
+/// Not thread-safe. Any thread may use it while it holds the lock of the key.
+class mailbox {
+ public:
+  [[nodiscard]] key_message* first() const noexcept { return messages_.first(); }
+  [[nodiscard]] key_message* last() const noexcept { return messages_.last(); }
+  [[nodiscard]] key_message* before(const key_message& message) const noexcept {
+    return messages_.before(message);
+  }
+  /// The number of messages that were pushed as waiting ones.
+  [[nodiscard]] std::size_t waiting() const noexcept { return waiting_; }
+  /// Null if none of these is a call.
+  [[nodiscard]] waiting_calls* calls() const noexcept { return calls_.get(); }
+
+  /// A message to an idle key that is about to run is not waiting. It is then the first, and counts for no bound.
+  void push(key_message& message, bool is_waiting) {
+    message.is_waiting = is_waiting;
+    if (is_waiting && message.is_call()) add_call(static_cast<mailbox_call&>(message));
+    waiting_ += is_waiting ? 1 : 0;
+    messages_.push(message);
+  }
+  void push_waiting_send(key_message& message) noexcept {
+    message.is_waiting = true;
+    ++waiting_;
+    messages_.push(message);
+  }
+  void remove(key_message& message) {
+    messages_.remove(message);
+    if (!message.is_waiting) return;
+    --waiting_;
+    if (message.is_call()) remove_call(static_cast<mailbox_call&>(message));
+  }
+
+  /// The same for the first message, if that is no call.
+  [[nodiscard]] key_message& pop_send() noexcept {
+    key_message& message = messages_.pop();
+    waiting_ -= message.is_waiting ? 1 : 0;
+    if (const key_message* const behind =
+            messages_.first()) {  // A long mailbox has left the cache.
+      __builtin_prefetch(behind);
+      __builtin_prefetch(behind + 1);
+    }
+    return message;
+  }
+
+ private:
+  void add_call(mailbox_call& call);
+  void remove_call(mailbox_call& call);
+
+  linked_list<key_message, &key_message::next, &key_message::previous> messages_;
+  std::unique_ptr<waiting_calls> calls_;
+  std::size_t waiting_ = 0;
+};
+
+}  // namespace troupe::detail

@@ -1,0 +1,68 @@
+#pragma once
+
+#include <new>
+
+#include "runtime/service/keys/key_request.hpp"
+#include "runtime/service/keys/message_memory.hpp"
+
+// A message that is no call is one allocation: its `key_message`, and then its content. A call owns itself.
+
+namespace troupe::detail {
+
+/// For content that is an `any_value` already.
+inline constexpr value_operations shared_content{
+    .bytes = sizeof(any_value),
+    .move = operations_of<any_value>.move,
+    .destroy = operations_of<any_value>.destroy,
+    .share = [](void* from) { return std::move(*static_cast<any_value*>(from)); }};
+
+[[nodiscard]] inline void* storage_of(key_message& message) noexcept { return &message + 1; }
+
+[[nodiscard]] inline key_request& call_of(key_message& message) noexcept {
+  return static_cast<key_request&>(message);
+}
+
+/// The request that a handler gets.
+[[nodiscard]] inline const void* content_of(key_message& message) noexcept {
+  if (message.is_call()) return call_of(message).request.get();
+  void* const storage = storage_of(message);
+  return message.operations == &shared_content ? static_cast<any_value*>(storage)->get() : storage;
+}
+
+/// It runs destructors of the program, so no lock may be held. It leaves a call alone, which must still exist.
+struct message_deleter {
+  void operator()(key_message* message) const noexcept {
+    if (message->is_call()) return;
+    const value_operations& operations = *message->operations;
+    operations.destroy(storage_of(*message));
+    const std::size_t bytes = sizeof(key_message) + operations.bytes;
+    const bool has_spare_block = message->has_spare_block;
+    std::destroy_at(message);
+    if (has_spare_block) [[likely]]
+      return message_memory_of_thread.put(message, bytes);
+    std::allocator<std::byte>().deallocate(reinterpret_cast<std::byte*>(message), bytes);
+    message_memory_of_thread.note_lack(bytes);
+  }
+};
+using owned_message = std::unique_ptr<key_message, message_deleter>;
+
+/// Moves from `content`.
+[[nodiscard]] inline owned_message make_message(message_kind kind, const log_context& ids,
+                                                const shared_attributes& attributes, void* content,
+                                                const value_operations& operations) {
+  const std::size_t bytes = sizeof(key_message) + operations.bytes;
+  void* const spare = message_memory_of_thread.take(bytes);
+  void* const memory = spare != nullptr ? spare : std::allocator<std::byte>().allocate(bytes);
+  auto* const message = ::new (memory) key_message(kind, ids, attributes);
+  message->has_spare_block = spare != nullptr;
+  message->operations = &operations;
+  operations.move(content, storage_of(*message));
+  return owned_message(message);
+}
+
+/// For a message of the runtime.
+[[nodiscard]] inline owned_message make_message(message_kind kind, any_value content) {
+  return make_message(kind, {}, nullptr, &content, shared_content);
+}
+
+}  // namespace troupe::detail
