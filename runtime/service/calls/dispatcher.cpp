@@ -90,6 +90,13 @@ std::size_t dispatcher::suspended_requests() const {
   return sum;
 }
 
+std::size_t dispatcher::count_unrouted() const {
+  const std::lock_guard hold(lock_);
+  std::size_t sum = 0;
+  for (const auto& queue : queues_) sum += queue->suspended_by_lane;
+  return sum;
+}
+
 dispatcher::worker_summary dispatcher::summarize_workers() const {
   const std::lock_guard hold(lock_);
   worker_summary summary;

@@ -51,6 +51,8 @@ class dispatcher final : public std::enable_shared_from_this<dispatcher> {
   /// Responds before it returns only if no router runs.
   void submit(std::shared_ptr<service_call>&& call);
   [[nodiscard]] std::size_t suspended_requests() const;
+  /// Those of them that the lanes of keys have begun by themselves.
+  [[nodiscard]] std::size_t unrouted_requests() const { return has_keys_ ? count_unrouted() : 0; }
   /// How many requests the present workers can have at a time. It follows their number.
   [[nodiscard]] std::uint64_t capacity() const noexcept {
     return capacity_.load(std::memory_order_relaxed);
@@ -119,6 +121,7 @@ class dispatcher final : public std::enable_shared_from_this<dispatcher> {
   }
 
  private:
+  [[nodiscard]] std::size_t count_unrouted() const;
   class transport;
   using lock = std::unique_lock<spin_lock>;
 

@@ -199,7 +199,8 @@ routed_service_client::routed_service_client(dependencies deps)
 
 std::uint64_t routed_service_client::open_requests() const {
   const versioned_calls* versions = versions_.load(std::memory_order_acquire);
-  return versions != nullptr ? versions->open_requests() : open_->awaited();
+  if (versions != nullptr) return versions->open_requests();
+  return open_->awaited() + (deps_.calls ? deps_.calls->unrouted_requests() : 0);
 }
 
 [[gnu::hot, gnu::flatten]] error routed_service_client::try_send(

@@ -91,6 +91,7 @@ class alignas(2 * cache_line_bytes) key_lane final : public worker_lane {
   [[nodiscard]] bool have_others_work() const noexcept {
     return slot_.own.size() > 0 || keys_->scheduler().shared().size() > 0;
   }
+  void leave_keys_to_router();
   void begin_period();
   void update_sampling();
   void report_successes();
@@ -131,7 +132,12 @@ class alignas(2 * cache_line_bytes) key_lane final : public worker_lane {
 class key_lane::response_receiver final : public worker_responses::receiver {
  public:
   response_receiver(key_lane& lane, std::shared_ptr<key_request> request)
-      : lane_(lane), request_(std::move(request)) {}
+      : lane_(lane), request_(std::move(request)) {
+    ++queue_.suspended_by_lane;
+  }
+  ~response_receiver() override { --queue_.suspended_by_lane; }
+  response_receiver(const response_receiver&) = delete;
+  response_receiver& operator=(const response_receiver&) = delete;
 
   void receive(attempt_outcome&& outcome) override {
     lane_.receive(request_, std::move(outcome), {});
@@ -139,6 +145,7 @@ class key_lane::response_receiver final : public worker_responses::receiver {
 
  private:
   key_lane& lane_;
+  worker_queue& queue_ = *lane_.queue_;
   const std::shared_ptr<key_request> request_;
 };
 
@@ -160,19 +167,27 @@ void key_lane::open(handler_runner& runner) {
   const bool is_latest = key_scheduler::is_attached(slot_, *queue_);
   end_pause();
   if (is_latest) report_successes();
+  keys_->activity()
+      .add();  // A stop must not take the moment between these two for the end of all work.
   keys_->scheduler().detach(slot_, *queue_);
   keys_->offer_ready_keys(true, false);
+  keys_->activity().remove();
+}
+
+[[gnu::noinline]] void key_lane::leave_keys_to_router() {
+  report_successes();
+  keys_->activity().add();  // as in `close`
+  keys_->scheduler().give_up(slot_);
+  keys_->offer_ready_keys(true, false);
+  keys_->activity().remove();
 }
 
 // A cold lane tells the router when it is busy, and what it has done. A hot one reports once for each tick.
 [[gnu::hot, gnu::flatten]] void key_lane::run(int& budget) {
-  key_scheduler& scheduler = keys_->scheduler();
   if (options_.is_blocking && !key_scheduler::is_attached(slot_, *queue_)) return close();
   if (keys_->needs_permits()) [[unlikely]] {
     budget -= cost_of_message;
-    report_successes();
-    scheduler.give_up(slot_);
-    return keys_->offer_ready_keys(true, false);
+    return leave_keys_to_router();
   }
   budget_ = budget - cost_of_message;
   const time_point earlier_tick = tick_;
@@ -580,6 +595,7 @@ lane_options lane_options::of(const service_options& options, bool frees_slots,
     out.max_suspended =
         std::min<std::size_t>(max_unseen_requests, options.waiting_limit / options.workers / 2);
   } else {
+    // `max_suspended` stays 0, so the slots of the router count all that suspends.
     out.max_open = options.blocking ? 1 : options.concurrent;
   }
   return out;

@@ -342,7 +342,11 @@ void key_requests::finish(key_request& request, any_result&& response) {
 
 bool key_requests::give_back_key(key_request& request, any_result& response, time_point now,
                                  key_effects& effects) {
+  // A handler that outlives its request keeps a mailbox waiting, so it counts as work until `end_handler`.
+  const bool may_have_handler = !keys_.setup().saves() && request.handler != progress::handled;
+  if (may_have_handler) keys_.activity().add();
   const bool has_handler = request.handler.exchange(progress::responded) == progress::begun;
+  if (may_have_handler && !has_handler) keys_.activity().remove();
   if (keys_.setup().saves()) return give_back_saved_key(request, response, now, effects);
   if (!has_handler) {
     const std::lock_guard hold(request.cell->lock);
@@ -401,8 +405,9 @@ void key_requests::free_key(key_request& request, key_state* changed, time_point
 }
 
 void key_requests::end_handler(key_request& request) {
-  if (request.handler.exchange(progress::handled) == progress::responded || request.is_released)
-    free_key(request, &request.state);
+  const bool has_responded = request.handler.exchange(progress::handled) == progress::responded;
+  if (has_responded || request.is_released) free_key(request, &request.state);
+  if (has_responded) keys_.activity().remove();
 }
 
 void key_requests::respond(key_request& request, any_result&& response) {
@@ -451,7 +456,12 @@ void key_requests::interrupt_waiting(key_request& request, const error& reason) 
   cell_lock hold(cell.lock);
   if (request.reached != stage::waiting) return;
   owned_message removed = keys_.turns().remove(cell, request);
+  key_effects effects;
+  // A key that has begun only for this call has no state.
+  if (!request.is_waiting && !cell.worker && !cell.has_bytes())
+    keys_.lifecycle().end(cell, effects);
   hold.unlock();
+  keys_.turns().notify(effects);
   reject(cell, std::move(removed), not_run(reason));
 }
 

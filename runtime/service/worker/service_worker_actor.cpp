@@ -289,7 +289,11 @@ void scheduled_worker::schedule(caf::strong_actor_ptr& actor, caf::execution_uni
 
 caf::resumable::resume_result scheduled_worker::resume(caf::execution_unit* unit,
                                                        std::size_t throughput) {
-  if (!owes_turn_.load(std::memory_order_relaxed)) return actor_base::resume(unit, throughput);
+  if (!owes_turn_.load(std::memory_order_relaxed)) {
+    // A turn with keys may be a whole slow handler, and is no cheaper if another follows.
+    const service_worker_state* const worker = current_state();
+    return actor_base::resume(unit, worker != nullptr && worker->has_keys() ? 1 : throughput);
+  }
   owes_turn_.store(false, std::memory_order_relaxed);
   take_over(this);
   context(unit);

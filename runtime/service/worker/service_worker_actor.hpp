@@ -26,6 +26,7 @@ class service_worker_state {
   handle::behavior_type make_behavior();
   /// What the worker does when it is woken.
   void take_turn();
+  [[nodiscard]] bool has_keys() const noexcept { return lane_ != nullptr; }
   void list_held(held_resources& held) const { held.add("requests", runner_.open_requests()); }
 
  private:

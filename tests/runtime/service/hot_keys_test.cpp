@@ -18,6 +18,11 @@ using namespace std::chrono_literals;
 constexpr std::size_t sender_count = 4;
 constexpr std::size_t key_count = 16;
 
+void hold_thread(duration time) {
+  const time_point end = std::chrono::steady_clock::now() + time;
+  while (std::chrono::steady_clock::now() < end) std::this_thread::yield();
+}
+
 struct counted {
   long value = 0;
   // NOLINTBEGIN(readability-identifier-naming): see `protobuf_message`
@@ -86,7 +91,7 @@ struct member {
     if (message.dice % 3 == 0) pass(this_actor<member>(context), hop{20});
     if (message.dice % 5 == 0 && index > 0) pass(this_actor<member>(context), ask{index / 2});
     if (message.dice % 7 == 0) this_key(context).erase();
-    if (message.dice % 211 == 0) std::this_thread::sleep_for(3ms);
+    if (message.dice % 211 == 0) hold_thread(3ms);
     if (message.dice % 101 == 0) throw std::runtime_error("broken");
   }
   void operator()(const hop& message, call_context& context) const {
@@ -191,7 +196,7 @@ TEST_F(hot_keys, handle_each_drawn_message_of_four_threads_once_alone_and_in_ord
 
 TEST_F(hot_keys, are_counted_exactly_and_time_a_slow_handler_among_quick_ones) {
   const auto pause_once = [](long left, call_context&) {
-    if (left == 100) std::this_thread::sleep_for(300ms);
+    if (left == 100) hold_thread(300ms);
     return error();
   };
   EXPECT_EQ(run<false>(pause_once), steps);
@@ -203,7 +208,7 @@ TEST_F(hot_keys, are_counted_exactly_and_time_a_slow_handler_among_quick_ones) {
 
 TEST_F(hot_keys, count_each_message_that_misses_an_objective) {
   const auto pause_at_times = [](long left, call_context&) {
-    if (left % 1000 == 1) std::this_thread::sleep_for(300us);
+    if (left % 1000 == 1) hold_thread(300us);
     return error();
   };
   EXPECT_EQ(run<false>(pause_at_times, {.objective = {.latency = 200us}}), steps);

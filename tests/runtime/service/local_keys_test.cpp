@@ -353,6 +353,39 @@ TEST_F(a_local_key, that_closes_a_circle_gets_an_error_at_once) {
   EXPECT_EQ(key.call(puppet::ask{"a"}, 1s).error().code, errc::bad_input);
 }
 
+TEST(local_keys_on_threads, are_drained_behind_a_handler_that_has_outlived_its_call) {
+  std::atomic<bool> is_handled = false;
+  node running;
+  const auto key = running.add_keyed<puppet>("keys").for_key("a");
+  std::ignore = key.call(puppet::nap{300ms}, 50ms);
+  key.send(action([&](int& number, call_context&) {
+    is_handled = true;
+    return number;
+  }));
+  running.stop();
+  EXPECT_TRUE(is_handled);
+}
+
+struct impatient_parent {
+  struct give_up {};
+  using requests = one_of<give_up, int>;
+
+  task<int> operator()(const give_up& /*request*/, call_context& context) const {
+    const auto child = this_service<impatient_parent>(context).new_key();
+    co_return co_await when_first(child.call(1), at_once());
+  }
+  int operator()(const int& number) const { return number; }
+  static task<int> at_once() { co_return 0; }
+};
+
+TEST_F(a_local_key, does_not_stay_alive_if_its_first_call_is_cancelled_before_it_runs) {
+  const auto parent = services_.add_keyed<impatient_parent>("keys").for_key("parent");
+  settle();
+  EXPECT_EQ(describe(parent.call(impatient_parent::give_up{}, 1s)), "0");
+  settle();
+  EXPECT_EQ(alive(), 1);
+}
+
 TEST_F(a_local_key, gets_its_latest_timer_and_is_idle_only_after_that) {
   const auto key = add({.idle_time = 1s});
   key.send(timer(1s, 1));
