@@ -62,8 +62,13 @@ void key_scheduler::set_cold(lane_slot& slot) {
 }
 
 bool key_scheduler::add_near(ready_key key, lane_slot* near) {
-  if (near == nullptr || hot_lanes_.load(std::memory_order_relaxed) == 0 ||
-      near->own.size() >= max_own_keys) [[unlikely]]
+  if (near == nullptr || hot_lanes_.load(std::memory_order_relaxed) == 0) [[unlikely]]
+    return false;
+  // What a child sets off, such as the work of its parent, is a part of its tree.
+  if (near->has_tree.load(std::memory_order_relaxed) && key.queue == ready_queue::sends &&
+      add_child(*key.cell, near)) [[unlikely]]
+    return true;
+  if (near->own.size() >= max_own_keys) [[unlikely]]
     return false;
   near->lock.lock();
   if (!near->is_hot.load(std::memory_order_relaxed) ||
@@ -79,6 +84,7 @@ bool key_scheduler::add_near(ready_key key, lane_slot* near) {
   const std::lock_guard hold(near->lock);
   const bool fits = near->is_hot && near->is_awake && near->own.children() < max_own_keys;
   if (fits) near->own.push_child(cell);
+  near->has_tree.store(fits, std::memory_order_relaxed);
   return fits;
 }
 
@@ -262,6 +268,7 @@ bool key_scheduler::tick(time_point now) {
     lock hold(slot.lock);
     slot.tick_time = now;
     slot.own.age_children();
+    slot.has_tree.store(false, std::memory_order_relaxed);
     const bool stands_still = std::exchange(slot.pops_at_tick, slot.pops) == slot.pops;
     hold.unlock();
     if (stands_still) cool(slot);

@@ -20,7 +20,8 @@ struct alignas(2 * cache_line_bytes) lane_slot {
   spin_lock lock;  // It guards all down to `own`. The atomics may be read without it.
   std::atomic<bool> is_awake = false;  // It will look at the queues before it sleeps.
   std::atomic<bool> is_hot = false;
-  std::atomic<bool> is_aside = false;                // see `worker_lane::step_aside`
+  std::atomic<bool> is_aside = false;  // see `worker_lane::step_aside`
+  std::atomic<bool> has_tree = false;  // Its handlers have made keys since the latest tick.
   std::atomic<time_point> tick_time = time_point{};  // while it is hot
   std::uint64_t pops = 0;
   std::uint64_t pops_at_tick = 0;
