@@ -33,7 +33,7 @@ class alignas(2 * cache_line_bytes) key_lane final : public worker_lane {
 
   void open(handler_runner& runner) override;
   void close() override;
-  void run(int& budget) override;
+  void run(int& budget, bool may_linger) override;
   void end_pause() override;
   void step_aside() override {
     if (runner_ == nullptr) return;
@@ -57,7 +57,7 @@ class alignas(2 * cache_line_bytes) key_lane final : public worker_lane {
     bool keeps_key = true;
   };
 
-  /// Returns a running key with its lock, or null if the lane has fallen asleep.
+  /// Returns a running key with its lock, or null if none is ready.
   [[nodiscard]] key_cell* claim_next();
   /// These three need the lock of a running key, and the first releases it.
   void run_key(key_cell& cell);
@@ -90,6 +90,11 @@ class alignas(2 * cache_line_bytes) key_lane final : public worker_lane {
   time_point measure(time_point start);
   [[nodiscard]] bool have_others_work() const noexcept {
     return slot_.own.size() > 0 || keys_->scheduler().shared().size() > 0;
+  }
+  [[nodiscard]] key_cell* linger() noexcept {
+    has_lingered_ = true;
+    budget_ = 0;
+    return nullptr;
   }
   void leave_keys_to_router();
   void begin_period();
@@ -124,6 +129,9 @@ class alignas(2 * cache_line_bytes) key_lane final : public worker_lane {
   bool has_run_time_ = false;  // It is that of the present message.
   int budget_ = 0;
   bool has_suspended_ = false;  // Its service has handlers that respond later.
+  bool expects_answers_ = false;
+  bool may_linger_ = false;
+  bool has_lingered_ = false;
   bool is_hot_ = false;
   bool samples_ = false;    // It is hot and quick, and nothing needs the time of each message.
   bool is_sample_ = false;  // The present send is timed by chance.
@@ -183,7 +191,7 @@ void key_lane::open(handler_runner& runner) {
 }
 
 // A cold lane tells the router when it is busy, and what it has done. A hot one reports once for each tick.
-[[gnu::hot, gnu::flatten]] void key_lane::run(int& budget) {
+[[gnu::hot, gnu::flatten]] void key_lane::run(int& budget, bool may_linger) {
   if (options_.is_blocking && !key_scheduler::is_attached(slot_, *queue_)) return close();
   if (keys_->needs_permits()) [[unlikely]] {
     budget -= cost_of_message;
@@ -198,6 +206,9 @@ void key_lane::open(handler_runner& runner) {
   const bool was_hot = is_hot_;
   slot_.load.store(slot_.own.size(), std::memory_order_relaxed);
   if (!is_hot_ || tick_ != earlier_tick) begin_period();
+  // An answer often comes while the other actors of the thread take their turns. After one miss, it waits for the next tick.
+  if (std::exchange(has_lingered_, false) && !have_others_work()) expects_answers_ = false;
+  may_linger_ = may_linger && expects_answers_;
   slot_of_thread = &slot_;
   do {
     key_cell* cell = claim_next();
@@ -280,6 +291,7 @@ key_cell* key_lane::run_quick_sends(key_cell* cell, unusual_send& unusual) {
     if (cell->mailbox.first() == nullptr || (in_row >= max_messages_of_key && have_others_work())) {
       turns.leave(*cell);
       in_row = 0;
+      if (may_linger_ && !have_others_work()) return linger();
       if (cell = claim_next(); cell == nullptr) return nullptr;
     }
     if (!is_plain_send(*cell, cell->mailbox.first())) [[unlikely]]
@@ -558,6 +570,7 @@ void key_lane::complete(key_request& request, attempt_outcome&& outcome, time_po
 // It precedes each run of a cold lane, and the first one after each tick of a hot lane.
 [[gnu::noinline]] void key_lane::begin_period() {
   update_sampling();
+  expects_answers_ = is_hot_;
   if (is_hot_) keys_->scheduler().balance(slot_);
 }
 

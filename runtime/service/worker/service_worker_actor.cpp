@@ -121,7 +121,7 @@ inline void service_worker_state::exchange() {
 
 void service_worker_state::take_turn() {
   queue_->now = {};
-  if (lane_) return take_turn_with_keys();
+  if (lane_) return void(take_turn_with_keys(false));
   if (runner_.screen().is_pausing()) {  // It only ends the turn in which that work began.
     end_pause();
     if (has_run_posts_) queue_->wake();
@@ -144,16 +144,20 @@ inline bool service_worker_state::has_requests() const noexcept {
          !queue_->taken.empty() || has_results(*queue_);
 }
 
-inline bool service_worker_state::has_work() const noexcept {
-  return lane_->has_work() || posts_.has_added() || posts_.has_next() || has_requests();
+inline bool service_worker_state::has_other_work() const noexcept {
+  return posts_.has_added() || posts_.has_next() || has_requests();
 }
 
-inline bool service_worker_state::serve(source next, int& budget) {
+inline bool service_worker_state::has_work() const noexcept {
+  return lane_->has_work() || has_other_work();
+}
+
+inline bool service_worker_state::serve(source next, int& budget, bool is_direct) {
   constexpr int cost_of_step = worker_lane::turn_budget / max_turn_requests;
   duration elapsed{0};
   if (next == source::keys) {
     if (!lane_->has_work()) return true;
-    lane_->run(budget);
+    lane_->run(budget, is_direct);
   } else if (next == source::posts) {
     posts_.collect();
     if (!posts_.has_next()) return true;
@@ -175,7 +179,7 @@ inline bool service_worker_state::serve(source next, int& budget) {
 }
 
 // The three sources of work take turns, also across pauses. Nobody needs to wake the worker until it has none left.
-[[gnu::hot, gnu::flatten, gnu::noinline]] void service_worker_state::take_turn_with_keys() {
+[[gnu::hot, gnu::flatten, gnu::noinline]] bool service_worker_state::take_turn_with_keys(bool is_direct) {
   queue_->is_woken.store(true, std::memory_order_relaxed);
   int budget = queue_->shares_thread ? worker_lane::turn_budget : 1;
   if (runner_.screen().is_pausing()) {  // It only ends the turn in which that work began.
@@ -188,9 +192,24 @@ inline bool service_worker_state::serve(source next, int& budget) {
     const source next = next_source_;
     next_source_ = next == source::keys ? source::posts
                                         : (next == source::posts ? source::requests : source::keys);
-    if (!serve(next, budget)) return;
+    if (!serve(next, budget, is_direct)) return false;
   }
-  if (budget > 0) next_source_ = source::keys;
+  if (budget > 0 || !has_other_work()) next_source_ = source::keys;
+  if (is_direct && budget <= 0 && lane_->has_work()) return true;
+  ask_for_turn();
+  return false;
+}
+
+inline bool service_worker_state::take_direct_turn() {
+  if (!lane_) {
+    take_turn();
+    return false;
+  }
+  queue_->now = {};
+  return take_turn_with_keys(true);
+}
+
+void service_worker_state::ask_for_turn() {
   // Whoever has added work without waking it has written the flag before.
   queue_->is_woken.exchange(false);
   if (has_work()) queue_->wake();
@@ -297,14 +316,20 @@ caf::resumable::resume_result scheduled_worker::resume(caf::execution_unit* unit
   owes_turn_.store(false, std::memory_order_relaxed);
   take_over(this);
   context(unit);
+  bool goes_on = false;
   try {
-    current_state()->take_turn();
+    goes_on = current_state()->take_direct_turn();
+    if (goes_on && !mailbox().empty()) {
+      goes_on = false;
+      current_state()->ask_for_turn();
+    }
   } catch (...) {
     quit(crash_error(std::current_exception(), {}, false));
   }
   if (!has_behavior() && finalize()) return done;
   hand_over(this);
-  return mailbox().try_block() ? awaiting_message : resume_later;
+  if (goes_on) owes_turn_.store(true, std::memory_order_relaxed);
+  return !goes_on && mailbox().try_block() ? awaiting_message : resume_later;
 }
 
 }  // namespace troupe::detail

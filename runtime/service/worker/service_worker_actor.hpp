@@ -26,6 +26,9 @@ class service_worker_state {
   handle::behavior_type make_behavior();
   /// What the worker does when it is woken.
   void take_turn();
+  /// The same outside of a message. After true it has more to do, and relies on another turn or on `ask_for_turn`.
+  [[nodiscard]] bool take_direct_turn();
+  void ask_for_turn();
   [[nodiscard]] bool has_keys() const noexcept { return lane_ != nullptr; }
   void list_held(held_resources& held) const { held.add("requests", runner_.open_requests()); }
 
@@ -34,10 +37,11 @@ class service_worker_state {
   class stepped_aside;
 
   void end_pause();
-  void take_turn_with_keys();
+  [[nodiscard]] bool take_turn_with_keys(bool is_direct);
   /// Returns false if the worker pauses or has ended.
-  bool serve(source next, int& budget);
+  bool serve(source next, int& budget, bool is_direct);
   [[nodiscard]] bool has_requests() const noexcept;
+  [[nodiscard]] bool has_other_work() const noexcept;  // than that of its lane
   [[nodiscard]] bool has_work() const noexcept;
   /// Returns false if the worker pauses or has ended.
   bool run_posts(duration& elapsed);

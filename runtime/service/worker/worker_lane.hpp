@@ -25,7 +25,8 @@ class worker_lane : public interface {
     return is_awake_ != nullptr && is_awake_->load(std::memory_order_relaxed);
   }
   /// Runs messages until none is ready, the budget is used up, or simulated time has to pass.
-  virtual void run(int& budget) = 0;
+  /// If `may_linger`, another turn is cheap, so it may give up its budget and stay awake although nothing is ready.
+  virtual void run(int& budget, bool may_linger) = 0;
   /// Follows each such time.
   virtual void end_pause() = 0;
   /// Between these two the worker runs other code of the program, so keys had better go to other lanes.
