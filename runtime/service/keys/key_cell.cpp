@@ -17,8 +17,8 @@ const log_context& ids_of_sender() noexcept {
   return not_run(std::move(problem));
 }
 
-[[gnu::noinline]] error post_with_checks(key_cell& cell, key_message* made, send_mode mode) {
-  owned_message message(made);
+[[gnu::noinline]] error post_with_checks(key_cell& cell, key_message* fresh, send_mode mode) {
+  owned_message message(fresh);
   error problem =
       prepare_message(cell.host(), message->ids.request, message->ids.trace, message->attributes);
   if (problem) return count_lost_send(cell, std::move(problem), mode);
@@ -67,10 +67,10 @@ error key_cell::post(any_value&& message, const shared_attributes& attributes, s
                                                    const value_operations& operations) {
   const log_context& ids = ids_of_sender();
   if (!ids.request) return false;
-  key_message* const made =
+  key_message* const fresh =
       make_message(message_kind::send, ids, nullptr, message, operations).release();
-  if (keys().turns().try_accept(*this, *made, message_kind::send, true)) return true;
-  const owned_message rejected(made);
+  if (keys().turns().try_accept(*this, *fresh, message_kind::send, true)) return true;
+  const owned_message rejected(fresh);
   operations.destroy(message);
   operations.move(storage_of(*rejected), message);
   return false;

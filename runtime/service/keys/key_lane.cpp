@@ -91,12 +91,15 @@ class alignas(2 * cache_line_bytes) key_lane final : public worker_lane {
   [[nodiscard]] bool have_others_work() const noexcept {
     return slot_.own.size() > 0 || keys_->scheduler().shared().size() > 0;
   }
-  [[nodiscard]] key_cell* linger() noexcept {
-    has_lingered_ = true;
-    budget_ = 0;
-    return nullptr;
+  [[nodiscard]] bool may_go_on_with(const key_cell& cell, int in_row) const noexcept {
+    return cell.mailbox.first() != nullptr && (in_row < max_messages_of_key || !have_others_work());
   }
+  /// Leaves a locked key, and returns the next one like `claim_next`.
+  [[nodiscard]] key_cell* change_key(key_cell& cell);
+  [[nodiscard]] bool ends_turn_of(const key_cell& cell, int count) const;
+  [[nodiscard]] key_fate hand_over_send(key_cell& cell, unusual_send send, time_point start);
   void leave_keys_to_router();
+  [[nodiscard]] bool begin_run(bool may_linger);
   void begin_period();
   void update_sampling();
   void report_successes();
@@ -198,17 +201,7 @@ void key_lane::open(handler_runner& runner) {
     return leave_keys_to_router();
   }
   budget_ = budget - cost_of_message;
-  const time_point earlier_tick = tick_;
-  is_hot_ = slot_.is_hot.load(std::memory_order_relaxed);
-  tick_ = slot_.tick_time.load(std::memory_order_relaxed);
-  now_ = is_hot_ ? std::max(now_, tick_) : keys_->now();
-  if (!is_hot_) queue_->pace.record_own_work();
-  const bool was_hot = is_hot_;
-  slot_.load.store(slot_.own.size(), std::memory_order_relaxed);
-  if (!is_hot_ || tick_ != earlier_tick) begin_period();
-  // An answer often comes while the other actors of the thread take their turns. After one miss, it waits for the next tick.
-  if (std::exchange(has_lingered_, false) && !have_others_work()) expects_answers_ = false;
-  may_linger_ = may_linger && expects_answers_;
+  const bool reports = begin_run(may_linger);
   slot_of_thread = &slot_;
   do {
     key_cell* cell = claim_next();
@@ -219,10 +212,26 @@ void key_lane::open(handler_runner& runner) {
   slot_of_thread = nullptr;
   budget = budget_;
   queue_->now = {};
-  if (!was_hot || tick_ != earlier_tick) report_successes();
-  if (was_hot) return;
+  if (reports) report_successes();
+  if (is_hot_) return;
   ++queue_->through;
   queue_->is_needed.store(true, std::memory_order_relaxed);
+}
+
+// Returns whether this run begins a period.
+inline bool key_lane::begin_run(bool may_linger) {
+  const time_point earlier_tick = tick_;
+  is_hot_ = slot_.is_hot.load(std::memory_order_relaxed);
+  tick_ = slot_.tick_time.load(std::memory_order_relaxed);
+  now_ = is_hot_ ? std::max(now_, tick_) : keys_->now();
+  if (!is_hot_) queue_->pace.record_own_work();
+  slot_.load.store(slot_.own.size(), std::memory_order_relaxed);
+  const bool is_new_period = !is_hot_ || tick_ != earlier_tick;
+  if (is_new_period) begin_period();
+  // An answer often comes while the other actors of the thread take their turns. After one miss, it waits for the next tick.
+  if (std::exchange(has_lingered_, false) && !have_others_work()) expects_answers_ = false;
+  may_linger_ = may_linger && expects_answers_;
+  return is_new_period;
 }
 
 inline key_cell* key_lane::claim_next() {
@@ -268,8 +277,6 @@ key_cell* key_lane::run_quick_sends(key_cell* cell, unusual_send& unusual) {
   key_turns& turns = keys_->turns();
   const in_place_run::series series(*in_place_, now_, now_ + send_time_, origin_of_plain_send);
   for (int in_row = 1; timing_.skips_message(); ++in_row) {
-    if (!cell->is_alive) [[unlikely]]
-      keys_->lifecycle().begin(*cell);
     owned_message message = turns.remove_first_send(*cell);
     in_place_run::outcome reached{};
     if constexpr (Saves) {
@@ -278,8 +285,9 @@ key_cell* key_lane::run_quick_sends(key_cell* cell, unusual_send& unusual) {
       cell->lock.unlock();
       reached = in_place_->run(*cell, *message, nullptr);
     }
-    if (reached != in_place_run::outcome::succeeded || (Saves && !unusual.keeps_key) ||
-        slot_.tick_time.load(std::memory_order_relaxed) != tick_) [[unlikely]] {
+    const bool is_usual =
+        reached == in_place_run::outcome::succeeded && (!Saves || unusual.keeps_key);
+    if (!is_usual || slot_.tick_time.load(std::memory_order_relaxed) != tick_) [[unlikely]] {
       unusual.message = std::move(message);
       unusual.reached = reached;
       return cell;
@@ -288,25 +296,33 @@ key_cell* key_lane::run_quick_sends(key_cell* cell, unusual_send& unusual) {
     message.reset();
     cell->lock.lock();
     cell->used = now_;
-    if (cell->mailbox.first() == nullptr || (in_row >= max_messages_of_key && have_others_work())) {
-      turns.leave(*cell);
+    if (!may_go_on_with(*cell, in_row)) {
+      cell = change_key(*cell);
       in_row = 0;
-      if (may_linger_ && !have_others_work()) return linger();
-      if (cell = claim_next(); cell == nullptr) return nullptr;
     }
-    if (!is_plain_send(*cell, cell->mailbox.first())) [[unlikely]]
+    if (cell == nullptr || !is_plain_send(*cell, cell->mailbox.first())) [[unlikely]]
       break;
   }
   return cell;
 }
 
+inline key_cell* key_lane::change_key(key_cell& cell) {
+  keys_->turns().leave(cell);
+  if (!may_linger_ || have_others_work()) return claim_next();
+  has_lingered_ = true;
+  budget_ = 0;
+  return nullptr;
+}
+
+inline bool key_lane::ends_turn_of(const key_cell& cell, int count) const {
+  return count == max_messages_of_key || budget_ <= 0 || keys_->needs_permits() ||
+         (samples_ && may_run_series_ && is_plain_send(cell, cell.mailbox.first()));
+}
+
 // A key that has got here runs one message at least, so that each turn makes progress.
 inline void key_lane::run_key(key_cell& cell) {
   for (int count = 0; cell.mailbox.first() != nullptr; ++count) {
-    if (count > 0 && (count == max_messages_of_key || budget_ <= 0 || keys_->needs_permits()))
-      break;
-    if (count > 0 && samples_ && may_run_series_ && is_plain_send(cell, cell.mailbox.first()))
-      break;
+    if (count > 0 && ends_turn_of(cell, count)) break;
     budget_ -= cost_of_message;
     has_run_time_ = false;
     owned_message message = take_message(cell);
@@ -403,27 +419,32 @@ bool key_lane::may_suspend(time_point now) const {
 // Without `is_timed`, `start` may be up to a tick too early.
 [[gnu::noinline]] key_lane::key_fate key_lane::end_send(key_cell& cell, unusual_send send,
                                                         time_point start, bool is_timed) {
-  key_requests& requests = keys_->requests();
   if (send.reached == in_place_run::outcome::not_run && send.keeps_key)
     return run_timed_message(cell, std::move(send.message));
-  const key_fate fate = send.keeps_key ? key_fate::kept : key_fate::passed_on;
   now_ = is_timed ? measure(start) : keys_->now();
   const duration elapsed = now_ - start;
-  if (!is_timed) budget_ = 0;
-  if (!is_timed) timing_.sample_soon();
-  const bool has_failed = send.reached != in_place_run::outcome::succeeded;
-  if (!has_failed && elapsed <= options_.max_quick_time) {
-    if (!is_timed && elapsed < min_noticed_time) {
-      successes_.add_untimed(true);
-    } else {
-      count_success(elapsed, is_timed && is_sample_, true);
-    }
-    return fate;
+  if (!is_timed) {
+    budget_ = 0;
+    timing_.sample_soon();
   }
+  if (send.reached != in_place_run::outcome::succeeded || elapsed > options_.max_quick_time)
+    return hand_over_send(cell, std::move(send), start);
+  if (!is_timed && elapsed < min_noticed_time) {
+    successes_.add_untimed(true);
+  } else {
+    count_success(elapsed, is_timed && is_sample_, true);
+  }
+  return send.keeps_key ? key_fate::kept : key_fate::passed_on;
+}
+
+[[gnu::noinline]] key_lane::key_fate key_lane::hand_over_send(key_cell& cell, unusual_send send,
+                                                              time_point start) {
+  key_requests& requests = keys_->requests();
+  const bool has_failed = send.reached != in_place_run::outcome::succeeded;
   if (has_failed && !send.keeps_key) {  // Nothing can run it again.
     const caf::error reason = in_place_->take_failure();
     requests.reject(cell, std::move(send.message), reason ? to_error(reason) : lost_key());
-    return fate;
+    return key_fate::passed_on;
   }
   const std::shared_ptr<key_request> request =
       requests.record_of(cell, std::move(send.message), start);
@@ -436,7 +457,7 @@ bool key_lane::may_suspend(time_point now) const {
   const bool may_run_again = has_failed && saves_;
   if (!may_run_again || requests.take_key(*request))
     requests.hand_over(*request, std::move(outcome), routes());
-  return may_run_again ? key_fate::passed_on : fate;
+  return may_run_again || !send.keeps_key ? key_fate::passed_on : key_fate::kept;
 }
 
 inline void key_lane::run_call(key_cell& cell, key_request& call, time_point start, bool is_timed) {
@@ -499,8 +520,11 @@ inline void key_lane::count_success(duration elapsed, bool is_sample, bool is_ba
   const time_point end = measure(start);
   if (job.origin.is_admitted && end - start > max_short_handler)
     calls_.record_later_work(*queue_, start, end);
-  if (response && *response) receive(request, **std::move(response), end);
-  if (response && !*response) receive(request, responses.failure(response->error()), end);
+  if (response && *response) {
+    receive(request, **std::move(response), end);
+  } else if (response) {
+    receive(request, responses.failure(response->error()), end);
+  }
   // The worker must settle what it has finished, and may have to pause or to end.
   if (runner_->screen().owes_time() || runner_->ending().has_begun()) {
     budget_ = 0;

@@ -62,28 +62,30 @@ void key_permits::request_for_ready_keys() {
   const key_permits* const outer = std::exchange(permits_of_thread, this);
   key_scheduler& scheduler = keys_.scheduler();
   bool has_asked_for_all = false;
-  while (!has_asked_for_all && keys_.needs_permits()) {
-    std::unique_lock hold(lock_);
-    ready_key key;
-    if (of_awaited_.has_room()) key = scheduler.take_shared(ready_queue::calls);
-    if (key.cell == nullptr && of_sends_.has_room())
-      key = scheduler.take_shared(ready_queue::sends);
-    has_asked_for_all = key.cell == nullptr;
-    if (has_asked_for_all) break;
-    permit_window& window = key.queue == ready_queue::calls ? of_awaited_ : of_sends_;
-    occupy(window);
-    hold.unlock();
-    if (key_turns::claim(key)) {
-      cell_lock cell_hold(key.cell->lock, std::adopt_lock);
-      if (request_first(*key.cell, cell_hold, &window)) continue;
-    }
-    hold.lock();
-    --window.active;
-    --window.open;
-    publish_room();
-  }
+  while (!has_asked_for_all && keys_.needs_permits()) has_asked_for_all = !request_for_next_key();
   permits_of_thread = outer;
   if (!has_asked_for_all && scheduler.shared().size() > 0) scheduler.wake_idle_lane();
+}
+
+bool key_permits::request_for_next_key() {
+  key_scheduler& scheduler = keys_.scheduler();
+  std::unique_lock hold(lock_);
+  ready_key key;
+  if (of_awaited_.has_room()) key = scheduler.take_shared(ready_queue::calls);
+  if (key.cell == nullptr && of_sends_.has_room()) key = scheduler.take_shared(ready_queue::sends);
+  if (key.cell == nullptr) return false;
+  permit_window& window = key.queue == ready_queue::calls ? of_awaited_ : of_sends_;
+  occupy(window);
+  hold.unlock();
+  if (key_turns::claim(key)) {
+    cell_lock cell_hold(key.cell->lock, std::adopt_lock);
+    if (request_first(*key.cell, cell_hold, &window)) return true;
+  }
+  hold.lock();
+  --window.active;
+  --window.open;
+  publish_room();
+  return true;
 }
 
 // A key that needs another window is listed again, in the queue of that one.

@@ -21,6 +21,7 @@ struct permit_window {
 /// the service, so its holders never wait for the first. Other calls are left to the queue of the router.
 ///
 /// Any thread may call it, without the lock of a cell. Its own lock is taken after that of a cell.
+// NOLINTNEXTLINE(clang-analyzer-optin.performance.Padding): what threads write has its own cache line
 class key_permits {
  public:
   key_permits(local_keys& keys, const service_options& options);
@@ -49,6 +50,8 @@ class key_permits {
   [[nodiscard]] time_point next_due();
 
  private:
+  /// Returns false if no ready key has room in its window.
+  [[nodiscard]] bool request_for_next_key();
   [[nodiscard]] permit_window* window_for(const key_cell& cell);
   /// Releases the lock. `reserved` may be null. Returns whether its place was used.
   bool request_first(key_cell& cell, cell_lock& hold, permit_window* reserved);

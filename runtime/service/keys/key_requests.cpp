@@ -137,10 +137,15 @@ inline bool key_requests::submit(key_request& call,
 inline void key_requests::set_times(key_request& call, const task_frame& frame) const {
   call.deadline = frame.context().deadline();
   const lane_slot* const near = keys_.scheduler().slot_near(keys_.thread());
-  if (near != nullptr && near->is_hot.load(std::memory_order_relaxed) &&
-      near->samples.load(std::memory_order_relaxed) && !frame.max_time)
-    call.timed = draws_sample() ? key_request::timing::sample : key_request::timing::none;
-  call.sent = call.timed == key_request::timing::none ? near->latest_time() : keys_.now();
+  const bool samples = near != nullptr && near->is_hot.load(std::memory_order_relaxed) &&
+                       near->samples.load(std::memory_order_relaxed) && !frame.max_time;
+  if (samples && !draws_sample()) {
+    call.timed = key_request::timing::none;
+    call.sent = near->latest_time();
+    return;
+  }
+  if (samples) call.timed = key_request::timing::sample;
+  call.sent = keys_.now();
   if (frame.max_time)
     call.deadline = std::min(call.deadline, deadline_after(call.sent, *frame.max_time));
 }

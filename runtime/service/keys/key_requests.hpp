@@ -12,6 +12,7 @@ namespace troupe::detail {
 /// so the rules for retries, the breaker, ejection, shedding and health exist once.
 ///
 /// Any thread may call it, without the lock of a cell. `routes` is that of `dispatcher::adopt`.
+// NOLINTNEXTLINE(clang-analyzer-optin.performance.Padding): what threads write has its own cache line
 class key_requests {
  public:
   key_requests(local_keys& keys, std::size_t threads) : keys_(keys), deadlines_(threads) {}

@@ -135,13 +135,7 @@ bool key_turns::try_accept(key_cell& cell, key_message& message, message_kind ki
     problem = lifecycle.reason_not_to_begin(message->kind);
   if (!problem && !goes_first) problem = find_room(cell, *message, sender_waits, effects);
   if (!problem) {
-    if (goes_first) lifecycle.begin(cell);
-    goes_first ? cell.mailbox.push(*message, false)
-               : bounds_.push(cell.mailbox, *message, keys_.thread());
-    keep(cell);
-    mark_as_queued(*message.release());
-    if (is_idle) effects.destination = make_ready(cell);
-    if (!is_idle && cell.phase == key_phase::ready) effects.destination = list_for_calls(cell);
+    enqueue(cell, std::move(message), goes_first, effects);
   } else if (is_idle && !sender_waits && !cell.is_alive) {
     // A watched key whose first message fails has ended, unless that will come again.
     cell.is_new = false;
@@ -150,6 +144,17 @@ bool key_turns::try_accept(key_cell& cell, key_message& message, message_kind ki
   hold.unlock();
   apply(cell, effects);
   return problem ? delivery::rejected : delivery::accepted;
+}
+
+void key_turns::enqueue(key_cell& cell, owned_message message, bool goes_first,
+                        key_effects& effects) {
+  if (goes_first) keys_.lifecycle().begin(cell);
+  goes_first ? cell.mailbox.push(*message, false)
+             : bounds_.push(cell.mailbox, *message, keys_.thread());
+  keep(cell);
+  mark_as_queued(*message.release());
+  if (cell.phase == key_phase::ready) effects.destination = list_for_calls(cell);
+  if (!cell.is_busy()) effects.destination = make_ready(cell);
 }
 
 // A call may take the room of one of a larger caller.
@@ -255,9 +260,22 @@ owned_message key_turns::remove(key_cell& cell, key_message& message) {
 }
 
 owned_message key_turns::remove_first_send(key_cell& cell) {
+  if (!cell.is_alive) [[unlikely]]
+    keys_.lifecycle().begin(cell);
   key_message& message = cell.mailbox.pop_send();
   if (message.is_waiting) bounds_.count_popped_send(keys_.thread());
   return owned_message(&message);
+}
+
+error key_turns::check_turn(const key_cell& cell, key_message& first, time_point now) const {
+  if (first.is_call() && first.is_waiting) {
+    if (error problem = check_first_call(cell.mailbox, call_of(first), cell.turn_time.mean(), now))
+      return problem;
+  }
+  const key_lifecycle& lifecycle = keys_.lifecycle();
+  return cell.is_alive || lifecycle.may_begin(first.kind)
+             ? error()
+             : lifecycle.reason_not_to_begin(first.kind);
 }
 
 // After the rejection of a send the key is listed again, so that a long mailbox does not keep its lock.
@@ -267,11 +285,7 @@ owned_message key_turns::remove_first_send(key_cell& cell) {
   for (key_message* first = cell.mailbox.first(); first != nullptr && !cell.is_cleared;) {
     if (first->kind == message_kind::checkout) break;
     if (first->kind == message_kind::timer) return take_timer(cell);
-    error problem;
-    if (first->is_call() && first->is_waiting)
-      problem = check_first_call(cell.mailbox, call_of(*first), cell.turn_time.mean(), now);
-    if (!problem && !cell.is_alive && !lifecycle.may_begin(first->kind))
-      problem = lifecycle.reason_not_to_begin(first->kind);
+    error problem = check_turn(cell, *first, now);
     owned_message taken = remove(cell, *first);
     if (!problem) {
       lifecycle.begin(cell);

@@ -39,6 +39,7 @@ class key_turns {
   [[nodiscard]] owned_message take_and_unlock(key_cell& cell, time_point now);
   /// Removes any message that waits.
   [[nodiscard]] owned_message remove(key_cell& cell, key_message& message);
+  /// For a running key that is alive or may begin, and whose first message is a send.
   [[nodiscard]] owned_message remove_first_send(key_cell& cell);
   /// Frees a running key, and releases its lock, which the caller must have. The cell may be gone when it returns.
   void leave(key_cell& cell);
@@ -61,6 +62,8 @@ class key_turns {
   [[nodiscard]] bool may_go_first(message_kind kind, const lane_slot* near) const noexcept;
   [[nodiscard]] bool try_begin(key_cell& cell, key_message& message, bool goes_first,
                                lane_slot* near);
+  void enqueue(key_cell& cell, owned_message message, bool goes_first, key_effects& effects);
+  [[nodiscard]] error check_turn(const key_cell& cell, key_message& first, time_point now) const;
   void advance_and_unlock(key_cell& cell);
   void list_for_all(key_cell& cell, key_destination destination);
   [[nodiscard]] error find_room(key_cell& cell, key_message& message, bool sender_waits,

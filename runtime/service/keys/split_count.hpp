@@ -17,6 +17,7 @@ namespace troupe::detail {
 /// threads that compare and add at the same time may pass the limit by one each.
 ///
 /// Thread-safe, as long as no two threads use the same `thread` at once. A number beyond the parts is for any thread.
+// NOLINTNEXTLINE(clang-analyzer-optin.performance.Padding): what threads write has its own cache line
 class split_count {
  public:
   /// `limit` is about the largest value that it is compared with. A small one gets no parts.

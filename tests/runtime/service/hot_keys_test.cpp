@@ -83,7 +83,7 @@ struct member {
   std::atomic<long>* sent = nullptr;
 
   void pass(const actor_ref<member>& target, requests message) const {
-    if (!target.send(std::move(message))) sent->fetch_add(1, std::memory_order_relaxed);
+    if (!target.send(message)) sent->fetch_add(1, std::memory_order_relaxed);
   }
   void operator()(const numbered& message, call_context& context) const {
     ++own->handled;
