@@ -12,6 +12,7 @@ namespace {
 constexpr int max_messages_of_key = 8;  // in a row, while other keys wait
 constexpr int cost_of_message =
     worker_lane::turn_budget / 256;  // A sample pays for the untimed sends.
+constexpr std::size_t max_awaited_load = 16;
 constexpr duration time_of_lane_turn = std::chrono::microseconds(200);
 // An untimed handler that spans two ticks gets a time of its own, so that no slow one escapes the histogram.
 constexpr duration min_noticed_time = 2 * watchdog::tick_period;
@@ -101,6 +102,7 @@ class alignas(2 * cache_line_bytes) key_lane final : public worker_lane {
   void leave_keys_to_router();
   [[nodiscard]] bool begin_run(bool may_linger);
   void begin_period();
+  void balance();
   void update_sampling();
   void report_successes();
   [[nodiscard]] bool routes() const noexcept { return runner_ != nullptr && !options_.is_blocking; }
@@ -130,8 +132,10 @@ class alignas(2 * cache_line_bytes) key_lane final : public worker_lane {
   time_point tick_;            // the latest that it has seen
   duration run_time_{0};       // of the latest message that was timed
   bool has_run_time_ = false;  // It is that of the present message.
+  std::size_t peak_load_ = 0;  // see `lane_slot::load`
   int budget_ = 0;
   bool has_suspended_ = false;  // Its service has handlers that respond later.
+  bool owes_balance_ = false;
   bool expects_answers_ = false;
   bool may_linger_ = false;
   bool has_lingered_ = false;
@@ -225,9 +229,13 @@ inline bool key_lane::begin_run(bool may_linger) {
   tick_ = slot_.tick_time.load(std::memory_order_relaxed);
   now_ = is_hot_ ? std::max(now_, tick_) : keys_->now();
   if (!is_hot_) queue_->pace.record_own_work();
-  slot_.load.store(slot_.own.size(), std::memory_order_relaxed);
+  peak_load_ = std::max(peak_load_, slot_.own.size());
   const bool is_new_period = !is_hot_ || tick_ != earlier_tick;
   if (is_new_period) begin_period();
+  // It waits for a run with all its keys, since the others are on their way through other services.
+  if (owes_balance_ &&
+      slot_.own.size() >= std::min(slot_.load.load(std::memory_order_relaxed), max_awaited_load))
+    balance();
   // An answer often comes while the other actors of the thread take their turns. After one miss, it waits for the next tick.
   if (std::exchange(has_lingered_, false) && !have_others_work()) expects_answers_ = false;
   may_linger_ = may_linger && expects_answers_;
@@ -595,7 +603,13 @@ void key_lane::complete(key_request& request, attempt_outcome&& outcome, time_po
 [[gnu::noinline]] void key_lane::begin_period() {
   update_sampling();
   expects_answers_ = is_hot_;
-  if (is_hot_) keys_->scheduler().balance(slot_);
+  owes_balance_ = is_hot_;
+  slot_.load.store(std::exchange(peak_load_, 0), std::memory_order_relaxed);
+}
+
+[[gnu::noinline]] void key_lane::balance() {
+  owes_balance_ = false;
+  keys_->scheduler().balance(slot_);
 }
 
 inline void key_lane::update_sampling() {

@@ -238,6 +238,7 @@ void key_scheduler::balance(lane_slot& slot) {
   if (surplus == 0 || &sibling == &slot) return;
   const waking_idle_threads elsewhere;  // Otherwise this thread would run the sibling too.
   sibling.load.fetch_add(surplus, std::memory_order_relaxed);
+  slot.load.store(own - surplus, std::memory_order_relaxed);
   move_keys(slot, sibling, surplus);
 }
 

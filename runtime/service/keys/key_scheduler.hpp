@@ -31,7 +31,8 @@ struct alignas(2 * cache_line_bytes) lane_slot {
   // Its worker writes these two, for those who call its keys.
   std::atomic<bool> samples = false;  // While it is hot, it times only some of its messages.
   std::atomic<time_point> measured_time = time_point{};
-  std::atomic<std::size_t> load = 0;  // the size of `own` when it last began to run
+  std::atomic<std::size_t> load =
+      0;  // the most keys in `own` at which a run began, in the latest period
 
   [[nodiscard]] time_point latest_time() const noexcept {
     return std::max(tick_time.load(std::memory_order_relaxed),

@@ -40,6 +40,8 @@ struct alignas(std::max_align_t) key_message {
   message_kind kind;
   bool has_spare_block = false;  // of `message_memory`
   bool is_waiting = false;       // see `mailbox::push`
+  // Only for prefetching: where a later message of its mailbox was put, in units of the alignment from this one.
+  std::int32_t distance_to_later = 0;
 };
 
 struct mailbox_call : key_message {
@@ -92,8 +94,12 @@ class mailbox {
   }
   void push_waiting_send(key_message& message) noexcept {
     message.is_waiting = true;
-    ++waiting_;
     messages_.push(message);
+    if (++waiting_ <= prefetch_distance) return;
+    key_message* earlier = &message;
+    for (std::size_t step = 0; step < prefetch_distance; ++step) earlier = earlier->previous;
+    earlier->distance_to_later =
+        static_cast<std::int32_t>((address_of(message) - address_of(*earlier)) / unit);
   }
   void remove(key_message& message) {
     messages_.remove(message);
@@ -106,15 +112,23 @@ class mailbox {
   [[nodiscard]] key_message& pop_send() noexcept {
     key_message& message = messages_.pop();
     waiting_ -= message.is_waiting ? 1 : 0;
-    if (const key_message* const behind =
-            messages_.first()) {  // A long mailbox has left the cache.
-      __builtin_prefetch(behind);
-      __builtin_prefetch(behind + 1);
+    if (message.distance_to_later != 0) {  // A long mailbox has left the cache.
+      // NOLINTNEXTLINE(performance-no-int-to-ptr): that message may be gone, and is not read
+      const auto* const later =
+          reinterpret_cast<const char*>(address_of(message) + message.distance_to_later * unit);
+      for (std::size_t offset = 0; offset <= 128; offset += 64) __builtin_prefetch(later + offset);
     }
+    __builtin_prefetch(messages_.first());
     return message;
   }
 
  private:
+  static constexpr std::size_t prefetch_distance = 3;
+  static constexpr std::intptr_t unit = alignof(key_message);
+
+  [[nodiscard]] static std::intptr_t address_of(const key_message& message) noexcept {
+    return reinterpret_cast<std::intptr_t>(&message);
+  }
   void add_call(mailbox_call& call);
   void remove_call(mailbox_call& call);
 
