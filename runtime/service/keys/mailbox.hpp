@@ -113,9 +113,9 @@ class mailbox {
     key_message& message = messages_.pop();
     waiting_ -= message.is_waiting ? 1 : 0;
     if (message.distance_to_later != 0) {  // A long mailbox has left the cache.
+      const std::intptr_t address = address_of(message) + message.distance_to_later * unit;
       // NOLINTNEXTLINE(performance-no-int-to-ptr): that message may be gone, and is not read
-      const auto* const later =
-          reinterpret_cast<const char*>(address_of(message) + message.distance_to_later * unit);
+      const auto* const later = reinterpret_cast<const char*>(address);
       for (std::size_t offset = 0; offset <= 128; offset += 64) __builtin_prefetch(later + offset);
     }
     __builtin_prefetch(messages_.first());
