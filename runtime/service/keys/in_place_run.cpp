@@ -131,10 +131,10 @@ bool in_place_run::may_borrow(const key_cell& cell) const {
                                                                              bool& keeps_key) {
   borrowed_ = cell.self;
   key_effects effects;
-  std::shared_ptr<void> loan = keys_.lifecycle().lend_to_lane(cell, this, now, effects);
+  std::shared_ptr<void> borrowed_worker = keys_.lifecycle().lend_to_lane(cell, this, now, effects);
   cell.lock.unlock();
   keys_.turns().notify(effects);
-  any_keyed_worker& worker = *static_cast<any_keyed_worker*>(loan.get());
+  any_keyed_worker& worker = *static_cast<any_keyed_worker*>(borrowed_worker.get());
   response = nullptr;
   call_.ids = message.ids;
   std::optional<std::string> bytes;
@@ -153,7 +153,7 @@ bool in_place_run::may_borrow(const key_cell& cell) const {
   } catch (...) {
     reached = crash();
   }
-  keeps_key = give_back(cell, loan, bytes, reached);
+  keeps_key = give_back(cell, borrowed_worker, bytes, reached);
   if (has_context_) {
     session_->is_erased = false;
     session_->timers.clear();
@@ -162,7 +162,7 @@ bool in_place_run::may_borrow(const key_cell& cell) const {
   return reached;
 }
 
-inline bool in_place_run::end_loan(key_cell& cell) const {
+inline bool in_place_run::end_borrow(key_cell& cell) const {
   if (!cell.extras || cell.extras->borrower != this) return false;
   cell.extras->borrower = nullptr;
   cell.phase = key_phase::running;
@@ -171,14 +171,14 @@ inline bool in_place_run::end_loan(key_cell& cell) const {
 
 void in_place_run::release_key() {
   cell_->lock.lock();
-  end_loan(*cell_) ? keys_.turns().leave(*cell_) : cell_->lock.unlock();
+  end_borrow(*cell_) ? keys_.turns().leave(*cell_) : cell_->lock.unlock();
 }
 
 // After a failure the key keeps its bytes and timers, but not the worker.
 inline bool in_place_run::give_back(key_cell& cell, std::shared_ptr<void>& worker,
                                     std::optional<std::string>& bytes, outcome& reached) {
   cell_lock hold(cell.lock);
-  if (!end_loan(cell)) {
+  if (!end_borrow(cell)) {
     hold.unlock();
     if (reached == outcome::succeeded && !(has_context_ && session_->is_released)) {
       failure = lost_key();

@@ -62,7 +62,7 @@ class in_place_run final : private immediate_run {
   [[nodiscard]] outcome crash();
   void end_key(key_cell& cell) const;
   /// Needs the lock. Returns false if the key has gone on without this lane.
-  [[nodiscard]] bool end_loan(key_cell& cell) const;
+  [[nodiscard]] bool end_borrow(key_cell& cell) const;
   void release_key();
   [[nodiscard]] bool give_back(key_cell& cell, std::shared_ptr<void>& worker,
                                std::optional<std::string>& bytes, outcome& reached);
@@ -74,7 +74,8 @@ class in_place_run final : private immediate_run {
   std::shared_ptr<running_session> session_;
   std::optional<call_context> context_;
   caf::error failure_;
-  std::shared_ptr<service_client> borrowed_;  // the cell, which may end during a loan
+  std::shared_ptr<service_client>
+      borrowed_;  // the cell, which may end while its worker is borrowed
   // Of the running handler.
   key_cell* cell_ = nullptr;
   any_keyed_worker* worker_ = nullptr;

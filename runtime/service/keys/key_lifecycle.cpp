@@ -148,7 +148,7 @@ std::shared_ptr<void> key_lifecycle::lend_to_lane(key_cell& cell, const void* la
   return std::move(cell.worker);
 }
 
-bool key_lifecycle::ends_late_loan(key_cell& cell, time_point now, key_effects& effects) {
+bool key_lifecycle::ends_late_borrow(key_cell& cell, time_point now, key_effects& effects) {
   if (!cell.extras || cell.extras->borrower == nullptr) return false;
   const time_point deadline = cell.used + cell.send_time();
   if (now < deadline) set_alarm(cell, deadline, effects);

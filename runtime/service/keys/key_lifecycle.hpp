@@ -28,11 +28,11 @@ class key_lifecycle {
   void begin(key_cell& cell) noexcept;
   /// The worker leaves with the state, so one that fails or is late is never used again. What is saved stays here too.
   void lend(key_cell& cell, key_state& state);
-  /// For one send to a running key with saved bytes. Returns its worker. The alarm of the key ends a loan that takes too long.
+  /// For one send to a running key with saved bytes. Returns its worker. The alarm of the key takes it back if that takes too long.
   [[nodiscard]] std::shared_ptr<void> lend_to_lane(key_cell& cell, const void* lane, time_point now,
                                                    key_effects& effects);
   /// When the alarm of a key has rung. After true, the key is free.
-  [[nodiscard]] bool ends_late_loan(key_cell& cell, time_point now, key_effects& effects);
+  [[nodiscard]] bool ends_late_borrow(key_cell& cell, time_point now, key_effects& effects);
   /// Exchanges the two states. Without a worker and without bytes, the key ends.
   void store(key_cell& cell, key_state& state, key_effects& effects);
   /// The key loses all but its messages, and its watchers are notified.

@@ -185,7 +185,7 @@ time_point local_keys::tick() {
     key_effects effects;
     cell_lock hold(cell->lock);
     if (cell->alarm) cell->alarm->due = time_point::max();
-    if ((!cell->is_busy() && cell->is_alive) || lifecycle_.ends_late_loan(*cell, time, effects))
+    if ((!cell->is_busy() && cell->is_alive) || lifecycle_.ends_late_borrow(*cell, time, effects))
       turns_.advance(*cell, effects);
     hold.unlock();
     turns_.apply(*cell, effects);
