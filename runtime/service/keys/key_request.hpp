@@ -79,6 +79,10 @@ struct key_request : keyed_request, mailbox_call, scheduled_item {
 
   timing timed = timing::exact;
   bool is_awaited = false;  // It is an `awaited_request`.
+  // The lock of its key guards these two.
+  bool is_outlived = false;     // by its handler, which still holds the key
+  bool blocks_mailbox = false;  // Messages wait for that handler, so it counts in `key_activity`.
+
   bool is_item = false;
   bool took_key = false;      // Otherwise it waits, or its lane runs it in place.
   bool is_open_work = false;  // It counts in `key_activity`.

@@ -347,14 +347,13 @@ void key_requests::finish(key_request& request, any_result&& response) {
 
 bool key_requests::give_back_key(key_request& request, any_result& response, time_point now,
                                  key_effects& effects) {
-  // A handler that outlives its request keeps a mailbox waiting, so it counts as work until `end_handler`.
-  const bool may_have_handler = !keys_.setup().saves() && request.handler != progress::handled;
-  if (may_have_handler) keys_.activity().add();
   const bool has_handler = request.handler.exchange(progress::responded) == progress::begun;
-  if (may_have_handler && !has_handler) keys_.activity().remove();
   if (keys_.setup().saves()) return give_back_saved_key(request, response, now, effects);
-  if (!has_handler) {
-    const std::lock_guard hold(request.cell->lock);
+  const std::lock_guard hold(request.cell->lock);
+  if (has_handler) {
+    request.is_outlived = true;
+    keys_.turns().count_blocked_mailbox(*request.cell);
+  } else {
     free_key(request, &request.state, now, effects);
   }
   return request.is_call() ||
@@ -412,7 +411,7 @@ void key_requests::free_key(key_request& request, key_state* changed, time_point
 void key_requests::end_handler(key_request& request) {
   const bool has_responded = request.handler.exchange(progress::handled) == progress::responded;
   if (has_responded || request.is_released) free_key(request, &request.state);
-  if (has_responded) keys_.activity().remove();
+  if (has_responded && request.blocks_mailbox) keys_.activity().remove();
 }
 
 void key_requests::respond(key_request& request, any_result&& response) {

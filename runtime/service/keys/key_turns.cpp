@@ -83,6 +83,8 @@ bool key_turns::try_accept(key_cell& cell, key_message& message, message_kind ki
     return unlock_unchanged(cell);
   if (cell.is_busy()) {
     bounds_.push_send(cell.mailbox, message, thread);
+    if (cell.holder != nullptr) [[unlikely]]
+      count_blocked_mailbox(cell);
     cell.lock.unlock();
     return true;
   }
@@ -153,8 +155,15 @@ void key_turns::enqueue(key_cell& cell, owned_message message, bool goes_first,
              : bounds_.push(cell.mailbox, *message, keys_.thread());
   keep(cell);
   mark_as_queued(*message.release());
+  count_blocked_mailbox(cell);
   if (cell.phase == key_phase::ready) effects.destination = list_for_calls(cell);
   if (!cell.is_busy()) effects.destination = make_ready(cell);
+}
+
+[[gnu::noinline]] void key_turns::count_blocked_mailbox(key_cell& cell) const {
+  key_request* const holder = cell.holder;
+  if (holder == nullptr || !holder->is_outlived || cell.mailbox.first() == nullptr) return;
+  if (!std::exchange(holder->blocks_mailbox, true)) keys_.activity().add();
 }
 
 // A call may take the room of one of a larger caller.

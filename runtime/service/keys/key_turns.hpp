@@ -45,6 +45,8 @@ class key_turns {
   void leave(key_cell& cell);
   /// For a key that is free: it rests, or goes on with its next message.
   void advance(key_cell& cell, key_effects& effects);
+  /// Needs the lock. A stop waits for a handler that has outlived its request only if messages wait behind it.
+  void count_blocked_mailbox(key_cell& cell) const;
   /// The key ends. Its messages are rejected, and whoever has it loses it.
   void clear(key_cell& cell, const error& reason, key_effects& effects);
 

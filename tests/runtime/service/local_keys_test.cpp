@@ -366,6 +366,16 @@ TEST(local_keys_on_threads, are_drained_behind_a_handler_that_has_outlived_its_c
   EXPECT_TRUE(is_handled);
 }
 
+TEST(local_keys_on_threads, stop_without_a_handler_that_has_outlived_its_call_if_nothing_waits) {
+  options settings;
+  settings.node.drain_time = 1h;
+  node running(settings);
+  const auto key = running.add_keyed<puppet>("keys").for_key("a");
+  EXPECT_EQ(key.call(puppet::nap{1h}, 50ms).error().code, errc::deadline_exceeded);
+  running.stop();
+  EXPECT_EQ(key.send(1).code, errc::stopping);
+}
+
 struct impatient_parent {
   struct give_up {};
   using requests = one_of<give_up, int>;
