@@ -90,7 +90,8 @@ class Subproject(Project):
         self.assert_works(self.link(["runtime"]))
         commands = run("ninja", "-C", self.build, "-t", "commands").stdout
         self.assertIn("runtime/service/CMakeFiles", commands)
-        self.assertNotRegex(commands, r"-build/(tests|bench|chaos|actors/apps/discovery|runtime/(apps|modules|cluster|store|redis))/")
+        self.assertNotRegex(
+            commands, r"-build/(tests|bench|chaos|actors/apps/discovery|runtime/(apps|modules|cluster|store|redis))/")
         self.assertNotRegex(commands, r" -Werror| -O\d|ccache")
         self.assertNotRegex(run("ninja", "-C", self.build, "-t", "targets", "all").stdout, r"_test: |\bbench_")
         cache = (self.build / "CMakeCache.txt").read_text()
