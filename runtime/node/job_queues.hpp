@@ -25,7 +25,7 @@ namespace troupe::detail {
 /// half of a queue in which a job has waited for `patience` or longer. It also takes half of a queue
 /// whose thread it finds in one job for a 25th of that time, and looks for such a queue without a pause
 /// when it has just become idle. So does every other thread before it sleeps. While no thread is idle, the busy
-/// ones take overdue jobs between their own. Jobs that other threads add go to any idle thread at once.
+/// ones take jobs that have waited four times as long. Jobs that other threads add go to any idle thread at once.
 template <class Job>
 class job_queues {
  public:
@@ -65,10 +65,7 @@ class job_queues {
     auto& own = own_[thread];
     ++own.turns;
     // A thread that is busy for ever must not keep its jobs, even if no other thread is ever idle.
-    if (own.turns % turns_between_checks == 0 && !is_watched_) {
-      const std::lock_guard hold(lock_);
-      check_queues(own);
-    }
+    if (own.turns % turns_between_checks == 0 && !is_watched_) take_overdue_jobs(own);
     // Jobs of busy threads must not keep the shared ones waiting for ever.
     const bool prefers_shared = own.turns % 2 == 1;
     if (!prefers_shared || shared_size_ == 0) {
@@ -130,6 +127,16 @@ class job_queues {
     queue.jobs.pop_front();
     count_taken(queue, 1);
     return job;
+  }
+
+  /// For a busy thread. Its turns may be so short that another thread which is only interrupted would lose its jobs,
+  /// and be idle when it comes back.
+  [[gnu::noinline]] void take_overdue_jobs(own_queue& own) {
+    const time_point now = std::chrono::steady_clock::now();
+    if (now < next_check_.load(std::memory_order_relaxed)) return;
+    next_check_.store(now + 4 * patience_, std::memory_order_relaxed);
+    const std::lock_guard hold(lock_);
+    check_queues(own);
   }
 
   /// Requires `lock_`, and a shared job.
@@ -266,6 +273,7 @@ class job_queues {
   std::mutex lock_;
   std::deque<Job*> shared_;
   std::atomic<std::size_t> shared_size_ = 0;
+  std::atomic<time_point> next_check_ = time_point{};  // by a busy thread
   std::vector<std::uint64_t> seen_;  // `own_queue::added` at the last check
   std::condition_variable watcher_;
   std::condition_variable sleepers_;

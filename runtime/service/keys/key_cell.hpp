@@ -87,7 +87,6 @@ struct key_cell final : hosted_client, std::enable_shared_from_this<key_cell> {
     if (!self) self = shared_from_this();
   }
 
-  key_cell* next_in_bucket = nullptr;  // belongs to the directory
   const std::uint32_t hash;
 
   mutable spin_lock lock;
@@ -105,11 +104,12 @@ struct key_cell final : hosted_client, std::enable_shared_from_this<key_cell> {
   std::shared_ptr<void> worker;
   key_request* holder = nullptr;
   std::unique_ptr<key_extras> extras;
-  std::unique_ptr<key_alarm> alarm;
   time_point used;  // the end of its latest turn
   usual_turn_time turn_time;
-
-  // It needs no lock, and is last because it shares a cache line with the count of references to the next cell.
+  // Up to 48 bytes at the end share a cache line with the count of references to the next cell, which another thread may
+  // run. So no usual message uses what follows. Only the first needs the lock.
+  std::unique_ptr<key_alarm> alarm;
+  key_cell* next_in_bucket = nullptr;  // belongs to the directory
   const std::string name;
 
  private:

@@ -14,6 +14,13 @@ constexpr std::uint32_t max_spare_blocks = 0;
 constexpr std::uint32_t max_spare_blocks = 256;  // of each size
 #endif
 
+// Processors fetch cache lines in pairs.
+constexpr std::size_t block_alignment = 128;
+
+void delete_block(void* memory) noexcept {
+  ::operator delete (memory, std::align_val_t{block_alignment});
+}
+
 }  // namespace
 
 class message_memory::thread_end {
@@ -24,8 +31,7 @@ class message_memory::thread_end {
   ~thread_end() {
     for (size_class& spare : message_memory_of_thread.classes_) {
       spare.room = 0;
-      while (spare.first != nullptr)
-        ::operator delete(std::exchange(spare.first, spare.first->next));
+      while (spare.first != nullptr) delete_block(std::exchange(spare.first, spare.first->next));
     }
   }
 };
@@ -37,13 +43,15 @@ void message_memory::begin() noexcept {
 }
 
 [[gnu::noinline]] void message_memory::discard(void* memory) noexcept {
-  ::operator delete(memory);
+  delete_block(memory);
   begin();
 }
 
 [[gnu::noinline]] void message_memory::add_block(std::size_t bytes) noexcept {
   begin();
-  if (void* const memory = ::operator new(index_of(bytes) * step, std::nothrow)) put(memory, bytes);
+  const std::size_t size = (bytes + block_alignment - 1) / block_alignment * block_alignment;
+  if (void* const memory = ::operator new (size, std::align_val_t{block_alignment}, std::nothrow))
+    put(memory, bytes);
 }
 
 }  // namespace troupe::detail

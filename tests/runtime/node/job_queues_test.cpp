@@ -47,7 +47,7 @@ TEST(job_queues, let_an_idle_thread_take_over_a_job_whose_thread_is_busy) {
 }
 
 TEST(job_queues, let_a_busy_thread_take_over_a_job_if_no_thread_is_ever_idle) {
-  job_queues<job> queues(2);
+  job_queues<job> queues(2, duration{0});
   job waiting;
   job own;
   queues.add_own(0, &waiting);  // thread 0 never asks for its next job
@@ -134,7 +134,7 @@ TEST(job_queues, alternate_between_shared_and_own_jobs) {
 }
 
 TEST(job_queues, let_a_busy_thread_take_the_older_half_of_a_queue_at_its_second_check) {
-  job_queues<job> queues(2);
+  job_queues<job> queues(2, duration{0});
   std::array<job, 5> waiting;
   job own;
   for (auto& each : waiting) queues.add_own(0, &each);
@@ -148,8 +148,19 @@ TEST(job_queues, let_a_busy_thread_take_the_older_half_of_a_queue_at_its_second_
     EXPECT_EQ(queues.remove_any(), &waiting[index]);
 }
 
+TEST(job_queues, leave_a_thread_that_is_interrupted_its_jobs_however_many_turns_another_takes) {
+  job_queues<job> queues(2, std::chrono::hours(1));
+  job waiting;
+  job own;
+  queues.add_own(0, &waiting);
+  for (int turn = 0; turn < 1000; ++turn) {
+    queues.add_own(1, &own);
+    ASSERT_EQ(queues.next(1), &own);
+  }
+}
+
 TEST(job_queues, leave_a_thread_the_jobs_that_it_has_added_since_the_last_check) {
-  job_queues<job> queues(2);
+  job_queues<job> queues(2, duration{0});
   std::array<job, 2> jobs;
   queues.add_own(0, &jobs[0]);
   for (int turn = 0; turn < 300; ++turn) {
