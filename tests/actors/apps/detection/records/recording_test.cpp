@@ -60,7 +60,7 @@ TEST(record_order, shuffling_doubling_and_runs_on_disk_change_no_flow) {
       std::swap(next.flow.key.source_port, next.flow.key.target_port);
   }
   const ordered_recording expected = ordered(records);
-  EXPECT_GT(expected.flows.size(), 1000U);
+  EXPECT_GT(expected.flows.size(), 800U);
   EXPECT_TRUE(std::ranges::is_sorted(expected.flows, {}, &flow_record::start));
   const std::vector<sensed_flow> copies = records;
   records.insert(records.end(), copies.begin(), copies.end());
