@@ -7,7 +7,9 @@
 #include <google/protobuf/message.h>
 #include <google/protobuf/unknown_field_set.h>
 
+#include <algorithm>
 #include <climits>
+#include <map>
 #include <memory>
 #include <set>
 #include <stdexcept>
@@ -94,7 +96,142 @@ void check_lite_fields(const google::protobuf::MessageLite& prototype, const sav
   }
 }
 
+const google::protobuf::Descriptor* descriptor_of(const google::protobuf::MessageLite& prototype) {
+  const auto* const described = dynamic_cast<const google::protobuf::Message*>(&prototype);
+  return described == nullptr ? nullptr : described->GetDescriptor();
+}
+
+int max_depth() { return google::protobuf::io::CodedInputStream::GetDefaultRecursionLimit(); }
+
+// No serializer writes two members of a `oneof`, so all after the first were unknown to their last writer.
+// NOLINTNEXTLINE(misc-no-recursion): `depth_left` bounds it
+bool drop_replaced_members(const google::protobuf::Descriptor& type, saved_fields& fields,
+                           int depth_left) {
+  std::map<const google::protobuf::OneofDescriptor*, int> first_members;
+  std::set<int> replaced;
+  bool is_changed = false;
+  for (int index = 0; index < fields.field_count() && depth_left >= 0; ++index) {
+    saved_field& saved = *fields.mutable_field(index);
+    const declared_field* const declared = type.FindFieldByNumber(saved.number());
+    if (declared == nullptr) continue;
+    const auto* const choice = declared->containing_oneof();
+    if (choice != nullptr &&
+        first_members.emplace(choice, saved.number()).first->second != saved.number())
+      replaced.insert(saved.number());
+    saved_fields nested;
+    if (declared->type() == declared_field::TYPE_MESSAGE &&
+        saved.type() == saved_field::TYPE_LENGTH_DELIMITED &&
+        nested.ParseFromString(saved.length_delimited()) &&
+        drop_replaced_members(*declared->message_type(), nested, depth_left - 1))
+      is_changed |= nested.SerializeToString(saved.mutable_length_delimited());
+  }
+  for (const int number : replaced) fields.DeleteByNumber(number);
+  return is_changed || !replaced.empty();
+}
+
+std::set<int> numbers_after_parsing(google::protobuf::MessageLite& message,
+                                    const saved_fields& fields) {
+  std::string bytes;
+  saved_fields kept;
+  std::set<int> numbers;
+  if (!fields.SerializeToString(&bytes) || !message.ParsePartialFromString(bytes) ||
+      !kept.ParseFromString(message.SerializePartialAsString()))
+    return numbers;
+  for (int index = 0; index < kept.field_count(); ++index)
+    numbers.insert(kept.field(index).number());
+  return numbers;
+}
+
+// Without a descriptor, two members of a `oneof` are known by the second one displacing the first.
+bool drop_replaced_lite_members(const google::protobuf::MessageLite& prototype,
+                                saved_fields& fields) {
+  const std::unique_ptr<google::protobuf::MessageLite> message(prototype.New());
+  std::set<int> checked = numbers_after_parsing(*message, fields);
+  std::set<int> replaced;
+  for (int first = 0; first < fields.field_count(); ++first) {
+    const int number = fields.field(first).number();
+    saved_fields pair;
+    pair.AddField(fields.field(first));
+    if (!checked.insert(number).second || !numbers_after_parsing(*message, pair).contains(number))
+      continue;
+    for (int second = first + 1; second < fields.field_count(); ++second) {
+      pair.AddField(fields.field(second));
+      if (!numbers_after_parsing(*message, pair).contains(number))
+        replaced.insert(fields.field(second).number());
+      pair.DeleteSubrange(1, 1);
+    }
+  }
+  for (const int number : replaced) fields.DeleteByNumber(number);
+  return !replaced.empty();
+}
+
+/// How often each field occurs, by the numbers that lead to it.
+using field_counts = std::map<std::vector<int>, std::size_t>;
+
+std::size_t packed_values(const declared_field& field, const std::string& bytes) {
+  switch (wire_type_of(field)) {
+    case saved_field::TYPE_FIXED64: return bytes.size() / sizeof(std::uint64_t);
+    case saved_field::TYPE_FIXED32: return bytes.size() / sizeof(std::uint32_t);
+    default: return static_cast<std::size_t>(std::ranges::count_if(bytes, isascii));
+  }
+}
+
+// Without a descriptor, all bytes that can be a message count as one.
+// NOLINTNEXTLINE(misc-no-recursion): the length of `path` bounds it
+void count_fields(const google::protobuf::Descriptor* type, const saved_fields& fields,
+                  std::vector<int>& path, field_counts& counts) {
+  for (int index = 0; index < fields.field_count() && std::ssize(path) <= max_depth(); ++index) {
+    const saved_field& saved = fields.field(index);
+    const declared_field* const declared =
+        type == nullptr ? nullptr : type->FindFieldByNumber(saved.number());
+    const auto* const nested_type = declared == nullptr ? nullptr : declared->message_type();
+    const bool has_length = saved.type() == saved_field::TYPE_LENGTH_DELIMITED;
+    path.push_back(saved.number());
+    counts[path] += has_length && declared != nullptr && declared->is_packable()
+                        ? packed_values(*declared, saved.length_delimited())
+                        : 1;
+    saved_fields nested;
+    if (saved.type() == saved_field::TYPE_GROUP)
+      count_fields(nested_type, saved.group(), path, counts);
+    if (has_length && (declared == nullptr || nested_type != nullptr) &&
+        nested.ParseFromString(saved.length_delimited()))
+      count_fields(nested_type, nested, path, counts);
+    path.pop_back();
+  }
+}
+
+std::optional<field_counts> fields_in(const google::protobuf::MessageLite& prototype,
+                                      const std::string& bytes) {
+  saved_fields fields;
+  if (!fields.ParseFromString(bytes)) return std::nullopt;
+  field_counts counts;
+  std::vector<int> path;
+  count_fields(descriptor_of(prototype), fields, path, counts);
+  return counts;
+}
+
 }  // namespace
+
+std::optional<std::string> without_replaced_members_for(
+    const google::protobuf::MessageLite& prototype, const std::string& bytes) {
+  saved_fields fields;
+  if (!fields.ParseFromString(bytes)) return std::nullopt;
+  const auto* const type = descriptor_of(prototype);
+  const bool is_changed = type != nullptr ? drop_replaced_members(*type, fields, max_depth())
+                                          : drop_replaced_lite_members(prototype, fields);
+  std::string repaired;
+  if (!is_changed || !fields.SerializeToString(&repaired)) return std::nullopt;
+  return repaired;
+}
+
+bool keeps_fields_for(const google::protobuf::MessageLite& prototype, const std::string& stored,
+                      const std::string& saved) {
+  const std::optional<field_counts> before = fields_in(prototype, stored);
+  std::optional<field_counts> after = fields_in(prototype, saved);
+  return before && after && std::ranges::all_of(*before, [&after](const auto& field) {
+           return (*after)[field.first] >= field.second;
+         });
+}
 
 std::string serialize_in_order(const google::protobuf::MessageLite& message) {
   const std::size_t size = message.ByteSizeLong();
@@ -113,10 +250,9 @@ void check_wire_types_for(const google::protobuf::MessageLite& prototype,
                           const std::string& bytes) {
   saved_fields fields;
   if (!fields.ParseFromString(bytes)) return;
-  const auto* const described = dynamic_cast<const google::protobuf::Message*>(&prototype);
-  if (described == nullptr) return check_lite_fields(prototype, fields);
-  check_described_fields(*described->GetDescriptor(), fields,
-                         google::protobuf::io::CodedInputStream::GetDefaultRecursionLimit());
+  const auto* const type = descriptor_of(prototype);
+  if (type == nullptr) return check_lite_fields(prototype, fields);
+  check_described_fields(*type, fields, max_depth());
 }
 
 }  // namespace troupe::detail

@@ -135,6 +135,9 @@ class any_keyed_worker : public any_worker {
   [[nodiscard]] virtual request_maker maker_of_requests() const = 0;
   [[nodiscard]] virtual std::string save() = 0;
   virtual void restore(const std::string& bytes) = 0;
+  /// Whether `saved` may replace `stored` without the loss of a field.
+  [[nodiscard]] virtual bool keeps_fields_of(const std::string& stored,
+                                             const std::string& saved) = 0;
 };
 
 using keyed_factory = std::function<std::shared_ptr<any_keyed_worker>(const std::string& key)>;
@@ -174,11 +177,24 @@ class typed_keyed_worker final : public any_keyed_worker {
   }
   void restore([[maybe_unused]] const std::string& bytes) override {
     if constexpr (keyed_worker<Worker>) {
-      if constexpr (Travels) check_wire_types<decltype(typed_.worker().save())>(bytes);
-      auto saved = deserialize<decltype(typed_.worker().save())>(bytes);
+      using state = decltype(typed_.worker().save());
+      std::optional<std::string> repaired;
+      if constexpr (Travels) {
+        check_wire_types<state>(bytes);
+        repaired = without_replaced_members<state>(bytes);
+      }
+      auto saved = deserialize<state>(repaired ? *repaired : bytes);
       if (!saved)
         throw std::runtime_error("the saved state of the key is not what `restore` takes");
       typed_.worker().restore(*std::move(saved));
+    }
+  }
+  [[nodiscard]] bool keeps_fields_of([[maybe_unused]] const std::string& stored,
+                                     [[maybe_unused]] const std::string& saved) override {
+    if constexpr (Travels) {
+      return keeps_fields<decltype(typed_.worker().save())>(stored, saved);
+    } else {
+      return true;
     }
   }
 

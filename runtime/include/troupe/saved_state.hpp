@@ -2,6 +2,7 @@
 
 #include <troupe/codec.hpp>
 
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -19,6 +20,15 @@ namespace troupe::detail {
 /// Throws std::runtime_error if the type of `prototype` has a field of `bytes` with another wire type.
 /// Protobuf itself would take that field for an unknown one, and leave its own at the default.
 void check_wire_types_for(const google::protobuf::MessageLite& prototype, const std::string& bytes);
+
+/// A release that sets a member of a `oneof` keeps a member that it does not know, and writes that behind its own.
+/// Returns the bytes without such replaced members, or `nullopt` if they have none.
+[[nodiscard]] std::optional<std::string> without_replaced_members_for(
+    const google::protobuf::MessageLite& prototype, const std::string& bytes);
+
+/// Whether each field of `stored` is also in `saved`, at least as often and with any value.
+[[nodiscard]] bool keeps_fields_for(const google::protobuf::MessageLite& prototype,
+                                    const std::string& stored, const std::string& saved);
 
 template <class T>
 concept generated_message = requires(const T* message) {
@@ -42,6 +52,30 @@ void check_wire_types([[maybe_unused]] const std::string& bytes) {
     check_wire_types_for(State(), bytes);
   } else if constexpr (!protobuf_message<State> && protobuf_convertible<State>) {
     check_wire_types<decltype(std::declval<State>().to_proto())>(bytes);
+  }
+}
+
+template <serializable State>
+[[nodiscard]] std::optional<std::string> without_replaced_members(
+    [[maybe_unused]] const std::string& bytes) {
+  if constexpr (generated_message<State>) {
+    return without_replaced_members_for(State(), bytes);
+  } else if constexpr (!protobuf_message<State> && protobuf_convertible<State>) {
+    return without_replaced_members<decltype(std::declval<State>().to_proto())>(bytes);
+  } else {
+    return std::nullopt;
+  }
+}
+
+/// Of a format that is not Protobuf's, only the size is known.
+template <serializable State>
+[[nodiscard]] bool keeps_fields(const std::string& stored, const std::string& saved) {
+  if constexpr (generated_message<State>) {
+    return keeps_fields_for(State(), stored, saved);
+  } else if constexpr (!protobuf_message<State> && protobuf_convertible<State>) {
+    return keeps_fields<decltype(std::declval<State>().to_proto())>(stored, saved);
+  } else {
+    return saved.size() >= stored.size();
   }
 }
 

@@ -13,19 +13,23 @@ namespace {
 
 std::unique_ptr<const std::string> first_state_of(any_keyed_worker& worker,
                                                   const key_state& key) try {
+  if (!key.bytes) return nullptr;
   std::string saved = worker.save();
-  return saved == key.bytes ? nullptr : std::make_unique<const std::string>(std::move(saved));
+  if (saved == key.bytes || worker.keeps_fields_of(*key.bytes, saved)) return nullptr;
+  return std::make_unique<const std::string>(std::move(saved));
 } catch (const std::exception&) {
   return nullptr;  // It may need its first request. If it cannot save then either, that request fails.
 }
 
-// A request that changes nothing leaves the bytes as they are, with the fields that this release does not know.
+// A request that changes nothing leaves the bytes as they are if they have fields that this release does not save.
 key_state state_after(const std::shared_ptr<any_keyed_worker>& worker, const key_state& before) {
   auto& first_state = std::get_deleter<worker_owner>(worker)->first_state;
   key_state after{.bytes = worker->save(), .worker = worker};
-  after.is_unchanged = first_state ? after.bytes == *first_state : after.bytes == before.bytes;
+  after.is_unchanged = *after.bytes == (first_state    ? *first_state
+                                        : before.bytes ? *before.bytes
+                                                       : std::string_view());
   if (!after.is_unchanged) first_state.reset();
-  if (first_state && before.bytes) after.bytes = before.bytes;
+  if (first_state) after.bytes = before.bytes;
   return after;
 }
 
@@ -290,7 +294,7 @@ class key_runner final : public isolating_worker {
       state = {.bytes = std::string(), .is_erased = true};
     } else if (!job.is_released) {
       state = (ended.only_reads ? state_after_read : state_after)(ended.worker, job.state);
-      if (state.is_unchanged && !job.state.bytes)
+      if (state.was_only_read && !job.state.bytes)
         state.is_unchanged = is_usual_beginning(job.key, state.bytes.value_or(""));
       state.timers = std::move(ended.session->timers);
     }
@@ -301,7 +305,7 @@ class key_runner final : public isolating_worker {
                                   keyed_response{*response, std::move(state), job.request}));
   }
 
-  // An id or a time from a constructor cannot be made again, so it must be stored.
+  // For `const` handlers. An id or a time from a constructor cannot be made again, so it must be stored.
   [[nodiscard]] bool is_usual_beginning(const std::string& key, const std::string& bytes) {
     if (!first_new_key_) first_new_key_.emplace(key, bytes);
     return bytes.empty() || (key != first_new_key_->first && bytes == first_new_key_->second);

@@ -15,7 +15,7 @@ namespace troupe::detail {
 struct worker_owner {
   std::shared_ptr<any_keyed_worker> worker;
   std::shared_ptr<const void> origin;  // see `key_runner_setup`
-  // What it saved before its first request, if the key has other bytes or none, and until a request changes it.
+  // What it saved before its first request, if that lacks a field of the key's bytes, and until a request changes it.
   std::unique_ptr<const std::string> first_state = {};
   bool has_saved = false;
 
