@@ -100,6 +100,9 @@ std::vector<migration> migrations() {
       CREATE TABLE alert_history (sequence BIGINT PRIMARY KEY, time_ms BIGINT NOT NULL,
                                   rule_name TEXT NOT NULL, record TEXT NOT NULL);
       CREATE INDEX alert_history_by_time ON alert_history (time_ms))",
+           .keeps_older_programs = true},
+          {.sql = "ALTER TABLE alert_ledger ADD COLUMN id BIGINT NOT NULL DEFAULT 1",
+           .postgresql = "ALTER TABLE alert_ledger ADD PRIMARY KEY (id)",
            .keeps_older_programs = true}};
 }
 

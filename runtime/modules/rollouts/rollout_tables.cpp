@@ -49,7 +49,10 @@ std::vector<migration> migrations() {
                                     record TEXT NOT NULL, PRIMARY KEY (service, node));
       CREATE TABLE rollout_rewards (sequence BIGINT PRIMARY KEY, node TEXT NOT NULL,
                                     time_ms BIGINT NOT NULL, record TEXT NOT NULL);
-      CREATE TABLE rollout_people (name TEXT PRIMARY KEY, pseudonym TEXT NOT NULL))"}};
+      CREATE TABLE rollout_people (name TEXT PRIMARY KEY, pseudonym TEXT NOT NULL))"},
+          {.sql = "ALTER TABLE rollout_head ADD COLUMN id BIGINT NOT NULL DEFAULT 1",
+           .postgresql = "ALTER TABLE rollout_head ADD PRIMARY KEY (id)",
+           .keeps_older_programs = true}};
 }
 
 error read_tables(const durable_store& source, const std::function<void(sql_connection&)>& work) {

@@ -339,10 +339,17 @@ error rollouts_module::roll_back_locally(const std::string& service, const order
   if (auto problem = check_note(note)) return problem;
   const result<std::string> text = versions_->roll_back_locally(service);
   if (!text) return text.error();
-  report_change(
-      "rollout", service,
-      {"rollback",
-       concat({*text, note.reason.empty() ? "" : "; reason: ", clean_text(note.reason)})});
+  const change rollback{
+      "rollback",
+      concat({*text, note.reason.empty() ? "" : "; reason: ", clean_text(note.reason)})};
+  report_change("rollout", service, rollback);
+  // Nothing may keep the node from leaving a bad version, so the record comes afterwards.
+  if (const error problem = store_.audit(
+          {note.user.empty() ? "program" : clean_text(note.user), "rollout local rollback",
+           clean_text(concat({service, ": ", rollback.detail}).substr(0, 1500))},
+          when_down::queue))
+    parts_.log.error("local_rollback_not_audited",
+                     {{"service", service}, {"reason", problem.text}});
   return {};
 }
 

@@ -178,7 +178,7 @@ TEST_F(alerts_of_a_short_run, are_stored_by_the_first_flush_that_succeeds) {
   ASSERT_FALSE(execute("DELETE FROM alert_ledger"));
   ASSERT_FALSE(module.raise({.name = "fraud", .lasts = 0s}));
   EXPECT_PRED2(contains, module.flush().text, "alert_ledger has lost its row");
-  ASSERT_FALSE(execute("INSERT INTO alert_ledger VALUES ('')"));
+  ASSERT_FALSE(execute("INSERT INTO alert_ledger (record) VALUES ('')"));
   EXPECT_FALSE(module.flush());
   EXPECT_EQ(history_of(module.store(), "fraud"), "firing");
 }
