@@ -18,6 +18,7 @@
 #include <string_view>
 #include <vector>
 
+#include "actors/cluster/wall_clock.hpp"
 #include "messages/cluster.pb.h"
 
 // What the decision classes of a cluster know of the world. A real node implements the three interfaces
@@ -74,6 +75,8 @@ class local_services : public interface {
   }
   /// Another member has room for a call that finds more calls per worker than this on this node.
   virtual void set_spill_threshold(const std::string& /*service*/, double /*calls_per_worker*/) {}
+  /// What the clock of the host shows now, less the monotonic time; `nullopt` if it never steps.
+  [[nodiscard]] virtual std::optional<duration> system_clock_offset() const { return std::nullopt; }
   /// The services of this node may have cached responses that are no longer valid.
   virtual void empty_caches() {}
   /// Writes and reads the `kept_traces` of heartbeats.
@@ -89,7 +92,7 @@ using key_rows = std::map<std::string, std::string>;
 
 struct store_request {
   enum class action : std::uint8_t {
-    identify,  // returns the id of the database as the value
+    identify,  // returns the id of the database as the value, and what it knows of the time
     acquire,   // returns a new fencing number, or `fenced` while another owner has the lease
     renew,
     release,
@@ -113,13 +116,20 @@ struct store_request {
   std::vector<std::string> names = {};     // of rows; a write deletes them
   bool erases_letters = false;             // with `erase_key`
   std::int64_t time_ms = 0;
+  bool keeps_value_indexes = false;  // with `build_indexes`, for a member that needs them
+  std::uint64_t generation = 0;      // see `store_watch`, which sets it
+
+  /// Whether it rests on what the node remembers of a key. Such a request is not executed in another generation.
+  [[nodiscard]] bool needs_generation() const noexcept {
+    return kind >= action::claim_key && kind <= action::read_fencing;
+  }
 };
 
 /// A stored key with pending work.
 struct due_key {
   std::string lease;
   std::uint64_t fencing = 0;                   // with which its work was written
-  std::optional<std::int64_t> timer_ms = {};   // of its first timer
+  std::map<std::uint64_t, std::int64_t> timers_ms = {};  // its first timer on each scale
   std::map<std::string, bool> receivers = {};  // services, and whether sends to them keep failing
   bool needs_upkeep = false;                   // also if nothing is due
 };
@@ -131,6 +141,9 @@ struct store_response {
   key_rows rows = {};  // of a claimed key: its pending work and its kept requests
   std::vector<store_response> of_group = {};  // one for each request, if they differ
   bool has_more = false;                      // `sweep_keys` or `build_indexes` has not finished
+  std::uint64_t generation = 0;               // of the database that has responded
+  std::optional<std::int64_t> time_ms = {};   // of a database with a clock of its own
+  std::optional<std::int64_t> last_mark_ms = {};  // when a node has last been seen in the store
 };
 
 class lease_store : public interface {
@@ -204,16 +217,25 @@ struct cluster_context {
   logger log;
   rng random;
   time_point now;                 // The driver sets it before each call.
-  duration wall_clock_offset{0};  // `now` plus this is the time since 1970
+  wall_clock clock{};
   protocol_range protocol = {};
   // The unit of all time-outs. It is longer than the configured one in a large cluster.
   duration interval = settings.heartbeat_interval;
   cluster_counters counters = {};
+  duration system_clock_offset = clock.offset();  // as of the last tick
+  // `store_watch` sets these two. All claims of the node are from this generation; 0 if the store has none.
+  std::uint64_t store_generation = 0;
+  time_point generation_seen = {};
 
   void count(event kind) { ++counters.events[static_cast<std::size_t>(kind)]; }
-  [[nodiscard]] std::int64_t wall_clock_ms() const {
-    return std::chrono::floor<std::chrono::milliseconds>(now.time_since_epoch() + wall_clock_offset)
-        .count();
+  [[nodiscard]] std::int64_t wall_clock_ms() const { return clock.time_ms(now); }
+  [[nodiscard]] wire::Clock clock_to_wire() const {
+    wire::Clock out;
+    out.set_scale(clock.scale());
+    out.set_time_ms(wall_clock_ms());
+    out.set_system_ms((now.time_since_epoch() + system_clock_offset) /
+                      std::chrono::milliseconds(1));
+    return out;
   }
 };
 

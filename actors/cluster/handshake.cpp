@@ -15,6 +15,7 @@ wire::Frame make_hello(const cluster_context& context, const member& self) {
   hello.set_cluster(context.settings.name);
   *hello.mutable_member() = self.record;
   hello.set_clock_ms(context.wall_clock_ms());
+  *hello.mutable_clock() = context.clock_to_wire();
   hello.set_monotonic_ns(context.now.time_since_epoch().count());
   hello.set_message_limit_bytes(context.settings.message_limit_bytes);
   return frame;
@@ -58,8 +59,9 @@ std::optional<objection> check_hello(const wire::Hello& hello, connection_id con
 }
 
 void compare_clocks(const wire::Hello& hello, cluster_context& context) {
+  const std::int64_t peer_ms = hello.has_clock() ? hello.clock().system_ms() : hello.clock_ms();
   const double seconds =
-      (static_cast<double>(hello.clock_ms()) - static_cast<double>(context.wall_clock_ms())) / 1000;
+      (static_cast<double>(peer_ms) - static_cast<double>(context.clock_to_wire().system_ms())) / 1000;
   if (std::abs(seconds) <= 30) return;
   context.count(event::clock_skew);
   context.log.warn("clock_skew", {{"member", hello.member().name()},

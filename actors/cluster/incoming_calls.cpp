@@ -38,6 +38,7 @@ void incoming_calls::offer(wire::Offer added, const key_limits& limits) {
   added.set_standby(is_singleton);
   added.set_knows_identities(true);
   added.set_knows_backlogs(is_keyed(added));
+  added.set_knows_tag_column(added.kind() == wire::Offer::KEYED_IN_STORE);
   if (is_keyed(added)) {
     keyed_service& keys = keyed_.try_emplace(name, parts_, name, slots_).first->second;
     keys.in_memory.configure(limits);
@@ -181,6 +182,14 @@ void incoming_calls::apply_placement() {
     keys.stored.apply_placement(is_stored(name) && janitor_.has_older_member());
     if (is_stored(name)) announce_store();
   }
+}
+
+void incoming_calls::forget_stored_keys() {
+  for (auto& [name, keys] : keyed_) keys.stored.forget_all();
+}
+
+void incoming_calls::apply_clock() {
+  for (auto& [name, keys] : keyed_) keys.stored.apply_clock();
 }
 
 void incoming_calls::tick() {

@@ -30,6 +30,9 @@ class incoming_calls {
   /// To be called after records have changed.
   void apply_placement();
   void tick();
+  /// See these two of `stored_keys`.
+  void forget_stored_keys();
+  void apply_clock();
 
   [[nodiscard]] std::size_t size() const noexcept { return slots_.size(); }
   [[nodiscard]] std::size_t keys() const;

@@ -128,7 +128,7 @@ void link_table::establish(connection& link) {
   unidentified_.erase(link.id);
   if (link.is_outgoing) schedule_.ended(link.address);
   compare_clocks(link.hello, context_);
-  listener_.link_up(link.hello.member());
+  listener_.link_up(link.hello);
 }
 
 error link_table::send(const std::string& name, const wire::Frame& frame) {

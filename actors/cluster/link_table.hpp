@@ -16,7 +16,7 @@ namespace troupe::cluster {
 
 class link_listener : public interface {
  public:
-  virtual void link_up(const wire::Member& peer) = 0;
+  virtual void link_up(const wire::Hello& hello) = 0;
   /// Frames that were sent to the member may have been lost.
   virtual void link_down(const std::string& name) = 0;
   virtual void receive(const std::string& name, wire::Frame&& frame) = 0;

@@ -246,6 +246,7 @@ wire::Frame membership::make_heartbeat() {
   wire::Frame frame;
   auto& heartbeat = *frame.mutable_heartbeat();
   heartbeat.set_view_digest(table_.digest());
+  *heartbeat.mutable_clock() = context_.clock_to_wire();
   heartbeat.set_load(context_.services.load());
   for (const wire::Offer& offer : self().record.offers()) {
     if (offer.kind() == wire::Offer::KEYED_IN_MEMORY) continue;

@@ -15,6 +15,14 @@ bool is_useful_when_late(const wire::Call& call) {
                               call.order().kind() == wire::Order::INVALIDATE_ALL);
 }
 
+void advance(wire::Clock& clock, duration time) {
+  const auto later = [time](std::int64_t time_ms) {
+    return std::min(time_ms, INT64_MAX / 2) + time / std::chrono::milliseconds(1);
+  };
+  clock.set_time_ms(later(clock.time_ms()));
+  clock.set_system_ms(later(clock.system_ms()));
+}
+
 }  // namespace
 
 void peer_clock::receive(wire::Frame& frame, time_point now) {
@@ -27,10 +35,11 @@ void peer_clock::receive(wire::Frame& frame, time_point now) {
     if (!is_useful_when_late(call))
       call.set_remaining_ns(std::max(call.remaining_ns(), waited_ns) - waited_ns);
   } else if (frame.has_heartbeat()) {
-    const wire::Heartbeat& heartbeat = frame.heartbeat();
+    wire::Heartbeat& heartbeat = *frame.mutable_heartbeat();
     if (is_clock_stamp(heartbeat.echoed_ns()) && is_clock_stamp(heartbeat.monotonic_ns()))
       offset_ = std::max(*offset_, duration(heartbeat.echoed_ns() - heartbeat.monotonic_ns()));
-    observe(heartbeat.monotonic_ns(), now);
+    const duration waited = observe(heartbeat.monotonic_ns(), now);
+    if (heartbeat.has_clock()) advance(*heartbeat.mutable_clock(), waited);
   }
 }
 

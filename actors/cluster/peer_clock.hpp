@@ -20,6 +20,7 @@ class peer_clock {
   static constexpr int drift_divisor = 1000;
 
   /// Learns from the stamp of the frame, and shortens the `remaining_ns` of a call, down to 0.
+  /// The wall clock in a heartbeat gains the time for which that has waited.
   void receive(wire::Frame& frame, time_point now);
   [[nodiscard]] wire::Frame stamp_heartbeat(wire::Frame frame, time_point now) const;
 

@@ -35,14 +35,40 @@ bool reaches_shared_store(const member& node, const membership& members) {
          node.record.store_id() == members.store_id();
 }
 
+store_request generation_check() {
+  return {.kind = store_request::action::read_fencing, .lease = store_probe_lease};
+}
+
 void store_watch::execute(store_request request, callback done) {
   const bool is_evidence = is_evidence_of_store(request.kind);
   if (is_evidence && !waiting_since_) waiting_since_ = context_->now;
-  store_.execute(std::move(request),
-                 [this, is_evidence, done = std::move(done)](result<store_response> response) {
-                   record_outcome(is_evidence, response ? errc::none : response.error().code);
-                   done(std::move(response));
-                 });
+  request.generation = context_->store_generation;
+  auto receive = [this, is_evidence, generation = request.generation, start = context_->now,
+                  needs_generation = request.needs_generation(),
+                  identifies = request.kind == store_request::action::identify,
+                  done = std::move(done)](result<store_response> response) {
+    record_outcome(is_evidence, response ? errc::none : response.error().code);
+    if (!response) return done(std::move(response));
+    if (identifies) on_identified(*response, start);
+    if (error problem = follow_generation(generation, needs_generation, response->generation))
+      return done(std::move(problem));
+    done(std::move(response));
+  };
+  store_.execute(std::move(request), std::move(receive));
+}
+
+error store_watch::follow_generation(std::uint64_t requested, bool needs_it,
+                                     std::uint64_t responding) {
+  std::uint64_t& known = context_->store_generation;
+  if (responding != known && requested == known) {
+    known = responding;
+    if (requested != 0) context_->log.info("store_restarted");
+    on_new_generation();
+  }
+  if (responding == known) context_->generation_seen = context_->now;
+  if (!needs_it || (requested == known && responding == known)) return {};
+  if (responding != requested) return {errc::fenced, new_generation_text};
+  return {errc::unavailable, "the database has restarted or failed over since it has responded"};
 }
 
 void store_watch::record_outcome(bool is_evidence, errc code) {

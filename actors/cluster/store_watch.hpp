@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -12,8 +13,23 @@ namespace troupe::cluster {
 /// Whether the member is up, and says that it reaches the store of the cluster.
 [[nodiscard]] bool reaches_shared_store(const member& node, const membership& members);
 
-/// Passes requests on to the store, and takes this node out of the placement while it cannot write and
-/// others can.
+/// The text of `fenced` for a request from an earlier generation.
+inline constexpr const char* new_generation_text =
+    "the database has restarted or failed over, so the key is read again";
+/// A read that succeeds only in the generation of its node.
+[[nodiscard]] store_request generation_check();
+/// A send may leave only then, since not each receiver can tell whether the store still has it.
+[[nodiscard]] inline bool has_lately_seen_store(const cluster_context& context) {
+  return context.store_generation == 0 ||
+         context.now - context.generation_seen < std::chrono::seconds(1);
+}
+
+/// Passes requests on to the store, and watches their outcomes for two things.
+///
+/// A *generation* of the store is one run of its server, within which no commit is lost. Requests about keys name the
+/// generation that this node knows, and take effect only in that. A response from another one makes the node forget its keys.
+///
+/// It also takes this node out of the placement while it cannot write and others can:
 ///
 ///   connected --no write succeeds for `loss_time`--> lost --a successor has the store--> withdrawn
 ///       ^  ^                                           |        for `witness_time`           |
@@ -36,6 +52,11 @@ class store_watch final : public lease_store {
   store_watch(lease_store& store, cluster_context* context, membership* members)
       : store_(store), context_(context), members_(members) {}
 
+  std::function<void()> on_new_generation = [] {};  // before the response that shows it
+  /// Gets the response to `identify`, and the time of that request.
+  std::function<void(const store_response&, time_point)> on_identified = [](const store_response&,
+                                                                            time_point) {};
+
   void execute(store_request request, callback done) override;
   /// `stall` is the time for which this node did not run.
   void tick(duration stall);
@@ -44,6 +65,9 @@ class store_watch final : public lease_store {
   [[nodiscard]] bool is_down() const { return has_failed_ && members_->self().record.store_lost(); }
 
  private:
+  /// Returns an error in place of a response that must not count.
+  [[nodiscard]] error follow_generation(std::uint64_t requested, bool needs_it,
+                                        std::uint64_t responding);
   void record_outcome(bool is_evidence, errc code);
   [[nodiscard]] bool has_waited(duration time) const;
   [[nodiscard]] bool has_successor() const;

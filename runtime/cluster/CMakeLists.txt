@@ -1,6 +1,6 @@
 # The decisions of a node about its cluster, which the simulator drives as well.
 troupe_library(troupe_cluster_state SOURCES cluster_state.cpp keys/store_requests.cpp keys/pending_queries.cpp keys/vacant_keys.cpp keys/group_commit.cpp member_outliers.cpp
-          served_calls.cpp chunk_window.cpp failure_streak.cpp self_ejection.cpp send_order.cpp
+          served_calls.cpp chunk_window.cpp failure_streak.cpp self_ejection.cpp member_marks.cpp send_order.cpp
   LIBRARIES troupe_core_cluster troupe_store_core)
 target_link_libraries(troupe_cluster_state PRIVATE troupe_routing_core)
 troupe_library(troupe_cluster_tls SOURCES tls.cpp certificates.cpp LIBRARIES troupe_core_cluster troupe_net)
@@ -12,7 +12,7 @@ troupe_actor_library(troupe_cluster
           cluster_driver.cpp simulated_actor.cpp hop_spans.cpp keys/clustered_keys.cpp open_messages.cpp cluster_send.cpp keys/listing_route.cpp
           quarantine/quarantine_table.cpp quarantine/node_quarantine.cpp quarantine/quarantine_routes.cpp keys/key_inspection.cpp
           topics/topic_api.cpp topics/topic_parts.cpp topics/topic_publisher.cpp topics/topic_subscription.cpp topics/stored_topic.cpp
-          keys/saved_state.cpp store_witness.cpp
+          keys/saved_state.cpp store_witness.cpp loss_reports.cpp
           store_monitor.cpp keys/pending_orders.cpp keys/pending_routes.cpp keys/pending_privacy.cpp
   LIBRARIES troupe_store troupe_cluster_state troupe_cluster_tls CAF::io)
 target_compile_definitions(troupe_cluster PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")

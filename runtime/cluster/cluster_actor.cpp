@@ -32,9 +32,7 @@ class broker_state {
                  .metrics = std::move(metrics),
                  .peers = sockets_,
                  .seed = seed,
-                 .now = now(),
-                 .wall_clock_offset = std::chrono::system_clock::now().time_since_epoch() -
-                                      now().time_since_epoch()}) {}
+                 .now = now()}) {}
 
   caf::behavior make_behavior() {
     using namespace caf::io;

@@ -28,7 +28,7 @@ cluster_driver::cluster_driver(dependencies deps)
               .log = hub_->log,
               .random = rng(deps.seed),
               .now = deps.now,
-              .wall_clock_offset = deps.wall_clock_offset},
+              .clock = wall_clock(hub_->system_clock_offset())},
              hub_->identity),
       owner_(concat(
           {hub_->identity.name, "#", hex_number(state_.members().self().record.node_id())})) {}
@@ -104,12 +104,15 @@ std::shared_ptr<self_ejection> cluster_driver::ejection_of(const std::string& na
 
 void cluster_driver::publish(time_point time) {
   const std::tuple summary(state_.members().self().record.revision(),
-                           state_.members().is_partitioned(), state_.has_departed());
+                           state_.context().clock.revision(), state_.members().is_partitioned(),
+                           state_.has_departed());
   if (std::exchange(published_summary_, summary) == summary && time < next_publication_) return;
   next_publication_ = time + state_.context().interval / 3;
   auto view = state_.view();
   metrics_.update(view, state_.context().counters);
   hub_->ability = state_.readiness().evaluate(hub_->ability);
+  hub_->clock->set(state_.context().clock);
+  hub_->clock_problem.set(state_.clock_problem());
   hub_->ejections.set(ejections(time));
   hub_->view->set(std::move(view));
 }
@@ -229,7 +232,8 @@ void cluster_driver::execute(store_request request, lease_store::callback done) 
     return key_claims_.submit(std::move(request), 2 * shared->settings.timeout, std::move(done));
   if (request.kind == action::build_indexes) {
     return hub_->store_threads.run<store_response>(
-        index_build_time, [shared] { return build_indexes_in(shared->pool, shared->settings); },
+        index_build_time,
+        [shared, request] { return build_indexes_in(shared->pool, shared->settings, request); },
         on_actor(std::move(done)));
   }
   const auto lease_time = hub_->settings.lease_time;

@@ -23,7 +23,6 @@ class cluster_driver final : private local_services, private lease_store {
     network& peers;
     std::uint64_t seed = 0;  // It must differ between nodes, and between their starts.
     time_point now;
-    duration wall_clock_offset{0};
   };
 
   explicit cluster_driver(dependencies deps);
@@ -62,6 +61,9 @@ class cluster_driver final : private local_services, private lease_store {
   [[nodiscard]] std::uint32_t load() const override;
   [[nodiscard]] wire::ServiceLoad load_of(const std::string& name) const override;
   void set_spill_threshold(const std::string& name, double calls_per_worker) override;
+  [[nodiscard]] std::optional<duration> system_clock_offset() const override {
+    return hub_->system_clock_offset();
+  }
   void empty_caches() override;
   void add_kept_traces(wire::Heartbeat& sent) override;
   void keep_traces(const wire::Heartbeat& received) override;
@@ -83,9 +85,9 @@ class cluster_driver final : private local_services, private lease_store {
   std::map<std::string, std::shared_ptr<self_ejection>> self_ejections_;
   alarm alarm_;
   time_point next_publication_;
-  // The revision of the own record, and whether the node is partitioned or has departed. A change of these
-  // is published at once.
-  std::tuple<std::uint64_t, bool, bool> published_summary_;
+  // The revisions of the own record and of the clock, and whether the node is partitioned or has departed. A change of
+  // these is published at once.
+  std::tuple<std::uint64_t, std::uint64_t, bool, bool> published_summary_;
 };
 
 }  // namespace troupe::cluster

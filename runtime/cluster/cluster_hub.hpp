@@ -64,6 +64,8 @@ struct cluster_hub {
   void call(call_request&& request) const;
   /// Counts the sends of this node to that service which have failed.
   [[nodiscard]] std::shared_ptr<detail::lost_messages> losses_of(const std::string& service) const;
+  /// Since 1970, by `clock`.
+  [[nodiscard]] std::int64_t now_ms() const { return clock->get()->time_ms(host->now()); }
   /// Blocks until the view meets the condition. Returns false if it has not by `until`.
   bool wait_for_view(time_point until,
                      const std::function<bool(const cluster_view&)>& condition) const;
@@ -73,9 +75,12 @@ struct cluster_hub {
   const logger log;
   const std::shared_ptr<detail::tracer> traces = host->parts().traces;
   const durable_store store;
+  // The actor publishes each correction, so that timers, commands and health have one time.
+  const std::shared_ptr<published<wall_clock>> clock = std::make_shared<published<wall_clock>>();
   const std::shared_ptr<node_quarantine> quarantine =
-      std::make_shared<node_quarantine>(host, store);
+      std::make_shared<node_quarantine>(host, store, clock);
   std::shared_ptr<detail::simulated_links> simulated;  // null in a real node
+  std::function<duration()> system_clock_offset;  // what the host's clock shows, less `host->now()`
   // Runs a task at once, for workers of a simulation, which cannot wait for the actor. Otherwise it is empty.
   std::function<void(const cluster_task&)> run_simulated;
   const std::shared_ptr<detail::watchdog> watch = host->watch();
@@ -89,6 +94,8 @@ struct cluster_hub {
   published<desired_state> desired;
   std::atomic<serving_ability> ability = serving_ability::full;
   std::atomic<bool> has_used_keys = false;  // in the store, since `store_monitor` has last looked
+  std::atomic<bool> has_cleared_losses = false;  // the same
+  published<std::string> clock_problem;          // see `clock_vote::problem`
   published<std::vector<std::string>> ejections;  // see `member_outliers::ejections`
   const std::shared_ptr<published<cluster_view>> view = std::make_shared<published<cluster_view>>();
   // Modules save their state after the node has left, so it may then still write.

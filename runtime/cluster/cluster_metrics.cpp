@@ -116,6 +116,12 @@ void show_pending_work(metric_registry& metrics, const std::string& service,
   }
 }
 
+void show_losses(metric_registry& metrics, std::function<double()> count) {
+  metrics.observable_gauge("troupe_cluster_loss_reports",
+                           "Reports of commits that the database has lost, until they are cleared",
+                           std::move(count));
+}
+
 prometheus::Gauge& certificate_expiry(telemetry::metrics& metrics) {
   return metrics.gauge("troupe_cluster_certificate_expiry_seconds",
                        "When the certificate of this node ends, since 1970");

@@ -48,4 +48,6 @@ struct pending_figures {
 void show_pending_work(metric_registry& metrics, const std::string& service,
                        const pending_figures& figures);
 
+void show_losses(metric_registry& metrics, std::function<double()> count);
+
 }  // namespace troupe::cluster

@@ -130,6 +130,21 @@ bool may_miss_last_words(const cluster_hub& hub) {
          std::ranges::count(view->members, member_state::suspect, &cluster_member::state) > 0;
 }
 
+std::function<duration()> system_clock_of(const std::shared_ptr<detail::service_host>& host,
+                                          const std::shared_ptr<detail::simulated_store>& simulated) {
+  if (simulated)
+    return [host, simulated] { return simulated->host_time() + detail::simulated_store::epoch - host->now(); };
+  if (host->parts().is_simulated) return [] { return detail::simulated_store::epoch; };
+  return [host] {
+    // The thread may be paused between two readings.
+    for (;;) {
+      const time_point before = host->now();
+      const duration since_1970 = std::chrono::system_clock::now().time_since_epoch();
+      if (host->now() - before < 1ms) return since_1970 - before.time_since_epoch();
+    }
+  };
+}
+
 }  // namespace
 
 cluster_module::cluster_module(const module_context& node)
@@ -138,6 +153,8 @@ cluster_module::cluster_module(const module_context& node)
       is_enabled_(node.actors.system().has_middleman() || node.runtime->tree.surroundings().links),
       hub_(std::make_shared<cluster_hub>(parts_, detail::make_threaded_host(*node.runtime),
                                          node.find<durable_store>())) {
+  hub_->system_clock_offset = system_clock_of(hub_->host, node.runtime->tree.surroundings().store);
+  hub_->clock->set(wall_clock(hub_->system_clock_offset()));
   if (is_enabled_) node.find<store::store_module>().serve_cluster();
   if (node.find<store::store_module>().serves_modules())
     hub_->desired.update([](desired_state& desired) { desired.uses_store = true; });
@@ -284,7 +301,8 @@ std::vector<component_health> cluster_module::health_report() const {
   }
   if (problem.empty()) problem = join(*hub_->ejections.get(), "; ");
   auto [problems, pending_work] = monitor_->latest();
-  if (!problem.empty()) problems.push_back(problem);
+  problems.insert(problems.end(), {*hub_->clock_problem.get(), problem});
+  std::erase(problems, "");
   std::vector<component_health> parts{
       {"cluster", problems.empty() ? health::healthy : health::degraded, join(problems, "; ")}};
   if (pending_work) parts.push_back(*pending_work);
@@ -332,6 +350,12 @@ troupe::module_definition troupe::cluster_module(when_unconfigured mode) {
                            {"threshold", "1"},
                            {"for", "30s"},
                            {"severity", "error"}},
+                .yields = true});
+  module.alert({.name = "store_went_back",
+                .meaning = "The database has lost confirmed writes; /health names the period",
+                .values = {{"metric", "troupe_cluster_loss_reports"},
+                           {"threshold", "0"},
+                           {"severity", "critical"}},
                 .yields = true});
   module.alert({.name = "pending_work_stuck",
                 .meaning = "Sends or due timers of keys have waited for two minutes",

@@ -6,6 +6,7 @@
 
 #include "runtime/cluster/keys/listing_route.hpp"
 #include "runtime/cluster/keys/pending_routes.hpp"
+#include "runtime/cluster/loss_reports.hpp"
 #include "runtime/cluster/quarantine/quarantine_routes.hpp"
 
 namespace troupe::cluster {
@@ -119,6 +120,19 @@ class order_handler {
                 }});
   }
 
+  void acknowledge(const http_request& request, const http_responder& respond) {
+    if (const auto problem = admit({request.user, "cluster clear loss", hub_->identity.name}))
+      return respond(error_response(problem));
+    std::vector<loss_report> cleared;
+    if (const auto problem = hub_->store.transaction(
+            [&](store::sql_connection& connection) { cleared = clear_losses(connection); }))
+      return respond(error_response(problem));
+    hub_->has_cleared_losses = true;
+    nlohmann::ordered_json page{{"cleared", cleared.size()}};
+    if (!cleared.empty()) page["period"] = lost_period(cleared);
+    respond({.body = concat({page.dump(), "\n"})});
+  }
+
   error admit(const audit_entry& entry) {
     {
       const std::lock_guard hold(lock_);
@@ -165,6 +179,13 @@ std::vector<http_route> cluster_routes(const std::shared_ptr<cluster_hub>& hub, 
                       .handler = std::bind_front(list_keys, hub)});
     routes.push_back(listing_route(hub));
     add_pending_routes(routes, hub, std::bind_front(&order_handler::admit, handler));
+    routes.push_back({.method = "POST",
+                      .path = "/v1/cluster/acknowledge",
+                      .name = "cluster_order",
+                      .description = "Deletes the reports of commits that the database has lost.",
+                      .access = http_access::admin,
+                      .executor = http_executor::control,
+                      .handler = std::bind_front(&order_handler::acknowledge, handler)});
     routes.push_back({.method = "POST",
                       .path = "/v1/cluster/keys/reset",
                       .name = "cluster_order",

@@ -24,6 +24,7 @@ wire::Member first_record(cluster_context& context, const node_identity& identit
   wire::Member record;
   record.set_name(identity.name);
   record.set_node_id(context.random());
+  context.clock = wall_clock(context.clock.offset(), record.node_id());
   record.set_incarnation(1);
   record.set_address(identity.address);
   record.set_version(identity.version);
@@ -34,8 +35,8 @@ wire::Member first_record(cluster_context& context, const node_identity& identit
 
 // The binding does not compile if it lacks a member.
 cluster_context with_watched_store(cluster_context context, store_watch& watch) {
-  auto& [settings, peers, services, store, log, random, now, wall_clock_offset, protocol, interval,
-         counters] = context;
+  auto& [settings, peers, services, store, log, random, now, clock, protocol, interval,
+         counters, system_clock_offset, store_generation, generation_seen] = context;
   return {.settings = std::move(settings),
           .peers = peers,
           .services = services,
@@ -43,10 +44,13 @@ cluster_context with_watched_store(cluster_context context, store_watch& watch) 
           .log = std::move(log),
           .random = random,
           .now = now,
-          .wall_clock_offset = wall_clock_offset,
+          .clock = std::move(clock),
           .protocol = protocol,
           .interval = interval,
-          .counters = counters};
+          .counters = counters,
+          .system_clock_offset = system_clock_offset,
+          .store_generation = store_generation,
+          .generation_seen = generation_seen};
 }
 
 wire::Frame quarantine_frame(const wire::Quarantine::Entry& entry) {
@@ -75,10 +79,48 @@ cluster_state::cluster_state(cluster_context context, const node_identity& ident
       incoming_(
           {.context = context_, .members = members_, .directory = directory_, .calls = outgoing_}),
       next_tick_(context_.now) {
+  store_.on_new_generation = [this] { incoming_.forget_stored_keys(); };
+  store_.on_identified = [this](const store_response& response, time_point start) {
+    if (response.last_mark_ms) clocks_.observe_past(*response.last_mark_ms, context_.now);
+    if (response.time_ms) observe_database_clock(*response.time_ms, start, context_.now);
+  };
   if (context_.settings.join.empty()) members_.form_new_cluster();
 }
 
-void cluster_state::link_up(const wire::Member& peer) {
+void cluster_state::observe_database_clock(std::int64_t time_ms, time_point before,
+                                           time_point after) {
+  clocks_.observe_database(time_ms, before, after);
+  review_clock();
+}
+
+void cluster_state::observe_peer_clock(const wire::Member& peer, const wire::Clock& clock) {
+  clocks_.observe_peer(peer.name(), clock, is_older(peer, members_.self().record), context_.now);
+  context_.clock.learn(clock.scale(), offset_at(clock.time_ms(), context_.now));
+}
+
+void cluster_state::review_clock() {
+  if (const auto offset = context_.services.system_clock_offset())
+    clocks_.observe_system(context_.system_clock_offset = *offset);
+  const duration before = context_.clock.offset();
+  if (!clocks_.apply_to(context_.clock)) return;
+  incoming_.apply_clock();
+  const duration step = context_.clock.offset() - before;
+  if (step == duration{0}) return;
+  context_.log.info("clock_corrected", {{"seconds", fixed_number(in_milliseconds(step) / 1000, 1)}});
+}
+
+void cluster_state::link_up(const wire::Hello& hello) {
+  const wire::Member& peer = hello.member();
+  wire::Clock clock = hello.clock();
+  if (!hello.has_clock()) {
+    clock.set_time_ms(hello.clock_ms());
+    clock.set_system_ms(hello.clock_ms());
+  }
+  observe_peer_clock(peer, clock);
+  // A node with a wrong clock must know that before it gets keys.
+  if (abs(offset_at(clock.time_ms(), context_.now) - context_.clock.offset()) >
+      wall_clock::tolerance)
+    review_clock();
   last_drain_notice_ = context_.now;
   for (const auto& entry : context_.services.quarantined())
     links_.send(peer.name(), quarantine_frame(entry));
@@ -92,6 +134,7 @@ void cluster_state::announce(const wire::Quarantine::Entry& entry) {
 }
 
 void cluster_state::link_down(const std::string& name) {
+  clocks_.forget_peer(name);
   members_.link_down(name);
   outgoing_.link_down(name);
   served_.link_down(name);
@@ -107,6 +150,9 @@ void cluster_state::receive(const std::string& name, wire::Frame&& frame) {
   apply_records();
   switch (frame.content_case()) {
     case wire::Frame::kHeartbeat:
+      if (const member* peer = members_.table().find(name);
+          peer != nullptr && frame.heartbeat().has_clock())
+        observe_peer_clock(peer->record, frame.heartbeat().clock());
       outgoing_.choice().receive_loads(name, frame.heartbeat());
       return members_.receive(name, std::move(*frame.mutable_heartbeat()));
     case wire::Frame::kCall: return served_.serve(name, std::move(*frame.mutable_call()));
@@ -165,6 +211,7 @@ void cluster_state::tick() {
   const auto& seeds = links_.schedule();
   if (seeds.is_own_only_seed() || (has_waited && seeds.reaches_most_seeds()))
     members_.form_new_cluster();
+  review_clock();
   members_.tick(stall);
   store_.tick(stall);
   incoming_.tick();

@@ -5,6 +5,7 @@
 #include <deque>
 #include <string>
 
+#include "actors/cluster/clock_vote.hpp"
 #include "actors/cluster/cluster_readiness.hpp"
 #include "actors/cluster/incoming_calls.hpp"
 #include "actors/cluster/link_table.hpp"
@@ -52,6 +53,10 @@ class cluster_state final : private link_listener {
   /// Sends it to all members with a link. A new link gets the whole quarantine.
   void announce(const wire::Quarantine::Entry& entry);
 
+  /// The database has read its clock between these two times.
+  void observe_database_clock(std::int64_t time_ms, time_point before, time_point after);
+  [[nodiscard]] std::string clock_problem() const { return clocks_.problem(); }
+
   [[nodiscard]] cluster_view view();
   [[nodiscard]] std::vector<std::string> ejections() const { return outliers_.ejections(); }
   [[nodiscard]] cluster_context& context() noexcept { return context_; }
@@ -63,11 +68,13 @@ class cluster_state final : private link_listener {
   [[nodiscard]] incoming_calls& incoming() noexcept { return incoming_; }
 
  private:
-  void link_up(const wire::Member& peer) override;
+  void link_up(const wire::Hello& hello) override;
   void link_down(const std::string& name) override;
   void receive(const std::string& name, wire::Frame&& frame) override;
 
   error send(const std::string& name, const wire::Frame& frame);
+  void observe_peer_clock(const wire::Member& peer, const wire::Clock& clock);
+  void review_clock();
   void apply_records();
   void announce_drain(bool is_draining, bool is_leaving);
   void finish_run();
@@ -75,6 +82,7 @@ class cluster_state final : private link_listener {
 
   store_watch store_;
   cluster_context context_;
+  clock_vote clocks_{context_.clock.offset()};
   membership members_;
   link_table links_;
   service_directory directory_;

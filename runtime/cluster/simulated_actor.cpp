@@ -29,8 +29,7 @@ class simulated_actor_state final : private network {
                  .metrics = metrics,
                  .peers = *this,
                  .seed = seed,
-                 .now = time_.now(self),
-                 .wall_clock_offset = detail::simulated_store::epoch}) {
+                 .now = time_.now(self)}) {
     links_->listen(listener());
     hub_->run_simulated = [this](const cluster_task& task) { run(task.run); };
     hub_->quarantine->simulated_last_words = std::bind_front(&cluster_driver::announce, &driver_);

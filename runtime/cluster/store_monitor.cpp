@@ -69,13 +69,19 @@ std::set<std::string> present_peers(const cluster_view& view) {
 
 store_monitor::store_monitor(std::shared_ptr<cluster_hub> hub,
                              std::shared_ptr<metric_registry> metrics, const std::string& node_id)
-    : hub_(std::move(hub)), metrics_(std::move(metrics)), witness_(node_id, hub_->log) {}
+    : hub_(std::move(hub)),
+      metrics_(std::move(metrics)),
+      witness_(std::make_shared<store_witness>(node_id, hub_->log)) {
+  hub_->store.implementation()->pool.watch(witness_);
+  show_losses(*metrics_, [witness = witness_] { return static_cast<double>(witness->losses()); });
+}
 
 void store_monitor::tick() {
   const time_point now = hub_->host->now();
-  const bool is_full = now >= next_full_visit_;
+  const bool is_full = now >= next_full_visit_ || hub_->has_cleared_losses.exchange(false);
   const bool has_used_keys = hub_->has_used_keys.exchange(false);
-  if (!is_full && !has_used_keys) return;
+  if (!is_full && !has_used_keys && witness_->generation() == generation_) return;
+  generation_ = witness_->generation();
   if (is_full) next_full_visit_ = now + store_witness::idle_period;
 
   const auto view = hub_->view->get();
@@ -87,6 +93,7 @@ void store_monitor::tick() {
     needs_store |= needs_shared_store(service->offer);
     if (is_keyed(service->offer)) keyed_services.insert(name);
     if (service->offer.kind() == wire::Offer::KEYED_IN_STORE) self.services.insert(name);
+    if (service->offer.kind() == wire::Offer::SINGLETON) self.singletons.insert(name);
   }
   if (needs_store && view->problem.empty() && hub_->store.status().problem.empty())
     visit_store(self, is_full);
@@ -96,28 +103,34 @@ void store_monitor::tick() {
 
 // The store logs, counts and reports its failures itself.
 void store_monitor::visit_store(const store_witness::observer& self, bool is_full) {
+  const time_point start = hub_->host->now();
   static_cast<void>(hub_->store.implementation()->pool.run([&](store::sql_connection& connection) {
-    witness_.renew_mark(connection, self);
+    const std::int64_t time_ms = witness_->renew_mark(connection, self);
+    const std::uint64_t generation = witness_->generation();
+    hub_->post({[time_ms, start, end = hub_->host->now(), generation,
+                 has_lost = witness_->read_reports(connection)](cluster_state& state) {
+      if (has_lost) state.incoming().forget_stored_keys();
+      if (generation != 0) state.observe_database_clock(time_ms, start, end);
+      if (generation != state.context().store_generation)
+        state.context().store.execute(generation_check(), [](const result<store_response>&) {});
+    }});
     if (!is_full) return;
-    witness_.find_strangers(connection, self);
+    witness_->find_strangers(connection, self);
     if (!store::has_key_indexes(connection)) return;  // The count would read all keys.
     connection.begin_snapshot();
-    stored_ = count_pending_work(connection, hub_->quarantine->now_ms());
+    stored_ = count_pending_work(connection, hub_->now_ms(), *hub_->clock->get());
     connection.execute_script("COMMIT");
   }));
-  findings_.update([this](findings& found) { found.store_problems = witness_.problems(); });
 }
 
 void store_monitor::report_pending_work(const std::set<std::string>& keyed_services) {
-  const std::int64_t now_ms = hub_->quarantine->now_ms();
+  const std::int64_t now_ms = hub_->now_ms();
   pending_census census = stored_;
   const auto timers = timers_in_memory_->get();
   for (const pending_entry& timer : *timers) count_timer_in_memory(timer, census);
   update_gauges(census, keyed_services, now_ms);
   const bool has_keys = !shown_services_.contains("");
-  findings_.update([&](findings& found) {
-    found.pending_work = has_keys ? std::optional(health_of_work(census, now_ms)) : std::nullopt;
-  });
+  pending_work_.set(has_keys ? std::optional(health_of_work(census, now_ms)) : std::nullopt);
   if (!has_keys) return;
   hub_->post({[next = timers_in_memory_](cluster_state& state) {
     next->set(state.incoming().troubled_timers(max_timers_in_memory));

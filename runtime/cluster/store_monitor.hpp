@@ -18,7 +18,7 @@ class store_monitor {
   static constexpr std::size_t max_timers_in_memory = 1000;  // that are counted or listed
 
   struct findings {
-    std::vector<std::string> store_problems;
+    std::vector<std::string> store_problems = {};
     std::optional<component_health> pending_work;  // `nullopt` on a node without keys
   };
 
@@ -28,7 +28,7 @@ class store_monitor {
   /// To be called once in a second, by one thread at a time. It blocks.
   void tick();
   /// Thread-safe.
-  [[nodiscard]] findings latest() const { return *findings_.get(); }
+  [[nodiscard]] findings latest() const { return {witness_->problems(), *pending_work_.get()}; }
 
  private:
   void visit_store(const store_witness::observer& self, bool is_full);
@@ -38,14 +38,15 @@ class store_monitor {
 
   const std::shared_ptr<cluster_hub> hub_;
   const std::shared_ptr<metric_registry> metrics_;
-  store_witness witness_;
+  const std::shared_ptr<store_witness> witness_;
   time_point next_full_visit_;
   pending_census stored_;
   // The cluster's actor sets them, for the next report.
   const std::shared_ptr<published<std::vector<pending_entry>>> timers_in_memory_ =
       std::make_shared<published<std::vector<pending_entry>>>();
   std::set<std::string> shown_services_;  // that have gauges
-  published<findings> findings_;
+  published<std::optional<component_health>> pending_work_;
+  std::uint64_t generation_ = 0;  // of the last visit
 };
 
 }  // namespace troupe::cluster

@@ -3,101 +3,132 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
-#include <iterator>
-#include <sstream>
 #include <utility>
 
-#include "runtime/shared/utc_time.hpp"
+#include "actors/cluster/peer_clock.hpp"
+#include "runtime/cluster/member_marks.hpp"
 #include "runtime/store/maintenance.hpp"
 
 namespace troupe::cluster {
 namespace {
 
-constexpr const char* member_mark_prefix = ":member:1:";
 constexpr std::int64_t mark_retention_ms = 3'600'000;
 constexpr std::int64_t mark_life_ms = 15'000;  // An older mark is of a node that has stopped.
 // A member that has just joined, or has not heard of its eviction, writes as a stranger for a shorter time.
 constexpr std::int64_t stranger_time_ms = 3'000;
-
-struct member_mark {
-  std::int64_t time_ms = 0;  // 0 if the row is missing or damaged
-  std::string name;
-  std::set<std::string> services;
-};
-
-member_mark parse_member_mark(const std::string& value) {
-  member_mark mark;
-  std::istringstream words(value);
-  words >> mark.time_ms >> mark.name;
-  mark.services = {std::istream_iterator<std::string>(words), std::istream_iterator<std::string>()};
-  return mark;
-}
+// Commits are not logged strictly in the order of their times.
+constexpr std::int64_t commit_time_error_ms = 50;
 
 }  // namespace
 
-store_witness::store_witness(const std::string& id, logger log)
-    : row_(concat({member_mark_prefix, id})), log_(std::move(log)) {}
+void store_witness::begin_use(store::sql_connection& connection, const store::server_run& run) {
+  if (run.generation == 0) return;
+  store::bind_to_run(connection);
+  if (run.generation == generation_) return;
+  const std::lock_guard hold(lock_);
+  if (run.generation == generation_) return;
+  if (confirmed_ms_ != 0 || unrecorded_) check_for_loss(connection, run);
+  last_commit_ = time_point{};
+  generation_ = run.generation;
+}
 
-void store_witness::renew_mark(store::sql_connection& connection, const observer& self) {
-  const auto [now_ms, value] =
-      connection
-          .select<std::pair<std::int64_t, std::string>>(
-              "SELECT troupe_now(), (SELECT value FROM troupe_settings WHERE name = $1)", {row_})
-          .at(0);
-  const std::int64_t found_ms = parse_member_mark(value).time_ms;
-  const bool may_have_expired = value.empty() && now_ms - confirmed_ms_ >= mark_retention_ms;
-  if (found_ms < confirmed_ms_ && !may_have_expired && lost_commits_.empty()) {
-    lost_commits_ = concat(
-        {"the database went back in time, to ",
-         found_ms == 0 ? "before this node started" : format_utc(found_ms / 1000, "%FT%TZ"),
-         ", and has lost confirmed writes. Stop all nodes, recover the newer data if you can, "
-         "start them again, and check the work since then; fail over only to a synchronous "
-         "standby"});
-    log_.error("store_went_back", {{"reason", lost_commits_}});
+void store_witness::note_commit(const store::server_run& run, time_point start) {
+  if (run.generation == generation_ && start > last_commit_.load()) last_commit_ = start;
+}
+
+// A lower bound, on the clock of the database.
+std::int64_t store_witness::last_commit_ms() const {
+  const auto& [reading_time, reading_ms] = clock_reading_;
+  const duration later = last_commit_.load() - reading_time;
+  if (later < duration{0}) return confirmed_ms_;
+  const duration drift = later / peer_clock::drift_divisor;
+  return std::max(confirmed_ms_, reading_ms + (later - drift) / std::chrono::milliseconds(1));
+}
+
+std::int64_t store_witness::check_for_loss(store::sql_connection& connection,
+                                           const std::optional<store::server_run>& run) {
+  const auto [now_ms, found_ms] = read_mark_time(connection, id_);
+  const bool may_have_expired = found_ms == 0 && now_ms - confirmed_ms_ >= mark_retention_ms;
+  const std::int64_t recovered_ms = run ? run->recovered_ms : 0;
+  const std::int64_t written_ms = last_commit_ms();
+  // After the clock of the database was set back, the marks are ahead of it and say nothing about commits.
+  const bool lacks_commit = recovered_ms != 0 && confirmed_ms_ <= clock_reading_.second &&
+                            recovered_ms + commit_time_error_ms < written_ms;
+  if (!unrecorded_ && ((found_ms < confirmed_ms_ && !may_have_expired) || lacks_commit)) {
+    unrecorded_ = {.id = concat({id_, "-", std::to_string(written_ms)}),
+                   .from_ms = lacks_commit ? recovered_ms : found_ms,
+                   .to_ms = recovered_ms != 0 ? written_ms : std::max(written_ms, now_ms),
+                   .is_within_generation = !run};
+    log_.error("store_went_back", {{"reason", loss_problem({&*unrecorded_, 1})}});
+    findings_.update([this](findings& found) { found.losses.push_back(*unrecorded_); });
   }
-  // Neither a clock that is set back nor a write that arrives after its timeout lowers a mark.
+  if (unrecorded_) {
+    record_loss(connection, *unrecorded_, self_.name, self_.singletons);
+    unrecorded_.reset();
+    confirmed_ms_ = found_ms;
+  }
+  return now_ms;
+}
+
+std::int64_t store_witness::renew_mark(store::sql_connection& connection, const observer& self) {
+  const std::lock_guard hold(lock_);
+  self_ = self;
+  const std::int64_t now_ms = check_for_loss(connection, std::nullopt);
+  clock_reading_ = {std::chrono::steady_clock::now(), now_ms};
+  // A clock that is set back does not lower a mark.
   const std::int64_t time_ms = std::max(now_ms, confirmed_ms_ + 1);
-  const std::string digits = std::to_string(time_ms);
-  const std::string mark = concat({std::string(19 - digits.size(), '0'), digits, " ", self.name,
-                                   " ", join(self.services, " ")});
-  connection.execute(R"(
-      INSERT INTO troupe_settings VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET value = excluded.value
-        WHERE troupe_settings.value < excluded.value)",
-                     {row_, store::blob{mark}});
+  write_member_mark(connection, id_, {time_ms, self.name, self.services});
   confirmed_ms_ = time_ms;
+  return now_ms;
+}
+
+bool store_witness::read_reports(store::sql_connection& connection) {
+  const std::lock_guard hold(lock_);
+  std::vector<loss_report> losses = read_losses(connection);
+  const std::set<std::string> earlier = std::exchange(known_reports_, {});
+  bool must_forget = false;
+  for (const loss_report& loss : losses) {
+    known_reports_.insert(loss.id);
+    must_forget |= loss.is_within_generation && !earlier.contains(loss.id);
+  }
+  if (unrecorded_) losses.push_back(*unrecorded_);
+  findings_.update([&losses](findings& found) { found.losses = std::move(losses); });
+  return must_forget;
 }
 
 void store_witness::find_strangers(store::sql_connection& connection, const observer& self) {
+  const std::lock_guard hold(lock_);
   const std::int64_t now_ms = store::database_time_ms(connection);
   std::map<std::string, std::int64_t> strangers;
   std::set<std::string> names;
-  for (const auto& [row, value] : connection.select<std::pair<std::string, std::string>>(
-           "SELECT name, value FROM troupe_settings WHERE name LIKE $1 AND name <> $2",
-           {concat({member_mark_prefix, "%"}), row_})) {
-    const member_mark mark = parse_member_mark(value);
-    if (mark.time_ms <= now_ms - mark_retention_ms) {
-      connection.execute("DELETE FROM troupe_settings WHERE name = $1 AND value = $2",
-                         {row, store::blob{value}});
-    }
+  for (const auto& [id, mark] : read_member_marks(connection)) {
+    if (id == id_) continue;
+    if (mark.time_ms <= now_ms - mark_retention_ms)
+      delete_member_mark(connection, id, mark.time_ms);
     if (mark.time_ms <= now_ms - mark_life_ms || self.peers.contains(mark.name) ||
         std::ranges::find_first_of(mark.services, self.services) == mark.services.end())
       continue;
-    strangers[row] = stranger_since_ms_.try_emplace(row, mark.time_ms).first->second;
-    if (mark.time_ms - strangers[row] >= stranger_time_ms) names.insert(mark.name);
+    strangers[id] = stranger_since_ms_.try_emplace(id, mark.time_ms).first->second;
+    if (mark.time_ms - strangers[id] >= stranger_time_ms) names.insert(mark.name);
   }
   stranger_since_ms_ = std::move(strangers);
-  const bool is_news = std::exchange(second_cluster_, {}).empty();
-  if (names.empty()) return;
-  second_cluster_ =
-      concat({"a second cluster keeps the same keys in this database (", join(names, ", "),
-              "), so timers and sends may run twice. Give all nodes the same cluster.join, or each "
-              "cluster a database of its own"});
-  if (is_news) log_.error("store_shared", {{"reason", second_cluster_}});
+  const std::string problem =
+      names.empty()
+          ? ""
+          : concat({"a second cluster keeps the same keys in this database (", join(names, ", "),
+                    "), so timers and sends may run twice. Give all nodes the same cluster.join, "
+                    "or each "
+                    "cluster a database of its own"});
+  if (!problem.empty() && findings_.get()->second_cluster.empty())
+    log_.error("store_shared", {{"reason", problem}});
+  findings_.update([&problem](findings& found) { found.second_cluster = problem; });
 }
 
 std::vector<std::string> store_witness::problems() const {
-  std::vector<std::string> all{lost_commits_, second_cluster_};
-  std::erase(all, "");
+  const auto found = findings_.get();
+  std::vector<std::string> all;
+  if (!found->losses.empty()) all.push_back(loss_problem(found->losses));
+  if (!found->second_cluster.empty()) all.push_back(found->second_cluster);
   return all;
 }
 

@@ -57,7 +57,14 @@ class simulated_store : public interface {
   /// A simulated `time_point` plus this is the time since 1970.
   static constexpr duration epoch = std::chrono::years(50);
 
+  /// The clock of the database.
   [[nodiscard]] virtual time_point now() const = 0;
+  /// The wall clock of the node's host, on the same scale.
+  [[nodiscard]] virtual time_point host_time() const = 0;
+  /// Changes with each failover.
+  [[nodiscard]] virtual std::uint64_t generation() const = 0;
+  /// The module says how to copy the file of a database, since a simulation may be built without one.
+  virtual void allow_failover(void (*copy)(const std::string& from, const std::string& to)) = 0;
   /// Executes a call, unless a fault drops it. After an error it may have been executed.
   [[nodiscard]] virtual error use(const std::function<void()>& call) = 0;
 };

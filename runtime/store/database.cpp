@@ -11,6 +11,8 @@ namespace {
 std::string without_address(std::string message, const std::string& file, bool is_connected) {
   if (const std::size_t offset = message.find(", " + file); offset != std::string::npos)
     return message.erase(offset, file.size() + 2);
+  if (message.starts_with(unreadable_password))
+    return message.replace(unreadable_password.size(), std::string::npos, "see the log of the node");
   if (is_connected || !message.starts_with("PostgreSQL: ")) return message;
   if (const std::size_t offset = message.find(" failed: "); offset != std::string::npos)
     message.replace(0, offset, "PostgreSQL: the connection");
@@ -56,18 +58,26 @@ error database::run_on_connection(const std::function<void(sql_connection&)>& wo
     connection = std::move(idle_.back());
     idle_.pop_back();
   }
+  use_watcher* const watcher = watcher_.get();
   hold.unlock();
 
   const auto start = std::chrono::steady_clock::now();
   error outcome;
   bool is_connected = false;
   try {
-    if (!connection || !connection->begin_use(deadline)) connection = settings_.connect();
+    if (!connection || !connection->begin_use(deadline)) connection = connect();
     is_connected = true;
-    if (settings_.intercept != nullptr && *settings_.intercept) {
-      outcome = (*settings_.intercept)([&] { work(*connection); });
-    } else {
+    const auto watched_work = [&] {
+      if (watcher == nullptr) return work(*connection);
+      const server_run server = run_of(*connection);
+      watcher->begin_use(*connection, server);
       work(*connection);
+      if (has_written(*connection)) watcher->note_commit(server, start);
+    };
+    if (settings_.intercept != nullptr && *settings_.intercept) {
+      outcome = (*settings_.intercept)(watched_work);
+    } else {
+      watched_work();
     }
   } catch (const sql_error& failure) {
     outcome = {failure.code, failure.what()};
@@ -79,7 +89,7 @@ error database::run_on_connection(const std::function<void(sql_connection&)>& wo
 
   hold.lock();
   --in_use_;
-  if (connection) idle_.push_back(std::move(connection));
+  if (connection && store::run_of(*connection).generation == generation_) idle_.push_back(std::move(connection));
   record(outcome, is_connected);
   // Each of them might take another timeout to fail.
   if (outcome.code == errc::unavailable) idle_.clear();
@@ -89,6 +99,25 @@ error database::run_on_connection(const std::function<void(sql_connection&)>& wo
   const std::lock_guard observing(observer_lock_);
   if (observer_) observer_(start - arrival, std::chrono::steady_clock::now() - start);
   return outcome;
+}
+
+// A former primary may still accept writes.
+std::unique_ptr<sql_connection> database::connect() {
+  std::unique_ptr<sql_connection> connection = settings_.connect();
+  const std::uint64_t generation = store::run_of(*connection).generation;
+  const std::lock_guard hold(lock_);
+  if (std::exchange(generation_, generation) != generation) idle_.clear();
+  return connection;
+}
+
+void database::watch(std::shared_ptr<use_watcher> watcher) {
+  const std::lock_guard hold(lock_);
+  watcher_ = std::move(watcher);
+}
+
+server_run database::run_of(const sql_connection& connection) const {
+  const auto* const simulated = settings_.simulated_generation;
+  return simulated != nullptr && *simulated ? server_run{(*simulated)()} : store::run_of(connection);
 }
 
 void database::observe(observer watcher) {

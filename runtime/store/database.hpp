@@ -10,7 +10,18 @@
 #include <optional>
 #include <type_traits>
 
+#include "runtime/store/postgresql.hpp"
+
 namespace troupe::store {
+
+/// Sees each use of a pool, on its thread.
+class use_watcher : public interface {
+ public:
+  /// The work does not run if this throws.
+  virtual void begin_use(sql_connection& connection, const server_run& run) = 0;
+  /// The use that began at this time of the machine has committed a change.
+  virtual void note_commit(const server_run& run, time_point start) = 0;
+};
 
 /// A pool of connections to one database. It connects when one is needed, closes one that has failed, and
 /// logs when the database goes down and comes back. Thread-safe.
@@ -26,6 +37,7 @@ class database {
     logger log = {};
     const interception* intercept = nullptr;  // may be null or empty
     std::string system = "other_sql";         // `db.system.name` of its spans
+    const std::function<std::uint64_t()>* simulated_generation = nullptr;  // may be null or empty
   };
 
   struct pool_status {
@@ -56,12 +68,17 @@ class database {
   [[nodiscard]] pool_status connections() const;
   /// The observer is called on the thread of each call, one at a time. An empty one removes it.
   void observe(observer watcher);
+  /// To be called once at most.
+  void watch(std::shared_ptr<use_watcher> watcher);
+  /// For a connection of this pool.
+  [[nodiscard]] server_run run_of(const sql_connection& connection) const;
   /// From now on only the log and `status` say where the database is, since handlers pass errors on to their
   /// callers. `file` is that of SQLite.
   void hide_address(const std::string& file);
 
  private:
   [[nodiscard]] error run_on_connection(const std::function<void(sql_connection&)>& work);
+  [[nodiscard]] std::unique_ptr<sql_connection> connect();
   /// Counts and logs it, and then hides the address in it.
   void record(error& outcome, bool is_connected);
 
@@ -70,6 +87,8 @@ class database {
   mutable std::mutex lock_;
   std::vector<std::unique_ptr<sql_connection>> idle_;
   std::uint32_t in_use_ = 0;
+  std::uint64_t generation_ = 0;  // of the newest connection
+  std::shared_ptr<use_watcher> watcher_;
   std::list<std::condition_variable> waiters_;  // They are served in order, so that none starves.
   store_status status_;
   std::uint64_t exhausted_ = 0;

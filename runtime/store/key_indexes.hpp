@@ -6,24 +6,38 @@
 
 // The partial indexes of `troupe_values` by which a cluster finds the work of its keys (actors/cluster/keys/key_rows.hpp).
 // They change no result, so they have no version of the tables, and older releases keep them up to date unawares.
+//
+// Tags are indexed in one of two ways. The *value indexes* are on an expression of `value`; SQLite and release 0.6.0 use
+// them. In PostgreSQL they rule out heap-only updates, so it has an index on the generated column `tag` in their place.
 
 namespace troupe::store {
 
 /// A statement uses an index only if it has these very words.
-inline constexpr std::string_view tag_of_row = "substr(value, 1, 19)";
-inline constexpr std::string_view is_work_row = "key = 'timers' AND length(value) > 0";
 inline constexpr std::string_view is_letter_row = "substr(key, 1, 12) = 'dead-letter/'";
 inline constexpr std::string_view is_position_row = "substr(key, 1, 14) = 'requests-from/'";
-[[nodiscard]] std::string_view is_vacancy_row(const sql_connection& connection);
+struct tag_terms {
+  std::string_view tag;
+  std::string_view is_work_row;
+  std::string_view is_vacancy_row;
+};
+/// Those for the indexes that the database has.
+[[nodiscard]] tag_terms tag_terms_of(sql_connection& connection);
 
 /// Until the transaction of the caller ends. PostgreSQL has no statistics for these indexes, and would otherwise read
 /// and sort a whole range for one page of it.
 void prefer_index_order(sql_connection& connection);
 
 [[nodiscard]] bool has_key_indexes(sql_connection& connection);
-/// Within a transaction of the caller. Writers wait meanwhile.
+/// These two are for a transaction of the caller. Writers wait meanwhile, and the first rewrites a table of PostgreSQL.
+void add_tag_column(sql_connection& connection);
 void create_key_indexes(sql_connection& connection);
+
+/// Whether `build_key_indexes` has anything to do.
+[[nodiscard]] bool needs_index_build(sql_connection& connection, bool keeps_value_indexes);
+/// Also replaces the value indexes, unless they are kept or the table is too large to get its column in about a second.
 /// Lets writers go on if the database can. Returns false if another node is at it. The connection must be closed afterwards.
-[[nodiscard]] bool build_key_indexes(sql_connection& connection);
+[[nodiscard]] bool build_key_indexes(sql_connection& connection, bool keeps_value_indexes);
+/// Whether it is PostgreSQL without that column.
+[[nodiscard]] bool lacks_tag_column(sql_connection& connection);
 
 }  // namespace troupe::store

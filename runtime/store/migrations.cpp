@@ -74,6 +74,21 @@ void execute(sql_connection& connection, const script& step) {
       concat({step.shared, "\n;", is_sqlite ? step.sqlite : step.postgresql}));
 }
 
+// Logical replication needs them. They change no result, so they have no version, and older releases work with them.
+// A node leaves a table to a later connection or to `migrate` if it is not the owner, or would wait for a backup.
+void add_primary_keys(sql_connection& connection, bool may_wait) {
+  if (connection.language() != dialect::postgresql) return;
+  for (const auto& row : connection.execute(R"(
+      SELECT format('ALTER TABLE %s ADD PRIMARY KEY (%s)', c.oid::regclass, key)
+      FROM (VALUES ('troupe_identity', 'id'), ('troupe_audit_head', 'sequence')) AS wanted (name, key)
+        JOIN pg_class c ON c.oid = to_regclass(name)
+      WHERE pg_has_role(relowner, 'USAGE') AND current_setting('transaction_read_only') = 'off'
+        AND NOT EXISTS (SELECT 1 FROM pg_index WHERE indrelid = c.oid AND indisprimary))")) {
+    connection.execute_script(may_wait ? row.at(0) : concat({"DO $$ BEGIN SET LOCAL lock_timeout = '100ms'; ", row.at(0),
+        "; EXCEPTION WHEN lock_not_available OR invalid_table_definition THEN NULL; END $$"}));
+  }
+}
+
 std::int64_t count_steps(sql_connection& connection, const std::string& module, std::int64_t after,
                          std::int64_t min_compatible) {
   if (!has_table(connection, "troupe_module_migrations")) return 0;
@@ -178,8 +193,10 @@ void set_version(sql_connection& connection, std::uint32_t version) {
   for (; current < version; ++current) {
     execute(connection, migrations.at(static_cast<std::size_t>(current)).up);
     connection.execute("INSERT INTO troupe_migrations VALUES ($1)", {current + 1});
+    if (current == 0) add_tag_column(connection);
     if (current + 1 == latest_schema) create_key_indexes(connection);
   }
+  add_primary_keys(connection, true);
   for (; current > version; --current) {
     execute(connection, migrations.at(static_cast<std::size_t>(current - 1)).down);
     connection.execute("DELETE FROM troupe_migrations WHERE version = $1", {current});
@@ -198,6 +215,7 @@ void upgrade(sql_connection& connection) {
   const auto found = schema_version(connection);
   if (found < latest_schema) migrate(connection, latest_schema);
   reject_if_newer(connection, "store", latest_schema, found);
+  add_primary_keys(connection, false);
 }
 
 std::string store_id(sql_connection& connection) {

@@ -1,6 +1,7 @@
 #include "runtime/store/postgresql.hpp"
 
 #include <troupe/support/hex.hpp>
+#include <troupe/support/sha256.hpp>
 #include <troupe/support/text.hpp>
 
 #include <libpq-fe.h>
@@ -8,6 +9,8 @@
 
 #include <algorithm>
 #include <array>
+#include <future>
+#include <thread>
 
 #include "runtime/http/http_rules.hpp"
 
@@ -42,6 +45,47 @@ bool rejects_statement(const PGresult* response) {
       [&](const char* prefix) { return state.starts_with(prefix); });
 }
 
+bool changes_rows(PGresult* response) {
+  const std::string_view tag = PQcmdStatus(response);
+  return (tag.starts_with("INSERT") || tag.starts_with("UPDATE") || tag.starts_with("DELETE")) &&
+         !tag.ends_with(" 0");
+}
+
+/// The expressions for a `server_run`.
+struct run_terms {
+  std::string_view name;
+  std::string_view recovered_ms;
+};
+
+// No part of the name changes during a session that may write. The last does with each recovery, also one that leaves
+// the postmaster running (PostgreSQL's manual, "Recovery Control Functions"), and the second if the database is made anew.
+constexpr run_terms terms_with_recovery{
+    R"(concat_ws(' ', floor(extract(epoch FROM pg_postmaster_start_time()) * 1000)::BIGINT,
+         (SELECT oid FROM pg_database WHERE datname = current_database()), pg_last_wal_replay_lsn()))",
+    "coalesce(floor(extract(epoch FROM pg_last_xact_replay_timestamp()) * 1000)::BIGINT, 0)"};
+// Amazon Aurora rejects the functions about recovery.
+constexpr run_terms terms_without_recovery{
+    R"(concat_ws(' ', floor(extract(epoch FROM pg_postmaster_start_time()) * 1000)::BIGINT,
+         (SELECT oid FROM pg_database WHERE datname = current_database())))",
+    "0"};
+
+using connection_handle = std::unique_ptr<PGconn, decltype(&PQfinish)>;
+
+// A commit that waits for a synchronous standby does not notice that its client has left, and would keep its session.
+// PQcancel has no timeout, so it gets a thread, which ends when the server responds or TCP gives up.
+void cancel_and_close(connection_handle connection) {
+  std::packaged_task<void()> cancel([connection = std::move(connection)]() mutable {
+    const std::unique_ptr<PGcancel, decltype(&PQfreeCancel)> request(PQgetCancel(connection.get()),
+                                                                     PQfreeCancel);
+    std::array<char, 256> reason{};  // The caller has reported that the server does not respond.
+    PQcancel(request.get(), reason.data(), static_cast<int>(reason.size()));
+    connection.reset();
+  });
+  const std::future<void> done = cancel.get_future();
+  std::thread(std::move(cancel)).detach();
+  done.wait_for(std::chrono::milliseconds(100));
+}
+
 /// Uses the asynchronous functions of libpq, because the others wait for ever for a server that hangs.
 class postgresql_connection final : public sql_connection {
  public:
@@ -69,7 +113,10 @@ class postgresql_connection final : public sql_connection {
                      " idle_in_transaction_session_timeout = '", seconds, "s'; ", set,
                      " bytea_output = hex; "});
     };
-    if (is_behind_pooler()) {
+    const std::string process = identify_server();
+    // A pooler such as PgBouncer may give each transaction another session, which other clients use too.
+    // It cannot name the server's process at the start of a connection, and makes up a number.
+    if (process != std::to_string(PQbackendPID(handle_.get()))) {
       transaction_start_ =
           "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; " + set_all("SET LOCAL");
     } else {
@@ -77,19 +124,36 @@ class postgresql_connection final : public sql_connection {
     }
   }
 
+  ~postgresql_connection() override {
+    if (is_abandoned_) cancel_and_close(std::move(handle_));
+  }
+  postgresql_connection(const postgresql_connection&) = delete;
+  postgresql_connection& operator=(const postgresql_connection&) = delete;
+
   [[nodiscard]] dialect language() const noexcept override { return dialect::postgresql; }
 
   // A server sends nothing to an idle client unless it ends the connection.
   [[nodiscard]] bool begin_use(time_point deadline) override {
     deadline_ = deadline;
+    has_written_ = false;
     pollfd watched{PQsocket(handle_.get()), POLLIN, 0};
     return ::poll(&watched, 1, 0) == 0;
   }
 
   [[nodiscard]] bool is_pooled() const noexcept { return !transaction_start_.empty(); }
 
+  [[nodiscard]] server_run run() const noexcept { return run_; }
+  [[nodiscard]] bool has_written() const noexcept { return has_written_; }
+
+  // The check travels with the start of each transaction. Its code is that of a lost connection.
+  void bind_to_run() {
+    if (!is_pooled() || !run_check_.empty()) return;
+    run_check_ = concat({"\n; DO $$ BEGIN IF ", run_terms_.name, " <> '", run_name_,
+                         "' THEN RAISE 'the server has restarted' USING ERRCODE = '08006'; END IF; END $$"});
+  }
+
   void begin_snapshot() override {
-    execute_script("BEGIN; SET TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY");
+    run_in_transaction("BEGIN; SET TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY", {});
   }
 
   void for_each_row(const std::string& statement, std::span<const sql_value> values,
@@ -107,22 +171,38 @@ class postgresql_connection final : public sql_connection {
 
   // The statements of a script are one transaction, which a BEGIN among them keeps open.
   void execute_script(const std::string& statements) override {
-    // The server would take a COMMIT for a ROLLBACK, and report success.
-    if (PQtransactionStatus(handle_.get()) == PQTRANS_INERROR) {
-      throw sql_error(errc::bad_input,
-                      "PostgreSQL commits no transaction with a rejected statement", true);
-    }
-    run_script(is_idle() ? transaction_start_ + statements : statements);
+    run_in_transaction(statements, run_check_);
   }
 
  private:
   [[nodiscard]] bool is_idle() const { return PQtransactionStatus(handle_.get()) == PQTRANS_IDLE; }
 
-  // A pooler such as PgBouncer may give each transaction another session, which other clients use too.
-  // It cannot name the server's process at the start of a connection, and makes up a number.
-  [[nodiscard]] bool is_behind_pooler() {
-    return execute("SELECT pg_backend_pid()").at(0).at(0) !=
-           std::to_string(PQbackendPID(handle_.get()));
+  // Returns the id of its process.
+  [[nodiscard]] std::string identify_server() {
+    const auto ask = [this] {
+      return execute(concat({"SELECT pg_backend_pid(), ", run_terms_.name, ", ", run_terms_.recovered_ms})).at(0);
+    };
+    std::vector<std::string> row;
+    try {
+      row = ask();
+    } catch (const sql_error& failure) {
+      if (!failure.is_rejection) throw;
+      run_terms_ = terms_without_recovery;
+      row = ask();
+    }
+    run_name_ = row.at(1);
+    run_ = {std::stoull(http::sha256_hex(run_name_).substr(0, 16), nullptr, 16) | 1U,
+            std::stoll(row.at(2))};
+    return row.at(0);
+  }
+
+  void run_in_transaction(const std::string& statements, std::string_view check) {
+    // The server would take a COMMIT for a ROLLBACK, and report success.
+    if (PQtransactionStatus(handle_.get()) == PQTRANS_INERROR) {
+      throw sql_error(errc::bad_input,
+                      "PostgreSQL commits no transaction with a rejected statement", true);
+    }
+    run_script(is_idle() ? concat({transaction_start_, statements, check}) : statements);
   }
 
   void run_statement(const std::string& statement, std::span<const sql_value> values,
@@ -163,9 +243,10 @@ class postgresql_connection final : public sql_connection {
                     is_rejection);
   }
 
-  void wait_for(short events) const {
+  void wait_for(short events) {
     const auto remaining_ms = in_milliseconds(deadline_ - std::chrono::steady_clock::now());
-    if (remaining_ms <= 0)
+    is_abandoned_ = remaining_ms <= 0;
+    if (is_abandoned_)
       throw sql_error(errc::unavailable, "PostgreSQL did not respond within store.timeout");
     pollfd watched{PQsocket(handle_.get()), events, 0};
     ::poll(&watched, 1, static_cast<int>(remaining_ms) + 1);
@@ -181,6 +262,7 @@ class postgresql_connection final : public sql_connection {
       auto* next = PQgetResult(handle_.get());
       if (next == nullptr) break;
       last.reset(next);
+      has_written_ = has_written_ || changes_rows(next);
       if (visit) visit_rows(next, visit);
     }
     const auto status = PQresultStatus(last.get());
@@ -188,16 +270,22 @@ class postgresql_connection final : public sql_connection {
       fail(rejects_statement(last.get()));
   }
 
-  std::unique_ptr<PGconn, decltype(&PQfinish)> handle_{nullptr, PQfinish};
+  connection_handle handle_{nullptr, PQfinish};
   time_point deadline_;
   std::string transaction_start_;  // the settings, if they cannot be those of the session
+  run_terms run_terms_ = terms_with_recovery;
+  server_run run_;
+  std::string run_name_;  // digits, spaces and a slash
+  std::string run_check_;
+  bool has_written_ = false;
+  bool is_abandoned_ = false;  // The server may still work on a statement.
 };
 
 std::unique_ptr<sql_connection> open_session(const store_section& settings, const char* session) {
   const auto password = settings.password_file.empty()
                             ? std::string()
                             : http::read_small_file(settings.password_file, "store.password_file");
-  if (!password) throw sql_error(errc::unavailable, password.error().text);
+  if (!password) throw sql_error(errc::unavailable, concat({unreadable_password, password.error().text}));
   return std::make_unique<postgresql_connection>(settings, std::string(trimmed(*password)),
                                                  session);
 }
@@ -207,6 +295,20 @@ std::unique_ptr<sql_connection> open_session(const store_section& settings, cons
 bool is_pooled(const sql_connection& connection) {
   const auto* server = dynamic_cast<const postgresql_connection*>(&connection);
   return server != nullptr && server->is_pooled();
+}
+
+server_run run_of(const sql_connection& connection) {
+  const auto* server = dynamic_cast<const postgresql_connection*>(&connection);
+  return server != nullptr ? server->run() : server_run{};
+}
+
+void bind_to_run(sql_connection& connection) {
+  if (auto* server = dynamic_cast<postgresql_connection*>(&connection)) server->bind_to_run();
+}
+
+bool has_written(const sql_connection& connection) {
+  const auto* server = dynamic_cast<const postgresql_connection*>(&connection);
+  return server != nullptr && server->has_written();
 }
 
 error check_connection_string(const std::string& text) {

@@ -18,4 +18,20 @@ namespace troupe::store {
 /// Whether a pooler such as PgBouncer stands between this connection and its server.
 [[nodiscard]] bool is_pooled(const sql_connection& connection);
 
+/// The start of an error whose rest names a file of the node.
+inline constexpr std::string_view unreadable_password = "PostgreSQL: the password cannot be read: ";
+
+/// One run of a database server. Only between two runs can it lose commits.
+struct server_run {
+  std::uint64_t generation = 0;  // the same for all its clients; 0 if the engine has no runs
+  std::int64_t recovered_ms = 0;  // the time of the last commit that it has recovered; 0 if unknown
+};
+
+/// That of the server when the connection was opened. A direct connection ends with it.
+[[nodiscard]] server_run run_of(const sql_connection& connection);
+/// From now on a connection through a pooler, too, fails without an effect if it reaches another run.
+void bind_to_run(sql_connection& connection);
+/// Whether a statement has changed a row of PostgreSQL since `begin_use`.
+[[nodiscard]] bool has_written(const sql_connection& connection);
+
 }  // namespace troupe::store

@@ -15,6 +15,7 @@ struct shared_state {
   struct {
     std::function<std::int64_t()> clock_ms;
     database::interception use;
+    std::function<std::uint64_t()> generation = {};
   } simulated;
   database pool;
   outbox queued;

@@ -3,6 +3,7 @@
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
 
+#include <SQLiteCpp/Backup.h>
 #include <SQLiteCpp/SQLiteCpp.h>
 #include <sqlite3.h>
 #include <sys/stat.h>
@@ -142,6 +143,16 @@ class sqlite_connection final : public sql_connection {
 
 void enforce_foreign_keys(sql_connection& connection) {
   dynamic_cast<sqlite_connection&>(connection).enforce_foreign_keys();
+}
+
+void copy_sqlite(const std::string& source, const std::string& target) try {
+  SQLite::Database from(source, SQLite::OPEN_READWRITE | SQLite::OPEN_CREATE);
+  SQLite::Database to(target, SQLite::OPEN_READWRITE | SQLite::OPEN_CREATE);
+  to.exec("PRAGMA synchronous = OFF");
+  if (SQLite::Backup(to, from).executeStep() != SQLITE_DONE)
+    throw sql_error(errc::unavailable, "SQLite cannot copy a file during a transaction");
+} catch (const SQLite::Exception& failure) {
+  throw_for(failure, target);
 }
 
 std::int64_t system_milliseconds() {

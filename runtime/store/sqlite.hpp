@@ -15,4 +15,7 @@ namespace troupe::store {
 /// Turns foreign keys on within a transaction, where the PRAGMA does nothing. The connection must be of SQLite.
 void enforce_foreign_keys(sql_connection& connection);
 
+/// Gives the file `target` the content of `source`, also while both are open. For simulations.
+void copy_sqlite(const std::string& source, const std::string& target);
+
 }  // namespace troupe::store

@@ -154,7 +154,8 @@ store::shared_state::shared_state(const store_section& configured, logger log)
             .timeout = settings.timeout,
             .log = std::move(log),
             .intercept = &simulated.use,
-            .system = settings.postgresql.empty() ? "sqlite" : "postgresql"}),
+            .system = settings.postgresql.empty() ? "sqlite" : "postgresql",
+            .simulated_generation = &simulated.generation}),
       queued(settings.outbox_file, configured.outbox_file.empty() ? settings.postgresql : "",
              settings.timeout,
              [this] {

@@ -12,6 +12,7 @@
 #include "runtime/service/fault_agent.hpp"
 #include "runtime/store/presence.hpp"
 #include "runtime/store/shared_state.hpp"
+#include "runtime/store/sqlite.hpp"
 #include "runtime/store/store_data.hpp"
 
 namespace troupe::store {
@@ -96,12 +97,14 @@ store_module::store_module(const module_context& node)
   const auto modules = node.declarations();
   implementation()->modules = tables_of(modules);
   if (const auto& simulated = node.runtime->tree.surroundings().store) {
+    simulated->allow_failover(copy_sqlite);
     implementation()->simulated = {
         [simulated] {
           return (simulated->now().time_since_epoch() + detail::simulated_store::epoch) /
                  std::chrono::milliseconds(1);
         },
-        [simulated](const std::function<void()>& call) { return simulated->use(call); }};
+        [simulated](const std::function<void()>& call) { return simulated->use(call); },
+        [simulated] { return simulated->generation(); }};
   } else if (detail::fault_agent* const agent = detail::fault_agent::of_this_process()) {
     implementation()->simulated.use =
         std::bind_front(&detail::fault_agent::use_store, agent, settings().timeout);

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "actors/cluster/keys/key_table.hpp"
+#include "actors/cluster/store_watch.hpp"
 
 namespace troupe::cluster {
 namespace {
@@ -111,8 +112,13 @@ void deliveries::add(const std::string& name, const due_key& found) {
     std::ignore = enqueue(
         {turn_kind::call, is_failing ? record::keeps_failing : record::untried, receiver}, name);
   if (found.needs_upkeep) std::ignore = enqueue({turn_kind::upkeep}, name);
-  if (found.timer_ms && schedule_.size() < keys_.size() + max_waiting_names)
-    schedule_.bring_forward(name, local_time_of(*found.timer_ms, parts_.context));
+  const cluster_context& context = parts_.context;
+  for (const auto& [scale, due_ms] : found.timers_ms) {
+    const time_point due = context.clock.local_time(due_ms, scale, context.now);
+    if (due <= context.now + 2 * search_period &&
+        schedule_.size() < keys_.size() + max_waiting_names)
+      schedule_.bring_forward(name, due);
+  }
 }
 
 void deliveries::forget(const std::string& name) {
@@ -200,7 +206,8 @@ void deliveries::begin(const lane_id& id, const std::string& name) {
   }
   const auto key = keys_.use(name);
   if (!key) return review_later(name);
-  const bool may_send = key->claim && parts_.context.now < key->claim->trusted_until;
+  const bool may_send = key->claim && parts_.context.now < key->claim->trusted_until &&
+                        has_lately_seen_store(parts_.context);
   if (id.kind == turn_kind::call && may_send) return begin_send(id, key);
   begin_turn(id, key);
 }
@@ -350,12 +357,14 @@ void deliveries::end_send(const open_send& sent, const wire::Reply& reply, bool 
   const std::uint32_t failures = target->failures =
       !problem || is_refusal ? 0 : target->failures + 1;
   target->lacks_room = is_caused_by(failure_cause::limit, problem);
+  const time_point sent_time =
+      context.clock.local_time(target->first().sent_ms(), target->first().scale(), context.now);
   // Both keys are full, and the other waits for room too, so this may be a cycle.
   const bool is_jammed = reply.backlog_full() && outbox.size() >= key.claim->full_size;
   if (!problem || (reply.has_cause() && is_caused_by(failure_cause::quarantine, problem))) {
     outbox.remove_first(sent.target);
   } else if (is_refusal || (is_jammed && failures > quiet_failures) ||
-             gives_up(failures, context.now - local_time_of(target->first().sent_ms(), context))) {
+             gives_up(failures, context.now - sent_time)) {
     warn("outbox_request_refused");
     outbox.give_up_first(sent.target, reason_to_keep(problem), context.wall_clock_ms());
   } else {

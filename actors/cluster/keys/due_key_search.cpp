@@ -1,5 +1,8 @@
 #include "actors/cluster/keys/due_key_search.hpp"
 
+#include <algorithm>
+#include <utility>
+
 #include "actors/cluster/keys/key_lease.hpp"
 
 namespace troupe::cluster {
@@ -11,6 +14,7 @@ void due_key_search::tick() {
     next_search_ = now + deliveries::search_period;
     cursor_.emplace();
     upkeeps_ = 0;
+    reads_all_timers_ = std::exchange(expects_outdated_, false);
   }
   if (cursor_) read_page();
 }
@@ -26,16 +30,22 @@ void due_key_search::read_page() {
     if (cursor_) read_page();
   };
   constexpr std::int64_t horizon_ms = 2 * deliveries::search_period / std::chrono::milliseconds(1);
-  parts_.context.store.execute({.kind = store_request::action::find_due_keys,
-                                .lease = lease_of(keys_.service(), ""),
-                                .value = cursor_.value_or(""),
-                                .time_ms = parts_.context.wall_clock_ms() + horizon_ms},
-                               receive);
+  parts_.context.store.execute(
+      {.kind = store_request::action::find_due_keys,
+       .lease = lease_of(keys_.service(), ""),
+       .value = cursor_.value_or(""),
+       .time_ms = reads_all_timers_ ? INT64_MAX : parts_.context.wall_clock_ms() + horizon_ms},
+      receive);
 }
 
 void due_key_search::add(due_key found) {
   const std::string name = key_of(keys_.service(), found.lease);
   if (!keys_.owns(name)) return;
+  const auto is_outdated = [this](const auto& timer) {
+    return parts_.context.clock.is_outdated(timer.first);
+  };
+  if (std::ranges::any_of(found.timers_ms, is_outdated))
+    expects_outdated_ = found.needs_upkeep = true;
   if (const auto key = keys_.entries().find(name); key && key->claim) {
     if (key->claim->fencing >= found.fencing) return;
     key->claim->trusted_until = {};  // Another node has had the key since.

@@ -14,6 +14,11 @@ class due_key_search {
 
   /// The next search begins as soon as possible.
   void hurry() noexcept { next_search_ = {}; }
+  /// Searches read all timers, until one has found none on an outdated scale of the clock.
+  void find_outdated_timers() noexcept {
+    expects_outdated_ = true;
+    hurry();
+  }
   void tick();
 
  private:
@@ -26,6 +31,8 @@ class due_key_search {
   time_point next_page_;               // `time_point::max()` while one is read
   std::optional<std::string> cursor_;  // during a search
   std::size_t upkeeps_ = 0;            // that it has ordered
+  bool reads_all_timers_ = false;      // this search
+  bool expects_outdated_ = false;      // for the next one
 };
 
 }  // namespace troupe::cluster

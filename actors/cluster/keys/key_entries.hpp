@@ -6,6 +6,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "actors/cluster/keys/inherited_timers.hpp"
 #include "actors/cluster/keys/kept_requests.hpp"
 #include "actors/cluster/keys/key_lender.hpp"
 #include "actors/cluster/keys/key_outbox.hpp"
@@ -18,6 +19,7 @@ struct key_claim {
   std::uint64_t fencing = 0;
   kept_requests requests;
   key_outbox outbox;
+  inherited_timers inherited = {};
   time_point trusted_until;  // After that, no send leaves before the store has confirmed the claim.
   bool has_work_row = false;             // The row `timers` is not empty.
   std::uint64_t full_size = UINT64_MAX;  // of the outbox when its backlog last had no room

@@ -24,29 +24,35 @@ bool key_janitor::has_older_member() {
   member_table& table = parts_.members.table();
   if (std::exchange(members_version_, table.version()) == table.version() && !has_older_member_)
     return false;
-  const auto is_older = [](const wire::Offer& offer) {
-    return offer.kind() == wire::Offer::KEYED_IN_STORE && !offer.knows_backlogs();
+  return has_older_member_ = has_member_without(&wire::Offer::knows_backlogs);
+}
+
+bool key_janitor::has_member_without(bool (wire::Offer::*ability)() const) const {
+  const auto lacks_it = [ability](const wire::Offer& offer) {
+    return offer.kind() == wire::Offer::KEYED_IN_STORE && !(offer.*ability)();
   };
-  has_older_member_ = std::ranges::any_of(table.all(), [&](const auto& named) {
-    return std::ranges::any_of(named.second.record.offers(), is_older);
+  return std::ranges::any_of(parts_.members.table().all(), [&](const auto& named) {
+    return std::ranges::any_of(named.second.record.offers(), lacks_it);
   });
-  return has_older_member_;
 }
 
 void key_janitor::tick() {
   if (parts_.context.now < next_run_ || parts_.members.check_writing() ||
       !reaches_shared_store(parts_.members.self(), parts_.members))
     return;
-  if (!has_indexes_) return build_indexes();
+  const bool needs_value_indexes = has_member_without(&wire::Offer::knows_tag_column);
+  if (has_value_indexes_ != needs_value_indexes) return build_indexes(needs_value_indexes);
   sweep();
 }
 
-void key_janitor::build_indexes() {
+void key_janitor::build_indexes(bool keeps_value_indexes) {
   next_run_ = time_point::max();
   parts_.context.store.execute(
-      {.kind = store_request::action::build_indexes},
-      [this](const result<store_response>& response) {
-        has_indexes_ = response && !response->has_more;
+      {.kind = store_request::action::build_indexes, .keeps_value_indexes = keeps_value_indexes},
+      [this, keeps_value_indexes](const result<store_response>& response) {
+        if (response && !response->has_more) has_value_indexes_ = keeps_value_indexes;
+        if (response && response->value)
+          parts_.context.log.info("key_indexes_outdated", {{"remedy", *response->value}});
         if (!response && ++failed_builds_ > 1)
           parts_.context.log.warn(
               "key_indexes_missing",
@@ -75,11 +81,13 @@ void key_janitor::sweep() {
     cursor_ = response->value.value_or("");
     if (response->has_more) sweep();
   };
-  parts_.context.store.execute({.kind = store_request::action::sweep_keys,
-                                .value = cursor_,
-                                .names = {services.begin(), services.end()},
-                                .time_ms = parts_.context.wall_clock_ms()},
-                               swept);
+  parts_.context.store.execute(
+      {.kind = store_request::action::sweep_keys,
+       .value = cursor_,
+       .names = {services.begin(), services.end()},
+       .time_ms = (parts_.context.now.time_since_epoch() + parts_.context.clock.cautious_offset()) /
+                  std::chrono::milliseconds(1)},
+      swept);
 }
 
 }  // namespace troupe::cluster

@@ -20,12 +20,13 @@ class key_janitor {
   [[nodiscard]] bool has_older_member();
 
  private:
-  void build_indexes();
+  [[nodiscard]] bool has_member_without(bool (wire::Offer::*ability)() const) const;
+  void build_indexes(bool keeps_value_indexes);
   void sweep();
 
   cluster_parts parts_;
-  time_point next_run_;  // `time_point::max()` during one
-  bool has_indexes_ = false;
+  time_point next_run_;                    // `time_point::max()` during one
+  std::optional<bool> has_value_indexes_;  // on purpose; `nullopt` until it has built indexes
   std::uint32_t failed_builds_ = 0;
   std::string cursor_;
   std::optional<std::uint64_t> members_version_;  // for which the next is known

@@ -24,8 +24,9 @@ error missing_outbox() {
   return {errc::bad_config, "a key that sends needs the options recovery = store and max_outbox"};
 }
 
-key_outbox::key_outbox(const wire::KeyTimers& stored, std::uint64_t fencing, std::int64_t now_ms)
-    : last_position_(fencing << 32U) {
+key_outbox::key_outbox(const wire::KeyTimers& stored, std::uint64_t fencing, std::int64_t now_ms,
+                       std::uint64_t generation)
+    : last_position_((fencing << 32U) + (generation >> 34U)) {
   for (send request : stored.outbox()) {
     if (request.sent_ms() == 0) request.set_sent_ms(now_ms);
     receiver& target = receivers_[address_of_send(request)];

@@ -44,7 +44,9 @@ class key_outbox {
   };
 
   /// Positions begin with the fencing number, so they grow over all claims of the key.
-  key_outbox(const wire::KeyTimers& stored, std::uint64_t fencing, std::int64_t now_ms);
+  /// A store that goes back gives such a number out again, so they also depend on its generation.
+  key_outbox(const wire::KeyTimers& stored, std::uint64_t fencing, std::int64_t now_ms,
+             std::uint64_t generation = 0);
 
   /// Gives it the next position.
   void add(send request, window_size room);

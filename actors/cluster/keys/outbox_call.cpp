@@ -69,6 +69,7 @@ outbox_call make_outbox_call(const cluster_parts& parts, const std::string& serv
   identity.set_outbox(outbox_name_of(lease_of(service, key)));
   identity.set_outbox_position(send.position());
   identity.set_outbox_epoch(send.epoch());
+  identity.set_store_generation(parts.context.store_generation);
   identity.set_outbox_depth(send.depth());
   if (stores_keys(*receiver)) {
     prepared.receiver = receiver->offer->knows_backlogs() ? receiver_kind::stored_key

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "actors/cluster/keys/key_lease.hpp"
+#include "actors/cluster/store_watch.hpp"
 
 namespace troupe::cluster {
 namespace {
@@ -55,7 +56,8 @@ bool needs_no_commit(const key_entry& key, const key_state& after, const wire::I
 void save_work_of(key_entry& key, const std::string& service, const cluster_context& context,
                   store_request& write) {
   key_claim& claimed = *key.claim;
-  std::string row = claimed.outbox.save(service, timers_to_wire(key.state.timers, context), write);
+  std::string row =
+      claimed.outbox.save(service, claimed.inherited.to_wire(key.state.timers, context), write);
   if (row.empty() && !key.state.bytes)
     claimed.requests.mark_as_vacant(write.rows, context.wall_clock_ms());
   if (std::exchange(claimed.has_work_row, !row.empty()) || !row.empty())
@@ -84,6 +86,18 @@ void stored_keys::apply_placement(bool has_older_member) {
   for (const entry_ptr& key : entries().copy()) {
     if (!owns(key->name)) advance(key);
   }
+}
+
+void stored_keys::forget_all() {
+  drop_all();
+  search_.hurry();
+}
+
+void stored_keys::apply_clock() {
+  for (const entry_ptr& key : entries().by_use) {
+    if (!key->state.timers.empty()) work().add(key->name, {.lease = {}, .needs_upkeep = true});
+  }
+  search_.find_outdated_timers();
 }
 
 void stored_keys::tick() {
@@ -137,12 +151,14 @@ error stored_keys::load(key_entry& key, store_response stored, time_point start)
   if (!requests) return requests.error();
   if (stored.fencing > 1) requests->allow_for_expiry(context.wall_clock_ms());
   key.state = {.bytes = std::move(stored.value), .timers = timers_from_wire(*pending, context)};
-  key.claim = std::make_unique<key_claim>(
-      key_claim{.fencing = stored.fencing,
-                .requests = *std::move(requests),
-                .outbox = key_outbox(*pending, stored.fencing, context.wall_clock_ms()),
-                .trusted_until = start + claim_trust_time,
-                .has_work_row = pending->version() != 0});
+  key.claim = std::make_unique<key_claim>(key_claim{
+      .fencing = stored.fencing,
+      .requests = *std::move(requests),
+      .outbox =
+          key_outbox(*pending, stored.fencing, context.wall_clock_ms(), context.store_generation),
+      .inherited = inherited_timers(*pending, context),
+      .trusted_until = start + claim_trust_time,
+      .has_work_row = pending->version() != 0});
   count_kept_bytes(*key.claim);
   work().review(key);
   return {};
@@ -166,15 +182,41 @@ void stored_keys::claim(const entry_ptr& key) {
       then_deliver(claimed));
 }
 
+bool stored_keys::ends_without_handler(const entry_ptr& key, const waiting_request& request,
+                                       const request_identity& identity) {
+  const cluster_context& context = parts().context;
+  const std::uint64_t of_sender = identity.sent.store_generation();
+  if (of_sender != 0 && of_sender != context.store_generation) {
+    // Either node may be the one that has not noticed. The sender tries again.
+    key->is_busy = true;
+    confirm_generation(key, rejected(as_error_of_store({errc::unavailable, new_generation_text})),
+                       {request.done});
+    return true;
+  }
+  std::optional<wire::Reply> kept = key->claim->requests.find(identity);
+  if (!kept) return false;
+  if (kept->not_run() || context.store_generation == 0) {
+    request.done(*std::move(kept));
+  } else {
+    key->is_busy = true;
+    confirm_generation(key, *std::move(kept), {request.done});
+  }
+  return true;
+}
+
 void stored_keys::begin_turn(const entry_ptr& key) {
   const time_point now = parts().context.now;
   // The lease of a vacant key may have expired.
   if (!key->claim ||
       (!key->state.bytes && key->claim->outbox.is_idle() && now >= key->claim->trusted_until))
     return claim(key);
+  if (inherited_timers& inherited = key->claim->inherited;
+      inherited.needs_update(parts().context.clock) &&
+      inherited.update(key->state.timers, parts().context))
+    key->claim->outbox.mark_as_changed();
   waiting_request request = key->waiting.take(key->waiting.begin());
   request_identity identity(request.call);
-  if (auto reply = key->claim->requests.find(identity)) return request.done(*std::move(reply));
+  if (ends_without_handler(key, request, identity)) return;
   const duration commit_time =
       now - last_commit_ < std::chrono::seconds(1) ? commit_time_.get() : duration{0};
   const duration remaining = request.deadline - now;
@@ -242,6 +284,9 @@ void stored_keys::keep_up(const entry_ptr& key, const turn& current) {
   if (outbox.is_held_up(outbox_window()) || parts().context.now >= key->claim->trusted_until)
     outbox.mark_as_changed();
   const std::vector<std::string> names = outbox.rows_to_read(outbox_window());
+  if (names.empty() && !outbox.has_changes() && !outbox.is_idle() &&
+      !has_lately_seen_store(parts().context))
+    return confirm_generation(key, {}, current);
   if (names.empty()) return commit(key, {}, {}, current);
   read_rows(key, names, current, [this, key, names, current](const key_rows& rows) {
     const error problem = key->claim->outbox.refill(names, rows, outbox_window());
@@ -362,6 +407,7 @@ void stored_keys::add_send(key_claim& claimed, key_outbox::send request,
   request.set_epoch(claimed.requests.own_epoch(now_ms) + (claimed.fencing >> 32U));
   request.set_depth(depth + 1);
   request.set_sent_ms(now_ms);
+  request.set_scale(parts().context.clock.scale());
   request.clear_reason();
   claimed.outbox.add(std::move(request), outbox_window());
 }
@@ -401,6 +447,8 @@ void stored_keys::commit(const entry_ptr& key, wire::Reply&& reply, key_state st
 void stored_keys::confirm_claim(const entry_ptr& key, wire::Reply&& reply, const turn& current) {
   auto receive = [this, key, current, fencing = key->claim->fencing,
                   reply = std::move(reply)](const result<store_response>& response) mutable {
+    if (!response && response.error().code == errc::fenced)
+      return end_turn(key, current, uncommitted(response.error().text));
     if (!response) return end_turn(key, current, unconfirmed_by_store(response.error()));
     if (response->fencing == fencing) return end_turn(key, current, std::move(reply));
     end_claim(*key);
@@ -410,6 +458,21 @@ void stored_keys::confirm_claim(const entry_ptr& key, wire::Reply&& reply, const
   parts().context.store.execute(
       {.kind = store_request::action::read_fencing, .lease = lease_of(service(), key->name)},
       then_deliver(std::move(receive)));
+}
+
+// For a reply that rests on earlier commits, which no later owner can undo.
+void stored_keys::confirm_generation(const entry_ptr& key, wire::Reply&& reply,
+                                     const turn& current) {
+  auto receive = [this, key, current,
+                  reply = std::move(reply)](const result<store_response>& response) mutable {
+    if (!response) {
+      const error& problem = response.error();
+      reply =
+          problem.code == errc::fenced ? misrouted(problem.text) : unconfirmed_by_store(problem);
+    }
+    end_turn(key, current, std::move(reply));
+  };
+  parts().context.store.execute(generation_check(), then_deliver(std::move(receive)));
 }
 
 void stored_keys::write(const entry_ptr& key, store_request request, wire::Reply&& reply,
@@ -424,6 +487,7 @@ void stored_keys::write(const entry_ptr& key, store_request request, wire::Reply
   save_work_of(*key, service(), context, request);
   count_kept_bytes(claimed);
   auto written = [this, key, current, start = context.now, has_work = request.timers.has_value(),
+                  generation = context.store_generation,
                   reply = std::move(reply)](const result<store_response>& response) mutable {
     if (response) commit_time_.record((last_commit_ = parts().context.now) - start);
     if (response && key->claim) {
@@ -436,7 +500,9 @@ void stored_keys::write(const entry_ptr& key, store_request request, wire::Reply
     if (has_work || response.error().code == errc::fenced) work().review_later(key->name);
     if (response.error().code == errc::fenced)
       return end_turn(key, current,
-                      uncommitted("another node has claimed the key during the request"));
+                      uncommitted(generation == parts().context.store_generation
+                                      ? "another node has claimed the key during the request"
+                                      : new_generation_text));
     end_turn(key, current, unconfirmed_by_store(response.error()));
   };
   context.store.execute(std::move(request), then_deliver(std::move(written)));

@@ -20,6 +20,10 @@ class stored_keys final : public key_table {
 
   /// To be called after records have changed.
   void apply_placement(bool has_older_member);
+  /// The store may lack what the keys in memory have, and have work that they have finished.
+  void forget_all();
+  /// To be called after the wall clock was corrected.
+  void apply_clock();
   /// Drops idle keys, and finds and runs pending work.
   void tick();
 
@@ -41,6 +45,9 @@ class stored_keys final : public key_table {
 
   void claim(const entry_ptr& key);
   void confirm_claim(const entry_ptr& key, wire::Reply&& reply, const turn& current);
+  void confirm_generation(const entry_ptr& key, wire::Reply&& reply, const turn& current);
+  [[nodiscard]] bool ends_without_handler(const entry_ptr& key, const waiting_request& request,
+                                          const request_identity& identity);
   [[nodiscard]] error load(key_entry& key, store_response stored, time_point start);
   void end_claim(key_entry& key);
   void count_kept_bytes(key_claim& claimed);

@@ -1,7 +1,5 @@
 #include "actors/cluster/keys/timer_schedule.hpp"
 
-#include <troupe/time_limit.hpp>
-
 #include <algorithm>
 
 namespace troupe::cluster {
@@ -31,8 +29,9 @@ wire::KeyTimers::Timer timer_to_wire(const std::string& name, const detail::key_
   wire::KeyTimers::Timer out;
   out.set_name(name);
   out.set_due_ms(std::chrono::ceil<std::chrono::milliseconds>(timer.due.time_since_epoch() +
-                                                              context.wall_clock_offset)
+                                                              context.clock.offset())
                      .count());
+  out.set_scale(context.clock.scale());
   out.set_request(timer.request);
   out.set_reason(timer.reason);
   out.set_dead(timer.retry == time_point::max());
@@ -48,20 +47,13 @@ wire::KeyTimers timers_to_wire(const detail::key_timers& timers, const cluster_c
 detail::key_timers timers_from_wire(const wire::KeyTimers& stored, const cluster_context& context) {
   detail::key_timers out;
   for (const wire::KeyTimers::Timer& timer : stored.timers()) {
-    out[timer.name()] = {.due = local_time_of(timer.due_ms(), context),
-                         .request = timer.request(),
-                         .retry = timer.dead() ? time_point::max() : time_point{},
-                         .reason = timer.reason()};
+    out[timer.name()] = {
+        .due = context.clock.local_time(timer.due_ms(), timer.scale(), context.now),
+        .request = timer.request(),
+        .retry = timer.dead() ? time_point::max() : time_point{},
+        .reason = timer.reason()};
   }
   return out;
-}
-
-time_point local_time_of(std::int64_t wall_clock_ms, const cluster_context& context) {
-  constexpr std::int64_t century_ms = time_limit::century / std::chrono::milliseconds(1);
-  const std::int64_t now_ms = context.wall_clock_ms();
-  const std::chrono::milliseconds time(
-      std::clamp(wall_clock_ms, now_ms - century_ms, now_ms + century_ms));
-  return time_point(time - context.wall_clock_offset);
 }
 
 }  // namespace troupe::cluster

@@ -48,6 +48,5 @@ class timer_schedule {
                                              const cluster_context& context);
 [[nodiscard]] detail::key_timers timers_from_wire(const wire::KeyTimers& stored,
                                                   const cluster_context& context);
-[[nodiscard]] time_point local_time_of(std::int64_t wall_clock_ms, const cluster_context& context);
 
 }  // namespace troupe::cluster

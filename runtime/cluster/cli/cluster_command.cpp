@@ -108,6 +108,20 @@ exit_code show_key_page(invocation& call, console& /*io*/) {
   return call.present(call.ask("GET", "/v1/cluster/keys/list", call.query()), print_key_page);
 }
 
+exit_code acknowledge(invocation& call, console& /*io*/) {
+  static_cast<void>(value_or_throw(call.token()));  // a failure of usage
+  call.fail_with(exit_code::bad_input);
+  return call.present(call.ask("POST", "/v1/cluster/acknowledge", call.query()),
+                      [](const nlohmann::json& page, console& io) {
+    if (!page.contains("period")) {
+      io.out << "No loss is reported.\n";
+      return;
+    }
+    io.out << "The loss " << clean_text(page.value("period", ""))
+           << " is no longer reported. The audit log keeps it.\n";
+  });
+}
+
 error write_pair(const std::string& stem, const result<cluster::key_pair>& pair) {
   if (!pair) return pair.error();
   auto problem = write_whole_file(stem + ".key", pair->key, 0600);
@@ -193,6 +207,8 @@ void add_cluster_command(command_table& program) {
        option("--after", "KEY", "the last key of the page before"),
        option("--limit", "N", "keys on the page").between(1, 1000).or_else("100")},
       show_key_page);
+  add("acknowledge", "End the report that the database has lost commits",
+      "  troupe cluster acknowledge", {}, acknowledge);
   add_quarantine_command(add);
   add_pending_commands(add);
   program.add(

@@ -43,7 +43,9 @@ std::vector<group_commit::pending_write> group_commit::take_group() {
       return write.request.lease == next.lease;
     };
     bytes += bytes_of_key_write(next);
-    if (bytes > max_group_bytes || std::ranges::any_of(writes, has_same_key)) break;
+    if (bytes > max_group_bytes || std::ranges::any_of(writes, has_same_key) ||
+        (!writes.empty() && writes.front().request.generation != next.generation))
+      break;
     writes.push_back(std::move(waiting_.front()));
     waiting_.pop_front();
   }

@@ -63,13 +63,14 @@ wire::KeyTimers readable_work(const std::string& row) {
 /// Returns whether it has reached its limit.
 bool scan_work(sql_connection& connection, work_scan scan,
                const std::function<void(const work_row&)>& visit) {
-  constexpr std::string_view tag = store::tag_of_row;
+  const store::tag_terms terms = store::tag_terms_of(connection);
+  const std::string_view tag = terms.tag;
   const auto read = [&](const std::string& range, const std::string& order) {
     const std::array<store::sql_value, 5> values{scan.prefix, blob{scan.after.tag},
                                                  scan.after.lease, blob{scan.end}, scan.limit};
     connection.for_each_row(
         concat({"SELECT ", tag, ", lease, fencing, value FROM troupe_values WHERE ",
-                store::is_work_row, " AND ", range, " AND ", tag, " < $4 AND lease LIKE '%:%' AND ",
+                terms.is_work_row, " AND ", range, " AND ", tag, " < $4 AND lease LIKE '%:%' AND ",
                 has_lease_prefix, " ORDER BY ", order, " LIMIT $5"}),
         values, [&](const std::vector<std::string>& row) {
           --scan.limit;
@@ -85,11 +86,12 @@ bool scan_work(sql_connection& connection, work_scan scan,
   return scan.limit == 0;
 }
 
-due_key summarize_work(const work_row& row, std::int64_t until_ms) {
+due_key summarize_work(const work_row& row) {
   due_key found{.lease = row.position.lease, .fencing = row.fencing};
   found.needs_upkeep = row.work.version() != 0 && row.work.index_tag().empty();
   for (const auto& timer : row.work.timers()) {
-    if (timer.due_ms() <= found.timer_ms.value_or(until_ms)) found.timer_ms = timer.due_ms();
+    std::int64_t& first_ms = found.timers_ms.try_emplace(timer.scale(), INT64_MAX).first->second;
+    first_ms = std::min(first_ms, timer.due_ms());
   }
   for (const auto& send : row.work.outbox())
     found.receivers[send.service()] |= !send.reason().empty();
@@ -154,7 +156,8 @@ std::string lease_prefix_of(const pending_filter& filter) {
 
 using pending_counts = std::map<std::pair<std::string, std::string>, pending_count>;
 
-void count_work_row(const work_row& row, std::int64_t now_ms, pending_counts& counts) {
+void count_work_row(const work_row& row, std::int64_t now_ms, const wall_clock& clock,
+                    pending_counts& counts) {
   const std::string service = service_in_lease(row.position.lease);
   const auto count_for = [&](const std::string& receiver) -> pending_count& {
     return counts
@@ -169,9 +172,12 @@ void count_work_row(const work_row& row, std::int64_t now_ms, pending_counts& co
     if (since_ms != 0) total.oldest_ms = std::min(total.oldest_ms, since_ms);
     if (total.reason.empty()) total.reason = reason;
   };
-  for (const auto& send : row.work.outbox()) add(send.service(), send.sent_ms(), send.reason());
+  for (const auto& send : row.work.outbox())
+    add(send.service(), send.sent_ms() == 0 ? 0 : clock.convert(send.sent_ms(), send.scale()),
+        send.reason());
   for (const auto& timer : row.work.timers()) {
-    if (timer.due_ms() <= now_ms) add("", timer.due_ms(), timer.reason());
+    const std::int64_t due_ms = clock.convert(timer.due_ms(), timer.scale());
+    if (due_ms <= now_ms) add("", due_ms, timer.reason());
   }
   for (const auto& backlog : row.work.backlogs()) {
     if (backlog.kind() == wire::KeyTimers::Backlog::DISCARDED) continue;
@@ -213,7 +219,7 @@ store_response find_due_keys(sql_connection& connection, const store_request& se
   work_cursor last = work_cursor::decode(search.value);
   const auto add = [&](const work_row& row) {
     last = row.position;
-    page.due_keys.push_back(summarize_work(row, search.time_ms));
+    page.due_keys.push_back(summarize_work(row));
   };
   for (const auto& [from, end] : ranges) {
     if (last.tag >= end) continue;
@@ -296,13 +302,15 @@ pending_page list_dead_letters(sql_connection& connection, const pending_filter&
   return page.finish(last, page.is_full() || rows == pending_page_rows);
 }
 
-pending_census count_pending_work(sql_connection& connection, std::int64_t now_ms) {
+pending_census count_pending_work(sql_connection& connection, std::int64_t now_ms,
+                                  const wall_clock& clock) {
   store::prefer_index_order(connection);
   pending_census census;
   pending_counts counts;
   for (const work_scan& range : ranges_of_due_work(connection, now_ms))
-    census.is_partial |= scan_work(
-        connection, range, [&](const work_row& row) { count_work_row(row, now_ms, counts); });
+    census.is_partial |= scan_work(connection, range, [&](const work_row& row) {
+      count_work_row(row, now_ms, clock, counts);
+    });
   for (auto& [names, total] : counts) census.pending.push_back(std::move(total));
   std::int64_t letters = 0;
   connection.for_each_row(concat({"SELECT lease FROM troupe_values WHERE ", store::is_letter_row,

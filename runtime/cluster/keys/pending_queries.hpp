@@ -54,9 +54,10 @@ struct pending_census {
   bool is_partial = false;                                 // A limit was reached.
 };
 
-/// It includes services that no member runs.
+/// It includes services that no member runs. Its times are on the current scale of the clock.
 [[nodiscard]] pending_census count_pending_work(store::sql_connection& connection,
-                                                std::int64_t now_ms);
+                                                std::int64_t now_ms,
+                                                const wall_clock& clock = wall_clock());
 
 /// Like DROP_WORK, but within a transaction of the caller. It fences the owner of the key, if one runs.
 /// Returns whether the entry was there.

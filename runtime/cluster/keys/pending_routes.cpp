@@ -159,7 +159,7 @@ void replay_work(const pending_request& order) {
   pending_filter& period = search.filter;
   if (period.from_ms < min_moment_ms) period.from_ms = 0;  // The next request names it.
   // What is refused again must not be replayed again.
-  period.to_ms = std::min(period.to_ms, order.hub->quarantine->now_ms() - 1);
+  period.to_ms = std::min(period.to_ms, order.hub->now_ms() - 1);
   if (period.from_ms > period.to_ms)
     return order.respond(error_response({errc::bad_input, "`since` must be in the past"}));
   const std::string detail = concat({period.service.empty() ? "all services" : period.service,
@@ -202,7 +202,7 @@ void add_pending_routes(std::vector<http_route>& routes, const std::shared_ptr<c
                        const std::function<void(const pending_request&)>& execute) {
     const auto handle = [hub, admit, execute](const http_request& request,
                                               const http_responder& respond) {
-      const result<pending_search> search = search_in(request, hub->quarantine->now_ms());
+      const result<pending_search> search = search_in(request, hub->now_ms());
       if (!search) return respond(error_response(search.error()));
       execute(
           {.hub = hub, .admit = admit, .request = request, .respond = respond, .search = *search});

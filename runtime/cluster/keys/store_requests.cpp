@@ -5,9 +5,11 @@
 #include "actors/cluster/keys/key_rows.hpp"
 #include "runtime/cluster/keys/pending_queries.hpp"
 #include "runtime/cluster/keys/vacant_keys.hpp"
+#include "runtime/cluster/member_marks.hpp"
 #include "runtime/store/catalog.hpp"
 #include "runtime/store/key_indexes.hpp"
 #include "runtime/store/leases.hpp"
+#include "runtime/store/maintenance.hpp"
 #include "runtime/store/migrations.hpp"
 
 namespace troupe::cluster {
@@ -67,12 +69,34 @@ std::vector<store_response> claim_keys(store::sql_connection& connection,
   return responses;
 }
 
+store_response identify_store(store::sql_connection& connection, bool has_own_clock) {
+  store_response response{.value = store::store_id(connection)};
+  for (const auto& [row, mark] : read_member_marks(connection))
+    response.last_mark_ms = std::max(response.last_mark_ms.value_or(0), mark.time_ms);
+  if (has_own_clock) response.time_ms = store::database_time_ms(connection);
+  return response;
+}
+
+template <class Work>
+result<store_response> query_for(const store_request& request, store::database& pool,
+                                 const Work& work) {
+  return pool.query([&](store::sql_connection& connection) {
+    const std::uint64_t generation = pool.run_of(connection).generation;
+    store_response response;
+    if (generation == request.generation || !request.needs_generation())
+      response = work(connection);
+    response.generation = generation;
+    for (store_response& each : response.of_group) each.generation = generation;
+    return response;
+  });
+}
+
 }  // namespace
 
 result<store_response> claim_keys_in(store::database& pool,
                                      const std::vector<store_request>& claims,
                                      const std::string& owner) {
-  return pool.query([&](store::sql_connection& connection) {
+  return query_for(claims.front(), pool, [&](store::sql_connection& connection) {
     return store_response{.of_group = claim_keys(connection, claims, owner)};
   });
 }
@@ -81,10 +105,10 @@ result<store_response> execute_in(store::database& pool, const store_request& re
                                   const std::string& owner, duration lease_time) {
   using action = store_request::action;
   const store::lease_term term{request.lease, request.fencing};
-  return pool.query([&](store::sql_connection& connection) {
+  return query_for(request, pool, [&](store::sql_connection& connection) {
     store_response response{.fencing = request.fencing};
     switch (request.kind) {
-      case action::identify: response.value = store::store_id(connection); break;
+      case action::identify: return identify_store(connection, pool.run_of(connection).generation != 0);
       case action::acquire:
         response.fencing = store::acquire_lease(connection, term.name, owner, lease_time);
         break;
@@ -102,7 +126,7 @@ result<store_response> execute_in(store::database& pool, const store_request& re
         connection.execute_script("COMMIT");
         break;
       case action::sweep_keys: return sweep_vacant_keys(connection, request);
-      case action::build_indexes: response.has_more = !store::build_key_indexes(connection); break;
+      case action::build_indexes: response.has_more = !store::build_key_indexes(connection, request.keeps_value_indexes); break;
       case action::claim_key:
         response = std::move(claim_keys(connection, {&request, 1}, owner).front());
         break;
@@ -111,20 +135,26 @@ result<store_response> execute_in(store::database& pool, const store_request& re
   });
 }
 
-result<store_response> build_indexes_in(store::database& pool, const store_section& settings) {
-  const result<bool> has_all = pool.query(
-      [](store::sql_connection& connection) { return store::has_key_indexes(connection); });
-  if (!has_all) return has_all.error();
-  if (*has_all) return store_response{};
+result<store_response> build_indexes_in(store::database& pool, const store_section& settings,
+                                        const store_request& request) {
+  result<store_response> plan = query_for(request, pool, [&](store::sql_connection& connection) {
+    store_response found{.has_more = store::needs_index_build(connection, request.keeps_value_indexes)};
+    if (!found.has_more && !request.keeps_value_indexes && store::lacks_tag_column(connection))
+      found.value = "add the column `tag` to troupe_values; `troupe help store` says how";
+    return found;
+  });
+  if (!plan || !plan->has_more) return plan;
   store::database patient = store::database_as_it_is(settings, index_build_time);
-  return execute_in(patient, {.kind = store_request::action::build_indexes}, {}, {});
+  result<store_response> built = execute_in(patient, request, {}, {});
+  if (built) built->generation = plan->generation;  // That of a simulation is known only to `pool`.
+  return built;
 }
 
 result<store_response> write_keys_in(store::database& pool,
                                      const std::vector<store_request>& writes) {
   std::vector<store::leased_value> values;
   for (const store_request& write : writes) add_values_of(write, values);
-  return pool.query([&](store::sql_connection& connection) {
+  return query_for(writes.front(), pool, [&](store::sql_connection& connection) {
     try {
       store::write_leased_values(connection, values);
     } catch (const store::sql_error& failure) {

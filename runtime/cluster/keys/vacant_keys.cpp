@@ -160,7 +160,7 @@ std::vector<std::string> walk_to_untagged_keys(store::sql_connection& connection
   const std::string is_untagged =
       concat({"expires_ms = 0 AND owner LIKE '%#%' AND NOT ", lease_has_content,
               " AND NOT EXISTS (SELECT 1 FROM troupe_values WHERE lease = name AND ",
-              store::is_vacancy_row(connection), ")"});
+              store::tag_terms_of(connection).is_vacancy_row, ")"});
   const store::sql_rows rows =
       connection.execute(concat({"SELECT name, ", as_sql_flag(is_untagged),
                                  " FROM (SELECT * FROM troupe_leases WHERE name > $1 ORDER BY name "
@@ -184,12 +184,12 @@ store_response sweep_vacant_keys(store::sql_connection& connection, const store_
   const std::string start = index_tag(tag_kind::vacancy, {}, 0);
   connection.begin_snapshot();
   store::prefer_index_order(connection);
+  const store::tag_terms terms = store::tag_terms_of(connection);
   std::vector<std::string> leases = store::first_column(connection.execute(
       concat(
-          {"SELECT lease FROM troupe_values WHERE ", store::is_vacancy_row(connection), " AND ",
-           store::tag_of_row,
+          {"SELECT lease FROM troupe_values WHERE ", terms.is_vacancy_row, " AND ", terms.tag,
            " BETWEEN $1 AND $2 AND (SELECT 1 FROM troupe_leases WHERE name = lease) = 1 ORDER BY ",
-           store::tag_of_row, " LIMIT $3"}),
+           terms.tag, " LIMIT $3"}),
       {store::blob{start}, store::blob{end}, max_swept_keys}));
   std::string cursor = sweep.value;
   bool has_more = std::ssize(leases) == max_swept_keys;

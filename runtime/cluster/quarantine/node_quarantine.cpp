@@ -109,8 +109,9 @@ class node_quarantine::screen final : public detail::request_screen {
   const decltype(detail::codec::encode) bytes_of_;  // may be null
 };
 
-node_quarantine::node_quarantine(std::shared_ptr<detail::service_host> host, durable_store store)
-    : host_(std::move(host)), store_(std::move(store)) {}
+node_quarantine::node_quarantine(std::shared_ptr<detail::service_host> host, durable_store store,
+                                 std::shared_ptr<const published<wall_clock>> clock)
+    : host_(std::move(host)), store_(std::move(store)), clock_(std::move(clock)) {}
 
 std::shared_ptr<const detail::request_screen> node_quarantine::screen_for(
     const code_site& site, const detail::codec& request) {
@@ -122,12 +123,7 @@ std::shared_ptr<const detail::request_screen> node_quarantine::screen_for(
   return std::make_shared<screen>(shared_from_this(), std::move(flag), site, request);
 }
 
-std::int64_t node_quarantine::now_ms() const {
-  const duration since_1970 = is_simulated_
-                                  ? host_->now().time_since_epoch() + detail::simulated_store::epoch
-                                  : std::chrono::system_clock::now().time_since_epoch();
-  return since_1970 / std::chrono::milliseconds(1);
-}
+std::int64_t node_quarantine::now_ms() const { return clock_->get()->time_ms(host_->now()); }
 
 bool node_quarantine::needs_screen(const std::string& service) const {
   const auto current = table();

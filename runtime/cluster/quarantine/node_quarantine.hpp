@@ -6,6 +6,7 @@
 #include <map>
 #include <mutex>
 
+#include "actors/cluster/wall_clock.hpp"
 #include "runtime/cluster/quarantine/quarantine_table.hpp"
 #include "runtime/service/service_host.hpp"
 #include "runtime/service/worker/request_screen.hpp"
@@ -16,7 +17,8 @@ namespace troupe::cluster {
 class node_quarantine final : public detail::quarantine_list,
                               public std::enable_shared_from_this<node_quarantine> {
  public:
-  node_quarantine(std::shared_ptr<detail::service_host> host, durable_store store);
+  node_quarantine(std::shared_ptr<detail::service_host> host, durable_store store,
+                  std::shared_ptr<const published<wall_clock>> clock);
 
   [[nodiscard]] std::shared_ptr<const detail::request_screen> screen_for(
       const code_site& site, const detail::codec& request) override;
@@ -50,12 +52,12 @@ class node_quarantine final : public detail::quarantine_list,
 
   const std::shared_ptr<detail::service_host> host_;
   const durable_store store_;
+  const std::shared_ptr<const published<wall_clock>> clock_;
   const logger log_ = host_->parts().log;
   published<quarantine_table> table_;
   // A lock, because a change must reach the workers before the next call that the links pass to them.
   std::mutex lock_;
   std::map<std::string, std::weak_ptr<std::atomic<bool>>> active_screens_;  // by service
-  const bool is_simulated_ = host_->parts().is_simulated;
   std::atomic<bool> is_stored_ = false;
   std::atomic<bool> has_failed_ = false;
 };

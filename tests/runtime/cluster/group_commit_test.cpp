@@ -108,9 +108,15 @@ class stored_groups : public store::any_store, protected held_commits {
       submit(request);
     finish();
     int statements = 0;
-    for (; !open.empty(); ++statements)
-      finish(write_keys_in(store.implementation()->pool, running()));
+    for (; !open.empty(); ++statements) finish(write(running()));
     return statements;
+  }
+  result<store_response> write(std::vector<store_request> group) {
+    troupe::store::database& pool = store.implementation()->pool;
+    const auto run =
+        pool.query([&](troupe::store::sql_connection& link) { return pool.run_of(link); });
+    for (store_request& each : group) each.generation = run->generation;
+    return write_keys_in(pool, group);
   }
   [[nodiscard]] std::string values() const {
     return join(*sql("SELECT value FROM troupe_values ORDER BY lease, key"), ", ",
@@ -125,7 +131,7 @@ TEST_P(stored_groups, a_group_is_one_statement_and_a_fenced_key_in_it_fails_alon
   EXPECT_EQ(values(), "1, 1, 1, at 1");
 
   ASSERT_TRUE(store.acquire("b", "node", 1h));
-  EXPECT_FALSE(write_keys_in(store.implementation()->pool, {key_write("a"), key_write("b")}));
+  EXPECT_FALSE(write({key_write("a"), key_write("b")}));
   EXPECT_EQ(values(), "1, 1, 1, at 1");
 
   writes.submit(key_write("first"), 4s, [](const auto&) {});

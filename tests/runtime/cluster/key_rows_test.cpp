@@ -23,10 +23,33 @@ class rows_of_keys : public store::any_store {
     if (!outcome) throw std::runtime_error(outcome.error().text);
     return *std::move(outcome);
   }
-  store_response execute(const store_request& request) {
+  store_response execute(store_request request) {
+    if (!is_stale_) request.generation = generation();
     auto response = execute_in(store.implementation()->pool, request, "node#1", {});
     if (!response) throw std::runtime_error(response.error().text);
     return *std::move(response);
+  }
+  std::uint64_t generation() {
+    return must(
+        [this](connection& link) { return store.implementation()->pool.run_of(link).generation; });
+  }
+  void build_indexes(bool keeps_value_indexes = false) {
+    ASSERT_TRUE(build_indexes_in(
+        store.implementation()->pool, settings,
+        {.kind = action::build_indexes, .keeps_value_indexes = keeps_value_indexes}));
+  }
+  /// As release 0.6.0 has made them.
+  void use_value_indexes() {
+    if (server) {
+      ASSERT_TRUE(sql("ALTER TABLE troupe_values DROP COLUMN tag"));
+    }
+    build_indexes(true);
+  }
+  std::string indexes_on_tags() {
+    return sql("SELECT string_agg(indexname, ' ' ORDER BY indexname) FROM pg_indexes WHERE "
+               "tablename = 'troupe_values' AND indexdef ~ '\\(tag|substr\\(value'")
+        ->at(0)
+        .at(0);
   }
   std::uint64_t write(const std::string& lease, key_rows rows) {
     const std::uint64_t fencing = execute({.kind = action::claim_key, .lease = lease}).fencing;
@@ -108,6 +131,8 @@ class rows_of_keys : public store::any_store {
     }
     return all;
   }
+
+  bool is_stale_ = false;  // Requests keep the generation that they have.
 };
 
 TEST_P(rows_of_keys, a_search_reads_at_most_twice_as_much_beside_ten_times_the_idle_keys) {
@@ -129,14 +154,14 @@ TEST_P(rows_of_keys, a_search_reads_at_most_twice_as_much_beside_ten_times_the_i
 }
 
 TEST_P(rows_of_keys, a_missing_index_is_built_and_finds_each_row_of_an_older_release_once) {
-  ASSERT_TRUE(sql("DROP INDEX troupe_pending_work"));
+  ASSERT_TRUE(sql(server ? "DROP INDEX troupe_tagged_rows" : "DROP INDEX troupe_pending_work"));
   for (const char* lease : {"a:old", "ab:old"})
     write(lease, {{"timers", std::string(without_index_tag(with_sends(1)["timers"]))}});
   copy_key("a:old", 1, 599);
   write("a:new", with_timer(1));
   const auto has_indexes = [](connection& link) { return troupe::store::has_key_indexes(link); };
   EXPECT_FALSE(must(has_indexes));
-  ASSERT_TRUE(build_indexes_in(store.implementation()->pool, settings));
+  build_indexes();
   EXPECT_TRUE(must(has_indexes));
   std::set<std::string> found;
   for (store_response page{.value = ""}; page.value;) {
@@ -193,6 +218,7 @@ TEST_P(rows_of_keys, a_lease_without_rows_as_a_restore_leaves_it_expires) {
 }
 
 TEST_P(rows_of_keys, an_interrupted_build_of_the_indexes_is_repeated) {
+  use_value_indexes();
   ASSERT_TRUE(sql("DROP INDEX troupe_vacant_keys"));
   if (server) {  // This is what a killed CREATE INDEX CONCURRENTLY leaves.
     ASSERT_TRUE(sql(
@@ -205,7 +231,7 @@ TEST_P(rows_of_keys, an_interrupted_build_of_the_indexes_is_repeated) {
   }));
   const auto has_indexes = [](connection& link) { return troupe::store::has_key_indexes(link); };
   EXPECT_FALSE(must(has_indexes));
-  ASSERT_TRUE(build_indexes_in(store.implementation()->pool, settings));
+  build_indexes();
   EXPECT_TRUE(must(has_indexes));
 }
 
@@ -221,6 +247,72 @@ TEST_P(rows_of_keys, a_sweep_hurries_only_while_its_keys_can_go) {
   EXPECT_FALSE(execute(sweep).has_more);
 }
 
+class rows_in_a_server : public rows_of_keys {
+ protected:
+  std::size_t due_keys() {
+    return execute({.kind = action::find_due_keys, .lease = "a:", .time_ms = 9}).due_keys.size();
+  }
+};
+
+TEST_P(rows_in_a_server, a_request_of_an_earlier_generation_is_not_executed) {
+  const std::uint64_t fencing = write("a:k", {{"state", "old"}});
+  const std::uint64_t earlier = generation();
+  server->crash();
+  server->start();
+  is_stale_ = true;
+  const store_response response = execute({.kind = action::write_key,
+                                           .lease = "a:k",
+                                           .fencing = fencing,
+                                           .value = "new",
+                                           .generation = earlier});
+  EXPECT_NE(response.generation, earlier);
+  EXPECT_EQ(store.get("a:k", "state")->value, "old");
+}
+
+TEST_P(rows_in_a_server, the_update_of_a_key_without_pending_work_is_heap_only) {
+  write("a:k", {{"state", "0"}, {"requests", "0"}, {"timers", ""}});
+  const auto counts = must([](connection& link) {
+    link.execute_script("BEGIN");
+    const std::string count =
+        "SELECT pg_stat_get_xact_tuples_hot_updated('troupe_values'::regclass)";
+    const std::int64_t before = link.select<std::int64_t>(count).at(0);
+    link.execute("UPDATE troupe_values SET value = '1' WHERE key <> 'timers'");
+    const std::int64_t after = link.select<std::int64_t>(count).at(0);
+    link.execute_script("COMMIT");
+    return after - before;
+  });
+  EXPECT_EQ(counts, 2);
+}
+
+TEST_P(rows_in_a_server, the_value_indexes_go_once_no_member_needs_them_and_all_work_is_found) {
+  use_value_indexes();
+  write("a:timer", with_timer(1));
+  write("a:send", with_sends(1));
+  EXPECT_EQ(indexes_on_tags(), "troupe_pending_work troupe_vacant_keys");
+  EXPECT_EQ(due_keys(), 2U);
+  build_indexes();
+  EXPECT_EQ(indexes_on_tags(), "troupe_tagged_rows");
+  EXPECT_EQ(due_keys(), 2U);
+}
+
+TEST_P(rows_in_a_server, a_large_table_is_not_rewritten_unless_an_operator_adds_the_column) {
+  use_value_indexes();
+  write("a:timer", with_timer(1));
+  ASSERT_TRUE(sql("ALTER TABLE troupe_values ALTER value SET STORAGE EXTERNAL"));
+  write("a:large", {{"state", std::string(1'000'000, 'x')}});
+  copy_key("a:large", 1, 32);
+  const auto advice =
+      build_indexes_in(store.implementation()->pool, settings, {.kind = action::build_indexes});
+  EXPECT_TRUE(advice && advice->value);
+  EXPECT_EQ(indexes_on_tags(), "troupe_pending_work troupe_vacant_keys");
+  ASSERT_FALSE(store.transaction(troupe::store::add_tag_column));
+  build_indexes();
+  EXPECT_EQ(indexes_on_tags(), "troupe_tagged_rows");
+  EXPECT_EQ(due_keys(), 1U);
+}
+
+INSTANTIATE_TEST_SUITE_P(engines, rows_in_a_server, testing::Values("postgresql"),
+                         [](const auto& engine) { return engine.param; });
 INSTANTIATE_TEST_SUITE_P(engines, rows_of_keys, testing::Values("sqlite", "postgresql"),
                          [](const auto& engine) { return engine.param; });
 

@@ -238,7 +238,8 @@ class OnEitherEngine:
         self.command('store check', old)
         self.command('store backup saved', old)
         self.command('store restore saved')
-        self.assertEqual(*[[line for line in content(each) if line.startswith('INSERT')] for each in (old, self.store)])
+        self.assertEqual(*[[line.replace(', DEFAULT)', ')') for line in content(each) if line.startswith('INSERT')]
+                           for each in (old, self.store)])
         self.command('jobs run close')
         self.command('store check')
 

@@ -1,3 +1,3 @@
 troupe_test(store_test SOURCES store_test.cpp store_faults_test.cpp erratic_store_test.cpp pgbouncer_test.cpp watch_test.cpp
-                               backup_test.cpp crash_note_test.cpp
+                               backup_test.cpp crash_note_test.cpp postgresql_client_test.cpp
   LIBRARIES troupe_store troupe_simulation TIMEOUT 600)

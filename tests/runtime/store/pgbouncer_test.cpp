@@ -68,6 +68,23 @@ TEST_F(behind_pgbouncer, each_client_has_its_own_settings_and_leaves_none_in_the
   EXPECT_EQ(std::system(check.c_str()), 0);
 }
 
+TEST_F(behind_pgbouncer, a_bound_connection_writes_nothing_after_its_server_has_restarted) {
+  ASSERT_TRUE(sql("CREATE TABLE notes (text TEXT)"));
+  auto bound = connect(1min);
+  bind_to_run(*bound);
+  bound->execute("INSERT INTO notes VALUES ('before')");
+  auto second = connect(1min);
+  bind_to_run(*second);
+  server->crash();
+  server->start();
+  EXPECT_NE(run_of(*connect(1min)).generation, run_of(*bound).generation);
+  EXPECT_THROW(bound->execute("INSERT INTO notes VALUES ('after')"), sql_error);
+  bound.reset();  // as a pool does: it holds the only connection to the server
+  EXPECT_THROW(second->execute_script("INSERT INTO notes VALUES ('after') -- a remark"), sql_error);
+  second.reset();
+  EXPECT_EQ(connect(1min)->execute("SELECT text FROM notes"), sql_rows{{"before"}});
+}
+
 TEST_F(behind_pgbouncer, leases_and_values_work_also_after_a_fenced_write) {
   const std::string bytes("\0\xff\\", 3);
   const auto former = *store.acquire("job", "a", 1h);

@@ -39,6 +39,7 @@ class real_postgresql {
     return concat({"user=troupe dbname=postgres host=", folder_ / ""});
   }
   [[nodiscard]] std::string password_file() const { return folder_ / "password"; }
+  [[nodiscard]] std::string log_file() const { return folder_ / "log"; }
 
   void start() {
     run("pg_ctl -D data -l log -o \"-h '' -k $PWD\" start");
@@ -49,15 +50,24 @@ class real_postgresql {
     run("pg_ctl -D data -m immediate stop");
     is_running_ = false;
   }
+  /// These two are for a server that does not run.
+  void keep_copy() const { shell("cp -a data copy"); }
+  void promote_copy() {
+    shell("rm -r data && mv copy data && touch data/standby.signal");
+    start();
+    run("pg_ctl -D data promote");
+  }
 
  private:
+  void shell(std::string_view command) const {
+    const auto line = concat({"cd ", folder_ / "", " && ", command});
+    EXPECT_EQ(std::system(line.c_str()), 0) << line;
+  }
+
   // PostgreSQL does not run as root.
   void run(std::string_view command) const {
-    const auto line =
-        concat({"cd ", folder_ / "", " && ",
-                ::geteuid() == 0 ? "setpriv --reuid=65534 --regid=65534 --clear-groups " : "",
-                "$(ls -d /usr/lib/postgresql/*/bin | tail -n 1)/", command, " >/dev/null"});
-    EXPECT_EQ(std::system(line.c_str()), 0) << line;
+    shell(concat({::geteuid() == 0 ? "setpriv --reuid=65534 --regid=65534 --clear-groups " : "",
+                "$(ls -d /usr/lib/postgresql/*/bin | tail -n 1)/", command, " >/dev/null"}));
   }
 
   test::temporary_folder folder_;

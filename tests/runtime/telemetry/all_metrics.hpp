@@ -75,6 +75,7 @@ namespace troupe::telemetry {
   worker::stage_metrics(metrics.registry()).record_run(stage_id::grammar, {}, errc::none);
   store::define_store_metrics(metrics, durable_store(store_section()));
   cluster::show_pending_work(metrics, "carts", {});
+  cluster::show_losses(metrics, [] { return 0.0; });
   cluster::certificate_expiry(metrics).Set(0);
   auto members = std::make_shared<cluster::cluster_metrics>(
       std::shared_ptr<telemetry::metrics>(&metrics, [](auto*) {}));
