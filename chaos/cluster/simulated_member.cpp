@@ -90,7 +90,7 @@ simulated_member::simulated_member(cluster_world& world, std::size_t host,
               .log = logger(std::make_shared<member_log>(world, name_, logged)),
               .random = rng(world.random()),
               .now = world.events.now(),
-              .wall_clock_offset = options.clock_error,
+              .clock = cluster::wall_clock(options.clock_error),
               .protocol = options.protocol},
              {name_, simulated_network::address_of(host), "simulated"}) {
   std::vector<std::string> seeds;

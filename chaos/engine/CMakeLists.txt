@@ -7,7 +7,7 @@ troupe_actor_library(troupe_chaos_engine
           faults/hang.cpp faults/latency.cpp faults/loss.cpp faults/memory_leak.cpp faults/node_crash.cpp
           faults/operator_order.cpp faults/partition.cpp faults/pause.cpp faults/reordering.cpp faults/slow_disk.cpp
           faults/impatient_caller.cpp faults/overload.cpp faults/poison_request.cpp faults/process_fault.cpp
-          faults/sick_worker.cpp simulator/simulated_worker.cpp
+          faults/clock_step.cpp faults/store_failover.cpp faults/sick_worker.cpp simulator/simulated_worker.cpp
           faults/store_garbage.cpp faults/store_stall.cpp history/run_history.cpp history/sometimes.cpp runner/heap.cpp
           runner/node_options.cpp runner/scenario_runner.cpp runner/schedule.cpp runner/simulate.cpp runner/watcher.cpp
           scenario/scenario_reader.cpp scenario/scenario_writer.cpp scenario/yaml_fields.cpp simulator/node_counters.cpp

@@ -1,6 +1,7 @@
 #include "chaos/kit/cluster_surroundings.hpp"
 
 #include <troupe/module/child_spec.hpp>
+#include <troupe/support/mix.hpp>
 
 #include <algorithm>
 #include <utility>
@@ -59,8 +60,14 @@ class cluster_surroundings::node_store final : public detail::simulated_store {
         spend_(std::move(spend)),
         is_cut_off_(std::move(is_cut_off)) {}
 
-  [[nodiscard]] time_point now() const override {
-    return *owner_ == nullptr ? time_point{} : (*owner_)->now();
+  [[nodiscard]] time_point now() const override { return wall_time_of(0); }
+  [[nodiscard]] time_point host_time() const override { return wall_time_of(node_); }
+  [[nodiscard]] std::uint64_t generation() const override {
+    const std::size_t failovers = *owner_ == nullptr ? 0 : (*owner_)->lost_periods_.size();
+    return failovers == 0 ? 1 : mix(failovers) | 1U;
+  }
+  void allow_failover(void (*copy)(const std::string&, const std::string&)) override {
+    if (*owner_ != nullptr) (*owner_)->copy_database_ = copy;
   }
 
   // Half of the calls that fail have taken effect.
@@ -77,6 +84,10 @@ class cluster_surroundings::node_store final : public detail::simulated_store {
   }
 
  private:
+  [[nodiscard]] time_point wall_time_of(std::uint32_t node) const {
+    return *owner_ == nullptr ? time_point{} : (*owner_)->now() + (*owner_)->clock_errors_[node];
+  }
+
   const std::shared_ptr<cluster_surroundings*> owner_;
   const std::uint32_t node_;
   const duration timeout_;
@@ -109,6 +120,25 @@ std::shared_ptr<detail::simulated_store> cluster_surroundings::store_of(
 std::string cluster_surroundings::shared_file() {
   if (!folder_) folder_.emplace();
   return folder_->path + "/store.sqlite";
+}
+
+bool cluster_surroundings::detach_standby() {
+  if (!has_members() || copy_database_ == nullptr) return false;
+  copy_database_(shared_file(), shared_file() + ".standby");
+  detached_since_ = now();
+  return true;
+}
+
+void cluster_surroundings::promote_standby() {
+  const std::optional<time_point> since = std::exchange(detached_since_, std::nullopt);
+  if (!since) return;
+  copy_database_(shared_file() + ".standby", shared_file());
+  lost_periods_.emplace_back(*since, now());
+}
+
+bool cluster_surroundings::step_wall_clock(std::uint32_t node, duration by) {
+  if (has_members()) clock_errors_[node] += by;
+  return has_members();
 }
 
 void cluster_surroundings::serve(const std::string& url, simulated_server server) {

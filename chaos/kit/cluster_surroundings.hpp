@@ -15,7 +15,7 @@
 namespace troupe::chaos {
 
 /// The network, the databases and the servers around the nodes of a program, with the faults of their world.
-class cluster_surroundings final : private timeline {
+class cluster_surroundings final : public database_controls, private timeline {
  public:
   cluster_surroundings(simulation& clock, faulty_world& world, std::uint64_t seed);
   ~cluster_surroundings() override { *alive_ = nullptr; }
@@ -30,6 +30,15 @@ class cluster_surroundings final : private timeline {
   /// The database that the members share.
   [[nodiscard]] std::string shared_file();
   [[nodiscard]] bool has_members() const noexcept { return !addresses_.empty(); }
+
+  bool detach_standby() override;
+  void promote_standby() override;
+  bool step_wall_clock(std::uint32_t node, duration by) override;
+  /// When the standby was detached and promoted, for each failover.
+  [[nodiscard]] const std::vector<std::pair<time_point, time_point>>& lost_periods()
+      const noexcept {
+    return lost_periods_;
+  }
 
   void serve(const std::string& url, simulated_server server);
   /// The path of the request is a whole URL.
@@ -52,6 +61,10 @@ class cluster_surroundings final : private timeline {
   std::map<std::string, simulated_server, std::greater<>>
       servers_;  // A URL comes before its prefixes.
   std::optional<temporary_folder> folder_;
+  void (*copy_database_)(const std::string& from, const std::string& to) = nullptr;
+  std::optional<time_point> detached_since_;
+  std::vector<std::pair<time_point, time_point>> lost_periods_;
+  std::map<std::uint32_t, duration> clock_errors_;  // by node; 0 is the database
   // The program may keep its store after the simulation.
   const std::shared_ptr<cluster_surroundings*> alive_ =
       std::make_shared<cluster_surroundings*>(this);

@@ -67,6 +67,7 @@ class service_world final : public chaos::simulated_world {
   /// Each node starts when the program first names it.
   void start() override {}
   [[nodiscard]] const chaos::message_controls& messages() const override;
+  [[nodiscard]] chaos::database_controls& database() override { return surroundings_; }
   [[nodiscard]] chaos::cluster_surroundings& surroundings() noexcept { return surroundings_; }
 
  private:

@@ -12,6 +12,7 @@ using namespace std::chrono_literals;
 
 constexpr std::uint32_t max_requests_of_call = 8;
 constexpr std::uint32_t max_requests_of_trouble = 3000;  // It keeps a run short.
+constexpr duration fault_time = 6s;
 constexpr double steady_utilization = 0.2;
 
 /// Such a worker takes no request while it waits, so a cycle through it would be the program's own deadlock.
@@ -21,6 +22,13 @@ bool is_serial(service_kind kind) {
 
 bool can_wait(service_kind kind) {
   return kind != service_kind::isolated && kind != service_kind::batched;
+}
+
+scenario scenario_with(std::string_view fault) {
+  const auto read = read_scenario(concat({"time: {during: 6s}\nfaults: [{fault: ", fault, "}]"}),
+                                  "a program", {});
+  if (!read) throw std::logic_error(read.error().text);
+  return *read;
 }
 
 class program_generator {
@@ -51,6 +59,30 @@ class program_generator {
         drawn_.services[index].kind = service_kind::local;
     }
     if (random_.chance(0.4)) drawn_.actors = draw_actors();
+    return std::move(drawn_);
+  }
+
+  // The book of the actors knows no lost commits.
+  [[nodiscard]] program with_store_fault(program rest) {
+    drawn_ = std::move(rest);
+    const auto is_stored = [this](std::size_t index) {
+      return drawn_.services[index].kind == service_kind::stored;
+    };
+    if (std::ranges::none_of(drawn_.used_services(), is_stored) || !random_.chance(0.3) ||
+        drawn_.find(trouble_kind::fault) != nullptr)
+      return std::move(drawn_);
+    const bool has_stored_actors =
+        drawn_.actors && drawn_.actors->service.kind == service_kind::stored;
+    const std::string text =
+        !has_stored_actors && random_.chance(0.5)
+            ? concat({"store_failover, lag: ", any_of({"300ms", "3s"})})
+            : concat({"clock_step, of: ", any_of({"node", "boot", "boot", "store"}),
+                      ", to: ", any_of({"behind", "ahead"}), ", by: ", any_of({"5s", "1h"})});
+    drawn_.troubles.push_back({.kind = trouble_kind::fault,
+                               .from = any_of({3s, 4s}),
+                               .lasts = fault_time,
+                               .root = drawn_.loads.front().root,
+                               .fault = scenario_with(text).faults.front()});
     return std::move(drawn_);
   }
 
@@ -158,16 +190,13 @@ class program_generator {
   void draw_fault(trouble_plan& trouble) {
     scenario faults;
     faults.nodes = drawn_.nodes;
-    faults.during = trouble.lasts = 6s;
+    faults.during = trouble.lasts = fault_time;
     add_random_faults(faults, service_paths, random_);
     if (random_.chance(0.5)) {
       const char* text = any_of({"sick_worker", "poison_request", "segfault", "hang", "leak",
                                  "impatient_caller", "overload, factor: 3", "store_stall",
                                  "partition, how: alone", "node_crash", "node_crash, how: stop"});
-      const auto read = read_scenario(concat({"time: {during: 6s}\nfaults: [{fault: ", text, "}]"}),
-                                      "a program", {});
-      if (!read) throw std::logic_error(read.error().text);
-      faults = *read;
+      faults = scenario_with(text);
     }
     trouble.fault = faults.faults.front();
     const std::string_view family = trouble.fault.family->name;
@@ -278,9 +307,12 @@ class program_generator {
 
 }  // namespace
 
+// Lower seeds name programs in tests and in the known failures, which stay as they are.
 program draw_program(std::uint64_t seed) {
+  constexpr std::uint64_t first_with_store_faults = 402'000;
   program_generator generator(seed);
-  return generator.with_actors(generator.draw());
+  program drawn = generator.with_actors(generator.draw());
+  return seed < first_with_store_faults ? drawn : generator.with_store_fault(std::move(drawn));
 }
 
 program draw_program_without_actors(std::uint64_t seed) { return program_generator(seed).draw(); }

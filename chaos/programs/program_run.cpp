@@ -42,7 +42,10 @@ class program_run {
     world_->require("each request has exactly one response", [this] {
       for (const std::string& letter : find_pending_work(detail::world_of(*world_)).dead_letters)
         run_.book.add_dead_letter(letter);
-      run_.book.settle(std::bind_front(&program_run::read_state, this));
+      run_.book.settle(std::bind_front(&program_run::read_state, this),
+                       detail::world_of(*world_).surroundings().lost_periods());
+      if (!run_.book.early_timer().empty())
+        world_->violate("conservation: " + run_.book.early_timer());
       if (actors_) actors_->settle();
       return callers_.has_one_response_each();
     });
@@ -161,7 +164,9 @@ class program_run {
   std::optional<troupe::simulation> world_{
       std::in_place, simulation_options{.seed = played_.seed, .records_traces = false}};
   general_rules& rules_ = require_general_rules(*world_);
-  run_state run_{played_, {played_, rules_}};
+  run_state run_{played_, {played_, rules_, [&world = detail::world_of(*world_)] {
+                             return world.clock().now();
+                           }}};
   std::list<interpreter> starts_;
   cluster_simulation cluster_{*world_, 0, {}};
   drawn_callers callers_{*world_, run_};

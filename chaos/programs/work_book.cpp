@@ -30,8 +30,8 @@ bool awaits(const program& played, std::size_t parent, std::size_t wanted) {
 std::uint64_t hash_of(const Work& work) { return supervision::seed_for(0, work.id()); }
 
 // The smaller release may have the default attempts. A hedge is a further one.
-work_book::work_book(const program& played, general_rules& rules)
-    : program_(played), rules_(rules) {
+work_book::work_book(const program& played, general_rules& rules, std::function<time_point()> now)
+    : program_(played), rules_(rules), now_(std::move(now)) {
   for (const service_plan& plan : played.services) {
     std::uint32_t attempts = options_of(plan).service.retries.attempts;
     if (played.find(trouble_kind::deploy) != nullptr)
@@ -45,12 +45,26 @@ work_book::work_book(const program& played, general_rules& rules)
 void work_book::issue(const Work& work) {
   entry& request = entries_[work.id()];
   request.work = work;
-  ++request.issues;
+  if (++request.issues == 1) request.first_issue = now_();
+}
+
+// These two faults change the monotonic clock, by which a timer may well come sooner.
+void work_book::check_timer(const entry& request) {
+  const trouble_plan* trouble = program_.find(trouble_kind::fault);
+  const std::string_view family = trouble == nullptr ? "" : trouble->fault.family->name;
+  const duration early =
+      request.first_issue + program_.operations.at(request.work.operation()).delay - now_();
+  // A handler sees the time after what it has computed.
+  constexpr duration tolerance = std::chrono::milliseconds(100);
+  if (early <= tolerance || family == "clock_jump" || family == "clock_skew") return;
+  early_timer_ = fmt::format("{} rang {:.0f} ms early", item_name(program_, request.work),
+                             in_milliseconds(early));
 }
 
 // Background work is repeated until it succeeds, and a batch that has crashed is halved until its bad request is alone.
 void work_book::begin(const Work& work) {
   const operation& handled = program_.operations.at(work.operation());
+  if (handled.via == route::timer) check_timer(entries_.at(work.id()));
   if (handled.via > route::await || program_.kind_of(handled) == service_kind::batched) return;
   entry& request = entries_.at(work.id());
   rules_.count_run(item_name(program_, work),
@@ -75,6 +89,8 @@ std::uint32_t work_book::free_runs_of(entry& request) const {
 void work_book::finish(const Work& work, const std::string& key,
                        const std::vector<Work>& children) {
   entry& request = entries_.at(work.id());
+  if (!request.key) request.first_finish = now_();
+  request.last_finish = now_();
   request.key = key;
   request.children.clear();
   for (const Work& child : children) request.children.push_back(child.id());
@@ -91,8 +107,48 @@ void work_book::add_dead_letter(const std::string& request) {
     entries_.at(work.id()).is_dead_letter = true;
 }
 
-void work_book::settle(const state_reader& read) {
+void work_book::settle(const state_reader& read, std::vector<period> lost) {
+  lost_ = std::move(lost);
   for (const std::string& id : confirmed_) settle(entries_.at(id), false, read);
+  if (!lost_.empty()) accept_causes(read);
+}
+
+// Whether its effect is what the state of a key shows.
+bool work_book::has_state(const entry& request) const {
+  const operation& handled = program_.operations.at(request.work.operation());
+  return program_.kind_of(handled) == service_kind::stored && !handled.erases;
+}
+
+bool work_book::is_in_store(const entry& parent, const entry& child) const {
+  const route via = program_.operations[child.work.operation()].via;
+  return program_.kind_of(program_.operations[parent.work.operation()]) == service_kind::stored &&
+         via != route::await && via != route::feed;
+}
+
+// Its commit follows its handler by the simulated cost of that.
+bool work_book::may_be_lost(const entry& request) const {
+  constexpr duration max_cost = std::chrono::milliseconds(2500);
+  const bool is_stored =
+      program_.kind_of(program_.operations[request.work.operation()]) == service_kind::stored;
+  return is_stored && std::ranges::any_of(lost_, [&](const period& lost) {
+           return request.first_finish <= lost.second &&
+                  request.last_finish + max_cost >= lost.first;
+         });
+}
+
+// A request whose send or timer has had an effect must have had its own, whether or not it was confirmed.
+void work_book::accept_causes(const state_reader& read) {
+  for (const auto& named : entries_) {
+    const entry& request = named.second;
+    const auto has_effect = [&](const std::string& id) {
+      const entry& child = entries_.at(id);
+      return is_in_store(request, child) && has_state(child) && effects_of(child, read) > 0;
+    };
+    if (has_state(request) && std::ranges::any_of(request.children, has_effect) &&
+        effects_of(request, read) == 0)
+      rules_.ledger().accept("the cause of work that was done, " +
+                             item_name(program_, request.work));
+  }
 }
 
 // An event outside of the store comes at most once. Other work in memory lasts as long as its node.
@@ -126,8 +182,8 @@ bool work_book::is_bad(const entry& request) const {
 // Each issue may have an effect, since the program does not make its nested calls idempotent.
 std::uint32_t work_book::effects_of(const entry& request, const state_reader& read) {
   if (!request.key) return 0;
+  if (!has_state(request)) return 1;
   const operation& handled = program_.operations.at(request.work.operation());
-  if (program_.kind_of(handled) != service_kind::stored || handled.erases) return 1;
   const std::pair key{handled.service, *request.key};
   if (!states_.contains(key)) states_.emplace(key, read(key.first, key.second));
   const result<Applied>& state = states_.at(key);
@@ -152,14 +208,13 @@ void work_book::settle(const entry& request, bool is_kept, const state_reader& r
   if (request.parked) ledger.dead_letter(item, *request.parked);
   const std::uint32_t effects = effects_of(request, read);
   for (std::uint32_t left = effects; left > 0; --left) ledger.effect(item);
-  if (effects == 0) return;
+  if (!is_kept && may_be_lost(request)) ledger.excuse(item);
+  if (effects == 0 || (!has_state(request) && may_be_lost(request))) return;
   for (const std::string& id : request.children) {
     const entry& child = entries_.at(id);
     const operation& parent = program_.operations[request.work.operation()];
     const operation& next = program_.operations[child.work.operation()];
-    const bool is_in_store = program_.kind_of(parent) == service_kind::stored &&
-                             next.via != route::await && next.via != route::feed;
-    if (is_promised(parent, next)) settle(child, is_in_store, read);
+    if (is_promised(parent, next)) settle(child, is_in_store(request, child), read);
   }
 }
 

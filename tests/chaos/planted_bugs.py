@@ -19,6 +19,10 @@ import time
 # in the file. The swarm must find the bug, unless a fifth value names the shipped scenario that must find it.
 # A bug in a public header would let most of the product be compiled again.
 BUGS = [
+    ("store: keys outlast a failover of their database", "runtime/cluster/keys/store_requests.cpp",
+     "generation = pool.run_of(connection).generation;", "generation = request.generation;", "programs"),
+    ("store: a node never corrects its wall clock", "runtime/cluster/cluster_state.cpp",
+     "if (!clocks_.apply_to(context_.clock)) return;", "if (context_.now != time_point::max()) return;", "programs"),
     ("cluster: a minority counts as a majority", "actors/cluster/membership.cpp",
      "return lead > 0 ||", "return lead > -2 ||", "cluster partition"),
     ("cluster: one suspicion is enough to evict", "actors/cluster/membership.cpp",
@@ -276,11 +280,28 @@ def search_clusters(program, seeds, scenario):
     return None
 
 
+def search_programs(program, seeds, jobs):
+    """Does the same as `search` with drawn programs. Those from this seed on have faults of the store and of clocks."""
+    start = time.monotonic()
+    step = 50
+    for first in range(402_000, 402_000 + seeds, step):
+        process = run([program, "programs", "--seeds", str(step), "--first", str(first), "--known", "--shrink", "0",
+                       "--jobs", str(jobs)])
+        failure = re.search(r"FAIL seed (\d+): (.*)", process.stdout)
+        if failure:
+            return int(failure[1]), failure[2], time.monotonic() - start
+        if process.returncode != 0:
+            return first, f"the simulator itself ended with {process.returncode}", time.monotonic() - start
+    return None
+
+
 def search(work, seeds, jobs, scenario):
     """Returns the first seed that fails, the reason, and the seconds until it was found. None if no seed fails."""
     program = str(work / "build" / "release" / "bin" / "troupe-chaos")
     if scenario.startswith("cluster "):
         return search_clusters(program, seeds, scenario.split()[1])
+    if scenario == "programs":
+        return search_programs(program, seeds, jobs)
     if scenario:
         return search_scenario(program, scenario)
     start = time.monotonic()

@@ -43,7 +43,15 @@ check_key_histories() {
     key_trial faults --minutes 1 --unprotected && key_trial faults && key_trial failover --unprotected && key_trial failover
 }
 
-check_key_restarts() { key_trial restart && key_trial restart --recovery store && key_trial upgrade; }
+check_failover() {
+  local seed
+  for seed in 1 2 3 4 5; do key_trial lag --seed "$seed" || return; done
+}
+
+check_key_restarts() {
+  key_trial restart && key_trial restart --recovery store && key_trial upgrade &&
+    key_trial rollback && key_trial rollback --commit 5714fd0
+}
 
 check_shop() { key_trial shop && key_trial outboxes; }
 

@@ -10,6 +10,7 @@ namespace troupe::chaos {
 [[nodiscard]] fault_family cascade_family();
 [[nodiscard]] fault_family clock_jump_family();
 [[nodiscard]] fault_family clock_skew_family();
+[[nodiscard]] fault_family clock_step_family();
 [[nodiscard]] fault_family corruption_family();
 [[nodiscard]] fault_family cpu_spike_family();
 [[nodiscard]] fault_family crash_family();
@@ -32,6 +33,7 @@ namespace troupe::chaos {
 [[nodiscard]] fault_family server_stall_family();
 [[nodiscard]] fault_family sick_worker_family();
 [[nodiscard]] fault_family slow_disk_family();
+[[nodiscard]] fault_family store_failover_family();
 [[nodiscard]] fault_family store_garbage_family();
 [[nodiscard]] fault_family store_stall_family();
 

@@ -11,6 +11,7 @@ std::span<const fault_family> fault_families() {
                                              cascade_family(),
                                              clock_jump_family(),
                                              clock_skew_family(),
+                                             clock_step_family(),
                                              corruption_family(),
                                              cpu_spike_family(),
                                              crash_family(),
@@ -33,6 +34,7 @@ std::span<const fault_family> fault_families() {
                                              server_stall_family(),
                                              sick_worker_family(),
                                              slow_disk_family(),
+                                             store_failover_family(),
                                              store_garbage_family(),
                                              store_stall_family()};
   return all;

@@ -23,6 +23,8 @@ actor_controls& system_under_test::actors() { return unsupported<actor_controls>
 
 store_controls& system_under_test::store() { return unsupported<store_controls>(); }
 
+database_controls& system_under_test::database() { return unsupported<database_controls>(); }
+
 machine_controls& system_under_test::machine() { return unsupported<machine_controls>(); }
 
 const message_controls& system_under_test::messages() const {

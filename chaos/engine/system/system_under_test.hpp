@@ -111,6 +111,16 @@ class store_controls : public controls {
   virtual void corrupt(std::function<std::string(std::string)> /*transform*/) {}
 };
 
+/// The database of a cluster, and the wall clocks around it.
+class database_controls : public controls {
+ public:
+  /// From now on its standby gets no more commits. Returns false if there is no database.
+  virtual bool detach_standby() { return false; }
+  virtual void promote_standby() {}
+  /// Steps the wall clock of a node's host, or with 0 that of the database. Returns false if there is none.
+  virtual bool step_wall_clock(std::uint32_t /*node*/, duration /*by*/) { return false; }
+};
+
 /// Processes that take processor time or memory from the system under test until this is destroyed.
 class machine_load : public controls {};
 
@@ -137,6 +147,7 @@ class system_under_test : public controls {
   [[nodiscard]] virtual node_controls& node(std::uint32_t number) = 0;
   [[nodiscard]] virtual actor_controls& actors();
   [[nodiscard]] virtual store_controls& store();
+  [[nodiscard]] virtual database_controls& database();
   [[nodiscard]] virtual machine_controls& machine();
   [[nodiscard]] virtual const message_controls& messages() const;
 };

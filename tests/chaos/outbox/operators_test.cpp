@@ -273,11 +273,11 @@ TEST_F(operated_keys, a_read_leaves_the_fields_of_another_release_in_the_state) 
   EXPECT_EQ(saved_diary(), "\n\2xy");
 }
 
-TEST_F(operated_keys, a_new_key_that_is_read_is_stored_only_with_a_state_of_its_own) {
+TEST_F(operated_keys, a_new_key_that_is_read_is_stored_unless_its_state_is_empty) {
   for (const std::string key : {"1a", "2a", "3b", "4"})
     EXPECT_EQ(ask("tickets", key), key.substr(1));
   EXPECT_EQ(sql("SELECT lease FROM troupe_values WHERE key = 'state' ORDER BY 1"),
-            (store::sql_rows{{"tickets:1a"}, {"tickets:3b"}}));
+            (store::sql_rows{{"tickets:1a"}, {"tickets:2a"}, {"tickets:3b"}}));
 }
 
 TEST_F(operated_keys, a_field_of_another_wire_type_fails_its_key_and_sends_to_it_wait) {
@@ -289,13 +289,15 @@ TEST_F(operated_keys, a_field_of_another_wire_type_fails_its_key_and_sends_to_it
   EXPECT_EQ(saved_diary(), "\x08\7");
 }
 
-TEST_F(operated_keys, a_database_that_goes_back_in_time_degrades_the_node_for_good) {
+TEST_F(operated_keys, a_loss_that_no_restart_of_the_database_announces_is_found_by_the_marks) {
   wait(7s);
   sql("CREATE TABLE earlier AS SELECT * FROM troupe_settings");
   send("ann", {"a"});
   EXPECT_TRUE(mentions(health_of("cluster"), {"healthy"}));
   sql("REPLACE INTO troupe_settings SELECT * FROM earlier");
+  sql("DELETE FROM troupe_values");
   wait(30s);
+  EXPECT_EQ(ask("diaries", "d"), "");
   EXPECT_TRUE(mentions(health_of("cluster"), {"degraded", "went back in time"}));
 }
 

@@ -3,13 +3,15 @@
 
   faults      clients retry through kills, pauses and one-sided partitions, and their history is linearizable
   failover    the same through a failover of PostgreSQL to a synchronous standby
+  lag         each order of a shop is whole or absent after a failover to a standby that is 3 s behind
   restart     a rolling restart loses no key in memory
   upgrade     state and timers of the last release survive a rolling upgrade under load, and one with all nodes down
   outboxes    the same from release 0.5.0 for the outboxes and the topic of a shop, also those that it has deadlocked
+  rollback    that shop loses nothing in a rolling upgrade, a kill during the migration of the indexes, and the way back
   shop        its books agree after bursts, kills, a deploy and its rollback, and nothing stays pending
   kafka       stored keys count each record of a topic once, although members are killed
 
-`./dev check key_histories key_restarts key_counts shop` runs them all. After a failure the logs are kept."""
+`./dev check key_histories failover key_restarts key_counts shop` runs them all. After a failure the logs are kept."""
 import argparse
 import collections
 import os
@@ -24,7 +26,7 @@ import types
 
 from key_cluster import Clients, Cluster
 from main import Report
-from shop_trials import run_shop, upgrade_shop
+from shop_trials import lose_commits, run_shop, upgrade_and_roll_back, upgrade_shop
 from testbed import DATABASE_ADDRESS, Host, Testbed, enter_own_namespaces, run, wait_for
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
@@ -105,6 +107,10 @@ def failover(bed, arguments, report):
     cluster.stop_all()
 
 
+def lag(bed, _arguments, report):
+    lose_commits(bed, three_hosts(), report)
+
+
 def restart(bed, arguments, report):
     cluster = Cluster(bed, three_hosts())
     cluster.start_all()
@@ -171,6 +177,11 @@ def upgrade(bed, arguments, report):
         bed.database.clear()
 
 
+def rollback(bed, arguments, report):
+    old_node = arguments.old_node or build_old_node(arguments.release, bed.folder / "old_node", arguments.commit)
+    upgrade_and_roll_back(bed, three_hosts(), old_node, report)
+
+
 def outboxes(bed, arguments, report):
     old_node = arguments.old_node or build_old_node(arguments.release, bed.folder / "old_node", DEADLOCKING_RELEASE)
     upgrade_shop(bed, three_hosts(), old_node, report)
@@ -228,7 +239,7 @@ def kafka(bed, arguments, report):
 
 
 def main():
-    trials = {trial.__name__: trial for trial in (faults, failover, restart, upgrade, outboxes, shop, kafka)}
+    trials = {trial.__name__: trial for trial in (faults, failover, lag, restart, upgrade, rollback, outboxes, shop, kafka)}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("trial", choices=trials)
     for name, default in {"minutes": 20, "keys": 150_000, "kills": 100, "seed": 1}.items():
@@ -237,6 +248,7 @@ def main():
                         help="expect a violation: faults without idempotency keys, failover to an asynchronous standby")
     parser.add_argument("--recovery", choices=["empty", "store"], default="empty", help="of the keys after the restart")
     parser.add_argument("--release", type=pathlib.Path, help="an installed copy of the old release; otherwise it is built")
+    parser.add_argument("--commit", help="of the old release for `rollback`; otherwise it is the last one")
     parser.add_argument("--old-node", type=pathlib.Path, help="key_test_node, already compiled against the old release")
     parser.add_argument("--program-folder", type=pathlib.Path, default=ROOT / "build/release/bin")
     arguments = parser.parse_args()

@@ -17,15 +17,15 @@ TRADERS, JOURNALS, BURST = 8, 2, 300
 class Shop:
     """While it is entered, five customers come in each second. Each has its own price, and retries until it is served."""
 
-    def __init__(self, bed, hosts, program=None):
+    def __init__(self, bed, hosts, program=None, settings=None):
         self.bed, self.token_file = bed, bed.folder / "token"
         self.token_file.touch(0o600)
         self.token_file.write_text(secrets.token_hex(32))
-        self.cluster = Cluster(bed, hosts, lambda index: {"http.token_file": self.token_file})
+        self.cluster = Cluster(bed, hosts, lambda index: {"http.token_file": self.token_file} | (settings or {}))
         self.cluster.start_all(program, "shop-1")
         self.cluster.call_each("journals", dict.fromkeys(range(JOURNALS), STEPS + SUBSCRIPTION))
         time.sleep(3)  # The subscriptions go through outboxes.
-        self.customers, self.waiting, self.totals = 0, {}, collections.Counter()
+        self.customers, self.waiting, self.orders, self.totals = 0, {}, {}, collections.Counter()
         self.lock, self.ending = threading.Lock(), threading.Event()
 
     def __enter__(self):
@@ -50,7 +50,7 @@ class Shop:
         with self.lock:
             for _ in range(count):
                 self.customers += 1
-                self.waiting[self.customers] = self.customers % traders
+                self.waiting[self.customers] = self.orders[self.customers] = self.customers % traders
 
     def burst(self):
         """Two traders buy more from each other than their outboxes hold."""
@@ -82,11 +82,13 @@ class Shop:
     def sums(self, service, keys, step):
         return self.cluster.call_each(service, dict.fromkeys(range(keys), step)).values()
 
-    def close_books(self, report):
+    def books(self):
         wait_for(self.is_at_rest, "nothing is pending")  # It comes first, because a read would wake a forgotten key.
         books = [sum(self.sums("traders", TRADERS, step)) for step in (PURCHASE, SALE, RECEIPT)]
-        books += self.sums("journals", JOURNALS, NOTICE)
-        paid = sum(range(self.customers + 1))
+        return [*books, *self.sums("journals", JOURNALS, NOTICE)]
+
+    def close_books(self, report):
+        books, paid = self.books(), sum(self.orders)
         report.check(set(books) == {paid}, f"{self.customers} customers have paid {paid}; purchases, sales, receipts and "
                                            f"journals have {books}, and nothing is pending; {dict(self.totals)}")
         self.cluster.stop_all()
@@ -126,6 +128,55 @@ def run_shop(bed, hosts, minutes, report):
         deploy(shop, "shop-2")  # Only this release can take the dead letters.
     replayed = shop.command("replay", "--since", f"{int(time.monotonic() - began) + 1}s")["replayed"]
     report.check(replayed > 0, f"{replayed} sales that release 1 had refused are replayed")
+    shop.close_books(report)
+
+
+def lose_commits(bed, hosts, report):
+    url = bed.database.add_standby(is_synchronous=False)
+    with Shop(bed, hosts, settings={"store.postgresql": url}) as shop:
+        time.sleep(random.uniform(5, 8))
+        bed.database.fail_over(lag_seconds=3)
+        time.sleep(8)
+    books = shop.books()
+    report.check(len(set(books)) == 1 and books[0] < sum(shop.orders),
+                 f"orders for {sum(shop.orders) - books[0]} are lost, and the books agree: {books}")
+    shop.cluster.replace(0, "shop-1")
+    for member in shop.cluster.members.values():
+        wait_for(lambda: "lost confirmed writes from 2" in member.probe("/health"), "each member names the period")
+    audit = run(bed.programs / "troupe", "audit", "show", "--set", f"store.postgresql={url}")
+    report.check("store went back" in audit, f"the loss {shop.command('acknowledge')['period']} is in the audit log")
+    for member in shop.cluster.members.values():
+        wait_for(lambda: "troupe_cluster_loss_reports 0" in member.probe("/metrics"), "each member ends its report")
+    shop.waiting = dict(shop.orders)  # All customers ask again. Only an order that is wholly absent runs, and wholly.
+    wait_for(lambda: shop.try_purchases() == 0, "each customer is served again")
+    shop.close_books(report)
+
+
+def upgrade_and_roll_back(bed, hosts, old_node, report):
+    def has_indexes(*names):
+        time.sleep(0.2)
+        return bed.database.query("""SELECT string_agg(indexname, ' ' ORDER BY indexname) FROM pg_indexes
+            WHERE indexname IN ('troupe_pending_work', 'troupe_tagged_rows', 'troupe_vacant_keys')""") == " ".join(names)
+
+    with Shop(bed, hosts, old_node) as shop:
+        time.sleep(5)
+        deploy(shop, "shop-1")
+        # A new cluster remembers no old member, and replaces the indexes. It is killed while that waits for a reader.
+        shop.cluster.stop_all()
+        with bed.database.open_snapshot():
+            shop.cluster.start_all(recovery="shop-1")
+            wait_for(bed.database.is_building_index, "the migration has begun")
+            for member in shop.cluster.members.values():
+                member.kill()
+            bed.database.end_sessions_of_nodes()
+        shop.cluster.start_all(recovery="shop-1")
+        wait_for(lambda: has_indexes("troupe_tagged_rows"), "the indexes are replaced")
+        for index in range(3):
+            shop.cluster.replace(index, "shop-1", old_node)
+            time.sleep(3)
+    shop.waiting = dict(shop.orders)  # The old release must recognize each of these as a retry.
+    wait_for(lambda: shop.try_purchases() == 0, "each customer is served again")
+    shop.cluster.replace(0, "shop-1")  # Release 0.5.0 cannot list pending work.
     shop.close_books(report)
 
 

@@ -1,0 +1,127 @@
+// What a stored key writes for a request that changes nothing, and what two releases make of each other's states.
+
+#include <google/protobuf/struct.pb.h>
+
+#include "chaos/kit/service_world.hpp"
+#include "messages/cluster.pb.h"
+#include "tests/chaos/outbox/outbox_fixture.hpp"
+
+namespace troupe::outbox_tests {
+namespace {
+
+using namespace std::chrono_literals;
+
+/// `restore` gives an empty text the day. The constructor does so for the key "new...".
+struct dated {
+  const std::string* today;
+  std::unique_ptr<note> state;
+
+  note operator()(const note& request) {
+    if (!state || request.text == "clear") state = std::make_unique<note>(note{"?"});
+    return *state;
+  }
+  [[nodiscard]] note save() const {
+    if (!state) std::terminate();  // An exception would pass for a state that is not ready.
+    return *state;
+  }
+  void restore(const note& saved) {
+    state = std::make_unique<note>(saved.text == "?" ? note{*today} : saved);
+  }
+};
+
+/// Its state has a name and a version. Unless it knows versions, it copies only the name.
+struct copier {
+  const bool* knows_versions;
+  cluster::wire::Member state = {};
+
+  note operator()(const note& request) {
+    if (!request.text.empty()) state.set_name(request.text);
+    if (!request.text.empty() && *knows_versions) state.set_version("2");
+    return {state.name() + state.version()};
+  }
+  [[nodiscard]] cluster::wire::Member save() const { return state; }
+  void restore(const cluster::wire::Member& saved) {
+    state.set_name(saved.name() + (*knows_versions ? "" : "!"));
+    if (*knows_versions) state.set_version(saved.version());
+  }
+};
+
+class states_of_releases : public outbox_fixture {
+ protected:
+  void SetUp() override {
+    start(1, [this](group&, cluster_handle& members) {
+      const keyed_options stored{.recovery = key_recovery::store, .service = {.workers = 1}};
+      members.add_keyed<dated>("days", stored, [this](const std::string& key) {
+        return dated{&today_,
+                     key.starts_with("new") ? std::make_unique<note>(note{today_}) : nullptr};
+      });
+      members.add_keyed<copier>("names", stored,
+                                [this](const std::string&) { return copier{&knows_versions_}; });
+    });
+  }
+  void restart() {
+    detail::service_world& world = detail::world_of(*world_);
+    ASSERT_TRUE(world.node(1).crash(1s));
+    world.clock().run_until(world.clock().now() + 4s);
+  }
+
+  std::string today_ = "monday";
+  bool knows_versions_ = true;
+};
+
+TEST_F(states_of_releases, the_state_from_a_constructor_is_kept_for_each_key) {
+  for (const char* key : {"new1", "new2", "new3"}) EXPECT_EQ(ask("days", key), "monday");
+  today_ = "friday";
+  restart();
+  for (const char* key : {"new1", "new2", "new3"}) EXPECT_EQ(ask("days", key), "monday");
+}
+
+TEST_F(states_of_releases, a_new_key_is_not_saved_before_its_first_request) {
+  EXPECT_EQ(ask("days", "lazy"), "?");
+}
+
+TEST_F(states_of_releases, what_restore_has_completed_is_kept) {
+  EXPECT_EQ(ask("days", "new", "clear"), "?");
+  restart();
+  EXPECT_EQ(ask("days", "new"), "monday");
+  today_ = "friday";
+  restart();
+  EXPECT_EQ(ask("days", "new"), "monday");
+}
+
+TEST_F(states_of_releases, a_release_that_copies_single_fields_and_only_reads_destroys_nothing) {
+  EXPECT_EQ(ask("names", "a", "ann"), "ann2");
+  knows_versions_ = false;
+  restart();
+  for (int read = 0; read < 2; ++read) EXPECT_EQ(ask("names", "a"), "ann!");
+  knows_versions_ = true;
+  restart();
+  EXPECT_EQ(ask("names", "a"), "ann2");
+}
+
+TEST(the_fields_of_a_state, are_compared_within_messages_and_lists_but_not_within_texts) {
+  using google::protobuf::ListValue;
+  const std::string text = "\n\4\x1a\2hi";  // "hi" could also be a message.
+  EXPECT_TRUE(detail::keeps_fields<ListValue>(text, "\n\4\x1a\2HI"));
+  EXPECT_TRUE(detail::keeps_fields<ListValue>(text, text + text));
+  EXPECT_FALSE(detail::keeps_fields<ListValue>(text + text, text));
+  EXPECT_FALSE(detail::keeps_fields<ListValue>("\n\6\x1a\2hi\x78\1", text));
+}
+
+TEST(a_member_of_a_oneof, that_its_last_writer_did_not_know_does_not_undo_the_change) {
+  using google::protobuf::ListValue;
+  using google::protobuf::Value;
+  EXPECT_EQ(detail::without_replaced_members<Value>("\x1a\1x\x20\1\x78\1"), "\x1a\1x\x78\1");
+  EXPECT_EQ(detail::without_replaced_members<ListValue>("\n\5\x1a\1x\x20\1"), "\n\3\x1a\1x");
+  EXPECT_EQ(detail::without_replaced_members<Value>("\x20\1\x78\1"), std::nullopt);
+}
+
+TEST(a_member_of_a_oneof, is_also_found_in_the_lite_runtime) {
+  using cluster::wire::ParkedWork;
+  const std::string changed = "\x08\1\x12\2\x28\1";
+  EXPECT_EQ(detail::without_replaced_members<ParkedWork>(changed + "\x1a\2\x10\1"), changed);
+  EXPECT_EQ(detail::without_replaced_members<ParkedWork>(changed + "\x78\1"), std::nullopt);
+}
+
+}  // namespace
+}  // namespace troupe::outbox_tests
