@@ -5,6 +5,7 @@ import json
 import lzma
 import re
 import socket
+import sqlite3
 import subprocess
 import sys
 import tempfile
@@ -12,7 +13,7 @@ import unittest
 from pathlib import Path
 
 from free_port import free_port
-from programs import HERE, MAX_SECONDS, ROOT, Node, Programs, run
+from programs import HERE, MAX_SECONDS, ROOT, Node, Programs, run, wait_for
 from servers import postgresql, redis
 from user_builds import BUILD, PREFIX, build
 
@@ -20,6 +21,12 @@ FIRST, SECOND, THIRD, FOURTH = HERE / "a11a076", HERE / "6f3ceb9", HERE / "8acc3
 FIFTH, SIXTH = HERE / "5714fd0", HERE / "d250096"
 EXAMPLES = ROOT / "docs/examples"
 CAPTURES = ROOT / "tests/captures"
+COLUMNS_OF_TABLES = """SELECT tables.name, group_concat('"' || columns.name || '"')
+    FROM sqlite_master tables, pragma_table_info(tables.name) columns WHERE tables.type = 'table' GROUP BY 1"""
+# It holds a step after its change of a table and before its commit. The filling spills that change into the log.
+ENDLESS_MIGRATION = """CREATE TRIGGER endless AFTER INSERT ON troupe_module_migrations BEGIN
+    INSERT INTO troupe_settings (name, value) VALUES ('filling', zeroblob(50000000));
+    SELECT count(*) FROM (WITH RECURSIVE rows(n) AS (SELECT 1 UNION ALL SELECT n FROM rows) SELECT n FROM rows); END"""
 
 
 class InFolder(unittest.TestCase):
@@ -52,6 +59,10 @@ class InFolder(unittest.TestCase):
         return self.troupe("discover", "--deadline", "30s", "--format", "json", *arguments)
 
 
+def has_written(store_file):
+    return Path(f"{store_file}-wal").stat().st_size > 10_000_000
+
+
 def formats_in(text):
     return [group["result"]["format"] for group in json.loads(text)["results"]]
 
@@ -76,6 +87,25 @@ class Files(InFolder):
 
     def test_the_files_and_names_of_0_6_pass_its_own_check(self):
         self.check(SIXTH)
+
+    def test_a_kill_during_the_migration_of_0_5_or_0_6_loses_no_row(self):
+        for release in FIFTH, SIXTH:
+            file = self.copy(release / "store.sqlite.gz")
+            setting = "--set", f"store.file={file}"
+            with self.subTest(release.name), contextlib.closing(sqlite3.connect(file, 0, isolation_level=None)) as store:
+                queries = [f"SELECT {columns} FROM {table}" for table, columns in store.execute(COLUMNS_OF_TABLES)]
+                before = [set(store.execute(query)) for query in queries]
+                store.execute(ENDLESS_MIGRATION)
+                with subprocess.Popen([BUILD / "bin/troupe", "store", "migrate", *setting], **self.programs.options) as first:
+                    try:
+                        wait_for(lambda: has_written(file), "the migration has begun")
+                    finally:
+                        first.kill()
+                store.execute("DROP TRIGGER endless")
+                self.troupe("store", "migrate", *setting)
+                self.troupe("store", "check", *setting)
+                self.assertEqual(store.execute("SELECT id FROM alert_ledger").fetchall(), [(1,)])
+                self.assertEqual([query for query, rows in zip(queries, before) if rows - set(store.execute(query))], [])
 
     def test_each_log_event_since_0_4_is_still_named_in_the_sources(self):
         """No run can cause all events, so this only notices one that was renamed or removed."""
