@@ -165,8 +165,13 @@ bool drop_replaced_lite_members(const google::protobuf::MessageLite& prototype,
   return !replaced.empty();
 }
 
-/// How often each field occurs, by the numbers that lead to it.
-using field_counts = std::map<std::vector<int>, std::size_t>;
+using field_path = std::vector<int>;  // the numbers that lead to a field
+
+struct found_fields {
+  std::map<field_path, std::size_t> counts;
+  std::set<field_path> oneof_members;
+  std::set<field_path> with_unknown;  // messages
+};
 
 std::size_t packed_values(const declared_field& field, const std::string& bytes) {
   switch (wire_type_of(field)) {
@@ -179,35 +184,38 @@ std::size_t packed_values(const declared_field& field, const std::string& bytes)
 // Without a descriptor, all bytes that can be a message count as one.
 // NOLINTNEXTLINE(misc-no-recursion): the length of `path` bounds it
 void count_fields(const google::protobuf::Descriptor* type, const saved_fields& fields,
-                  std::vector<int>& path, field_counts& counts) {
+                  field_path& path, found_fields& found) {
   for (int index = 0; index < fields.field_count() && std::ssize(path) <= max_depth(); ++index) {
     const saved_field& saved = fields.field(index);
     const declared_field* const declared =
         type == nullptr ? nullptr : type->FindFieldByNumber(saved.number());
     const auto* const nested_type = declared == nullptr ? nullptr : declared->message_type();
     const bool has_length = saved.type() == saved_field::TYPE_LENGTH_DELIMITED;
+    if (declared == nullptr) found.with_unknown.insert(path);
     path.push_back(saved.number());
-    counts[path] += has_length && declared != nullptr && declared->is_packable()
-                        ? packed_values(*declared, saved.length_delimited())
-                        : 1;
+    if (declared != nullptr && declared->real_containing_oneof() != nullptr)
+      found.oneof_members.insert(path);
+    found.counts[path] += has_length && declared != nullptr && declared->is_packable()
+                              ? packed_values(*declared, saved.length_delimited())
+                              : 1;
     saved_fields nested;
     if (saved.type() == saved_field::TYPE_GROUP)
-      count_fields(nested_type, saved.group(), path, counts);
+      count_fields(nested_type, saved.group(), path, found);
     if (has_length && (declared == nullptr || nested_type != nullptr) &&
         nested.ParseFromString(saved.length_delimited()))
-      count_fields(nested_type, nested, path, counts);
+      count_fields(nested_type, nested, path, found);
     path.pop_back();
   }
 }
 
-std::optional<field_counts> fields_in(const google::protobuf::MessageLite& prototype,
+std::optional<found_fields> fields_in(const google::protobuf::MessageLite& prototype,
                                       const std::string& bytes) {
   saved_fields fields;
   if (!fields.ParseFromString(bytes)) return std::nullopt;
-  field_counts counts;
-  std::vector<int> path;
-  count_fields(descriptor_of(prototype), fields, path, counts);
-  return counts;
+  found_fields found;
+  field_path path;
+  count_fields(descriptor_of(prototype), fields, path, found);
+  return found;
 }
 
 }  // namespace
@@ -226,11 +234,19 @@ std::optional<std::string> without_replaced_members_for(
 
 bool keeps_fields_for(const google::protobuf::MessageLite& prototype, const std::string& stored,
                       const std::string& saved) {
-  const std::optional<field_counts> before = fields_in(prototype, stored);
-  std::optional<field_counts> after = fields_in(prototype, saved);
-  return before && after && std::ranges::all_of(*before, [&after](const auto& field) {
-           return (*after)[field.first] >= field.second;
-         });
+  const std::optional<found_fields> before = fields_in(prototype, stored);
+  std::optional<found_fields> after = fields_in(prototype, saved);
+  if (!before || !after) return false;
+  const auto is_kept = [&after](const auto& field) {
+    return after->counts[field.first] >= field.second;
+  };
+  // An unknown field may be a member of the same `oneof`, which a new one would replace.
+  const auto may_replace = [&before](const field_path& member) {
+    return !before->counts.contains(member) &&
+           before->with_unknown.contains({member.begin(), member.end() - 1});
+  };
+  return std::ranges::all_of(before->counts, is_kept) &&
+         std::ranges::none_of(after->oneof_members, may_replace);
 }
 
 std::string serialize_in_order(const google::protobuf::MessageLite& message) {

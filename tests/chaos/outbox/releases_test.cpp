@@ -116,6 +116,15 @@ TEST(a_member_of_a_oneof, that_its_last_writer_did_not_know_does_not_undo_the_ch
   EXPECT_EQ(detail::without_replaced_members<Value>("\x20\1\x78\1"), std::nullopt);
 }
 
+TEST(a_member_of_a_oneof, from_restore_is_not_written_beside_a_field_that_may_be_another_member) {
+  using google::protobuf::ListValue;
+  using google::protobuf::Value;
+  EXPECT_FALSE(detail::keeps_fields<Value>("\x78\1", "\x20\1\x78\1"));
+  EXPECT_FALSE(detail::keeps_fields<ListValue>("\n\2\x78\1", "\n\4\x20\1\x78\1"));
+  EXPECT_TRUE(detail::keeps_fields<Value>("", "\x20\1"));
+  EXPECT_TRUE(detail::keeps_fields<Value>("\x20\2\x78\1", "\x20\1\x78\1"));
+}
+
 TEST(a_member_of_a_oneof, is_also_found_in_the_lite_runtime) {
   using cluster::wire::ParkedWork;
   const std::string changed = "\x08\1\x12\2\x28\1";
