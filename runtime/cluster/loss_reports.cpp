@@ -22,15 +22,28 @@ std::vector<loss_report> losses_in(const store::sql_rows& rows) {
   return losses;
 }
 
+// The node cannot use the store until the loss is recorded, so a damaged log must not prevent that.
+error try_audit(store::sql_connection& connection, const std::string& detail) try {
+  connection.execute_script("SAVEPOINT before_audit");
+  store::append_audit(connection, {"program", "store went back", detail},
+                      {.public_bytes = detail.size(), .seals_user = false});
+  return {};
+} catch (const store::sql_error& failure) {
+  if (!failure.is_rejection) throw;
+  connection.execute("ROLLBACK TO before_audit");
+  return {failure.code, failure.what()};
+}
+
 }  // namespace
 
 // The step passes the numbers that the lost commits have given out.
-void record_loss(store::sql_connection& connection, const loss_report& loss,
-                 const std::string& node, const std::set<std::string>& leases) {
+error record_loss(store::sql_connection& connection, const loss_report& loss,
+                  const std::string& node, const std::set<std::string>& leases) {
   const std::string value = concat({std::to_string(loss.from_ms), " ", std::to_string(loss.to_ms),
                                     loss.is_within_generation ? " 1" : " 0"});
   const std::string detail =
       concat({"commits of ", node, " ", lost_period({&loss, 1}), " are lost"});
+  error of_audit;
   connection.exclusive_transaction([&] {
     if (connection
             .execute(
@@ -38,14 +51,14 @@ void record_loss(store::sql_connection& connection, const loss_report& loss,
                 {concat({loss_prefix, loss.id}), store::blob{value}})
             .empty())
       return;
-    store::append_audit(connection, {"program", "store went back", detail},
-                        {.public_bytes = detail.size(), .seals_user = false});
+    of_audit = try_audit(connection, detail);
     for (const std::string& lease : leases) {
       connection.execute(R"(INSERT INTO troupe_leases VALUES ($1, '', 1000, 0)
           ON CONFLICT (name) DO UPDATE SET fencing = troupe_leases.fencing + 1000)",
                          {lease});
     }
   });
+  return of_audit;
 }
 
 std::vector<loss_report> read_losses(store::sql_connection& connection) {

@@ -22,8 +22,9 @@ struct loss_report {
 
 /// Also appends a record to the audit log, and takes these leases from their holders, who may remember lost values.
 /// It is one commit, and does nothing if the report is there.
-void record_loss(store::sql_connection& connection, const loss_report& loss,
-                 const std::string& node, const std::set<std::string>& leases);
+/// Returns why the audit log has refused its record, if so.
+[[nodiscard]] error record_loss(store::sql_connection& connection, const loss_report& loss,
+                                const std::string& node, const std::set<std::string>& leases);
 [[nodiscard]] std::vector<loss_report> read_losses(store::sql_connection& connection);
 /// Returns those that it has deleted. It is for a transaction of the caller.
 std::vector<loss_report> clear_losses(store::sql_connection& connection);

@@ -63,7 +63,8 @@ std::int64_t store_witness::check_for_loss(store::sql_connection& connection,
     findings_.update([this](findings& found) { found.losses.push_back(*unrecorded_); });
   }
   if (unrecorded_) {
-    record_loss(connection, *unrecorded_, self_.name, self_.singletons);
+    if (const error problem = record_loss(connection, *unrecorded_, self_.name, self_.singletons))
+      log_.error("loss_not_audited", {{"reason", problem.text}});
     unrecorded_.reset();
     confirmed_ms_ = found_ms;
   }
