@@ -73,16 +73,17 @@ bool clock_vote::apply_to(wall_clock& clock) {
     }
     if (is_confirmed_) return false;
   }
+  const auto follow = [&](duration offset) {
+    const duration adopted = unless_near(offset);
+    const duration earliest = std::min({adopted, system_, database_.value_or(system_)});
+    return clock.correct(adopted, agree(earliest, clock.cautious_offset())
+                                      ? std::min(adopted, clock.cautious_offset())
+                                      : earliest);
+  };
   for (const auto& [name, other] : peers_) {
-    if (other.is_older)
-      return clock.correct(unless_near(other.adopted), unless_near(other.adopted));
+    if (other.is_older) return follow(other.adopted);
   }
-  if (database_) {
-    const duration latest = unless_near(std::max(system_, *database_));
-    const duration earliest = std::min(system_, *database_);
-    return clock.correct(
-        latest, agree(earliest, clock.cautious_offset()) ? clock.cautious_offset() : earliest);
-  }
+  if (database_) return follow(std::max(system_, *database_));
   const duration own = unless_near(system_);
   if (lowest_possible_ && trusted_ < *lowest_possible_ && own >= *lowest_possible_) trusted_ = own;
   return clock.correct(own, agree(trusted_, own) ? own : std::min(trusted_, own));

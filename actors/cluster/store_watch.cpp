@@ -65,7 +65,7 @@ error store_watch::follow_generation(std::uint64_t requested, bool needs_it,
     if (requested != 0) context_->log.info("store_restarted");
     on_new_generation();
   }
-  if (responding == known) context_->generation_seen = context_->now;
+  if (needs_it && responding == known) context_->generation_seen = context_->now;
   if (!needs_it || (requested == known && responding == known)) return {};
   if (responding != requested) return {errc::fenced, new_generation_text};
   return {errc::unavailable, "the database has restarted or failed over since it has responded"};
@@ -86,6 +86,7 @@ bool store_watch::has_waited(duration time) const {
 }
 
 void store_watch::tick(duration stall) {
+  if (stall > duration{0}) context_->generation_seen = {};  // The last response may have waited.
   if (stall > duration{0} || members_->check_writing()) {
     // Such a time says nothing about the store.
     steady_since_ = context_->now;

@@ -29,6 +29,10 @@ void wall_clock::learn(std::uint64_t scale, duration offset) {
   by_age_.pop_front();
 }
 
+bool wall_clock::knows_outdated_scale() const {
+  return std::ranges::any_of(by_age_, [this](std::uint64_t scale) { return is_outdated(scale); });
+}
+
 duration wall_clock::offset_of(std::uint64_t scale) const {
   if (scale == scale_) return offset_;
   const auto found = others_.find(scale);

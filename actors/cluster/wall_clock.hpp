@@ -47,6 +47,8 @@ class wall_clock {
     return knows(scale) && std::chrono::abs(offset_of(scale) - offset_) > tolerance;
   }
 
+  [[nodiscard]] bool knows_outdated_scale() const;
+
   [[nodiscard]] duration offset() const noexcept { return offset_; }
   [[nodiscard]] duration cautious_offset() const noexcept { return cautious_; }
   [[nodiscard]] std::uint64_t scale() const noexcept { return scale_; }

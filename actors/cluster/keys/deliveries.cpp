@@ -161,6 +161,10 @@ void deliveries::begin_waiting() {
     for (auto& [id, queue] : lanes_) {
       const std::size_t slots = id.kind == turn_kind::call ? slots_for_sends : slots_for_turns;
       if (queue.waiting.empty() || queue.open + queue.failed + queue.withheld >= slots) continue;
+      if (id.kind == turn_kind::call && !has_lately_seen_store(parts_.context)) {
+        check_store();
+        continue;
+      }
       const std::string name = std::move(queue.waiting.front());
       queue.waiting.pop_front();
       queue.names.erase(name);
@@ -169,6 +173,15 @@ void deliveries::begin_waiting() {
     }
   }
   is_beginning_ = false;
+}
+
+void deliveries::check_store() {
+  if (parts_.context.now < next_store_check_) return;
+  next_store_check_ = time_point::max();
+  parts_.context.store.execute(generation_check(), [this](const result<store_response>& response) {
+    next_store_check_ = parts_.context.now + (response ? duration{0} : lane_period);
+    begin_waiting();
+  });
 }
 
 deliveries::slot deliveries::acquire(const lane_id& id) {
@@ -206,8 +219,7 @@ void deliveries::begin(const lane_id& id, const std::string& name) {
   }
   const auto key = keys_.use(name);
   if (!key) return review_later(name);
-  const bool may_send = key->claim && parts_.context.now < key->claim->trusted_until &&
-                        has_lately_seen_store(parts_.context);
+  const bool may_send = key->claim && parts_.context.now < key->claim->trusted_until;
   if (id.kind == turn_kind::call && may_send) return begin_send(id, key);
   begin_turn(id, key);
 }

@@ -83,6 +83,7 @@ class deliveries {
   [[nodiscard]] time_point enqueue(const lane_id& id, const std::string& name);
   [[nodiscard]] time_point review_timers(const key_entry& key);
   [[nodiscard]] time_point review_outbox(const key_entry& key);
+  void check_store();
   [[nodiscard]] slot acquire(const lane_id& id);
   void release(const slot& taken, bool has_failed);
   void pace(const lane_id& id, const wire::ServiceLoad& receiver, duration elapsed);
@@ -101,6 +102,7 @@ class deliveries {
   std::uint64_t last_round_ = 0;
   time_point last_tick_;
   time_point next_second_;
+  time_point next_store_check_;  // `time_point::max()` while one runs
   bool is_beginning_ = false;
 };
 

@@ -83,6 +83,7 @@ void stored_keys::apply_placement(bool has_older_member) {
   const std::uint64_t hash = placement == nullptr ? 0 : placement->hash;
   if (std::exchange(placement_hash_, hash) == hash) return;
   search_.hurry();
+  if (parts().context.clock.knows_outdated_scale()) search_.find_outdated_timers();
   for (const entry_ptr& key : entries().copy()) {
     if (!owns(key->name)) advance(key);
   }
@@ -284,9 +285,6 @@ void stored_keys::keep_up(const entry_ptr& key, const turn& current) {
   if (outbox.is_held_up(outbox_window()) || parts().context.now >= key->claim->trusted_until)
     outbox.mark_as_changed();
   const std::vector<std::string> names = outbox.rows_to_read(outbox_window());
-  if (names.empty() && !outbox.has_changes() && !outbox.is_idle() &&
-      !has_lately_seen_store(parts().context))
-    return confirm_generation(key, {}, current);
   if (names.empty()) return commit(key, {}, {}, current);
   read_rows(key, names, current, [this, key, names, current](const key_rows& rows) {
     const error problem = key->claim->outbox.refill(names, rows, outbox_window());

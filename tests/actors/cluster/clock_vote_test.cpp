@@ -106,6 +106,14 @@ TEST_F(clocks_of_a_node, without_a_majority_take_the_time_of_an_older_member_onl
   EXPECT_EQ(clock_.offset(), right + 1h);
 }
 
+TEST_F(clocks_of_a_node, ring_no_stored_timer_early_by_the_time_of_an_older_member) {
+  host_shows(right + 2s);
+  database_shows(right);
+  peer_shows("old", right + 1h, true);
+  EXPECT_EQ(clock_.offset(), right + 1h);
+  EXPECT_EQ(wait_of_inherited_timer(), 30min);
+}
+
 TEST_F(clocks_of_a_node, degrade_it_beyond_30_seconds_from_most_others) {
   peer_shows("b", right + 30s);
   EXPECT_EQ(vote_.problem(), "");

@@ -11,14 +11,14 @@ namespace {
 
 using namespace std::chrono_literals;
 
-/// Notes each request. ">KEY" also sends "+" to that key, "!" sends to the service "plain", and a number sets a timer.
+/// Notes each request. ">KEY" also sends "+" to that key, a number sets a timer, and that and "!" send to "plain".
 struct clerk {
   note state;
 
   note operator()(const note& request, call_context& context) {
     const key_context key = this_key(context);
     if (request.text.starts_with('>')) key.send("clerks", request.text.substr(1), note{"+"});
-    if (request.text == "!") key.send("plain", "", request);
+    if (request.text == "!" || request.text == "rung") key.send("plain", "", request);
     if (!request.text.empty() && std::isdigit(request.text.front()) != 0) {
       key.set_timer("bell", std::chrono::seconds(std::stoi(request.text)), note{"rung"});
       return state;
@@ -29,6 +29,19 @@ struct clerk {
   void restore(const note& saved) { state = saved; }
 };
 
+/// Sends to the service "plain", unless the request is "hold", to which it does not respond.
+struct holder {
+  std::vector<reply<note>> open;
+
+  void operator()(const note& request, call_context& context, const reply<note>& respond) {
+    if (request.text == "hold") return open.push_back(respond);
+    this_key(context).send("plain", "", request);
+    respond(request);
+  }
+  [[nodiscard]] static note save() { return {"holder"}; }
+  static void restore(const note& /*saved*/) {}
+};
+
 class outside_faults : public outbox_fixture {
  protected:
   void begin(std::size_t nodes, std::uint32_t max_keys = 1000) {
@@ -37,6 +50,7 @@ class outside_faults : public outbox_fixture {
                                           .max_keys = max_keys,
                                           .max_timers = 1,
                                           .max_outbox = 100});
+      members.add_keyed<holder>("holders", {.recovery = key_recovery::store, .max_outbox = 100});
       node.add_function("plain",
                         [this](const note& request, call_context& context) -> result<note> {
                           if (is_plain_down_) return error{errc::unavailable, "not today"};
@@ -166,6 +180,18 @@ TEST_F(outside_faults, a_new_send_does_not_get_the_idempotency_key_of_a_lost_one
   EXPECT_NE(plain_keys_[0], plain_keys_[1]);
 }
 
+TEST_F(outside_faults, a_send_of_a_quiet_node_does_not_wait_for_a_handler_of_its_key) {
+  begin(1);
+  is_plain_down_ = true;
+  ask("holders", "a", "send");
+  cluster_->service<note, note>("n1", "holders", "a").call({"hold"}, 1min, [](const result<note>&) {
+  });
+  pass(4s);
+  is_plain_down_ = false;
+  pass(11s);
+  EXPECT_EQ(plain_keys_.size(), 1U);
+}
+
 TEST_F(outside_faults, a_loss_is_reported_and_audited_until_an_operator_clears_it) {
   begin(1);
   pass(6s);
@@ -237,6 +263,22 @@ TEST_P(a_wrong_clock, of_one_member_is_outvoted_before_it_is_corrected) {
     if (node < 3) outside().step_wall_clock(node, -error_);
   }
   expect_ring_in(90s);
+}
+
+TEST_P(a_wrong_clock, of_two_members_moves_no_timer_of_keys_that_go_to_a_third_with_the_right_one) {
+  constexpr std::size_t keys = 12;
+  begin(3);
+  ASSERT_TRUE(detail::world_of(*world_).node(3).crash(60s));
+  for (const std::uint32_t node : {1U, 2U}) {
+    outside().step_wall_clock(node, error_);
+    ASSERT_TRUE(detail::world_of(*world_).node(node).crash(1s));
+  }
+  pass(20s);
+  for (std::size_t key = 0; key < keys; ++key) ask("clerks", std::to_string(key), "200");
+  pass(195s);
+  EXPECT_EQ(plain_keys_.size(), 0U);
+  pass(10s);
+  EXPECT_EQ(plain_keys_.size(), keys);
 }
 
 TEST_P(a_wrong_clock, that_steps_on_a_node_or_the_database_changes_only_the_health) {
