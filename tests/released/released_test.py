@@ -92,11 +92,12 @@ class Files(InFolder):
         for release in FIFTH, SIXTH:
             file = self.copy(release / "store.sqlite.gz")
             setting = "--set", f"store.file={file}"
-            with self.subTest(release.name), contextlib.closing(sqlite3.connect(file, 0, isolation_level=None)) as store:
+            with self.subTest(release.name), contextlib.closing(sqlite3.connect(file, isolation_level=None)) as store:
                 queries = [f"SELECT {columns} FROM {table}" for table, columns in store.execute(COLUMNS_OF_TABLES)]
-                before = [set(store.execute(query)) for query in queries]
+                before = {query: set(store.execute(query)) for query in queries}
                 store.execute(ENDLESS_MIGRATION)
-                with subprocess.Popen([BUILD / "bin/troupe", "store", "migrate", *setting], **self.programs.options) as first:
+                migration = BUILD / "bin/troupe", "store", "migrate", *setting
+                with subprocess.Popen(migration, **self.programs.options) as first:
                     try:
                         wait_for(lambda: has_written(file), "the migration has begun")
                     finally:
@@ -105,7 +106,7 @@ class Files(InFolder):
                 self.troupe("store", "migrate", *setting)
                 self.troupe("store", "check", *setting)
                 self.assertEqual(store.execute("SELECT id FROM alert_ledger").fetchall(), [(1,)])
-                self.assertEqual([query for query, rows in zip(queries, before) if rows - set(store.execute(query))], [])
+                self.assertEqual([query for query, rows in before.items() if rows - set(store.execute(query))], [])
 
     def test_each_log_event_since_0_4_is_still_named_in_the_sources(self):
         """No run can cause all events, so this only notices one that was renamed or removed."""
