@@ -13,6 +13,7 @@
 #include <thread>
 
 #include "runtime/http/http_rules.hpp"
+#include "runtime/store/server_list.hpp"
 
 namespace troupe::store {
 namespace {
@@ -90,17 +91,15 @@ void cancel_and_close(connection_handle connection) {
 class postgresql_connection final : public sql_connection {
  public:
   postgresql_connection(const store_section& settings, const std::string& password,
-                        const char* session) {
+                        const char* session, const server_address& server) {
     const auto seconds =
         std::to_string(std::chrono::ceil<std::chrono::seconds>(settings.timeout).count());
-    const std::array<const char*, 6> keys{"connect_timeout",
-                                          "fallback_application_name",
-                                          "target_session_attrs",
-                                          "password",
-                                          "dbname",
-                                          nullptr};
-    const std::array<const char*, 6> values{
-        seconds.c_str(), "troupe", session, password.c_str(), settings.postgresql.c_str(), nullptr};
+    // What follows `dbname` overrides the connection string, unless it is empty.
+    const std::array<const char*, 9> keys{"connect_timeout", "fallback_application_name", "target_session_attrs",
+                                          "password", "dbname", "host", "hostaddr", "port", nullptr};
+    const std::array<const char*, 9> values{
+        server.port.empty() ? seconds.c_str() : "2", "troupe", session, password.c_str(), settings.postgresql.c_str(),
+        server.host.c_str(), server.hostaddr.c_str(), server.port.c_str(), nullptr};
     handle_.reset(PQconnectdbParams(keys.data(), values.data(), 1));
     if (PQstatus(handle_.get()) != CONNECTION_OK || PQsetnonblocking(handle_.get(), 1) != 0) fail();
     // The default prints them.
@@ -144,6 +143,13 @@ class postgresql_connection final : public sql_connection {
 
   [[nodiscard]] server_run run() const noexcept { return run_; }
   [[nodiscard]] bool has_written() const noexcept { return has_written_; }
+
+  [[nodiscard]] std::vector<server_address> other_servers() const { return servers_behind(handle_.get()); }
+
+  // Each promotion begins a higher timeline, and the name of a file of the log starts with it (PostgreSQL's manual, "Timelines").
+  [[nodiscard]] std::string timeline() {
+    return execute("SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8)").at(0).at(0);
+  }
 
   // The check travels with the start of each transaction. Its code is that of a lost connection.
   void bind_to_run() {
@@ -281,13 +287,24 @@ class postgresql_connection final : public sql_connection {
   bool is_abandoned_ = false;  // The server may still work on a statement.
 };
 
-std::unique_ptr<sql_connection> open_session(const store_section& settings, const char* session) {
+std::unique_ptr<postgresql_connection> open_session(const store_section& settings, const char* session, const server_address& server = {}) {
   const auto password = settings.password_file.empty()
                             ? std::string()
                             : http::read_small_file(settings.password_file, "store.password_file");
   if (!password) throw sql_error(errc::unavailable, concat({unreadable_password, password.error().text}));
   return std::make_unique<postgresql_connection>(settings, std::string(trimmed(*password)),
-                                                 session);
+                                                 session, server);
+}
+
+// Returns null if that server is down, a standby, not newer, or does not tell.
+std::unique_ptr<postgresql_connection> open_if_newer(const store_section& settings, const server_address& server,
+                                                     postgresql_connection& present) try {
+  auto other = open_session(settings, "read-write", server);
+  const std::string timeline = other->timeline();
+  std::ignore = present.begin_use(std::chrono::steady_clock::now() + settings.timeout);
+  return timeline > present.timeline() ? std::move(other) : nullptr;
+} catch (const sql_error&) {
+  return nullptr;
 }
 
 }  // namespace
@@ -326,8 +343,15 @@ error check_connection_string(const std::string& text) {
   return {};
 }
 
-std::unique_ptr<sql_connection> open_postgresql(const store_section& settings) {
-  return open_session(settings, "read-write");
+std::unique_ptr<sql_connection> open_postgresql(const store_section& settings, std::uint64_t chosen) {
+  auto newest = open_session(settings, "read-write");
+  if (newest->run().generation == chosen) return newest;
+  for (const server_address& server : newest->other_servers()) {
+    if (auto other = open_if_newer(settings, server, *newest)) newest = std::move(other);
+  }
+  // A connection that has ended meanwhile fails at its first use.
+  std::ignore = newest->begin_use(std::chrono::steady_clock::now() + settings.timeout);
+  return newest;
 }
 
 // Among several hosts, a replica may be behind.

@@ -10,7 +10,9 @@ namespace troupe::store {
 [[nodiscard]] error check_connection_string(const std::string& text);
 
 /// Reads the password file each time, so that a password can change while the node runs.
-[[nodiscard]] std::unique_ptr<sql_connection> open_postgresql(const store_section& settings);
+/// A former primary may accept writes again, so of several servers that do it takes the one that was promoted last.
+/// It does not compare them if the first is in the generation `chosen`, that of an earlier connection.
+[[nodiscard]] std::unique_ptr<sql_connection> open_postgresql(const store_section& settings, std::uint64_t chosen = 0);
 /// The same, but if no server may be written to, it takes one that may be read.
 [[nodiscard]] std::unique_ptr<sql_connection> open_postgresql_to_read(
     const store_section& settings);

@@ -52,6 +52,33 @@ TEST_F(a_client_of_postgresql, sees_a_new_generation_after_a_recovery_without_a_
   EXPECT_NE(run_of(*open_postgresql(settings)).generation, first);
 }
 
+TEST_F(a_client_of_postgresql, passes_over_a_former_primary_that_accepts_writes_again) {
+  server->crash();
+  server->keep_copy();
+  settings.postgresql = server->promote_copy_beside();
+  server->start();
+  const std::uint64_t promoted = run_of(*open_postgresql(settings)).generation;
+  EXPECT_EQ(open_postgresql(settings)->execute("SHOW port"), sql_rows{{"5433"}});
+  EXPECT_EQ(open_postgresql(settings, promoted)->execute("SHOW port"), sql_rows{{"5433"}});
+}
+
+TEST_F(a_client_of_postgresql, makes_the_tables_of_a_module_again_that_a_failover_has_lost) {
+  server->crash();
+  server->keep_copy();
+  server->start();
+  store.implementation()->modules = {
+      {.name = "notes", .migrations = {{.sql = "CREATE TABLE notes (text TEXT)"}}}};
+  const auto write = [this] {
+    return store.transaction(
+        [](sql_connection& link) { link.execute("INSERT INTO notes VALUES ('a')"); });
+  };
+  EXPECT_FALSE(write());
+  server->crash();
+  server->promote_copy();
+  ASSERT_TRUE(sql("SELECT 1"));
+  EXPECT_FALSE(write());
+}
+
 TEST_F(a_client_of_postgresql, works_without_the_functions_about_recovery) {
   ASSERT_TRUE(sql("CREATE ROLE plain LOGIN PASSWORD 'open sesame'"));
   ASSERT_TRUE(sql("REVOKE ALL ON FUNCTION pg_last_wal_replay_lsn FROM PUBLIC"));

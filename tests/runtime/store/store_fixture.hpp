@@ -31,6 +31,7 @@ class real_postgresql {
   }
   ~real_postgresql() {
     if (is_running_) crash();
+    if (has_second_) run("pg_ctl -D copy -m immediate stop");
   }
   real_postgresql(const real_postgresql&) = delete;
   real_postgresql& operator=(const real_postgresql&) = delete;
@@ -57,6 +58,14 @@ class real_postgresql {
     start();
     run("pg_ctl -D data promote");
   }
+  /// The copy becomes a second primary. Returns an address with both servers, the first one first.
+  std::string promote_copy_beside() {
+    shell("touch copy/standby.signal");
+    run("pg_ctl -D copy -l log -o \"-h '' -k $PWD -p 5433\" start");
+    has_second_ = true;
+    run("pg_ctl -D copy promote");
+    return concat({address(), ",", folder_ / "missing", ",", folder_ / "", " port=,5434,5433"});
+  }
 
  private:
   void shell(std::string_view command) const {
@@ -72,6 +81,7 @@ class real_postgresql {
 
   test::temporary_folder folder_;
   bool is_running_ = false;
+  bool has_second_ = false;
 };
 
 class store_fixture : public testing::Test {
