@@ -121,11 +121,11 @@ class order_handler {
   }
 
   void acknowledge(const http_request& request, const http_responder& respond) {
-    if (const auto problem = admit({request.user, "cluster clear loss", hub_->identity.name}))
+    if (const auto problem = admit({request.user, "cluster acknowledge", hub_->identity.name}))
       return respond(error_response(problem));
     std::vector<loss_report> cleared;
     if (const auto problem = hub_->store.transaction(
-            [&](store::sql_connection& connection) { cleared = clear_losses(connection); }))
+            [&](store::sql_connection& connection) { cleared = clear_losses(connection, request.user); }))
       return respond(error_response(problem));
     hub_->has_cleared_losses = true;
     nlohmann::ordered_json page{{"cleared", cleared.size()}};

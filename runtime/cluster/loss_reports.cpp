@@ -66,10 +66,15 @@ std::vector<loss_report> read_losses(store::sql_connection& connection) {
                                       {concat({loss_prefix, "%"})}));
 }
 
-std::vector<loss_report> clear_losses(store::sql_connection& connection) {
-  return losses_in(
+std::vector<loss_report> clear_losses(store::sql_connection& connection, const std::string& user) {
+  std::vector<loss_report> losses = losses_in(
       connection.execute("DELETE FROM troupe_settings WHERE name LIKE $1 RETURNING name, value",
                          {concat({loss_prefix, "%"})}));
+  if (losses.empty()) return losses;
+  const std::string period = lost_period(losses);
+  store::append_audit(connection, {user, "loss acknowledged", period},
+                      {.public_bytes = period.size()});
+  return losses;
 }
 
 std::string lost_period(std::span<const loss_report> losses) {

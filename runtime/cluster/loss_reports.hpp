@@ -26,8 +26,8 @@ struct loss_report {
 [[nodiscard]] error record_loss(store::sql_connection& connection, const loss_report& loss,
                                 const std::string& node, const std::set<std::string>& leases);
 [[nodiscard]] std::vector<loss_report> read_losses(store::sql_connection& connection);
-/// Returns those that it has deleted. It is for a transaction of the caller.
-std::vector<loss_report> clear_losses(store::sql_connection& connection);
+/// Returns those that it has deleted, and audits their period. It is for a transaction of the caller.
+std::vector<loss_report> clear_losses(store::sql_connection& connection, const std::string& user);
 
 /// The period that covers all of these, which are one at least, as "from TIME to TIME".
 [[nodiscard]] std::string lost_period(std::span<const loss_report> losses);

@@ -209,7 +209,8 @@ TEST_F(outside_faults, a_loss_is_reported_and_audited_until_an_operator_clears_i
   pass(2s);
   EXPECT_TRUE(contains(health_of("cluster"), "healthy"));
   const auto records = cluster_->handle("n1").store().audit_records(0);
-  ASSERT_EQ(records->size(), 2U);
+  ASSERT_EQ(records->size(), 3U);
+  EXPECT_TRUE(records->back().entry.detail.starts_with("from 2020-01-01T"));
   EXPECT_EQ(records->front().entry.action, "store went back");
 }
 
