@@ -25,6 +25,11 @@ bool awaits(const program& played, std::size_t parent, std::size_t wanted) {
          });
 }
 
+std::string_view fault_family_of(const program& played) {
+  const trouble_plan* trouble = played.find(trouble_kind::fault);
+  return trouble == nullptr ? std::string_view() : trouble->fault.family->name;
+}
+
 }  // namespace
 
 std::uint64_t hash_of(const Work& work) { return supervision::seed_for(0, work.id()); }
@@ -50,8 +55,7 @@ void work_book::issue(const Work& work) {
 
 // These two faults change the monotonic clock, by which a timer may well come sooner.
 void work_book::check_timer(const entry& request) {
-  const trouble_plan* trouble = program_.find(trouble_kind::fault);
-  const std::string_view family = trouble == nullptr ? "" : trouble->fault.family->name;
+  const std::string_view family = fault_family_of(program_);
   const duration early =
       request.first_issue + program_.operations.at(request.work.operation()).delay - now_();
   // A handler sees the time after what it has computed.
@@ -75,6 +79,10 @@ void work_book::begin(const Work& work) {
 std::uint32_t work_book::free_runs_of(entry& request) const {
   const operation& handled = program_.operations.at(request.work.operation());
   const service_kind kind = program_.kind_of(handled);
+  // A failover refuses the commit of an exception too, which may stem from a lost state. The attempts then begin again.
+  if (kind == service_kind::stored && fault_family_of(program_) == "store_failover" &&
+      std::ranges::count(exceptions_, request.work.id(), &Work::id) > 0)
+    return attempts_.at(handled.service);
   if (kind != service_kind::plain && kind != service_kind::remote) return 0;
   if (!request.earlier_exceptions) request.earlier_exceptions = exceptions_.size();
   const auto is_of_neighbour = [&](const Work& thrown) {

@@ -223,6 +223,7 @@ constexpr auto past_failures = std::to_array<past_failure>({
     {"queue_of_key_starves_outbox", 272470, draw_program},
     {"full_outbox_hides_from_health", 273220, draw_program},
     {"first_save_follows_read", 291135, draw_program},
+    {"failover_refuses_an_exception", 403342, draw_program},
     {"burst_passes_gate", 72477, draw_program},
     {"probes_cost_calls", 70850},
     {"waves_open_gate", 71963},
