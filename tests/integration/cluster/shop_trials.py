@@ -160,8 +160,7 @@ def upgrade_and_roll_back(bed, hosts, old_node, report):
 
     with Shop(bed, hosts, old_node) as shop:
         time.sleep(5)
-        deploy(shop, "shop-1")
-        # A new cluster remembers no old member, and replaces the indexes. It is killed while that waits for a reader.
+        # New nodes alone replace the indexes. They are killed while that waits for a reader.
         shop.cluster.stop_all()
         with bed.database.open_snapshot():
             shop.cluster.start_all(recovery="shop-1")
@@ -169,7 +168,9 @@ def upgrade_and_roll_back(bed, hosts, old_node, report):
             for member in shop.cluster.members.values():
                 member.kill()
             bed.database.end_sessions_of_nodes()
-        shop.cluster.start_all(recovery="shop-1")
+        shop.cluster.start_all(old_node, "shop-1")
+        time.sleep(5)
+        deploy(shop, "shop-1")
         wait_for(lambda: has_indexes("troupe_tagged_rows"), "the indexes are replaced")
         for index in range(3):
             shop.cluster.replace(index, "shop-1", old_node)
