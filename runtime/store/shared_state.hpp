@@ -17,7 +17,6 @@ struct shared_state {
     database::interception use;
     std::function<std::uint64_t()> generation = {};
   } simulated;
-  std::atomic<std::uint64_t> generation = 0;  // of the newest connection
   database pool;
   outbox queued;
   snapshot last_seen;

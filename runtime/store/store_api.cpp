@@ -32,19 +32,16 @@ store_section resolve_files(store_section settings) {
   return settings;
 }
 
-std::unique_ptr<sql_connection> open_engine(const store_section& settings, std::uint64_t generation) {
+std::unique_ptr<sql_connection> open_engine(const store_section& settings) {
   return settings.postgresql.empty() ? store::open_sqlite(settings.file, settings.timeout)
-                                     : store::open_postgresql(settings, generation);
+                                     : store::open_postgresql(settings);
 }
 
-std::unique_ptr<sql_connection> open_upgraded(store::shared_state& state) {
+std::unique_ptr<sql_connection> open_upgraded(const store::shared_state& state) {
   const auto& clock_ms = state.simulated.clock_ms;
   auto connection = clock_ms
                         ? store::open_sqlite(state.settings.file, state.settings.timeout, clock_ms)
-                        : open_engine(state.settings, state.generation);
-  // A failover may have lost a migration.
-  const std::uint64_t generation = store::run_of(*connection).generation;
-  if (state.generation.exchange(generation) != generation) state.has_module_tables = false;
+                        : open_engine(state.settings);
   // No simulated crash takes the machine with it.
   if (clock_ms) connection->execute_script("PRAGMA synchronous = OFF");
   store::upgrade(*connection);
@@ -284,7 +281,7 @@ error durable_store::recover() const {
 }
 
 result<std::uint32_t> durable_store::migrate(std::optional<std::uint32_t> version) const {
-  store::database without_upgrade({.connect = std::bind_front(open_engine, state_->settings, state_->generation.load())});
+  store::database without_upgrade({.connect = std::bind_front(open_engine, state_->settings)});
   const auto target = version.value_or(store::latest_schema);
   if (auto problem = without_upgrade.run(
           [&](sql_connection& connection) { store::migrate(connection, target); }))
@@ -297,7 +294,7 @@ result<std::uint32_t> durable_store::schema_version() const {
   if (state_->settings.postgresql.empty() &&
       !std::filesystem::exists(state_->settings.file, unreadable) && !unreadable)
     return 0U;
-  return store::database({.connect = std::bind_front(open_engine, state_->settings, state_->generation.load())})
+  return store::database({.connect = std::bind_front(open_engine, state_->settings)})
       .query([](sql_connection& connection) {
         return static_cast<std::uint32_t>(store::schema_version(connection));
       });

@@ -93,7 +93,8 @@ bool outside_cli(std::string_view path) {
 /// To hold a thread is the fault that the agent injects, and what a contended lock is for.
 bool must_not_sleep(std::string_view path) {
   if (path == "bench/calls/scaling.cpp") return false;  // A sleep emulates a core.
-  return path != "runtime/service/fault_agent.cpp" && path != "runtime/shared/spin_lock.hpp";
+  return path != "runtime/service/fault_agent.cpp" && path != "runtime/shared/spin_lock.hpp" &&
+         path != "runtime/node/biased_lock.cpp";
 }
 bool everywhere(std::string_view) { return true; }
 

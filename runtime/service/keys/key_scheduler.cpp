@@ -83,7 +83,10 @@ bool key_scheduler::add_near(ready_key key, lane_slot* near) {
   if (near == nullptr || near != slot_of_thread) return false;
   const std::lock_guard hold(near->lock);
   const bool fits = near->is_hot && near->is_awake && near->own.children() < max_own_keys;
-  if (fits) near->own.push_child(cell);
+  if (fits) {
+    near->own.push_child(cell);
+    near->has_children.store(true, std::memory_order_relaxed);
+  }
   near->has_tree.store(fits, std::memory_order_relaxed);
   return fits;
 }
@@ -157,15 +160,15 @@ bool key_scheduler::is_attached(lane_slot& slot, const worker_queue& worker) {
 
 ready_key key_scheduler::next(lane_slot& slot) {
   slot.lock.lock();
-  ++slot.pops;
+  const std::uint64_t pops = slot.pops.load(std::memory_order_relaxed) + 1;
+  slot.pops.store(pops, std::memory_order_relaxed);
   if (slot.own.size() == 0 && shared_.size() == 0 && slot.is_hot.load(std::memory_order_relaxed)) {
     slot.is_awake.store(false, std::memory_order_relaxed);
     slot.lock.unlock();
     return {};
   }
   if (slot.own.size() == 0 ||
-      (shared_.size() > 0 && slot.pops % (shared_.calls() > 0 ? 2 : keys_in_refill) == 0))
-      [[unlikely]]
+      (shared_.size() > 0 && pops % (shared_.calls() > 0 ? 2 : keys_in_refill) == 0)) [[unlikely]]
     return next_shared(slot);
   const ready_key key = slot.own.pop();
   slot.lock.unlock();
@@ -179,7 +182,7 @@ ready_key key_scheduler::next(lane_slot& slot) {
     set_asleep(slot);
     return {};
   }
-  lock shared_hold(shared_lock_);
+  std::unique_lock shared_hold(shared_lock_);
   ready_key key = shared_.pop();
   if (slot.is_hot && slot.own.size() < max_own_keys)
     shared_.move_to(slot.own, std::min<std::size_t>(keys_in_refill - 1, shared_.size() / width_));
@@ -266,13 +269,13 @@ void key_scheduler::move_keys(lane_slot& from, lane_slot& to, std::size_t count)
 bool key_scheduler::tick(time_point now) {
   for (lane_slot& slot : slots_) {
     if (!slot.is_hot) continue;
-    lock hold(slot.lock);
     slot.tick_time = now;
-    slot.own.age_children();
-    slot.has_tree.store(false, std::memory_order_relaxed);
-    const bool stands_still = std::exchange(slot.pops_at_tick, slot.pops) == slot.pops;
-    hold.unlock();
-    if (stands_still) cool(slot);
+    if (slot.has_children) {
+      const std::lock_guard hold(slot.lock);
+      slot.own.age_children();
+      slot.has_children = slot.has_tree = false;
+    }
+    if (const std::uint64_t pops = slot.pops; slot.pops_at_tick.exchange(pops) == pops) cool(slot);
   }
   return hot_lanes_ > 0;
 }

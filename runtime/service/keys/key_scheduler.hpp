@@ -17,16 +17,19 @@ class key_scheduler;
 
 /// What the scheduler knows of one worker, over all its incarnations. Senders lock it, since they cannot wait for a message.
 struct alignas(2 * cache_line_bytes) lane_slot {
-  spin_lock lock;  // It guards all down to `own`. The atomics may be read without it.
+  biased_lock lock;  // It guards all down to `own`. The atomics may be read without it.
   std::atomic<bool> is_awake = false;  // It will look at the queues before it sleeps.
   std::atomic<bool> is_hot = false;
-  std::atomic<bool> is_aside = false;  // see `worker_lane::step_aside`
-  std::atomic<bool> has_tree = false;  // Its handlers have made keys since the latest tick.
-  std::atomic<time_point> tick_time = time_point{};  // while it is hot
-  std::uint64_t pops = 0;
-  std::uint64_t pops_at_tick = 0;
+  std::atomic<bool> is_aside = false;      // see `worker_lane::step_aside`
+  std::atomic<bool> has_tree = false;      // Its handlers have made keys since the latest tick.
+  std::atomic<bool> has_children = false;  // `own` may have some.
+  std::atomic<std::uint64_t> pops = 0;
   std::shared_ptr<worker_queue> worker;  // null while none runs
   ready_keys own;                        // empty unless it is hot
+
+  // A tick writes these two without the lock, which would lose its owner.
+  std::atomic<time_point> tick_time = time_point{};  // while it is hot
+  std::atomic<std::uint64_t> pops_at_tick = 0;
 
   // Its worker writes these two, for those who call its keys.
   std::atomic<bool> samples = false;  // While it is hot, it times only some of its messages.
@@ -109,7 +112,7 @@ class key_scheduler final : public ticked_work, public std::enable_shared_from_t
   bool tick(time_point now) override;
 
  private:
-  using lock = std::unique_lock<spin_lock>;
+  using lock = std::unique_lock<biased_lock>;
 
   void move_keys(lane_slot& from, lane_slot& to, std::size_t count);
   // These need the lock of the slot. The first two and `wake` release it.

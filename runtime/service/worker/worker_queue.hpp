@@ -7,6 +7,7 @@
 #include <variant>
 #include <vector>
 
+#include "runtime/node/biased_lock.hpp"
 #include "runtime/routing/worker_set.hpp"
 #include "runtime/service/calls/service_job.hpp"
 #include "runtime/service/worker/compute_gate.hpp"
@@ -46,6 +47,7 @@ struct alignas(64) worker_queue {  // It shares no cache line with that of a sib
 
   /// Makes the worker take a turn. For any thread. The dispatcher passes its lock, which is then released.
   void wake(std::unique_lock<spin_lock>* hold = nullptr);
+  void wake(std::unique_lock<biased_lock>* hold);
   /// If so, only urgent requests begin, so that a burst does not overflow the queues of the called services.
   [[nodiscard]] bool awaits_many_calls() const noexcept {
     constexpr std::uint32_t max_awaited_calls = 1000;
