@@ -61,7 +61,8 @@ std::optional<objection> check_hello(const wire::Hello& hello, connection_id con
 void compare_clocks(const wire::Hello& hello, cluster_context& context) {
   const std::int64_t peer_ms = hello.has_clock() ? hello.clock().system_ms() : hello.clock_ms();
   const double seconds =
-      (static_cast<double>(peer_ms) - static_cast<double>(context.clock_to_wire().system_ms())) / 1000;
+      (static_cast<double>(peer_ms) - static_cast<double>(context.clock_to_wire().system_ms())) /
+      1000;
   if (std::abs(seconds) <= 30) return;
   context.count(event::clock_skew);
   context.log.warn("clock_skew", {{"member", hello.member().name()},

@@ -94,8 +94,8 @@ struct cluster_hub {
   published<desired_state> desired;
   std::atomic<serving_ability> ability = serving_ability::full;
   std::atomic<bool> has_used_keys = false;  // in the store, since `store_monitor` has last looked
-  std::atomic<bool> has_cleared_losses = false;  // the same
-  published<std::string> clock_problem;          // see `clock_vote::problem`
+  std::atomic<bool> has_cleared_losses = false;   // the same
+  published<std::string> clock_problem;           // see `clock_vote::problem`
   published<std::vector<std::string>> ejections;  // see `member_outliers::ejections`
   const std::shared_ptr<published<cluster_view>> view = std::make_shared<published<cluster_view>>();
   // Modules save their state after the node has left, so it may then still write.

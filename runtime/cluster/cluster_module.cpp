@@ -130,10 +130,13 @@ bool may_miss_last_words(const cluster_hub& hub) {
          std::ranges::count(view->members, member_state::suspect, &cluster_member::state) > 0;
 }
 
-std::function<duration()> system_clock_of(const std::shared_ptr<detail::service_host>& host,
-                                          const std::shared_ptr<detail::simulated_store>& simulated) {
+std::function<duration()> system_clock_of(
+    const std::shared_ptr<detail::service_host>& host,
+    const std::shared_ptr<detail::simulated_store>& simulated) {
   if (simulated)
-    return [host, simulated] { return simulated->host_time() + detail::simulated_store::epoch - host->now(); };
+    return [host, simulated] {
+      return simulated->host_time() + detail::simulated_store::epoch - host->now();
+    };
   if (host->parts().is_simulated) return [] { return detail::simulated_store::epoch; };
   return [host] {
     // The thread may be paused between two readings.

@@ -124,8 +124,9 @@ class order_handler {
     if (const auto problem = admit({request.user, "cluster acknowledge", hub_->identity.name}))
       return respond(error_response(problem));
     std::vector<loss_report> cleared;
-    if (const auto problem = hub_->store.transaction(
-            [&](store::sql_connection& connection) { cleared = clear_losses(connection, request.user); }))
+    if (const auto problem = hub_->store.transaction([&](store::sql_connection& connection) {
+          cleared = clear_losses(connection, request.user);
+        }))
       return respond(error_response(problem));
     hub_->has_cleared_losses = true;
     nlohmann::ordered_json page{{"cleared", cleared.size()}};

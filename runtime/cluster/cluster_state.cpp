@@ -35,8 +35,8 @@ wire::Member first_record(cluster_context& context, const node_identity& identit
 
 // The binding does not compile if it lacks a member.
 cluster_context with_watched_store(cluster_context context, store_watch& watch) {
-  auto& [settings, peers, services, store, log, random, now, clock, protocol, interval,
-         counters, system_clock_offset, store_generation, generation_seen] = context;
+  auto& [settings, peers, services, store, log, random, now, clock, protocol, interval, counters,
+         system_clock_offset, store_generation, generation_seen] = context;
   return {.settings = std::move(settings),
           .peers = peers,
           .services = services,
@@ -106,7 +106,8 @@ void cluster_state::review_clock() {
   incoming_.apply_clock();
   const duration step = context_.clock.offset() - before;
   if (step == duration{0}) return;
-  context_.log.info("clock_corrected", {{"seconds", fixed_number(in_milliseconds(step) / 1000, 1)}});
+  context_.log.info("clock_corrected",
+                    {{"seconds", fixed_number(in_milliseconds(step) / 1000, 1)}});
 }
 
 void cluster_state::link_up(const wire::Hello& hello) {

@@ -12,7 +12,8 @@ std::string without_address(std::string message, const std::string& file, bool i
   if (const std::size_t offset = message.find(", " + file); offset != std::string::npos)
     return message.erase(offset, file.size() + 2);
   if (message.starts_with(unreadable_password))
-    return message.replace(unreadable_password.size(), std::string::npos, "see the log of the node");
+    return message.replace(unreadable_password.size(), std::string::npos,
+                           "see the log of the node");
   if (is_connected || !message.starts_with("PostgreSQL: ")) return message;
   if (const std::size_t offset = message.find(" failed: "); offset != std::string::npos)
     message.replace(0, offset, "PostgreSQL: the connection");
@@ -89,7 +90,8 @@ error database::run_on_connection(const std::function<void(sql_connection&)>& wo
 
   hold.lock();
   --in_use_;
-  if (connection && store::run_of(*connection).generation == generation_) idle_.push_back(std::move(connection));
+  if (connection && store::run_of(*connection).generation == generation_)
+    idle_.push_back(std::move(connection));
   record(outcome, is_connected);
   // Each of them might take another timeout to fail.
   if (outcome.code == errc::unavailable) idle_.clear();
@@ -117,7 +119,8 @@ void database::watch(std::shared_ptr<use_watcher> watcher) {
 
 server_run database::run_of(const sql_connection& connection) const {
   const auto* const simulated = settings_.simulated_generation;
-  return simulated != nullptr && *simulated ? server_run{(*simulated)()} : store::run_of(connection);
+  return simulated != nullptr && *simulated ? server_run{(*simulated)()}
+                                            : store::run_of(connection);
 }
 
 void database::observe(observer watcher) {

@@ -84,8 +84,11 @@ void add_primary_keys(sql_connection& connection, bool may_wait) {
         JOIN pg_class c ON c.oid = to_regclass(name)
       WHERE pg_has_role(relowner, 'USAGE') AND current_setting('transaction_read_only') = 'off'
         AND NOT EXISTS (SELECT 1 FROM pg_index WHERE indrelid = c.oid AND indisprimary))")) {
-    connection.execute_script(may_wait ? row.at(0) : concat({"DO $$ BEGIN SET LOCAL lock_timeout = '100ms'; ", row.at(0),
-        "; EXCEPTION WHEN lock_not_available OR invalid_table_definition THEN NULL; END $$"}));
+    connection.execute_script(
+        may_wait ? row.at(0)
+                 : concat({"DO $$ BEGIN SET LOCAL lock_timeout = '100ms'; ", row.at(0),
+                           "; EXCEPTION WHEN lock_not_available OR invalid_table_definition THEN "
+                           "NULL; END $$"}));
   }
 }
 

@@ -10,9 +10,11 @@
 #include <algorithm>
 #include <array>
 #include <future>
+#include <map>
 #include <thread>
 
 #include "runtime/http/http_rules.hpp"
+#include "runtime/store/server_choice.hpp"
 #include "runtime/store/server_list.hpp"
 
 namespace troupe::store {
@@ -70,6 +72,8 @@ constexpr run_terms terms_without_recovery{
          (SELECT oid FROM pg_database WHERE datname = current_database())))",
     "0"};
 
+constexpr std::chrono::seconds probe_time{2};  // the least that libpq takes
+
 using connection_handle = std::unique_ptr<PGconn, decltype(&PQfinish)>;
 
 // A commit that waits for a synchronous standby does not notice that its client has left, and would keep its session.
@@ -95,17 +99,34 @@ class postgresql_connection final : public sql_connection {
     const auto seconds =
         std::to_string(std::chrono::ceil<std::chrono::seconds>(settings.timeout).count());
     // What follows `dbname` overrides the connection string, unless it is empty.
-    const std::array<const char*, 9> keys{"connect_timeout", "fallback_application_name", "target_session_attrs",
-                                          "password", "dbname", "host", "hostaddr", "port", nullptr};
-    const std::array<const char*, 9> values{
-        server.port.empty() ? seconds.c_str() : "2", "troupe", session, password.c_str(), settings.postgresql.c_str(),
-        server.host.c_str(), server.hostaddr.c_str(), server.port.c_str(), nullptr};
+    const bool is_probe = !server.port.empty();
+    const std::string probe_seconds = is_probe ? std::to_string(probe_time.count()) : "";
+    const std::array<const char*, 10> keys{"connect_timeout",
+                                           "fallback_application_name",
+                                           "target_session_attrs",
+                                           "password",
+                                           "dbname",
+                                           "host",
+                                           "hostaddr",
+                                           "port",
+                                           "connect_timeout",
+                                           nullptr};
+    const std::array<const char*, 10> values{seconds.c_str(),
+                                             "troupe",
+                                             session,
+                                             password.c_str(),
+                                             settings.postgresql.c_str(),
+                                             server.host.c_str(),
+                                             server.hostaddr.c_str(),
+                                             server.port.c_str(),
+                                             probe_seconds.c_str(),
+                                             nullptr};
     handle_.reset(PQconnectdbParams(keys.data(), values.data(), 1));
     if (PQstatus(handle_.get()) != CONNECTION_OK || PQsetnonblocking(handle_.get(), 1) != 0) fail();
     // The default prints them.
     PQsetNoticeProcessor(
         handle_.get(), [](void*, const char*) {}, nullptr);
-    deadline_ = std::chrono::steady_clock::now() + settings.timeout;
+    deadline_ = std::chrono::steady_clock::now() + (is_probe ? probe_time : settings.timeout);
     // A client that is paused must not keep its locks.
     const auto set_all = [&](std::string_view set) {
       return concat({set, " statement_timeout = '", seconds, "s'; ", set,
@@ -113,6 +134,7 @@ class postgresql_connection final : public sql_connection {
                      " bytea_output = hex; "});
     };
     const std::string process = identify_server();
+    if (is_probe || servers().has_several) history_ = read_history();
     // A pooler such as PgBouncer may give each transaction another session, which other clients use too.
     // It cannot name the server's process at the start of a connection, and makes up a number.
     if (process != std::to_string(PQbackendPID(handle_.get()))) {
@@ -144,18 +166,15 @@ class postgresql_connection final : public sql_connection {
   [[nodiscard]] server_run run() const noexcept { return run_; }
   [[nodiscard]] bool has_written() const noexcept { return has_written_; }
 
-  [[nodiscard]] std::vector<server_address> other_servers() const { return servers_behind(handle_.get()); }
-
-  // Each promotion begins a higher timeline, and the name of a file of the log starts with it (PostgreSQL's manual, "Timelines").
-  [[nodiscard]] std::string timeline() {
-    return execute("SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8)").at(0).at(0);
-  }
+  [[nodiscard]] server_list servers() const { return servers_of(handle_.get()); }
+  [[nodiscard]] const server_history& history() const noexcept { return history_; }
 
   // The check travels with the start of each transaction. Its code is that of a lost connection.
   void bind_to_run() {
     if (!is_pooled() || !run_check_.empty()) return;
-    run_check_ = concat({"\n; DO $$ BEGIN IF ", run_terms_.name, " <> '", run_name_,
-                         "' THEN RAISE 'the server has restarted' USING ERRCODE = '08006'; END IF; END $$"});
+    run_check_ =
+        concat({"\n; DO $$ BEGIN IF ", run_terms_.name, " <> '", run_name_,
+                "' THEN RAISE 'the server has restarted' USING ERRCODE = '08006'; END IF; END $$"});
   }
 
   void begin_snapshot() override {
@@ -186,7 +205,9 @@ class postgresql_connection final : public sql_connection {
   // Returns the id of its process.
   [[nodiscard]] std::string identify_server() {
     const auto ask = [this] {
-      return execute(concat({"SELECT pg_backend_pid(), ", run_terms_.name, ", ", run_terms_.recovered_ms})).at(0);
+      return execute(concat({"SELECT pg_backend_pid(), ", run_terms_.name, ", ",
+                             run_terms_.recovered_ms}))
+          .at(0);
     };
     std::vector<std::string> row;
     try {
@@ -200,6 +221,17 @@ class postgresql_connection final : public sql_connection {
     run_ = {std::stoull(http::sha256_hex(run_name_).substr(0, 16), nullptr, 16) | 1U,
             std::stoll(row.at(2))};
     return row.at(0);
+  }
+
+  // The name of a file of the log starts with its timeline. Amazon Aurora rejects these functions.
+  [[nodiscard]] server_history read_history() try {
+    const sql_rows rows =
+        execute(R"(SELECT system_identifier, left(pg_walfile_name(pg_current_wal_lsn()), 8)
+        FROM pg_control_system() WHERE NOT pg_is_in_recovery())");
+    return rows.empty() ? server_history{} : server_history{rows[0].at(0), rows[0].at(1)};
+  } catch (const sql_error& failure) {
+    if (!failure.is_rejection) throw;
+    return {};
   }
 
   void run_in_transaction(const std::string& statements, std::string_view check) {
@@ -281,30 +313,40 @@ class postgresql_connection final : public sql_connection {
   std::string transaction_start_;  // the settings, if they cannot be those of the session
   run_terms run_terms_ = terms_with_recovery;
   server_run run_;
+  server_history history_;
   std::string run_name_;  // digits, spaces and a slash
   std::string run_check_;
   bool has_written_ = false;
   bool is_abandoned_ = false;  // The server may still work on a statement.
 };
 
-std::unique_ptr<postgresql_connection> open_session(const store_section& settings, const char* session, const server_address& server = {}) {
+std::unique_ptr<postgresql_connection> open_session(const store_section& settings,
+                                                    const char* session,
+                                                    const server_address& server = {}) {
   const auto password = settings.password_file.empty()
                             ? std::string()
                             : http::read_small_file(settings.password_file, "store.password_file");
-  if (!password) throw sql_error(errc::unavailable, concat({unreadable_password, password.error().text}));
-  return std::make_unique<postgresql_connection>(settings, std::string(trimmed(*password)),
-                                                 session, server);
+  if (!password)
+    throw sql_error(errc::unavailable, concat({unreadable_password, password.error().text}));
+  return std::make_unique<postgresql_connection>(settings, std::string(trimmed(*password)), session,
+                                                 server);
 }
 
-// Returns null if that server is down, a standby, not newer, or does not tell.
-std::unique_ptr<postgresql_connection> open_if_newer(const store_section& settings, const server_address& server,
-                                                     postgresql_connection& present) try {
-  auto other = open_session(settings, "read-write", server);
-  const std::string timeline = other->timeline();
-  std::ignore = present.begin_use(std::chrono::steady_clock::now() + settings.timeout);
-  return timeline > present.timeline() ? std::move(other) : nullptr;
+// Returns null if that server is down or a standby.
+std::unique_ptr<postgresql_connection> probe(const store_section& settings,
+                                             const server_address& server) try {
+  return open_session(settings, "read-write", server);
 } catch (const sql_error&) {
   return nullptr;
+}
+
+// All pools and single connections of a process must agree on their server.
+server_choice& choice_for(const std::string& connection_string) {
+  static std::mutex lock;
+  // NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): threads may connect during the exit
+  static auto& choices = *new std::map<std::string, server_choice>();
+  const std::lock_guard hold(lock);
+  return choices[connection_string];
 }
 
 }  // namespace
@@ -343,14 +385,23 @@ error check_connection_string(const std::string& text) {
   return {};
 }
 
-std::unique_ptr<sql_connection> open_postgresql(const store_section& settings, std::uint64_t chosen) {
+std::unique_ptr<sql_connection> open_postgresql(const store_section& settings) {
   auto newest = open_session(settings, "read-write");
-  if (newest->run().generation == chosen) return newest;
-  for (const server_address& server : newest->other_servers()) {
-    if (auto other = open_if_newer(settings, server, *newest)) newest = std::move(other);
+  if (newest->history().system.empty()) return newest;
+  server_choice& choice = choice_for(settings.postgresql);
+  if (choice.has_taken(newest->run().generation)) return newest;
+  const server_list servers = newest->servers();
+  for (const server_address& server : servers.untried) {
+    auto other = probe(settings, server);
+    if (other && other->history().is_ahead_of(newest->history())) newest = std::move(other);
   }
-  // A connection that has ended meanwhile fails at its first use.
-  std::ignore = newest->begin_use(std::chrono::steady_clock::now() + settings.timeout);
+  const time_point now = std::chrono::steady_clock::now();
+  if (!choice.take(newest->run().generation, newest->history(), now))
+    throw sql_error(
+        errc::unavailable,
+        "PostgreSQL: only a former primary accepts writes; stop it, or it is used in 30 s");
+  if (!newest->begin_use(now + settings.timeout))
+    throw sql_error(errc::unavailable, "PostgreSQL: the server has closed the connection");
   return newest;
 }
 

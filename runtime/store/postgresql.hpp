@@ -11,8 +11,7 @@ namespace troupe::store {
 
 /// Reads the password file each time, so that a password can change while the node runs.
 /// A former primary may accept writes again, so of several servers that do it takes the one that was promoted last.
-/// It does not compare them if the first is in the generation `chosen`, that of an earlier connection.
-[[nodiscard]] std::unique_ptr<sql_connection> open_postgresql(const store_section& settings, std::uint64_t chosen = 0);
+[[nodiscard]] std::unique_ptr<sql_connection> open_postgresql(const store_section& settings);
 /// The same, but if no server may be written to, it takes one that may be read.
 [[nodiscard]] std::unique_ptr<sql_connection> open_postgresql_to_read(
     const store_section& settings);
@@ -25,7 +24,7 @@ inline constexpr std::string_view unreadable_password = "PostgreSQL: the passwor
 
 /// One run of a database server. Only between two runs can it lose commits.
 struct server_run {
-  std::uint64_t generation = 0;  // the same for all its clients; 0 if the engine has no runs
+  std::uint64_t generation = 0;   // the same for all its clients; 0 if the engine has no runs
   std::int64_t recovered_ms = 0;  // the time of the last commit that it has recovered; 0 if unknown
 };
 

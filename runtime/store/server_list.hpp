@@ -14,7 +14,11 @@ struct server_address {
   std::string port = {};
 };
 
-/// The servers that libpq has not tried, because it takes the first one that suits.
-[[nodiscard]] std::vector<server_address> servers_behind(PGconn* connection);
+struct server_list {
+  bool has_several = false;
+  std::vector<server_address> untried;  // libpq takes the first one that suits.
+};
+
+[[nodiscard]] server_list servers_of(PGconn* connection);
 
 }  // namespace troupe::store

@@ -25,6 +25,7 @@ struct shared_state {
   std::function<error()> check_writing = [] { return error{}; };
   std::vector<module_tables> modules;  // The store module sets them before the store is used.
   std::atomic<bool> has_module_tables = false;
+  std::atomic<std::uint64_t> generation_of_module_tables = 0;  // A failover may lose a migration.
 
   /// Connects and upgrades the tables of the modules, unless that has succeeded before.
   [[nodiscard]] error prepare_module_tables();

@@ -119,10 +119,17 @@ result<stored_value> read_or_recall(store::shared_state& state, const store::sna
   return *std::move(stale);
 }
 
+void upgrade_modules(store::shared_state& state, sql_connection& connection) {
+  store::upgrade(connection, state.modules);
+  state.generation_of_module_tables = store::run_of(connection).generation;
+}
+
 // A mistake of the module is no failure of the database.
 error run_for_module(store::shared_state& state, const std::function<void(sql_connection&)>& work) {
   if (auto problem = state.prepare_module_tables()) return problem;
   return state.pool.run([&](sql_connection& connection) {
+    if (store::run_of(connection).generation != state.generation_of_module_tables)
+      upgrade_modules(state, connection);
     try {
       work(connection);
     } catch (const store::sql_error& failure) {
@@ -142,7 +149,7 @@ error run_for_module(store::shared_state& state, const std::function<void(sql_co
 
 error store::shared_state::prepare_module_tables() {
   if (has_module_tables) return {};
-  auto problem = pool.run([&](sql_connection& connection) { upgrade(connection, modules); });
+  auto problem = pool.run([&](sql_connection& connection) { upgrade_modules(*this, connection); });
   if (!problem) has_module_tables = true;
   return problem;
 }

@@ -113,13 +113,13 @@ exit_code acknowledge(invocation& call, console& /*io*/) {
   call.fail_with(exit_code::bad_input);
   return call.present(call.ask("POST", "/v1/cluster/acknowledge", call.query()),
                       [](const nlohmann::json& page, console& io) {
-    if (!page.contains("period")) {
-      io.out << "No loss is reported.\n";
-      return;
-    }
-    io.out << "The loss " << clean_text(page.value("period", ""))
-           << " is no longer reported. The audit log keeps it.\n";
-  });
+                        if (!page.contains("period")) {
+                          io.out << "No loss is reported.\n";
+                          return;
+                        }
+                        io.out << "The loss " << clean_text(page.value("period", ""))
+                               << " is no longer reported. The audit log keeps it.\n";
+                      });
 }
 
 error write_pair(const std::string& stem, const result<cluster::key_pair>& pair) {

@@ -108,7 +108,8 @@ result<store_response> execute_in(store::database& pool, const store_request& re
   return query_for(request, pool, [&](store::sql_connection& connection) {
     store_response response{.fencing = request.fencing};
     switch (request.kind) {
-      case action::identify: return identify_store(connection, pool.run_of(connection).generation != 0);
+      case action::identify:
+        return identify_store(connection, pool.run_of(connection).generation != 0);
       case action::acquire:
         response.fencing = store::acquire_lease(connection, term.name, owner, lease_time);
         break;
@@ -126,7 +127,9 @@ result<store_response> execute_in(store::database& pool, const store_request& re
         connection.execute_script("COMMIT");
         break;
       case action::sweep_keys: return sweep_vacant_keys(connection, request);
-      case action::build_indexes: response.has_more = !store::build_key_indexes(connection, request.keeps_value_indexes); break;
+      case action::build_indexes:
+        response.has_more = !store::build_key_indexes(connection, request.keeps_value_indexes);
+        break;
       case action::claim_key:
         response = std::move(claim_keys(connection, {&request, 1}, owner).front());
         break;
@@ -138,7 +141,8 @@ result<store_response> execute_in(store::database& pool, const store_request& re
 result<store_response> build_indexes_in(store::database& pool, const store_section& settings,
                                         const store_request& request) {
   result<store_response> plan = query_for(request, pool, [&](store::sql_connection& connection) {
-    store_response found{.has_more = store::needs_index_build(connection, request.keeps_value_indexes)};
+    store_response found{.has_more =
+                             store::needs_index_build(connection, request.keeps_value_indexes)};
     if (!found.has_more && !request.keeps_value_indexes && store::lacks_tag_column(connection))
       found.value = "add the column `tag` to troupe_values; `troupe help store` says how";
     return found;

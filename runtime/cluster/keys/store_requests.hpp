@@ -20,7 +20,8 @@ namespace troupe::cluster {
 inline constexpr duration index_build_time = std::chrono::hours(1);
 /// Executes `build_indexes` on a connection of its own, which has that time.
 [[nodiscard]] result<store_response> build_indexes_in(store::database& pool,
-                                                      const store_section& settings, const store_request& request);
+                                                      const store_section& settings,
+                                                      const store_request& request);
 
 /// Executes `write_key` requests of different keys and one generation in one commit. After `fenced`, none is written.
 [[nodiscard]] result<store_response> write_keys_in(store::database& pool,

@@ -1,6 +1,7 @@
 // What the store owes to the other users of its server.
 
 #include "runtime/store/postgresql.hpp"
+#include "runtime/store/server_choice.hpp"
 #include "tests/runtime/store/store_fixture.hpp"
 
 namespace troupe::store {
@@ -57,9 +58,23 @@ TEST_F(a_client_of_postgresql, passes_over_a_former_primary_that_accepts_writes_
   server->keep_copy();
   settings.postgresql = server->promote_copy_beside();
   server->start();
-  const std::uint64_t promoted = run_of(*open_postgresql(settings)).generation;
-  EXPECT_EQ(open_postgresql(settings)->execute("SHOW port"), sql_rows{{"5433"}});
-  EXPECT_EQ(open_postgresql(settings, promoted)->execute("SHOW port"), sql_rows{{"5433"}});
+  for (int connection = 0; connection < 2; ++connection)
+    EXPECT_EQ(open_postgresql(settings)->execute("SHOW port"), sql_rows{{"5433"}});
+  server->crash_copy();
+  EXPECT_THROW(std::ignore = open_postgresql(settings), sql_error);
+}
+
+TEST(a_choice_of_servers, takes_a_former_primary_only_after_30_seconds_without_the_newer_one) {
+  server_choice choice;
+  const time_point start;
+  const server_history former{"system", "00000009"};
+  EXPECT_TRUE(choice.take(2, {"system", "0000000A"}, start));
+  EXPECT_FALSE(choice.take(1, former, start));
+  EXPECT_FALSE(choice.take(1, former, start + 1h));  // The newer one has served meanwhile.
+  EXPECT_FALSE(choice.take(1, former, start + 1h + 29'999ms));
+  EXPECT_TRUE(choice.has_taken(2));
+  EXPECT_TRUE(choice.take(1, former, start + 1h + 30s));
+  EXPECT_TRUE(choice.take(3, {"another system", "00000001"}, start + 2h));
 }
 
 TEST_F(a_client_of_postgresql, makes_the_tables_of_a_module_again_that_a_failover_has_lost) {
@@ -75,7 +90,6 @@ TEST_F(a_client_of_postgresql, makes_the_tables_of_a_module_again_that_a_failove
   EXPECT_FALSE(write());
   server->crash();
   server->promote_copy();
-  ASSERT_TRUE(sql("SELECT 1"));
   EXPECT_FALSE(write());
 }
 

@@ -31,7 +31,7 @@ class real_postgresql {
   }
   ~real_postgresql() {
     if (is_running_) crash();
-    if (has_second_) run("pg_ctl -D copy -m immediate stop");
+    if (has_second_) crash_copy();
   }
   real_postgresql(const real_postgresql&) = delete;
   real_postgresql& operator=(const real_postgresql&) = delete;
@@ -58,6 +58,10 @@ class real_postgresql {
     start();
     run("pg_ctl -D data promote");
   }
+  void crash_copy() {
+    run("pg_ctl -D copy -m immediate stop");
+    has_second_ = false;
+  }
   /// The copy becomes a second primary. Returns an address with both servers, the first one first.
   std::string promote_copy_beside() {
     shell("touch copy/standby.signal");
@@ -76,7 +80,7 @@ class real_postgresql {
   // PostgreSQL does not run as root.
   void run(std::string_view command) const {
     shell(concat({::geteuid() == 0 ? "setpriv --reuid=65534 --regid=65534 --clear-groups " : "",
-                "$(ls -d /usr/lib/postgresql/*/bin | tail -n 1)/", command, " >/dev/null"}));
+                  "$(ls -d /usr/lib/postgresql/*/bin | tail -n 1)/", command, " >/dev/null"}));
   }
 
   test::temporary_folder folder_;
