@@ -60,9 +60,6 @@ std::vector<duration> clock_vote::votes() const {
 }
 
 bool clock_vote::apply_to(wall_clock& clock) {
-  const auto unless_near = [&clock](duration offset) {
-    return agree(offset, clock.offset()) ? clock.offset() : offset;
-  };
   const std::vector<duration> all = votes();
   if (all.size() > 1) {
     for (const duration candidate : {clock.offset(), system_, median_of(all)}) {
@@ -73,6 +70,13 @@ bool clock_vote::apply_to(wall_clock& clock) {
     }
     if (is_confirmed_) return false;
   }
+  return apply_without_majority(clock);
+}
+
+bool clock_vote::apply_without_majority(wall_clock& clock) {
+  const auto unless_near = [&clock](duration offset) {
+    return agree(offset, clock.offset()) ? clock.offset() : offset;
+  };
   const auto follow = [&](duration offset) {
     const duration adopted = unless_near(offset);
     const duration earliest = std::min({adopted, system_, database_.value_or(system_)});

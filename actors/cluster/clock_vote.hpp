@@ -46,6 +46,7 @@ class clock_vote {
   };
 
   [[nodiscard]] std::vector<duration> votes() const;
+  bool apply_without_majority(wall_clock& clock);
 
   duration system_;
   std::optional<duration> database_;

@@ -97,8 +97,9 @@ void store_monitor::tick() {
   }
   if (needs_store && view->problem.empty() && hub_->store.status().problem.empty())
     visit_store(self, is_full);
-  if (is_full && !needs_store) stored_ = {};
-  if (is_full) report_pending_work(keyed_services);
+  if (!is_full) return;
+  if (!needs_store) stored_ = {};
+  report_pending_work(keyed_services);
 }
 
 // The store logs, counts and reports its failures itself.

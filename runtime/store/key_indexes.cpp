@@ -124,7 +124,7 @@ void add_tag_column(sql_connection& connection) {
   if (uses_sqlite(connection)) return;
   const tag_terms terms = terms_of_values(connection);
   connection.execute_script(
-      concat({"SET LOCAL lock_timeout = '500ms'; ALTER TABLE troupe_values SET (fillfactor = 90), "
+      concat({"SET LOCAL lock_timeout = '500ms'; ALTER TABLE troupe_values SET (fillfactor = 90), ",
               "ADD COLUMN IF NOT EXISTS tag BYTEA GENERATED ALWAYS AS (CASE WHEN ",
               terms.is_work_row, " OR ", terms.is_vacancy_row, " THEN ", terms.tag,
               " END) STORED; SET LOCAL lock_timeout TO DEFAULT"}));

@@ -30,6 +30,12 @@ wire::Reply unconfirmed_by_store(const error& reason) {
   return reply;
 }
 
+wire::Reply fenced_since(std::uint64_t generation, const cluster_context& context) {
+  return uncommitted(generation == context.store_generation
+                         ? "another node has claimed the key during the request"
+                         : new_generation_text);
+}
+
 store_request write_without_state() {
   return {.kind = store_request::action::write_key, .keeps_state = true};
 }
@@ -497,10 +503,7 @@ void stored_keys::write(const entry_ptr& key, store_request request, wire::Reply
     end_claim(*key);
     if (has_work || response.error().code == errc::fenced) work().review_later(key->name);
     if (response.error().code == errc::fenced)
-      return end_turn(key, current,
-                      uncommitted(generation == parts().context.store_generation
-                                      ? "another node has claimed the key during the request"
-                                      : new_generation_text));
+      return end_turn(key, current, fenced_since(generation, parts().context));
     end_turn(key, current, unconfirmed_by_store(response.error()));
   };
   context.store.execute(std::move(request), then_deliver(std::move(written)));

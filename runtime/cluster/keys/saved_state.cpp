@@ -181,6 +181,18 @@ std::size_t packed_values(const declared_field& field, const std::string& bytes)
   }
 }
 
+void count_field(const declared_field* declared, const saved_field& saved, const field_path& path,
+                 found_fields& found) {
+  const bool is_packed = declared != nullptr && declared->is_packable() &&
+                         saved.type() == saved_field::TYPE_LENGTH_DELIMITED;
+  found.counts[path] += is_packed ? packed_values(*declared, saved.length_delimited()) : 1;
+  if (declared == nullptr) {
+    found.with_unknown.emplace(path.begin(), path.end() - 1);
+  } else if (declared->real_containing_oneof() != nullptr) {
+    found.oneof_members.insert(path);
+  }
+}
+
 // Without a descriptor, all bytes that can be a message count as one.
 // NOLINTNEXTLINE(misc-no-recursion): the length of `path` bounds it
 void count_fields(const google::protobuf::Descriptor* type, const saved_fields& fields,
@@ -191,13 +203,8 @@ void count_fields(const google::protobuf::Descriptor* type, const saved_fields& 
         type == nullptr ? nullptr : type->FindFieldByNumber(saved.number());
     const auto* const nested_type = declared == nullptr ? nullptr : declared->message_type();
     const bool has_length = saved.type() == saved_field::TYPE_LENGTH_DELIMITED;
-    if (declared == nullptr) found.with_unknown.insert(path);
     path.push_back(saved.number());
-    if (declared != nullptr && declared->real_containing_oneof() != nullptr)
-      found.oneof_members.insert(path);
-    found.counts[path] += has_length && declared != nullptr && declared->is_packable()
-                              ? packed_values(*declared, saved.length_delimited())
-                              : 1;
+    count_field(declared, saved, path, found);
     saved_fields nested;
     if (saved.type() == saved_field::TYPE_GROUP)
       count_fields(nested_type, saved.group(), path, found);

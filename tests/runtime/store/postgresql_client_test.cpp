@@ -11,7 +11,9 @@ class a_client_of_postgresql : public store_fixture {
  protected:
   a_client_of_postgresql() : store_fixture(true) {}
 
-  std::string value_of(const std::string& statement) const { return sql(statement)->at(0).at(0); }
+  [[nodiscard]] std::string value_of(const std::string& statement) const {
+    return sql(statement)->at(0).at(0);
+  }
   /// It waits in the server, for a minute at most.
   void wait_until(const std::string& condition) const {
     ASSERT_TRUE(
