@@ -1,5 +1,6 @@
 // The functions of the public interface (runtime/include/troupe/store.hpp).
 
+#include <troupe/audit.hpp>
 #include <troupe/store.hpp>
 #include <troupe/support/hex.hpp>
 #include <troupe/support/text.hpp>
@@ -82,18 +83,22 @@ error flush_queued(store::shared_state& state) {
   return state.queued.flush(std::bind_front(apply_to, std::ref(state)));
 }
 
+store::audited_write new_write(audit_entry entry, std::optional<std::string> value) {
+  std::random_device random;
+  return {.id = join(std::array{random(), random(), random(), random()}, "",
+                     [](auto part) { return hex_number(part, 8); }),
+          .time_ms = store::system_milliseconds(),
+          .entry = std::move(entry),
+          .setting_value = std::move(value)};
+}
+
 error write_audited(store::shared_state& state, audit_entry entry, std::optional<std::string> value,
                     when_down policy) {
   if (auto problem = check_texts({entry.user, entry.action, entry.detail})) return problem;
   if (policy == when_down::queue && value && value->size() > store::outbox::max_value_bytes) {
     return {errc::too_large, "a value that may be queued has at most 64 KiB"};
   }
-  std::random_device random;
-  const store::audited_write write{.id = join(std::array{random(), random(), random(), random()},
-                                              "", [](auto part) { return hex_number(part, 8); }),
-                                   .time_ms = store::system_milliseconds(),
-                                   .entry = std::move(entry),
-                                   .setting_value = std::move(value)};
+  const store::audited_write write = new_write(std::move(entry), std::move(value));
   auto problem = flush_queued(state);  // Earlier writes go first.
   if (!problem) problem = apply_to(state, write);
   return problem && policy == when_down::queue ? state.queued.add(write) : problem;
@@ -146,6 +151,11 @@ error run_for_module(store::shared_state& state, const std::function<void(sql_co
 }
 
 }  // namespace
+
+error store::audit_later(const durable_store& target, audit_entry entry) {
+  if (auto problem = check_texts({entry.user, entry.action, entry.detail})) return problem;
+  return target.implementation()->queued.add(new_write(std::move(entry), std::nullopt));
+}
 
 error store::shared_state::prepare_module_tables() {
   if (has_module_tables) return {};

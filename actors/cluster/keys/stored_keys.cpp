@@ -30,10 +30,10 @@ wire::Reply unconfirmed_by_store(const error& reason) {
   return reply;
 }
 
-wire::Reply fenced_since(std::uint64_t generation, const cluster_context& context) {
-  return uncommitted(generation == context.store_generation
-                         ? "another node has claimed the key during the request"
-                         : new_generation_text);
+const char* reason_for_fence(std::uint64_t generation, const cluster_context& context) {
+  return generation == context.store_generation
+             ? "another node has claimed the key during the request"
+             : new_generation_text;
 }
 
 store_request write_without_state() {
@@ -503,7 +503,7 @@ void stored_keys::write(const entry_ptr& key, store_request request, wire::Reply
     end_claim(*key);
     if (has_work || response.error().code == errc::fenced) work().review_later(key->name);
     if (response.error().code == errc::fenced)
-      return end_turn(key, current, fenced_since(generation, parts().context));
+      return end_turn(key, current, uncommitted(reason_for_fence(generation, parts().context)));
     end_turn(key, current, unconfirmed_by_store(response.error()));
   };
   context.store.execute(std::move(request), then_deliver(std::move(written)));

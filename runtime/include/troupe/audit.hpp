@@ -33,4 +33,8 @@ std::int64_t append_audit(sql_connection& connection, audit_entry entry,
 /// Vouches for the text of a seal that the caller's transaction has changed.
 void record_redaction(sql_connection& connection, const std::string& seal);
 
+/// For a change outside of the store that must not wait for the database. The record goes into the outbox, from which a node
+/// takes it within a second.
+[[nodiscard]] error audit_later(const durable_store& target, audit_entry entry);
+
 }  // namespace troupe::store

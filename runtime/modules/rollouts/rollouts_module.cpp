@@ -1,6 +1,7 @@
 #include "runtime/modules/rollouts/rollouts_module.hpp"
 
 #include <troupe/alerts.hpp>
+#include <troupe/audit.hpp>
 #include <troupe/process.hpp>
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/number_text.hpp>
@@ -344,10 +345,9 @@ error rollouts_module::roll_back_locally(const std::string& service, const order
       concat({*text, note.reason.empty() ? "" : "; reason: ", clean_text(note.reason)})};
   report_change("rollout", service, rollback);
   // Nothing may keep the node from leaving a bad version, so the record comes afterwards.
-  if (const error problem = store_.audit(
-          {note.user.empty() ? "program" : clean_text(note.user), "rollout local rollback",
-           clean_text(concat({service, ": ", rollback.detail}).substr(0, 1500))},
-          when_down::queue))
+  if (const error problem = store::audit_later(
+          store_, {note.user.empty() ? "program" : clean_text(note.user), "rollout local rollback",
+                   clean_text(concat({service, ": ", rollback.detail}).substr(0, 1500))}))
     parts_.log.error("local_rollback_not_audited",
                      {{"service", service}, {"reason", problem.text}});
   return {};

@@ -407,6 +407,7 @@ class Versions(unittest.TestCase):
             store.execute("BEGIN EXCLUSIVE")
             self.assertIn("on this node alone", self.order("rollout rollback model --local"))
             self.assertEqual(self.call(), "old 1")
+        self.wait_until(lambda: "local rollback" in self.order("rollout history"))
 
     def test_a_local_rollback_outlasts_a_restart_until_the_store_has_one_too(self):
         self.write({"next/model.py": CODE, "next/weights": "2"})
