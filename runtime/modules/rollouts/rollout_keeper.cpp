@@ -42,6 +42,10 @@ void rollout_keeper::tick() {
                              rank_for_gates(*follower_.state()->others, deps_.versions.node().id));
   const error problem = !follower_.has_left_ && follower_.is_awake() ? exchange() : error{};
   if (problem) next_reading_ = {};
+  // The record of a local rollback waits there, and no other module may use the store. That reports its failures itself.
+  if (!problem && follower_.is_awake() &&
+      (!std::exchange(has_seen_outbox_, true) || deps_.store.status().queued_writes > 0))
+    static_cast<void>(deps_.store.recover());
   if (problem.text != *follower_.problem_.get()) follower_.problem_.set(problem.text);
   end_of_tick_ = deps_.node.now();
 }

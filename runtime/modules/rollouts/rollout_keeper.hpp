@@ -48,6 +48,7 @@ class rollout_keeper {
   std::int64_t reward_sequence_ = 0;  // A reward that is read twice counts once.
   node_report reported_;              // without its counts
   bool is_report_due_ = true;
+  bool has_seen_outbox_ = false;  // An earlier process may have left a record in it.
   time_point end_of_tick_;
   time_point next_reading_;
   time_point next_report_;
