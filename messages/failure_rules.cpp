@@ -42,7 +42,7 @@ failure_verdict verdict_on_code(errc code) {
 }  // namespace
 
 failure_cause cause_of_number(std::uint32_t number) noexcept {
-  const bool is_known = number <= static_cast<std::uint32_t>(failure_cause::route);
+  const bool is_known = number <= static_cast<std::uint32_t>(failure_cause::ended_actor);
   return is_known ? static_cast<failure_cause>(number) : failure_cause::unknown;
 }
 
@@ -54,6 +54,7 @@ failure_verdict verdict_on(const error& failure) noexcept {
       verdict.is_final = verdict.is_kept = verdict.uses_attempt = false;
       break;
     case failure_cause::quarantine: verdict.is_kept = false; break;
+    case failure_cause::ended_actor: return {.is_final = true, .uses_attempt = true};
     case failure_cause::limit:
     case failure_cause::too_little_time:
       if (failure.code == errc::deadline_exceeded) verdict.counts_against = blame::load;

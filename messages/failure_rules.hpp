@@ -25,6 +25,7 @@ enum class detail::failure_cause : std::uint8_t {
   too_little_time = 11,  // Its caller or a queue has left the handler too little of the deadline.
   server_state = 12,  // Another server refuses it for now, for a conflict or for its credentials.
   route = 13,         // The way to another node: its limits, or no member that takes the call.
+  ended_actor = 14,   // A spawned actor has ended, or the receiver of a notice.
 };
 using detail::failure_cause;
 
@@ -47,6 +48,14 @@ using detail::failure_cause;
 /// Whether the cause has struck this very call, and not one that its handler has made.
 [[nodiscard]] inline bool is_caused_by(failure_cause cause, const error& failure) noexcept {
   return failure.cause == cause && !failure.is_passed_on;
+}
+
+/// What a notice gets that nobody needs any more. It is no lost message.
+[[nodiscard]] inline error unwanted_notice() {
+  return caused_by(failure_cause::ended_actor, {errc::cancelled, "the watch has ended"});
+}
+[[nodiscard]] inline bool is_unwanted_notice(const error& failure) noexcept {
+  return failure.code == errc::cancelled && is_caused_by(failure_cause::ended_actor, failure);
 }
 
 /// Whom a failure counts against.

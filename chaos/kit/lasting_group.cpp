@@ -10,13 +10,15 @@ lasting_client::lasting_client(const std::shared_ptr<lasting_host>& host, finder
     : standalone_client(host, dynamic_cast<const hosted_client&>(*find()).deadline(), {}),
       host_(host),
       find_(std::move(find)),
-      key_(find_()->key_name()) {}
+      key_(find_()->key_name()),
+      service_(find_()->address().name) {}
 
 lasting_client::lasting_client(const lasting_client& all, std::string key, finder find)
     : standalone_client(all.host_, all.deadline(), {}),
       host_(all.host_),
       find_(std::move(find)),
-      key_(std::move(key)) {}
+      key_(std::move(key)),
+      service_(all.service_) {}
 
 void lasting_client::count_rejection() {
   if (host_->exists) find_()->count_rejection();
@@ -51,6 +53,18 @@ std::shared_ptr<detail::service_client> lasting_client::client_of_key(
 error lasting_client::watch_key(const std::shared_ptr<service_client>& watcher,
                                 const detail::any_value& notice) {
   return host_->exists ? find_()->watch_key(watcher, notice) : lasting_host::not_running();
+}
+
+std::shared_ptr<detail::key_cell> lasting_client::key_in_memory() {
+  return host_->exists ? find_()->key_in_memory() : nullptr;
+}
+
+std::shared_ptr<detail::service_client> lasting_client::spawn(detail::spawn_order& order) {
+  if (!host_->exists) return detail::missing_service();
+  const std::shared_ptr<service_client> actor = find_()->spawn(order);
+  if (!actor) return nullptr;
+  return std::make_shared<lasting_client>(*this, std::string(actor->key_name()),
+                                          [actor] { return actor; });
 }
 
 error lasting_client::try_send(detail::outgoing_request& request,

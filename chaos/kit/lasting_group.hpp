@@ -75,6 +75,12 @@ class lasting_client final : public detail::standalone_client {
   [[nodiscard]] std::string_view key_name() const override { return key_; }
   [[nodiscard]] error watch_key(const std::shared_ptr<service_client>& watcher,
                                 const detail::any_value& notice) override;
+  [[nodiscard]] std::shared_ptr<detail::key_cell> key_in_memory() override;
+  /// The actor ends with the start of the node that has it.
+  [[nodiscard]] std::shared_ptr<service_client> spawn(detail::spawn_order& order) override;
+  [[nodiscard]] detail::service_address address() const override {
+    return {service_, host_->current.get()};
+  }
 
  private:
   [[nodiscard]] error try_send(detail::outgoing_request& request,
@@ -83,6 +89,7 @@ class lasting_client final : public detail::standalone_client {
   const std::shared_ptr<lasting_host> host_;
   const finder find_;
   const std::string key_;
+  const std::string service_;
 };
 
 /// Passes each change on to the group of the latest start, and remembers how to repeat it.

@@ -42,6 +42,7 @@ void add_work_of(const detail::node_core& core, std::uint32_t node, detail::back
     if (found) {
       all.pending.merge(found->pending);
       std::ranges::move(found->dead_letters, std::back_inserter(all.dead_letters));
+      for (const auto& [defect, count] : found->stray_actors) all.stray_actors[defect] += count;
       all.next_timer = std::min(all.next_timer, found->next_timer);
       all.dead_rows = std::max(all.dead_rows, found->dead_rows);  // Members share their store.
     } else {

@@ -82,6 +82,7 @@ void program_node::on_ended(std::unique_ptr<detail::node_core> ended) {
 void program_node::on_log_line(log_level level, std::string_view event,
                                std::span<const log_field> fields) {
   simulated_node::on_log_line(level, event, fields);
+  if (copy_log) copy_log(level, event, fields);
   if (level >= log_level::warn) ++all_warnings_[std::string(event)];
 }
 

@@ -32,6 +32,8 @@ class program_node final : public simulated_node {
   /// Repeats the order each second until all breakers of services have confirmed it.
   bool order_breakers(breaker_order order) override;
 
+  std::function<void(log_level, std::string_view event, std::span<const log_field>)> copy_log;
+
  private:
   [[nodiscard]] std::unique_ptr<detail::node_core> make_core(detail::tree_hooks hooks) override;
   void on_started() override;

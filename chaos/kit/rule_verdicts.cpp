@@ -45,6 +45,8 @@ class rule_check {
 
   [[nodiscard]] std::vector<violation> evaluate(const std::map<std::string, item_record>& items) {
     for (const std::string& work : evidence_.stuck) add("progress", "still pending: " + work);
+    for (const auto& [defect, count] : evidence_.stray_actors)
+      add("lifetime", fmt::format("{} spawned actors {}", count, defect));
     check_items(items);
     check_deletions();
     check_loads();

@@ -11,8 +11,9 @@
 
 namespace troupe::chaos {
 
-inline constexpr std::array<std::string_view, 6> general_rule_names{
-    "progress", "conservation", "recovery", "isolation", "bounded_cost", "honest_health"};
+inline constexpr std::array<std::string_view, 7> general_rule_names{
+    "progress",     "conservation",  "recovery", "isolation",
+    "bounded_cost", "honest_health", "lifetime"};
 
 /// Rows and series that a run may leave behind without a reason.
 inline constexpr std::uint64_t tolerated_leftovers = 100;
@@ -44,6 +45,7 @@ struct rule_evidence {
   std::vector<std::string> stuck;
   std::map<std::string, double> warnings;  // of all logs, by event
   std::map<std::string, run_count> runs;
+  std::map<std::string, std::uint64_t> stray_actors;  // see `background_work`
   std::uint64_t dead_rows = 0;
   std::map<std::string, std::uint64_t>
       added_series;  // by metric; no further actor accounts for them

@@ -138,6 +138,7 @@ void rule_watch::settle() {
     if (lasting.pending.empty() && lasting.next_timer > half_time) break;
   }
   evidence_.stuck = summary_of(lasting);
+  evidence_.stray_actors = find_pending_work(world_).stray_actors;
   sample_health();
   pass(settle_period);
 

@@ -72,6 +72,13 @@ chaos::program_node& service_world::start_node(const std::string& name,
   };
   auto& added = add_node<chaos::program_node>(options_.settings, modules, name, surroundings_,
                                               prepare_tracer);
+  added.copy_log = [sink = log_sink_, name](log_level level, std::string_view event,
+                                            std::span<const log_field> fields) {
+    if (!*sink || !(*sink)->wants(level)) return;
+    std::vector<log_field> all{{"node", name}};
+    all.insert(all.end(), fields.begin(), fields.end());
+    (*sink)->write(level, event, all, {});
+  };
   const auto& observed = added.observed();
   added.start();
   const auto has_started = [&] { return added.is_up() || !observed.start_problem.empty(); };

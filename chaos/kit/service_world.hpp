@@ -55,6 +55,7 @@ class service_world final : public chaos::simulated_world {
   [[nodiscard]] chaos::rule_watch* watch() const noexcept { return watch_.get(); }
   [[nodiscard]] chaos::rolling_restart& restarts() noexcept { return restarts_; }
   void violate(const std::string& rule);
+  void log_to(std::shared_ptr<log_sink> sink) { *log_sink_ = std::move(sink); }
   /// The invariant under which the history lists the violations from now on.
   void blame(std::string invariant) { invariant_ = std::move(invariant); }
 
@@ -100,6 +101,9 @@ class service_world final : public chaos::simulated_world {
   std::unique_ptr<chaos::rule_watch> watch_;
   chaos::rolling_restart restarts_{clock()};
   chaos::recent_spans spans_;
+  // The nodes may log while this object ends.
+  const std::shared_ptr<std::shared_ptr<log_sink>> log_sink_ =
+      std::make_shared<std::shared_ptr<log_sink>>();
   trace_id answered_trace_;  // while the program looks at a response
   simulation_report report_;
 };

@@ -68,6 +68,8 @@ void simulation::require(const std::string& rule, std::function<bool()> holds) {
 
 void simulation::violate(const std::string& rule) { world_->violate(rule); }
 
+void simulation::log_to(std::shared_ptr<log_sink> sink) { world_->log_to(std::move(sink)); }
+
 simulation_report simulation::run(duration time) { return world_->run(time); }
 
 simulation_report simulation::play(const std::string& scenario_file) {

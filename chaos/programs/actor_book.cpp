@@ -92,12 +92,6 @@ bool actor_book::is_promised(const entry& sent) const {
   return !is_bounded || (plan_.is_local() && !sent.rejection && !has_option("keys.max_keys"));
 }
 
-bool actor_book::must_be_counted(const entry& lost) const {
-  if (lost.message.via != message_kind::notice) return lost.message.via == message_kind::send;
-  return !lost.rejection && entries_.at(lost.message.cause).has_finished &&
-         (is_calm_ || !plan_.saves);
-}
-
 // Under a fault, a message may count as lost although its handler has finished.
 void actor_book::settle(std::optional<std::uint64_t> counted) {
   std::uint64_t min_lost = 0;
@@ -109,7 +103,7 @@ void actor_book::settle(std::optional<std::uint64_t> counted) {
           fmt::format("conservation: {} was not handled. {}", name_of(id), sent.rejection.text));
     if (sent.has_finished && !is_failure(sent.message.step)) continue;
     ++max_lost;
-    if (must_be_counted(sent)) ++min_lost;
+    if (sent.message.via == message_kind::send) ++min_lost;
   }
   if (counted && (*counted < min_lost || (is_calm_ && *counted > max_lost)))
     violate(fmt::format("conservation: {} to {} messages were lost, and {} counted", min_lost,

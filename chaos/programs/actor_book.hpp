@@ -52,7 +52,6 @@ class actor_book {
     return plan_.service.options.contains(name);
   }
   [[nodiscard]] bool is_promised(const entry& sent) const;
-  [[nodiscard]] bool must_be_counted(const entry& lost) const;
   [[nodiscard]] std::string name_of(std::size_t id) const;
 
   const actor_plan plan_;

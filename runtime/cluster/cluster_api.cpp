@@ -142,7 +142,8 @@ std::shared_ptr<detail::service_client> cluster_handle::make_client(
 
 void cluster_handle::add_keyed_service(const std::string& name, const keyed_options& settings,
                                        const detail::service_codecs& codecs,
-                                       detail::keyed_factory make, detail::suspension_test suspends, bool declares_requests) {
+                                       detail::keyed_factory make, detail::suspension_test suspends,
+                                       bool declares_requests, const detail::keyed_class& worker) {
   if (is_worker_process()) return;
   auto& hub = *running_hub(module_);
   constexpr std::uint32_t default_max_timers = 100;  // as on a plain node
@@ -152,9 +153,12 @@ void cluster_handle::add_keyed_service(const std::string& name, const keyed_opti
   auto added = add_runners(
       module_,
       detail::define_keys(name, codecs,
- {.options = settings,
- .runners = {std::move(make), codecs.request.encode, max_timers},
- .suspends = suspends,
+                          {.options = settings,
+                           .runners = {.make = std::move(make),
+                                       .encode = codecs.request.encode,
+                                       .max_timers = max_timers,
+                                       .worker = worker},
+                           .suspends = suspends,
                            .uses_all_threads = declares_requests,
                            .cluster = shared,
                            .max_ahead = hub.settings.max_calls / 64}),
@@ -186,19 +190,22 @@ void cluster_handle::add_keyed_service(const std::string& name, const keyed_opti
 
 void cluster_handle::add_version_of_keys(const std::string& name, const std::string& version,
                                          const detail::service_codecs& codecs,
-                                         detail::keyed_factory make) {
+                                         detail::keyed_factory make,
+                                         const detail::keyed_class& worker) {
   if (is_worker_process()) return;
   const auto desired = running_hub(module_)->desired.get();
   const cluster::local_service* first = desired->find(name);
   if (first == nullptr || !cluster::is_keyed(first->offer))
     throw std::invalid_argument(concat({"there is no keyed service '", name, "'; add it first"}));
-  module_.services().implementation()->add_version(as_runners(
-      {.name = name,
-       .options = {.version = version},
-       .make_worker =
-           key_runners({std::move(make), codecs.request.encode, first->limits.max_timers}),
-       .inherits_options = true},
-      codecs));
+  module_.services().implementation()->add_version(
+      as_runners({.name = name,
+                  .options = {.version = version},
+                  .make_worker = key_runners({.make = std::move(make),
+                                              .encode = codecs.request.encode,
+                                              .max_timers = first->limits.max_timers,
+                                              .worker = worker}),
+                  .inherits_options = true},
+                 codecs));
 }
 
 void cluster_handle::add_singleton_service(const std::string& name, service_options settings,

@@ -194,7 +194,7 @@ void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target
 }
 
 /// Returns the key if the memory of this node may have it.
-const std::string* key_in_memory(const local_service* local, const cluster_client::target& target,
+const std::string* key_kept_here(const local_service* local, const cluster_client::target& target,
                                  const std::string& own_key, const call_attributes& attributes) {
   if (local == nullptr || !local->keys || !have_same_types(local->codecs, target.codecs) ||
       !target.calls.member.empty() || target.calls.cancels_if_local) {
@@ -294,7 +294,7 @@ std::optional<error> post_on_this_node(const cluster_client::target& target,
   const auto desired = target.hub->desired.get();
   const local_service* local = desired->find(target.service);
   if (const std::string* key =
-          key_in_memory(local, target, own_key, detail::or_defaults(request.attributes)))
+          key_kept_here(local, target, own_key, detail::or_defaults(request.attributes)))
     return has_open_messages(target, *key) ? std::nullopt : local->keys->post(*key, request, mode);
   const bool is_directed =
       target.codecs.is_serializable() && !(own_key.empty() && target.calls.member.empty());
@@ -359,11 +359,11 @@ error cluster_client::watch_key(const std::shared_ptr<detail::service_client>& w
                                 const detail::any_value& notice) {
   const auto desired = target_->hub->desired.get();
   const local_service* local = desired->find(target_->service);
-  if (key_in_memory(local, *target_, key_, {}) == nullptr || !local->keys_in_cluster->is_own(key_))
+  if (key_kept_here(local, *target_, key_, {}) == nullptr || !local->keys_in_cluster->is_own(key_))
     return hosted_client::watch_key(watcher, notice);
   const bool may_begin = has_open_messages(*target_, key_);
   const auto cell = local->keys->directory().find_or_add(std::string(key_));
-  error problem = local->keys->watch(*cell, {watcher, notice}, is_unused_ || may_begin);
+  error problem = local->keys->watches().add(*cell, watcher, notice, is_unused_ || may_begin);
   if (may_begin) {
     target_->hub->messages.after_last(open_messages::receiver_hash(target_->service, key_),
                                       [keys = local->keys, key = key_] { detail::end_key_unless_begun(*keys, key); });
@@ -371,12 +371,19 @@ error cluster_client::watch_key(const std::shared_ptr<detail::service_client>& w
   return problem;
 }
 
+std::shared_ptr<detail::key_cell> cluster_client::key_in_memory() {
+  const auto desired = target_->hub->desired.get();
+  const local_service* local = desired->find(target_->service);
+  if (key_kept_here(local, *target_, key_, {}) == nullptr) return nullptr;
+  return local->keys->directory().find_or_add(std::string(key_));
+}
+
 error cluster_client::try_send(detail::outgoing_request& request, response_callback& done) {
   if (error problem = prepare(request)) return problem;
   const auto desired = target_->hub->desired.get();
   const auto* local = desired->find(target_->service);
   if (const std::string* key =
-          key_in_memory(local, *target_, key_, detail::or_defaults(request.attributes)))
+          key_kept_here(local, *target_, key_, detail::or_defaults(request.attributes)))
     return call_key_in_memory(target_, *local->keys, *key, request, done);
   const bool runs_locally = has_stateless_workers(local, target_->codecs);
   if (!target_->codecs.is_serializable()) {

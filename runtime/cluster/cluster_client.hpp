@@ -41,6 +41,8 @@ class cluster_client final : public detail::standalone_client, public detail::dr
   [[nodiscard]] std::string_view key_name() const override { return key_; }
   [[nodiscard]] error watch_key(const std::shared_ptr<detail::service_client>& watcher,
                                 const detail::any_value& notice) override;
+  [[nodiscard]] std::shared_ptr<detail::key_cell> key_in_memory() override;
+  [[nodiscard]] detail::service_address address() const override { return {target_->service}; }
 
  private:
   /// Checks a call or a send, and completes its ids and attributes.

@@ -184,6 +184,7 @@ void local_service::execute(wire::Call&& call, time_point deadline, key_state st
     job->is_timer = origin.source == detail::call_origin::kind::timer && !origin.is_nested;
     job->hold = control.hold;
     job->request = *content;
+    job->has_state = state.bytes.has_value();
     job->state = std::move(state);
     job->release = std::move(control.release_key);
     content = detail::enclose<detail::key_envelope>(*content, std::move(job));

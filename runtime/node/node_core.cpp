@@ -15,6 +15,7 @@
 #include "runtime/node/node_routes.hpp"
 #include "runtime/node/node_watchdog.hpp"
 #include "runtime/node/orphan_reaper.hpp"
+#include "runtime/node/pool_thread.hpp"
 #include "runtime/node/sla_branch.hpp"
 #include "runtime/node/worker_process.hpp"
 #include "runtime/node/worker_resizer.hpp"
@@ -130,6 +131,8 @@ node_core::~node_core() { end(); }
 // Actors that were left behind may still read metrics whose values come from this node.
 void node_core::end() {
   stop();
+  std::call_once(has_stopper_, [] {});
+  if (stopper_.joinable()) stopper_.join();
   telemetry_.metrics->remove_callbacks();
 }
 
@@ -359,6 +362,11 @@ error node_core::order_breaker(std::string_view dependency, breaker_order order)
     if (auto outcome = module->order_breaker(dependency, order)) return *std::move(outcome);
   }
   return {errc::bad_input, "there is no breaker of that name; see GET /v1/breakers"};
+}
+
+void node_core::stop_from_any_thread() {
+  if (this_pool_thread.system == nullptr || this_pool_thread.system != system_) return stop();
+  std::call_once(has_stopper_, [this] { stopper_ = std::thread([this] { stop(); }); });
 }
 
 void node_core::stop() {

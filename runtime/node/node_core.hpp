@@ -8,6 +8,7 @@
 #include <memory>
 #include <mutex>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "runtime/node/module_plan.hpp"
@@ -73,6 +74,8 @@ class node_core {
   }
 
   void stop();
+  /// A thread of the pool cannot wait for a stop, which waits for it. So another thread does that.
+  void stop_from_any_thread();
   /// Whether a stop left actors behind because they did not end in time.
   [[nodiscard]] bool left_actors() const noexcept { return tree_.left_actors(); }
 
@@ -120,6 +123,9 @@ class node_core {
   std::atomic<bool> has_started_ = false;
   std::atomic<bool> is_draining_ = false;
   std::once_flag stopped_;
+  const void* const system_ = &tree_.system();  // only to compare
+  std::once_flag has_stopper_;
+  std::thread stopper_;
 };
 
 }  // namespace troupe::detail

@@ -142,6 +142,6 @@ result<reload_report> node::reload(options settings) {
       detail::with_served_objectives(std::move(settings), serves_built_in_objectives_));
 }
 
-void node::stop() { core_->stop(); }
+void node::stop() { core_->stop_from_any_thread(); }
 
 }  // namespace troupe

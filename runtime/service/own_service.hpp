@@ -2,6 +2,7 @@
 
 #include <troupe/service.hpp>
 
+#include <map>
 #include <mutex>
 #include <typeinfo>
 
@@ -9,11 +10,38 @@
 
 namespace troupe::detail {
 
+class own_service;
+
+/// The services of a node by their names below its root. Thread-safe, because handlers read it while services are added.
+class service_names {
+ public:
+  void add(const std::string& name, const std::shared_ptr<const own_service>& service) {
+    const std::lock_guard hold(lock_);
+    services_[name] = service;
+    if (services_.size() < next_sweep_) return;
+    std::erase_if(services_, [](const auto& named) { return named.second.expired(); });
+    next_sweep_ = 2 * services_.size();
+  }
+  [[nodiscard]] std::shared_ptr<const own_service> find(std::string_view name) const {
+    const std::lock_guard hold(lock_);
+    const auto found = services_.find(name);
+    return found == services_.end() ? nullptr : found->second.lock();
+  }
+
+ private:
+  mutable spin_lock lock_;
+  std::map<std::string, std::weak_ptr<const own_service>, std::less<>> services_;
+  std::size_t next_sweep_ = 0;
+};
+
 /// How the workers of all versions of a service reach it. Thread-safe, because timers may run before `add` has ended.
 class own_service {
  public:
-  own_service(const std::type_info* request, const std::type_info* response)
-      : request_(request), response_(response) {}
+  own_service(const std::type_info* request, const std::type_info* response,
+              std::shared_ptr<const service_names> neighbours)
+      : request_(request), response_(response), neighbours_(std::move(neighbours)) {}
+
+  [[nodiscard]] const service_names& neighbours() const noexcept { return *neighbours_; }
 
   [[nodiscard]] bool has_types(const std::type_info& request,
                                const std::type_info& response) const {
@@ -32,6 +60,7 @@ class own_service {
  private:
   const std::type_info* request_;
   const std::type_info* response_;
+  const std::shared_ptr<const service_names> neighbours_;
   mutable spin_lock lock_;
   std::weak_ptr<service_client> client_;
 };

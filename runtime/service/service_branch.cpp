@@ -15,12 +15,13 @@
 #include "messages/versions.hpp"
 #include "runtime/node/sla_branch.hpp"
 #include "runtime/service/calls/batch_job.hpp"
+#include "runtime/service/calls/service_router_actor.hpp"
 #include "runtime/service/keys/key_branch.hpp"
 #include "runtime/service/policies/policy_branch.hpp"
 #include "runtime/service/process/process_service.hpp"
 #include "runtime/service/service_id.hpp"
-#include "runtime/service/calls/service_router_actor.hpp"
 #include "runtime/service/worker/service_worker_actor.hpp"
+#include "runtime/shared/log_limit.hpp"
 
 namespace troupe::detail {
 
@@ -183,6 +184,12 @@ supervised_child with_pauses(supervised_child child, const service_options& opti
 supervised_child router_child(const tree_parts& parts, const service_definition& definition,
                               const service_connections& connections) {
   auto setup = observed_router(parts, connections.path, routing_rules(definition.options));
+  if (definition.keys) {
+    setup.on_poisoned = [write = std::move(setup.on_poisoned), host = connections.host,
+                         limit = std::make_shared<log_limit>()](const dead_letter& letter) {
+      if (limit->admits(host->now())) write(letter);
+    };
+  }
   setup.gate = connections.policies.chain;
   setup.spans = connections.spans;
   // Only a simulation loses messages, and it has no watchdog.

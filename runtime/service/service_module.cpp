@@ -2,6 +2,7 @@
 
 #include <troupe/module/actor_base.hpp>
 #include <troupe/module/request_id_generator.hpp>
+#include <troupe/support/text.hpp>
 
 #include <algorithm>
 #include <array>
@@ -135,9 +136,20 @@ result<background_work> service_module::inspect_work() const {
     if (keys->setup().cluster) continue;  // The cluster has their timers.
     keys->inspect([&](const key_cell& cell) {
       if (cell.has_timers() && cell.alarm) work.next_timer = std::min(work.next_timer, cell.alarm->due);
+      if (const char* const defect = defect_of_lifetime(cell))
+        ++work.stray_actors[concat({"of '", keys->name(), "' ", defect})];
     });
   }
   return work;
+}
+
+// A simulation ends its modules also at a crash, at which a real process would run no hook.
+void service_module::save(bool was_ready) {
+  const service_environment& services = root_->environment();
+  if (was_ready || !services.host->parts().is_simulated) return;
+  for (const service_roster::branch& listed : services.processes->roster.branches()) {
+    if (const auto keys = listed.keys.lock()) keys->supervisor().skip_end_hooks();
+  }
 }
 
 void service_module::release() {

@@ -44,8 +44,9 @@ class service_module final : public node_module,
   }
   void await_calls(time_point until) override;
   void resize(const std::vector<service_setting>& wanted, reload_report& report) override;
-  /// It has only the next timer of the keys that stay on this node.
+  /// It has only the next timer and the stray actors of the keys that stay on this node.
   [[nodiscard]] result<background_work> inspect_work() const override;
+  void save(bool was_ready) override;
   void release() override;
 
  private:

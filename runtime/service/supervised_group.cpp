@@ -227,7 +227,7 @@ std::shared_ptr<own_service> supervised_group::self_of(const service_definition&
   if (is_version && first != members_.end() && first->second.self) return first->second.self;
   const auto& [request, response] =
       definition.codecs.request.type != nullptr ? definition.codecs : definition.unoffered_codecs;
-  return std::make_shared<own_service>(request.type, response.type);
+  return std::make_shared<own_service>(request.type, response.type, environment_.names);
 }
 
 assembled_service supervised_group::prepare(const service_definition& definition,
@@ -249,6 +249,7 @@ std::shared_ptr<service_client> supervised_group::add_service(service_definition
   reserve(definition.name);
   if (keys) added.keys = std::make_shared<key_owner>(keys);
   std::shared_ptr<service_client> client = keys ? added.keys->client() : branch.client;
+  environment_.names->add(name_below_root(path), added.self);
   environment_.processes->list(name_below_root(path), {branch.client, definition.codecs});
   start(std::move(added), branch.started, definition.options.start_time);
   if (const auto versions = environment_.versions->keeper.lock()) {

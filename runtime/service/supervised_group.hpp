@@ -56,6 +56,7 @@ struct service_environment {
   // The services with a `start_time` that are being added.
   std::shared_ptr<std::atomic<int>> slow_starts = std::make_shared<std::atomic<int>>();
   std::shared_ptr<process_hub> processes = make_process_hub();
+  std::shared_ptr<service_names> names = std::make_shared<service_names>();
 };
 
 /// Whether the first incarnations of a new member's actors have started: no error, or the reason why

@@ -76,12 +76,39 @@ struct newer_ladder {
   number operator()(const query& /*request*/) const { return {}; }
 };
 
+/// It counts the periods of a timer, and its hooks.
+struct metronome {
+  using requests = one_of<number, command, query>;
+
+  void operator()(const actor_start& /*start*/, call_context& context) {
+    ++starts;
+    timers_of<metronome>(context).repeat_timer("beat", 1s, step(1));
+  }
+  void operator()(const actor_end& /*end*/, call_context& /*context*/) const { ++ends; }
+  void operator()(const number& /*beat*/) { ++count; }
+  void operator()(const command& request, call_context& context) const {
+    if (request.value() == "throw") throw std::runtime_error("broken");
+    if (request.value() == "lookup")
+      keys_of<ladder>(context, "memory").for_key("found").send(step(1));
+    if (request.value() == "erase") this_key(context).erase();
+  }
+  number operator()(const query& /*request*/) const { return step(count); }
+  [[nodiscard]] number save() const { return step(count); }
+  void restore(const number& saved) { count = saved.value(); }
+
+  static inline int starts = 0;
+  static inline int ends = 0;
+  int count = 0;
+};
+
 class actors_in_a_cluster : public testing::Test {
  protected:
   void start(std::size_t nodes, const keyed_options& options = {}) {
     cluster_.emplace(world_, nodes, [options](group& /*node*/, cluster_handle& members) {
       members.add_keyed<ladder>("memory", options);
       members.add_keyed<ladder>("stored", {.recovery = key_recovery::store, .max_outbox = 9});
+      members.add_keyed<metronome>("beats");
+      members.add_keyed<metronome>("stored_beats", {.recovery = key_recovery::store});
     });
     wait(2s);
   }
@@ -118,6 +145,57 @@ class actors_in_a_cluster : public testing::Test {
   simulation world_{simulation_options()};
   std::optional<cluster_simulation> cluster_;
 };
+
+TEST_F(actors_in_a_cluster, run_each_hook_once_and_keep_a_repeating_timer_when_they_move) {
+  start(2);
+  metronome::starts = metronome::ends = 0;
+  std::vector<actor_ref<metronome>> keys;
+  for (const char* service : {"beats", "stored_beats"}) {
+    for (const char name : std::string("abcdef"))
+      keys.push_back(first().keys_of<metronome>(service).for_key({name}));
+  }
+  for (const auto& each : keys) EXPECT_TRUE(each.call(query(), 5s));
+  EXPECT_FALSE(keys.front().call(order("throw"), 5s));
+  EXPECT_FALSE(keys.back().call(order("throw"), 5s));
+  wait(5s);
+  cluster_->handle("n2").drain();
+  wait(15s);
+  for (const auto& each : keys) {
+    const result<number> beats = each.call(query(), 5s);
+    EXPECT_NEAR(beats ? beats->value() : 0, 20, 1) << each.key();
+    EXPECT_TRUE(each.call(order("erase"), 5s));
+  }
+  wait(3s);
+  EXPECT_EQ(metronome::starts, 12);
+  EXPECT_EQ(metronome::ends, 12);
+}
+
+TEST_F(actors_in_a_cluster, find_each_other_by_name_and_have_equal_handles_on_all_nodes) {
+  start(2);
+  EXPECT_TRUE(first().keys_of<metronome>("beats").for_key("a").call(order("lookup"), 5s));
+  wait(1s);
+  EXPECT_EQ(count_of(key("found")), 1);
+  EXPECT_EQ(cluster_->handle("n2").keys_of<ladder>("memory").for_key("a"), key("a"));
+  EXPECT_NE(key("a", "stored"), key("a"));
+  EXPECT_EQ(key("a").stop().code, errc::bad_input);
+}
+
+TEST_F(actors_in_a_cluster, that_work_are_answered_while_most_others_throw) {
+  start(3);
+  for (const char* service : {"beats", "stored_beats"}) {
+    const auto keys = first().keys_of<metronome>(service);
+    int answered = 0;
+    for (int round = 0; round < 300; ++round) {
+      for (int index = 0; index < 5; ++index) {
+        keys.for_key("bad" + std::to_string(round % 60 * 5 + index))
+            .call(order("throw"), 1s, [](const auto& /*response*/) {});
+      }
+      answered += keys.for_key("good" + std::to_string(round % 100)).call(query(), 1s) ? 1 : 0;
+      wait(100ms);
+    }
+    EXPECT_EQ(answered, 300) << service;
+  }
+}
 
 TEST_F(actors_in_a_cluster, sends_keep_their_order_and_no_call_passes_them) {
   start(2);
@@ -207,7 +285,8 @@ TEST_F(actors_in_a_cluster, a_watch_ends_when_its_key_moves_and_begins_no_watche
   first().drain();
   wait(3s);
   EXPECT_EQ(count_of(key("a", "stored")), 2);
-  EXPECT_EQ(lost("unavailable", "stored"), 1);
+  EXPECT_EQ(lost("unavailable", "stored") + lost("cancelled", "stored"), 0);
+  EXPECT_EQ(count_of(key("gone", "stored")), 0);
   EXPECT_EQ(watched.watch(key("a"), step(1)).code, errc::bad_input);
   EXPECT_EQ(key("a", "stored").watch(key("a"), step(1)).code, errc::bad_input);
 }

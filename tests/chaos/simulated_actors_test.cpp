@@ -101,5 +101,88 @@ TEST_F(a_simulated_actor, has_its_timers_awaited_by_the_general_rules) {
   play(1s);
 }
 
+TEST_F(a_simulated_actor, that_was_spawned_ends_with_a_crash_of_its_node_which_runs_no_hook) {
+  struct witness {
+    using requests = one_of<int>;
+    void operator()(int /*number*/) const {}
+    void operator()(const actor_end& /*end*/, call_context& /*context*/) const { ++*ends; }
+    int* ends;
+  };
+  int ends = 0;
+  const auto witnesses = world_.node("a").add_spawned<witness>("witnesses");
+  const actor_ref<witness> early = witnesses.spawn(&ends);
+  world_.inject("node_crash", "from: 2s, down: 2s");
+  world_.at(3s, [&] { EXPECT_EQ(witnesses.spawn(&ends).send(1).code, errc::unavailable); });
+  world_.at(8s, [&] {
+    EXPECT_TRUE(early.send(1));
+    EXPECT_FALSE(witnesses.spawn(&ends).send(1));
+    EXPECT_EQ(ends, 0);
+  });
+  play(10s);
+  EXPECT_EQ(ends, 1);
+}
+
+TEST_F(a_simulated_actor, gets_its_timers_and_notices_although_faults_strike_their_way) {
+  const actor_ref<diary> watcher = diaries_.for_key("watcher");
+  watcher.send('a');
+  std::vector<actor_ref<diary>> actors(100);
+  for (actor_ref<diary>& actor : actors) {
+    actor = diaries_.spawn();
+    actor.watch(watcher, 'x');
+    ASSERT_TRUE(actor.call(diary::remind{2s}, 1s));
+    world_.at(3s, [actor] { actor.stop(); });
+  }
+  world_.inject("crash", "target: '*/worker-*', share: 20%, from: 1s, lasts: 10s");
+  for (int second = 0; second < 10; ++second) {
+    const actor_ref<diary> each = diaries_.for_key(std::to_string(second));
+    ASSERT_TRUE(each.call(diary::remind{1s * second + 1500ms}, 1s));
+    expect_in_the_end(each, "!");
+  }
+  expect_in_the_end(watcher, 'a' + std::string(100, 'x'));
+  play(60s);
+}
+
+TEST_F(a_simulated_actor, has_the_same_handle_inside_and_outside) {
+  struct mirror {
+    actor_ref<mirror> operator()(int /*number*/, call_context& context) const {
+      return this_actor<mirror>(context);
+    }
+  };
+  const auto of_a = world_.node("a").add_keyed<mirror>("mirrors");
+  const auto of_b = world_.node("b").add_keyed<mirror>("mirrors");
+  for (const actor_ref<mirror>& actor : {of_a.for_key("a"), of_a.spawn()}) {
+    const result<actor_ref<mirror>> inside = actor.call(1, 1s);
+    EXPECT_TRUE(inside && *inside == actor);
+  }
+  EXPECT_NE(of_a.for_key("a"), of_b.for_key("a"));
+}
+
+TEST_F(a_simulated_actor, that_nothing_can_reach_breaks_the_rule_of_lifetimes) {
+  require_general_rules(world_);
+  const actor_ref<diary> kept = diaries_.spawn();
+  diaries_.spawn().send('a');
+  diaries_.spawn().send(diary::quit{});
+  EXPECT_EQ(world_.run(1s).violations,
+            std::vector<std::string>{"lifetime: 1 spawned actors of 'diaries' have no parent, "
+                                     "handle or timer, and never end"});
+}
+
+TEST_F(a_simulated_actor, writes_its_log_where_the_simulation_says) {
+  struct lines final : log_sink {
+    [[nodiscard]] bool wants(log_level level) const noexcept override {
+      return level >= log_level::warn;
+    }
+    void write(log_level /*level*/, std::string_view event, std::span<const log_field> fields,
+               const log_context& /*context*/) noexcept override {
+      text += fields.front().value + ' ' + std::string(event);
+    }
+    std::string text;
+  };
+  const auto sink = std::make_shared<lines>();
+  world_.log_to(sink);
+  diaries_.for_key("").send('a');
+  EXPECT_EQ(sink->text, "a message_lost");
+}
+
 }  // namespace
 }  // namespace troupe::test::simulated_actors

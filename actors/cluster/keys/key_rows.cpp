@@ -18,6 +18,7 @@ constexpr std::size_t index_tag_bytes = 19;
 constexpr std::uint32_t version_with_timers = 1;
 constexpr std::uint32_t version_with_outbox = 2;
 constexpr std::uint32_t version_with_backlog = 3;
+constexpr std::uint32_t version_with_period = 4;
 constexpr std::uint32_t parked_work_version = 1;
 constexpr std::size_t letter_time_digits = 13;
 
@@ -72,7 +73,10 @@ std::string encode_work(std::string_view service, wire::KeyTimers work,
   work.set_version(has_sends ? version_with_outbox : version_with_timers);
   if (!work.backlogs().empty()) work.set_version(version_with_backlog);
   std::int64_t first_ms = INT64_MAX - 1;
-  for (const auto& timer : work.timers()) first_ms = std::min(first_ms, timer.due_ms());
+  for (const auto& timer : work.timers()) {
+    first_ms = std::min(first_ms, timer.due_ms());
+    if (timer.period_ns() != 0) work.set_version(version_with_period);
+  }
   for (const auto& send : work.outbox()) first_ms = std::min(first_ms, send.sent_ms());
   for (const auto* send : sends) first_ms = std::min(first_ms, send->sent_ms());
   std::string row = index_tag(has_sends ? tag_kind::sends : tag_kind::timers, service, first_ms);
@@ -83,7 +87,7 @@ std::string encode_work(std::string_view service, wire::KeyTimers work,
 
 result<wire::KeyTimers> decode_work(const std::string& row) {
   wire::KeyTimers work;
-  if (work.ParseFromString(row) && work.version() <= version_with_backlog) return work;
+  if (work.ParseFromString(row) && work.version() <= version_with_period) return work;
   return unreadable_work();
 }
 

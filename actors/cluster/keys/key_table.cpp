@@ -272,7 +272,7 @@ void key_table::advance(const entry_ptr& key) {
 
 void key_table::execute(const entry_ptr& key, waiting_request request, turn current) {
   if (request.call.needs_state() && !key->state.bytes)
-    return end_turn(key, current, rejected({errc::unavailable, "the watcher has ended"}));
+    return end_turn(key, current, rejected(unwanted_notice()));
   const auto is_free = std::make_shared<bool>(false);  // The request no longer holds the key.
   call_control control{.cancel = request.cancel};
   if (request.kind == turn_kind::timer) {
@@ -290,7 +290,7 @@ void key_table::execute(const entry_ptr& key, waiting_request request, turn curr
   if (request.call.one_way()) confirm_at_release(control, current.done, limits_);
   // The worker leaves with the request, so one that fails or is late is never used again.
   key_state state{key->state.bytes, std::move(key->state.worker), key->state.timers};
-  if (current.timer) state.timers.erase(*current.timer);
+  if (current.timer) detail::pass_timer(state.timers, *current.timer, parts_.context.now);
   control.hold = ++last_hold_;
   key->holder = {control.hold, std::unique_ptr<wire::KeyHold>(request.call.release_awaited_by())};
   current.start = parts_.context.now;

@@ -108,6 +108,7 @@ error memory_keys::borrow(const entry_ptr& key, bool ignores_limit) {
 void memory_keys::give_back(key_entry& key) {
   const std::optional<key_loan> loan = std::exchange(key.loan, std::nullopt);
   if (!loan) return;
+  key.state.is_erased = key.was_erased && !key.state.bytes;
   lender_->give_back(key.name,
                      {.state = std::exchange(key.state, {.timers = key.state.timers}),
                       .version = key.version,

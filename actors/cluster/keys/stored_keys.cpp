@@ -52,7 +52,7 @@ bool has_unsaved_work(const key_entry& key) { return key.claim && key.claim->out
 bool needs_no_commit(const key_entry& key, const key_state& after, const wire::Identity& identity) {
   const auto is_same_timer = [](const auto& a, const auto& b) {
     return a.first == b.first && a.second.due == b.second.due &&
-           a.second.request == b.second.request;
+           a.second.request == b.second.request && a.second.period == b.second.period;
   };
   return after.was_only_read && after.is_unchanged && key.state.bytes && after.sends.empty() &&
          identity.outbox().empty() && identity.idempotency_key().empty() &&
@@ -349,7 +349,9 @@ bool stored_keys::steer(key_entry& key, wire::Order::Kind order, const std::stri
   } else {
     const std::string& name = parked->timer().name();
     const std::string free_name = key.state.timers.contains(name) ? concat({name, " ", id}) : name;
-    key.state.timers[free_name] = {parts().context.now, parked->timer().request()};
+    key.state.timers[free_name] = {.due = parts().context.now,
+                                   .request = parked->timer().request(),
+                                   .period = duration(parked->timer().period_ns())};
   }
   return true;
 }

@@ -34,6 +34,7 @@ wire::KeyTimers::Timer timer_to_wire(const std::string& name, const detail::key_
   out.set_scale(context.clock.scale());
   out.set_request(timer.request);
   out.set_reason(timer.reason);
+  out.set_period_ns(timer.period.count());
   out.set_dead(timer.retry == time_point::max());
   return out;
 }
@@ -51,7 +52,8 @@ detail::key_timers timers_from_wire(const wire::KeyTimers& stored, const cluster
         .due = context.clock.local_time(timer.due_ms(), timer.scale(), context.now),
         .request = timer.request(),
         .retry = timer.dead() ? time_point::max() : time_point{},
-        .reason = timer.reason()};
+        .reason = timer.reason(),
+        .period = duration(timer.period_ns())};
   }
   return out;
 }

@@ -1,7 +1,10 @@
 #pragma once
 
+#include <troupe/keyed.hpp>
 #include <troupe/requests.hpp>
 
+#include <compare>
+#include <functional>
 #include <string>
 #include <string_view>
 
@@ -52,13 +55,44 @@ task<Response> choosing_task(planned_call call) {
   co_return chosen<Response>(typed<Responses>(co_await awaited_call(call)));
 }
 
+/// A notice for `service_client::watch_key` that is made when its actor has ended.
+[[nodiscard]] any_value notice_with_reason(std::function<any_value(const actor_down&)> make);
+// See the functions of `actor_ref`.
+void cancel_watches(service_client& watched, service_client& watcher);
+[[nodiscard]] error link_actors(service_client& first, service_client& second);
+[[nodiscard]] error stop_actor(service_client& actor);
+/// Throws std::logic_error if the service cannot spawn such an actor.
+[[nodiscard]] std::shared_ptr<service_client> spawn_actor(service_client& keys, spawn_order order);
+[[nodiscard]] std::strong_ordering compare_actors(const service_client& a, const service_client& b);
+[[nodiscard]] std::size_t hash_of_actor(const service_client& actor);
+
+template <class Worker, class... Argument>
+[[nodiscard]] std::shared_ptr<any_keyed_worker> construct_spawned(Argument&&... arguments) {
+  const auto make = [&](const std::string& /*key*/) -> Worker {
+    if constexpr (std::is_constructible_v<Worker, Argument...>) {
+      return Worker(std::forward<Argument>(arguments)...);
+    } else if constexpr (requires { Worker{std::forward<Argument>(arguments)...}; }) {
+      return Worker{std::forward<Argument>(arguments)...};
+    } else {
+      static_assert(sizeof(Worker) == 0,
+                    "this class has no constructor for these arguments of spawn: add one that "
+                    "takes them by value or as const&");
+      std::terminate();
+    }
+  };
+  return std::make_shared<typed_keyed_worker<Worker, false>>(make, std::string());
+}
+
+template <class First = void, class... Rest>
+inline constexpr bool is_first_a_context = std::is_same_v<std::remove_cvref_t<First>, call_context>;
+
 }  // namespace detail
 
 /// The handle of one actor of the class `Worker`: a key, or a service. Its functions are those of `service`, for each
 /// message that the class takes, with the response type of its handler.
 ///
 /// It may travel in messages within its node, and `Worker` need only be declared where it is a member. It names its
-/// actor, and does not keep it alive. Thread-safe.
+/// actor, and does not keep it alive. Handles of the same actor are equal, and have `<` and `std::hash`. Thread-safe.
 template <class Worker>
 class actor_ref {
  public:
@@ -116,8 +150,8 @@ class actor_ref {
                       });
   }
 
-  /// `watcher` gets `notice` once, when this key is erased or loses its state. Returns `bad_input` unless this is a key
-  /// in the memory of this node. See docs/guides/actors.md.
+  /// `watcher` gets `notice` once, when this actor ends, or if it is a named key, loses its state. Returns `bad_input` unless
+  /// this is a key in the memory of this node. See docs/guides/actors.md.
   template <class Watcher, class Notice>
   // NOLINTNEXTLINE(modernize-use-nodiscard): most callers can do nothing about the error
   error watch(const actor_ref<Watcher>& watcher, Notice&& notice) const {
@@ -125,6 +159,31 @@ class actor_ref {
         watcher.client(),
         detail::to_any(detail::request_for<Watcher>(std::forward<Notice>(notice))));
   }
+  /// Like `watch`. The notice is an `actor_down`, or what `make_notice` returns for that on any thread of the node.
+  template <class Watcher, class Make = std::identity>
+  // NOLINTNEXTLINE(modernize-use-nodiscard): most callers can do nothing about the error
+  error monitor(const actor_ref<Watcher>& watcher, Make make_notice = {}) const {
+    auto make = [make_notice = std::move(make_notice)](const actor_down& down) {
+      return detail::to_any(detail::request_for<Watcher>(make_notice(down)));
+    };
+    return client_->watch_key(watcher.client(), detail::notice_with_reason(std::move(make)));
+  }
+  /// Cancels what `watch` and `monitor` have begun for this watcher. If that is a key, it then gets none of their notices,
+  /// also of those that are in its mailbox.
+  template <class Watcher>
+  void unwatch(const actor_ref<Watcher>& watcher) const {
+    detail::cancel_watches(*client_, *watcher.client());
+  }
+  /// If one of the two actors ends for another reason than `finished`, the other one ends too. Returns `bad_input` unless
+  /// both are of `group::add_keyed` or `add_spawned`.
+  template <class Other>
+  // NOLINTNEXTLINE(modernize-use-nodiscard): most callers can do nothing about the error
+  error link(const actor_ref<Other>& other) const {
+    return detail::link_actors(*client_, *other.client());
+  }
+  /// Ends the actor ahead of the messages that wait for it, and does not wait for that. Returns `bad_input` like `link`.
+  // NOLINTNEXTLINE(modernize-use-nodiscard): most callers can do nothing about the error
+  error stop() const { return detail::stop_actor(*client_); }
 
   /// The attributes are a variable, which GCC 12 needs in `co_await`, or else keep the new handle in one.
   [[nodiscard]] actor_ref with_attributes(call_attributes attributes) const {
@@ -158,7 +217,26 @@ class actor_ref {
   detail::shared_attributes attributes_;
 };
 
-/// The keys of one service. `add_keyed` returns it. It may travel in messages within its node. Thread-safe.
+namespace detail {
+template <class T>
+inline constexpr bool is_actor_ref = false;
+template <class Worker>
+inline constexpr bool is_actor_ref<actor_ref<Worker>> = true;
+}  // namespace detail
+
+// These two and `std::hash` are so general that those of a program take precedence.
+template <class Handle>
+requires detail::is_actor_ref<Handle>
+[[nodiscard]] bool operator==(const Handle& a, const Handle& b) {
+  return std::is_eq(detail::compare_actors(*a.client(), *b.client()));
+}
+template <class Handle>
+requires detail::is_actor_ref<Handle>
+[[nodiscard]] std::strong_ordering operator<=>(const Handle& a, const Handle& b) {
+  return detail::compare_actors(*a.client(), *b.client());
+}
+
+/// The actors of one service. `add_keyed` and `add_spawned` return it. It may travel in messages within its node. Thread-safe.
 template <class Worker>
 class keyed_service {
  public:
@@ -171,17 +249,58 @@ class keyed_service {
 
   /// A key has 1 to 512 bytes. Its actor begins with its first message.
   [[nodiscard]] actor_ref<Worker> for_key(std::string key) const { return find(std::move(key)); }
-  /// A key that was never used, such as for a child.
+  /// A named key whose name was never used.
   [[nodiscard]] actor_ref<Worker> new_key() const { return find(std::nullopt); }
+  /// Constructs an actor with one life on the calling thread, as a child of the key whose handler or hook has the context.
+  /// It keeps copies of the arguments for its restarts. If it cannot begin, such as beyond `max_keys`, the handle is that of an
+  /// actor that has ended. Throws std::logic_error for a service of a cluster, and if the context is not of a key in memory.
+  template <class... Argument>
+  // NOLINTNEXTLINE(modernize-use-nodiscard): its start hook may do all its work
+  actor_ref<Worker> spawn(const call_context& parent, Argument&&... arguments) const {
+    return spawn_under(&parent, std::forward<Argument>(arguments)...);
+  }
+  /// The same without a parent.
+  template <class... Argument>
+  requires(!detail::is_first_a_context<Argument...>)
+      // NOLINTNEXTLINE(modernize-use-nodiscard): likewise
+      actor_ref<Worker> spawn(Argument&&... arguments)
+  const { return spawn_under(nullptr, std::forward<Argument>(arguments)...); }
   /// For routes of HTTP and gRPC, which pass the key as the routing key.
   [[nodiscard]] auto as_service() const { return all_.as_service(); }
 
  private:
   [[nodiscard]] actor_ref<Worker> find(std::optional<std::string>&& key) const {
     auto client = all_.client()->client_of_key(std::move(key));
-    actor_ref<Worker> found(client ? std::move(client) : detail::missing_service());
-    found.attributes_ = all_.attributes_;
-    return found;
+    return handle_of(client ? std::move(client) : detail::missing_service());
+  }
+  [[nodiscard]] actor_ref<Worker> handle_of(std::shared_ptr<detail::service_client> client) const {
+    actor_ref<Worker> handle(std::move(client));
+    handle.attributes_ = all_.attributes_;
+    return handle;
+  }
+  template <class... Argument>
+  [[nodiscard]] actor_ref<Worker> spawn_under(const call_context* parent,
+                                              Argument&&... arguments) const {
+    static_assert(!keyed_worker<Worker>,
+                  "a spawned actor saves no state: remove `save` and `restore`, or use new_key()");
+    const auto start = [&](auto make) {
+      return handle_of(
+          detail::spawn_actor(*all_.client(), {&typeid(Worker), std::move(make), parent}));
+    };
+    constexpr failure_policy policy = detail::declared_policy<Worker>().value_or(failure_policy());
+    if constexpr (policy.action != failure_action::restart) {
+      return start(
+          [&] { return detail::construct_spawned<Worker>(std::forward<Argument>(arguments)...); });
+    } else if constexpr ((detail::is_copyable<std::decay_t<Argument>>() && ...)) {
+      return start([... kept = std::forward<Argument>(arguments)] {
+        return detail::construct_spawned<Worker>(kept...);
+      });
+    } else {
+      static_assert(sizeof(Worker) == 0,
+                    "a restart needs copies of the arguments of spawn: send this one as a message, "
+                    "or let `on_failure` of the class end the actor");
+      return {};
+    }
   }
 
   actor_ref<Worker> all_;
@@ -203,6 +322,12 @@ template <class Worker>
                     typeid(typename handler_of<Worker>::response));
 }
 
+/// See `keys_of`.
+[[nodiscard]] std::shared_ptr<service_client> client_by_name(const call_context& context,
+                                                             std::string_view name,
+                                                             const std::type_info& request,
+                                                             const std::type_info& response);
+
 }  // namespace detail
 
 /// The handle of the key or the service that handles this request. Throws std::logic_error if it has other types.
@@ -217,4 +342,70 @@ template <class Worker>
   return keyed_service<Worker>(detail::own_client<Worker>(context, detail::own_handle::keys));
 }
 
+/// The actors of another service of this node, so that two classes can reach each other. One in a group has a name like
+/// "shop/carts". Throws std::invalid_argument if no such service was added, or if it has other types.
+template <class Worker>
+[[nodiscard]] keyed_service<Worker> keys_of(const call_context& context, std::string_view name) {
+  using handler = detail::handler_of<Worker>;
+  return keyed_service<Worker>(detail::client_by_name(
+      context, name, typeid(typename handler::request), typeid(typename handler::response)));
+}
+
+/// The timers of `key_context`, for which a message that the class does not take is a compile error.
+template <class Worker>
+class actor_timers {
+ public:
+  explicit actor_timers(const call_context& context) : key_(context) {}
+
+  template <class Message>
+  void set_timer(const std::string& name, time_limit delay, Message&& message) const {
+    add(name, delay, std::forward<Message>(message), false);
+  }
+  /// It rings after each period, until it is cancelled or replaced. Periods that the actor has missed are left out.
+  /// Throws std::invalid_argument unless `period` is above 0.
+  template <class Message>
+  void repeat_timer(const std::string& name, time_limit period, Message&& message) const {
+    if constexpr (detail::takes<Worker, std::decay_t<Message>>()) {
+      static_assert(!takes_over<std::decay_t<Message>>(),
+                    "a repeating timer keeps its message: let the handler take it as const&");
+    }
+    add(name, period, std::forward<Message>(message), true);
+  }
+  void cancel_timer(const std::string& name) const { key_.cancel_timer(name); }
+
+ private:
+  using request = typename detail::handler_of<Worker>::request;
+
+  template <class Message>
+  static constexpr bool takes_over() {
+    if constexpr (std::is_same_v<Message, request>) {
+      return detail::handler_of<Worker>::takes_over;
+    } else {
+      return detail::handler_for<Worker, Message>::takes_over;
+    }
+  }
+  template <class Message>
+  void add(const std::string& name, time_limit delay, Message&& message, bool repeats) const {
+    key_.add_timer(name, delay.value, typeid(request),
+                   detail::to_any(detail::request_for<Worker>(std::forward<Message>(message))),
+                   repeats);
+  }
+
+  key_context key_;
+};
+
+/// Throws std::logic_error if the worker is not keyed.
+template <class Worker>
+[[nodiscard]] actor_timers<Worker> timers_of(const call_context& context) {
+  return actor_timers<Worker>(context);
+}
+
 }  // namespace troupe
+
+template <class Handle>
+requires troupe::detail::is_actor_ref<Handle>
+struct std::hash<Handle> {
+  [[nodiscard]] std::size_t operator()(const Handle& handle) const {
+    return troupe::detail::hash_of_actor(*handle.client());
+  }
+};

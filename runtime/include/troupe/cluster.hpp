@@ -90,8 +90,17 @@ class cluster_handle {
   template <keyed_worker Worker, class Make = detail::construct<Worker>>
   auto add_keyed(const std::string& name, const keyed_options& settings = {}, Make make = {}) {
     add_keyed_service(name, settings, codecs_for<Worker>(), factory_for<Worker>(std::move(make)),
-                      &detail::typed_worker<Worker>::suspends, detail::declares_requests<Worker>);
+                      &detail::typed_worker<Worker>::suspends, detail::declares_requests<Worker>,
+                      detail::class_of<Worker>());
     return added_handle<Worker, keyed_service<Worker>>(name);
+  }
+  template <class Worker, class Make = detail::construct<Worker>>
+  requires(!keyed_worker<Worker>) keyed_service<Worker> add_keyed(
+      const std::string& /*name*/, const keyed_options& /*settings*/ = {}, Make /*make*/ = {}) {
+    static_assert(keyed_worker<Worker>,
+                  "a key of a cluster needs `save` and `restore` with a serializable state; for "
+                  "keys that stay on this node, call `node.group::add_keyed`");
+    return {};
   }
 
   /// Like `group::add_version`, for a service of `add_keyed`, whose options it has. Each node that has the
@@ -99,7 +108,8 @@ class cluster_handle {
   /// old one has saved. That also happens backwards, so each version must restore what the other saves.
   template <keyed_worker Worker, class Make = detail::construct<Worker>>
   void add_keyed_version(const std::string& name, const std::string& version, Make make = {}) {
-    add_version_of_keys(name, version, codecs_for<Worker>(), factory_for<Worker>(std::move(make)));
+    add_version_of_keys(name, version, codecs_for<Worker>(), factory_for<Worker>(std::move(make)),
+                        detail::class_of<Worker>());
   }
 
   /// Adds a service with one `blocking` worker in the whole cluster, on one of the nodes that add it. The
@@ -176,9 +186,11 @@ class cluster_handle {
       const std::string& name, detail::service_codecs codecs, const call_options& calls) const;
   void add_keyed_service(const std::string& name, const keyed_options& settings,
                          const detail::service_codecs& codecs, detail::keyed_factory make,
-                         detail::suspension_test suspends, bool declares_requests);
+                         detail::suspension_test suspends, bool declares_requests,
+                         const detail::keyed_class& worker);
   void add_version_of_keys(const std::string& name, const std::string& version,
-                           const detail::service_codecs& codecs, detail::keyed_factory make);
+                           const detail::service_codecs& codecs, detail::keyed_factory make,
+                           const detail::keyed_class& worker);
   void add_singleton_service(const std::string& name, service_options settings,
                              const detail::service_codecs& codecs, detail::singleton_factory make);
 

@@ -144,6 +144,11 @@ class group {
   auto add_keyed(const std::string& name, const keyed_options& options);
   template <class Worker, class Make>
   auto add_keyed(const std::string& name, const keyed_options& options, Make make);
+  /// The same for a class whose actors all stem from `spawn`, so that it needs no such constructor.
+  template <class Worker>
+  auto add_spawned(const std::string& name);
+  template <class Worker>
+  auto add_spawned(const std::string& name, const keyed_options& options);
 
   /// Adds a version to a service of this group: a branch with workers of the class `Worker`, which has the
   /// same types of request and response. It gets calls once a rollout says so, see docs/guides/rollouts.md.

@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <type_traits>
 #include <utility>
 #include <vector>
@@ -23,6 +24,8 @@
 //
 // `Response` may be `result<T>` to respond with an error, or `void`. The first two may also be
 // coroutines that return `task<Response>`; their arguments stay valid until they end.
+//
+// A key without `save` may also take its request as `Request&&`, or by value if that cannot be copied.
 //
 // In each form, `request_batch<Request>` may take the place of `Request`. The response is then a
 // `std::vector<Response>` or a `std::vector<result<Response>>` with one element for each request.
@@ -74,6 +77,16 @@ struct service_types<request_batch<Request>, std::vector<Element>> {
   using response = typename response_of<Element>::type;
 };
 
+template <class Parameter>
+constexpr bool moves_argument() {
+  if constexpr (std::is_reference_v<Parameter>) {
+    return std::is_rvalue_reference_v<Parameter> &&
+           !std::is_const_v<std::remove_reference_t<Parameter>>;
+  } else {
+    return !is_copyable<Parameter>();
+  }
+}
+
 /// The types in the signature of a handler. `last` is the last argument.
 template <class Return, class Request, class... Rest>
 struct handler_signature {
@@ -92,6 +105,7 @@ struct handler_signature {
   struct is_reply<reply<T>> : std::true_type {};
 
   using argument = std::remove_cvref_t<Request>;
+  static constexpr bool takes_over = moves_argument<Request>();
   static constexpr bool responds_later = is_reply<last>::value;
   static_assert(!std::is_same_v<std::remove_cvref_t<Return>, error>,
                 "a handler returns result<T>, which may be an error, and not an error alone");
@@ -177,6 +191,16 @@ class immediate_run : public interface {
 template <class Handler>
 inline constexpr bool may_suspend = Handler::is_coroutine || Handler::responds_later;
 
+template <class Handler>
+[[nodiscard]] decltype(auto) argument_for(const typename Handler::argument& request) noexcept {
+  if constexpr (Handler::takes_over) {
+    // NOLINTNEXTLINE(cppcoreguidelines-pro-type-const-cast): only this handler gets it, and only once
+    return std::move(const_cast<typename Handler::argument&>(request));
+  } else {
+    return request;
+  }
+}
+
 /// Like `run_handler`, but it leaves a handler alone that may respond later.
 template <class Handler, class Response = typename Handler::outcome, class Worker>
 immediate_run::outcome run_handler_at_once([[maybe_unused]] Worker& worker,
@@ -188,9 +212,9 @@ immediate_run::outcome run_handler_at_once([[maybe_unused]] Worker& worker,
     using value = typename Handler::outcome;
     const auto call = [&]() -> decltype(auto) {
       if constexpr (Handler::takes_context) {
-        return worker(request, run.context());
+        return worker(argument_for<Handler>(request), run.context());
       } else {
-        return worker(request);
+        return worker(argument_for<Handler>(request));
       }
     };
     const auto succeed = [&](auto&& returned) {
@@ -274,9 +298,9 @@ std::optional<any_result> run_handler(Worker& worker, task_set& tasks,
   using outcome = typename Handler::outcome;
   const auto call = [&]([[maybe_unused]] call_context& current, auto... rest) -> decltype(auto) {
     if constexpr (Handler::takes_context) {
-      return worker(request, current, std::move(rest)...);
+      return worker(argument_for<Handler>(request), current, std::move(rest)...);
     } else {
-      return worker(request, std::move(rest)...);
+      return worker(argument_for<Handler>(request), std::move(rest)...);
     }
   };
   if constexpr (Handler::is_coroutine) {
@@ -298,14 +322,30 @@ std::optional<any_result> run_handler(Worker& worker, task_set& tasks,
   }
 }
 
+/// Marks the worker of a key.
+struct for_one_key {};
+
+template <class Worker>
+constexpr void check_leaves_requests() {
+  static_assert(!handler_of<Worker>::takes_over,
+                "only a key without `save` can take over a message, since others may get it again: "
+                "take it as const&");
+}
+
 template <class Worker>
 class typed_worker final : public any_worker {
  public:
   template <class Make, class Argument>
-  typed_worker(Make& make, Argument& argument) : worker_(make(argument)) {}
+  typed_worker(Make& make, Argument& argument) : worker_(make(argument)) {
+    check_leaves_requests<Worker>();
+  }
+  template <class Make>
+  typed_worker(for_one_key /*mark*/, const Make& make, const std::string& key)
+      : worker_(make(key)) {}
 
   [[nodiscard]] Worker& worker() noexcept { return worker_; }
   [[nodiscard]] bool has_open_tasks() const noexcept { return !tasks_.empty(); }
+  void drop_tasks() { std::ignore = std::exchange(tasks_, {}); }
   [[nodiscard]] static bool only_reads(const any_value& /*content*/) noexcept { return false; }
   [[nodiscard]] static bool suspends(const void* /*request*/) noexcept {
     return may_suspend<handler>;

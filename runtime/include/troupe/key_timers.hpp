@@ -2,6 +2,7 @@
 
 #include <troupe/ids.hpp>
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -18,10 +19,23 @@ struct key_timer {
   time_point retry = {};       // after a failure; `time_point::max()` makes it a dead letter
   std::string reason = {};     // of that failure
   std::shared_ptr<const void> message = {};  // in place of `request`, if the key stays on its node
+  duration period{0};                        // 0: it rings once
 };
 
 /// The timers of one key by their names. See `key_context::set_timer`.
 using key_timers = std::map<std::string, key_timer>;
+
+/// For a timer whose request begins: it ends, or is due at its next period after `now`.
+inline void pass_timer(key_timers& timers, const std::string& name, time_point now) {
+  const auto found = timers.find(name);
+  if (found == timers.end()) return;
+  key_timer& timer = found->second;
+  if (timer.period <= duration{0}) return void(timers.erase(found));
+  timer.due += timer.period * (1 + std::max(now - timer.due, duration{0}) / timer.period);
+  timer.attempts = 0;
+  timer.retry = {};
+  timer.reason.clear();
+}
 
 /// A request that a key sends. See `key_context::send`.
 struct key_send {

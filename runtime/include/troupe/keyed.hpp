@@ -8,6 +8,7 @@
 #include <troupe/service_options.hpp>
 #include <troupe/support/bindings.hpp>
 
+#include <concepts>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -83,8 +84,14 @@ struct construct {
     if constexpr (!std::is_aggregate_v<Worker> &&
                   std::is_constructible_v<Worker, const Argument&>) {
       return Worker(argument);
-    } else {
+    } else if constexpr (requires { Worker(); }) {
       return Worker();
+    } else {
+      static_assert(
+          sizeof(Worker) == 0,
+          "this class has no constructor without arguments, or with only its key or lease: "
+          "pass a function that makes it as the third argument, or use add_spawned");
+      std::terminate();
     }
   }
 };
@@ -138,6 +145,76 @@ class any_keyed_worker : public any_worker {
   /// Whether `saved` may replace `stored` without the loss of a field.
   [[nodiscard]] virtual bool keeps_fields_of(const std::string& stored,
                                              const std::string& saved) = 0;
+  /// These run the hooks of its class, if it has them.
+  virtual void start(const actor_start& /*event*/, call_context& /*context*/) {}
+  virtual void end(const actor_end& /*event*/, call_context& /*context*/) {}
+  /// Destroys its suspended coroutines.
+  virtual void drop_tasks() {}
+};
+
+/// What the runtime knows of the class of a keyed service.
+struct keyed_class {
+  const std::type_info* type = nullptr;
+  bool has_start_hook = false;
+  bool has_end_hook = false;
+  bool takes_over = false;  // of some message
+  std::optional<failure_policy> on_failure = {};
+};
+
+template <class Worker, class Type>
+concept has_member_on_failure = std::same_as<std::remove_cv_t<decltype(Worker::on_failure)>, Type>;
+
+template <class Worker>
+constexpr std::optional<failure_policy> declared_policy() {
+  if constexpr (requires {
+                  { Worker::on_failure } -> std::same_as<const failure_policy&>;
+                }) {
+    return Worker::on_failure;
+  } else {
+    static_assert(!has_member_on_failure<Worker, failure_policy> &&
+                      !has_member_on_failure<Worker, failure_action>,
+                  "declare `on_failure` as a static constexpr troupe::failure_policy");
+    return std::nullopt;
+  }
+}
+
+template <class Worker, class Event>
+constexpr bool check_hook() {
+  if constexpr (has_hook<Worker, Event>) {
+    using hook = handler_for<Worker, Event>;
+    static_assert(hook::takes_context && !may_suspend<hook> &&
+                      std::is_void_v<typename hook::return_type> &&
+                      !Worker::requests::template has<Event>,
+                  "a hook is not among the `requests`, takes a call_context&, and returns void: "
+                  "for work that waits, let it send a message to this_actor");
+  } else {
+    static_assert(
+        !requires { moving_overload_for<Event>::in(&Worker::operator()); } &&
+            !requires { moving_overload_for<Event&>::in(&Worker::operator()); },
+        "a hook takes its event as const&");
+  }
+  return has_hook<Worker, Event>;
+}
+
+template <class Worker>
+[[nodiscard]] keyed_class class_of() {
+  if constexpr (keyed_worker<Worker>) {
+    check_leaves_requests<Worker>();
+    static_assert(!declared_policy<Worker>(),
+                  "a key with `save` goes on from its saved state: remove `on_failure`");
+  }
+  return {.type = &typeid(Worker),
+          .has_start_hook = check_hook<Worker, actor_start>(),
+          .has_end_hook = check_hook<Worker, actor_end>(),
+          .takes_over = handler_of<Worker>::takes_over,
+          .on_failure = declared_policy<Worker>()};
+}
+
+struct spawn_order {
+  const std::type_info* type = nullptr;
+  // Unless the class restarts, it is called once, and before `spawn` returns.
+  std::function<std::shared_ptr<any_keyed_worker>()> make;
+  const call_context* parent = nullptr;
 };
 
 using keyed_factory = std::function<std::shared_ptr<any_keyed_worker>(const std::string& key)>;
@@ -149,7 +226,7 @@ template <service_worker Worker, bool Travels = true>
 class typed_keyed_worker final : public any_keyed_worker {
  public:
   template <class Make>
-  typed_keyed_worker(const Make& make, const std::string& key) : typed_(make, key) {}
+  typed_keyed_worker(const Make& make, const std::string& key) : typed_({}, make, key) {}
 
   [[nodiscard]] std::optional<any_result> handle(const any_value& request, call_context& context,
                                                  const make_late_response& later) override {
@@ -197,12 +274,23 @@ class typed_keyed_worker final : public any_keyed_worker {
       return true;
     }
   }
+  void start(const actor_start& event, call_context& context) override { run_hook(event, context); }
+  void end(const actor_end& event, call_context& context) override { run_hook(event, context); }
+  void drop_tasks() override { typed_.drop_tasks(); }
 
  private:
+  template <class Event>
+  void run_hook([[maybe_unused]] const Event& event, [[maybe_unused]] call_context& context) {
+    if constexpr (has_hook<Worker, Event>) typed_.worker()(event, context);
+  }
+
   typed_worker<Worker> typed_;
 };
 
 }  // namespace detail
+
+template <class Worker>
+class actor_timers;
 
 /// The key of the request that a keyed worker handles. Its changes take effect with the state, that is,
 /// only if the request succeeds; without `save`, unless the handler throws. Only the handler may use it.
@@ -213,14 +301,14 @@ class key_context {
 
   [[nodiscard]] const std::string& name() const noexcept { return session_->key; }
 
-  /// Deletes the worker, its timers and its stored state. The next request finds a new key.
+  /// Deletes the worker, its timers and its stored state. The next request finds a new key, unless the actor was spawned.
   void erase() const noexcept { session_->is_erased = true; }
 
   /// The key gets `request` after the delay, in its turn like any other. A timer with the same name is
   /// replaced. If the handler fails, it gets the request again; one that it refuses becomes a dead letter.
   /// Throws std::invalid_argument for another type than the service's, and std::length_error beyond
   /// `keyed_options::max_timers`.
-  /// Without `save`, a failure is only counted, like that of a send.
+  /// Without `save`, a failure is only counted, like that of a send. `timers_of` checks the type when it compiles.
   template <class Request>
   void set_timer(const std::string& timer_name, time_limit delay, const Request& request) const {
     detail::any_value copy;
@@ -258,8 +346,11 @@ class key_context {
   void release() const;
 
  private:
+  template <class>
+  friend class actor_timers;
+
   void add_timer(const std::string& timer_name, duration delay, const std::type_info& type,
-                 const detail::any_value& message) const;
+                 const detail::any_value& message, bool repeats = false) const;
 
   std::shared_ptr<detail::key_session> session_;
   std::shared_ptr<detail::worker_scope> scope_;

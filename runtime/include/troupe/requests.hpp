@@ -1,5 +1,6 @@
 #pragma once
 
+#include <troupe/actor_life.hpp>
 #include <troupe/codec.hpp>
 #include <troupe/handler.hpp>
 
@@ -95,13 +96,27 @@ struct overload_signature : handler_signature<Types...> {
 template <class Message>
 struct overload_for {
   template <class R, class C, class... A>
-  static overload_signature<false, R, Message, A...> in(R (C::*)(const Message&, A...));
+  static overload_signature<false, R, const Message&, A...> in(R (C::*)(const Message&, A...));
   template <class R, class C, class... A>
-  static overload_signature<true, R, Message, A...> in(R (C::*)(const Message&, A...) const);
+  static overload_signature<true, R, const Message&, A...> in(R (C::*)(const Message&, A...) const);
   template <class R, class C, class... A>
   static overload_signature<false, R, Message, A...> in(R (C::*)(Message, A...));
   template <class R, class C, class... A>
   static overload_signature<true, R, Message, A...> in(R (C::*)(Message, A...) const);
+};
+
+/// Likewise for one that takes its message over. It counts only if there is no other.
+template <class Message>
+struct moving_overload_for {
+  template <class R, class C, class... A>
+  static overload_signature<false, R, Message&&, A...> in(R (C::*)(Message&&, A...));
+  template <class R, class C, class... A>
+  static overload_signature<true, R, Message&&, A...> in(R (C::*)(Message&&, A...) const);
+};
+
+template <class Worker, class Event>
+concept has_hook = declares_requests<Worker> && requires {
+  overload_for<Event>::in(&Worker::operator());
 };
 
 template <class Worker, class Message>
@@ -110,11 +125,13 @@ auto find_overload() {
     return handler_of<Worker>();
   } else if constexpr (requires { overload_for<Message>::in(&Worker::operator()); }) {
     return decltype(overload_for<Message>::in(&Worker::operator()))();
+  } else if constexpr (requires { moving_overload_for<Message>::in(&Worker::operator()); }) {
+    return decltype(moving_overload_for<Message>::in(&Worker::operator()))();
   } else {
     static_assert(
         sizeof(Message) == 0,
         "each of the `requests` needs exactly one operator(), and none may be a template");
-    return overload_signature<false, void, Message>();
+    return overload_signature<false, void, const Message&>();
   }
 }
 
@@ -134,6 +151,7 @@ struct all_handlers;
 template <class Worker, class... Message>
 struct all_handlers<Worker, one_of<Message...>> {
   static constexpr bool takes_batches = false;
+  static constexpr bool takes_over = (handler_for<Worker, Message>::takes_over || ...);
   [[maybe_unused]] static constexpr std::array are_const{handler_for<Worker, Message>::is_const...};
   [[maybe_unused]] static constexpr std::array suspend{
       may_suspend<handler_for<Worker, Message>>...};
@@ -152,10 +170,18 @@ template <declares_requests Worker>
 class typed_worker<Worker> final : public any_worker {
  public:
   template <class Make, class Argument>
-  typed_worker(Make& make, Argument& argument) : worker_(make(argument)) {}
+  typed_worker(Make& make, Argument& argument) : worker_(make(argument)) {
+    check_leaves_requests<Worker>();
+    static_assert(!has_hook<Worker, actor_start> && !has_hook<Worker, actor_end>,
+                  "only keys have hooks: add this class with add_keyed or add_spawned");
+  }
+  template <class Make>
+  typed_worker(for_one_key /*mark*/, const Make& make, const std::string& key)
+      : worker_(make(key)) {}
 
   [[nodiscard]] Worker& worker() noexcept { return worker_; }
   [[nodiscard]] bool has_open_tasks() const noexcept { return !tasks_.empty(); }
+  void drop_tasks() { std::ignore = std::exchange(tasks_, {}); }
   [[nodiscard]] static bool only_reads(const any_value& content) noexcept {
     return all_handlers<Worker>::are_const[message_in(content.get()).index()];
   }

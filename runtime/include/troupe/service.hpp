@@ -67,6 +67,15 @@ template <class T>
 concept moves_into_message =
     std::is_nothrow_move_constructible_v<T> && alignof(T) <= alignof(std::max_align_t);
 
+struct key_cell;
+struct spawn_order;
+
+/// Tells the clients of one service from all others.
+struct service_address {
+  std::string_view name;       // It is valid as long as its client.
+  const void* node = nullptr;  // null for a service of a cluster
+};
+
 /// Sends requests to one service. It stays valid over restarts, and after the service was removed
 /// or the node was destroyed. Thread-safe.
 class service_client : public interface {
@@ -116,6 +125,13 @@ class service_client : public interface {
                                         const any_value& /*notice*/) {
     return {errc::bad_input, "only a key in the memory of this node can be watched"};
   }
+  /// Null unless this is the client of a key whose service keeps its keys in the memory of this node.
+  [[nodiscard]] virtual std::shared_ptr<key_cell> key_in_memory() { return nullptr; }
+  /// See `keyed_service::spawn`. Returns null unless the service has its keys on this node alone.
+  [[nodiscard]] virtual std::shared_ptr<service_client> spawn(spawn_order& /*order*/) {
+    return nullptr;
+  }
+  [[nodiscard]] virtual service_address address() const { return {{}, this}; }
 };
 
 /// Moves from the message.

@@ -205,6 +205,10 @@ class simulation {
   /// Reports that a rule of the program was violated.
   void violate(const std::string& rule);
 
+  /// From now on, `sink` gets the log lines of all nodes from the level `info` up, each with the field `node`.
+  /// `settings.log.sink` gets none, since it may be that of production.
+  void log_to(std::shared_ptr<log_sink> sink);
+
   /// Plays loads and faults for this time, waits for the open requests, and stops all nodes. To be
   /// called once.
   [[nodiscard]] simulation_report run(duration time);

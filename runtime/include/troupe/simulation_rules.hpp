@@ -23,7 +23,7 @@ struct general_rule_options {
   // So many of a load's calls may fail all the same: the larger of a fraction and a number.
   double tolerated_fraction = 0.02;
   std::uint32_t tolerated_calls = 4;
-  // Rules that are not checked: progress, conservation, recovery, isolation, bounded_cost, honest_health.
+  // Rules that are not checked: progress, conservation, recovery, isolation, bounded_cost, honest_health, lifetime.
   std::set<std::string> without = {};
 };
 

@@ -61,6 +61,8 @@ class caller_list final : public watched_calls {
   [[nodiscard]] std::uint64_t awaited();
   time_point end_calls(time_point latest_deadline, const error& reason) override;
 
+  std::atomic<std::uint64_t> deferred = 0;  // see `routed_service_client::add_deferred`
+
  private:
   const std::shared_ptr<open_request_count> in_node_;
   const std::shared_ptr<watchdog> watch_;

@@ -37,6 +37,9 @@ struct key_envelope {
   bool is_timer = false;
   // While a call to another key is open, or after one has failed, a failure counts for that key only.
   mutable std::atomic<bool> depends_on_key = false;
+  mutable std::atomic<bool> is_deferred = false;  // Its key keeps the reply, and has gone on.
+  bool is_answer = false;  // It is admitted only because its key keeps replies.
+  bool has_state = false;  // The key has not begun with this request.
   mutable std::atomic<int> open_key_calls = 0;  // `when_all` makes several.
 
   void end_key_call(const error& problem) const {
@@ -51,7 +54,24 @@ struct key_envelope {
 class isolating_worker : public any_worker {
  public:
   virtual void discard(std::uint64_t open_request_key) = 0;
+  /// Ends the handler, whose actor is stopped, and keeps the object. Has no effect on one that has ended.
+  virtual void abort(std::uint64_t open_request_key) = 0;
 };
+
+struct suspended_handler {
+  std::weak_ptr<worker_scope> scope;
+  isolating_worker* runner = nullptr;  // It lives for as long as that scope runs functions.
+  std::uint64_t open_request_key = 0;
+};
+
+/// The client of the key that handles this request, or null.
+[[nodiscard]] std::shared_ptr<service_client> client_of_own_key(const call_context& context);
+
+/// Whether this is the deadline of a call whose key waits for a later message. That is no failure of its service.
+[[nodiscard]] inline bool is_expired_wait(const any_value& request, const error& failure) {
+  const auto* const keyed = envelope_of<key_envelope>(request);
+  return failure.code == errc::deadline_exceeded && keyed != nullptr && keyed->is_deferred;
+}
 
 /// The key whose handler this thread runs, if that needs no search to find its own handle.
 struct running_key {

@@ -2,6 +2,7 @@
 
 #include <bit>
 
+#include "messages/failure_rules.hpp"
 #include "runtime/service/policies/metrics_owner.hpp"
 
 namespace troupe::detail {
@@ -31,7 +32,7 @@ prometheus::Counter& lost_message_count(telemetry::metrics& metrics, const std::
 }
 
 void lost_messages::count(const error& reason, std::uint64_t messages) {
-  if (messages == 0) return;
+  if (messages == 0 || is_unwanted_notice(reason)) return;
   const std::string code(to_string(reason.code));
   if (const std::shared_ptr<telemetry::metrics> metrics = metrics_of(*host_))
     lost_message_count(*metrics, receiver_, code).Increment(static_cast<double>(messages));

@@ -2,6 +2,7 @@
 
 #include <troupe/actor_ref.hpp>
 #include <troupe/keyed.hpp>
+#include <troupe/support/text.hpp>
 
 #include "runtime/service/calls/keyed_work.hpp"
 #include "runtime/service/calls/service_client.hpp"
@@ -114,12 +115,36 @@ task<success> post_task(planned_call message) {
   if (wanted == own_handle::actor && scope->own_keys && context.key() &&
       context.key().get() == key_of_thread.session)
     return *key_of_thread.client;
-  std::shared_ptr<service_client> client =
-      scope->own_keys ? scope->own_keys : scope->self->client();
-  if (client && wanted == own_handle::actor && context.key())
-    client = client->client_of_key(static_cast<const key_session&>(*context.key()).key);
+  std::shared_ptr<service_client> client = scope->own_keys;
+  if (wanted == own_handle::actor && context.key()) {
+    client = client_of_own_key(context);
+  } else if (!client) {
+    client = scope->self->client();
+  }
   if (!client) client = missing_service();
   return client;
+}
+
+std::shared_ptr<service_client> client_of_own_key(const call_context& context) {
+  const task_scope* const scope = handler_runner::scope_of(context);
+  if (scope == nullptr || !scope->self || !context.key()) return nullptr;
+  const auto keys = scope->own_keys ? scope->own_keys : scope->self->client();
+  return keys ? keys->client_of_key(static_cast<const key_session&>(*context.key()).key) : nullptr;
+}
+
+std::shared_ptr<service_client> client_by_name(const call_context& context, std::string_view name,
+                                               const std::type_info& request,
+                                               const std::type_info& response) {
+  const task_scope* const scope = handler_runner::scope_of(context);
+  if (scope == nullptr || !scope->self)
+    throw std::logic_error("an isolated worker cannot reach the services of its node");
+  const std::shared_ptr<const own_service> found = scope->self->neighbours().find(name);
+  if (!found) throw std::invalid_argument(concat({"this node has no service '", name, "'"}));
+  if (!found->has_types(request, response))
+    throw std::invalid_argument(
+        concat({"the service '", name, "' has other types than this class"}));
+  std::shared_ptr<service_client> client = found->client();
+  return client ? client : missing_service();
 }
 
 }  // namespace troupe::detail

@@ -62,6 +62,9 @@ class missing_client final : public service_client {
     return not_run({errc::unavailable, "this handle has no service: assign it what `add` returns"});
   }
   void count_rejection() override {}
+  [[nodiscard]] std::shared_ptr<service_client> spawn(spawn_order& /*order*/) override {
+    return missing_service();
+  }
   [[nodiscard]] error post(any_value&& /*message*/, const shared_attributes& /*attributes*/,
                            send_mode /*mode*/) override {
     return call({}).error();
@@ -319,8 +322,17 @@ inline bool routed_service_client::has_room(bool is_admitted) const {
   constexpr std::uint64_t min_admitted = 20'000;
   const std::uint64_t max_open = deps_.max_open + (deps_.calls ? deps_.calls->capacity() : 0);
   if (is_admitted) return open_->admitted() < std::max(2 * max_open, min_admitted);
-  return open_->size() < max_open + open_->admitted();
+  return open_->size() <
+         max_open + open_->admitted() + open_->deferred.load(std::memory_order_relaxed);
 }
+
+bool routed_service_client::add_deferred(std::uint64_t max_deferred) const noexcept {
+  if (open_->deferred >= max_deferred) return false;
+  ++open_->deferred;
+  return true;
+}
+
+void routed_service_client::remove_deferred() const noexcept { --open_->deferred; }
 
 [[gnu::hot, gnu::flatten]] error routed_service_client::send_to_router(
     outgoing_request& request, std::function<void(any_result)>& done, bool is_nested) {

@@ -185,6 +185,13 @@ class routed_service_client final : public standalone_client {
   [[nodiscard]] const std::shared_ptr<own_service>& self() const noexcept { return deps_.self; }
   [[nodiscard]] error invalidate_locally(const any_value& request);
 
+  [[nodiscard]] service_address address() const override {
+    return {deps_.span_name, deps_.host.get()};
+  }
+  /// An open call waits for a later message to its key, and leaves its room to others. Returns false if `max_deferred` do.
+  [[nodiscard]] bool add_deferred(std::uint64_t max_deferred) const noexcept;
+  void remove_deferred() const noexcept;
+
   [[nodiscard]] std::uint64_t open_requests() const;
   /// Those open requests that a worker has begun, and responds to later.
   [[nodiscard]] std::size_t suspended_requests() const;

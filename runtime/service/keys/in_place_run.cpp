@@ -14,8 +14,8 @@ in_place_run::outcome in_place_run::run(key_cell& cell, key_message& message, an
   response = returned;
   call_.ids = message.ids;
   try {
-    if (!cell.worker) [[unlikely]]
-      make_worker(cell);
+    if (!cell.worker && !make_worker(cell, message)) [[unlikely]]
+      return outcome::not_run;
     outcome reached = handle(*static_cast<any_keyed_worker*>(cell.worker.get()), cell, message);
     if (has_context_) [[unlikely]]
       reached = end_session(cell, reached);
@@ -24,13 +24,22 @@ in_place_run::outcome in_place_run::run(key_cell& cell, key_message& message, an
     return reached;
   } catch (...) {
     std::ignore = crash();
-    end_key(cell);  // The state may be half changed.
+    end_key(cell, key_end::by_exception());  // The state may be half changed.
     return outcome::failed;
   }
 }
 
-[[gnu::noinline]] void in_place_run::make_worker(key_cell& cell) const {
-  cell.worker = keys_.setup().runners.make(cell.name);
+[[gnu::noinline]] bool in_place_run::make_worker(key_cell& cell, key_message& message) {
+  const key_setup& setup = keys_.setup();
+  const bool has_hook = setup.worker().has_start_hook;
+  if (has_hook && setup.suspends(content_of(message))) return false;
+  cell.worker = setup.runners.make(cell.name);
+  if (!has_hook) return true;
+  cell_ = &cell;
+  worker_ = static_cast<any_keyed_worker*>(cell.worker.get());
+  message_ = &message;
+  worker_->start({}, context());
+  return true;
 }
 
 [[gnu::noinline]] void in_place_run::make_context() {
@@ -50,7 +59,7 @@ in_place_run::outcome in_place_run::run(key_cell& cell, key_message& message, an
   if (!context_) make_context();
   call_context& context =
       *context_;  // NOLINT(bugprone-unchecked-optional-access): it was just made
-  has_context_ = true;
+  if (std::exchange(has_context_, true)) return context;  // A hook shares it with the handler.
   if (session_->key.size() != cell.name.size()) session_->key.resize(cell.name.size());
   std::ranges::copy(cell.name, session_->key.begin());
   context.reuse_for(message_->ids, deadline_, message_->attributes, *origin_);
@@ -83,7 +92,7 @@ inline void in_place_run::renew_session() {
 void in_place_run::apply_session(key_cell& cell) {
   if (std::exchange(session_->is_erased, false)) {
     session_->timers.clear();
-    return end_key(cell);
+    return end_key(cell, {end_reason::finished});
   }
   {
     const std::lock_guard hold(cell.lock);
@@ -92,11 +101,11 @@ void in_place_run::apply_session(key_cell& cell) {
   session_->timers.clear();
 }
 
-[[gnu::noinline]] void in_place_run::end_key(key_cell& cell) const {
-  cell.worker.reset();
+[[gnu::noinline]] void in_place_run::end_key(key_cell& cell, const key_end& reason) const {
   key_effects effects;
   cell_lock hold(cell.lock);
-  keys_.lifecycle().end(cell, effects);
+  keys_.lifecycle().end(cell, reason, effects);
+  if (!cell.is_paused) effects.worker = std::move(cell.worker);
   hold.unlock();
   keys_.turns().notify(effects);
 }
@@ -141,6 +150,9 @@ bool in_place_run::may_borrow(const key_cell& cell) const {
   outcome reached = outcome::failed;
   try {
     reached = handle(worker, cell, message);
+    if (has_context_ && session_->is_erased && !session_->is_released &&
+        reached == outcome::succeeded)
+      worker.end({}, context());
     if (has_context_ && !session_->sends.empty()) {
       failure = check_no_outbox(session_->sends);
       reached = outcome::failed;
@@ -189,7 +201,7 @@ inline bool in_place_run::give_back(key_cell& cell, std::shared_ptr<void>& worke
   if (reached == outcome::failed) return true;
   if (has_context_ && session_->is_erased) {
     hold.unlock();
-    end_key(cell);
+    end_key(cell, {end_reason::finished, false});
     return true;
   }
   cell.worker.swap(worker);

@@ -53,14 +53,15 @@ class in_place_run final : private immediate_run {
  private:
   [[nodiscard]] call_context& context() override;
   [[nodiscard]] outcome handle(any_keyed_worker& worker, key_cell& cell, key_message& message);
-  void make_worker(key_cell& cell) const;
+  /// Returns false if the start hook must run with a handler that suspends.
+  [[nodiscard]] bool make_worker(key_cell& cell, key_message& message);
   void make_context();
   [[nodiscard]] outcome end_session(key_cell& cell, outcome reached);
   void apply_session(key_cell& cell);
   void renew_session();
   [[nodiscard]] outcome fail();
   [[nodiscard]] outcome crash();
-  void end_key(key_cell& cell) const;
+  void end_key(key_cell& cell, const key_end& reason) const;
   /// Needs the lock. Returns false if the key has gone on without this lane.
   [[nodiscard]] bool end_borrow(key_cell& cell) const;
   void release_key();

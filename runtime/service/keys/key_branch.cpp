@@ -104,6 +104,11 @@ std::shared_ptr<local_keys> open_keys(service_definition& definition,
     tick_in_worker(definition, keys);
     return keys;
   }
+  if (const std::shared_ptr<breaker_gate>& breaker = connections.policies.breaker) {
+    breaker->call_at_closing([weak = std::weak_ptr(keys)] {
+      if (const auto alive = weak.lock()) alive->permits().end_pauses();
+    });
+  }
   std::vector<std::shared_ptr<success_tally>> tallies;
   for (const lane_slot& slot : keys->scheduler().slots()) tallies.push_back(slot.successes);
   connections.policies.metrics->add_tallies(std::move(tallies));

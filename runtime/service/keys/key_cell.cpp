@@ -42,8 +42,9 @@ inline error post_to_cell(key_cell& cell, void* content, const value_operations&
 
 }  // namespace
 
-key_cell::key_cell(local_keys& keys, std::string&& its_name, std::uint32_t its_hash) noexcept
-    : hosted_client(&keys), hash(its_hash), name(std::move(its_name)) {}
+key_cell::key_cell(local_keys& keys, std::string&& its_name, std::uint32_t its_hash,
+                   bool was_spawned) noexcept
+    : hosted_client(&keys), hash(its_hash), is_spawned(was_spawned), name(std::move(its_name)) {}
 
 // The keys may end with their last cell, whose remaining members do not need them.
 key_cell::~key_cell() { keys().directory().forget(*this); }
@@ -101,8 +102,12 @@ std::shared_ptr<service_client> key_cell::client_of_key(std::optional<std::strin
 std::shared_ptr<service_client> key_cell::by_routing_key() const { return client_of_key(name); }
 
 error key_cell::watch_key(const std::shared_ptr<service_client>& watcher, const any_value& notice) {
-  return keys().watch(*this, {watcher, notice}, false);
+  return keys().watches().add(*this, watcher, notice, false);
 }
+
+std::shared_ptr<service_client> key_cell::spawn(spawn_order& order) { return keys().spawn(order); }
+
+service_address key_cell::address() const { return keys().address(); }
 
 void key_cell::count_rejection() { keys().parts().runners->count_rejection(); }
 

@@ -1,8 +1,9 @@
 #pragma once
 
-#include <vector>
+#include <list>
 
 #include "runtime/service/calls/service_client.hpp"
+#include "runtime/service/keys/key_life.hpp"
 #include "runtime/service/keys/owned_message.hpp"
 #include "runtime/service/keys/ready_keys.hpp"
 #include "runtime/service/keys/shedding_rule.hpp"
@@ -12,10 +13,7 @@ namespace troupe::detail {
 
 class local_keys;
 
-struct key_watch {
-  std::shared_ptr<service_client> watcher;
-  any_value notice;
-};
+using watch_list = std::list<std::shared_ptr<key_watch>>;
 
 /// What most keys without `save` never need.
 struct key_extras {
@@ -25,7 +23,8 @@ struct key_extras {
   const void* borrower =
       nullptr;  // the lane that holds the key without a request; see `in_place_run`
   key_timers timers;
-  std::vector<key_watch> watches;
+  watch_list watches;
+  std::uint32_t deferred_calls = 0;  // whose replies it keeps
 };
 
 /// The place of a key in the schedule of its timers and its idle time.
@@ -39,21 +38,24 @@ struct key_alarm : scheduled_item {
 ///   idle -> ready -> running -> idle or ready again
 ///                       +-> held -> likewise
 ///   whenever it is free and a checkout is its next message: checked_out -> likewise
+///   whenever it is free and paused: parked -> running -> likewise, or parked again
 enum class key_phase : std::uint8_t {
   idle,     // Its mailbox is empty.
   ready,    // It is listed in a `ready_keys`.
   running,  // One thread has claimed it, and alone may use its `worker` without the lock.
   held,     // `holder` has its state, or a lane has borrowed it.
-  checked_out
+  checked_out,
+  parked  // see `key_supervisor`
 };
 
 /// One key in memory, and the client that its handles point at. It stays in the `key_directory` while it has a handle, a
-/// state, a message or a watch, so a handle names a key and not one life of it.
+/// state, a message or a watch, so the handle of a named key outlasts its lives.
 ///
 /// Any thread may call its functions as a client. `lock` guards the members that follow it. It is never held while code of
 /// the program runs, or while the last reference to this cell is released.
 struct key_cell final : hosted_client, std::enable_shared_from_this<key_cell> {
-  key_cell(local_keys& keys, std::string&& its_name, std::uint32_t its_hash) noexcept;
+  key_cell(local_keys& keys, std::string&& its_name, std::uint32_t its_hash,
+           bool was_spawned = false) noexcept;
   ~key_cell() override;
 
   [[nodiscard]] error post(any_value&& message, const shared_attributes& attributes,
@@ -69,6 +71,9 @@ struct key_cell final : hosted_client, std::enable_shared_from_this<key_cell> {
   [[nodiscard]] std::string_view key_name() const override { return name; }
   [[nodiscard]] error watch_key(const std::shared_ptr<service_client>& watcher,
                                 const any_value& notice) override;
+  [[nodiscard]] std::shared_ptr<key_cell> key_in_memory() override { return shared_from_this(); }
+  [[nodiscard]] std::shared_ptr<service_client> spawn(spawn_order& order) override;
+  [[nodiscard]] service_address address() const override;
   void count_rejection() override;
   [[nodiscard]] std::shared_ptr<lost_messages> losses() const override;
 
@@ -82,21 +87,27 @@ struct key_cell final : hosted_client, std::enable_shared_from_this<key_cell> {
   [[nodiscard]] bool exists() const noexcept {
     return is_alive || is_busy() || (extras && !extras->watches.empty());
   }
+  /// It is about to end for good, so it begins no handler.
+  [[nodiscard]] bool is_ending() const noexcept { return is_paused && !life->will_start; }
   key_extras& more() { return *(extras ? extras : extras = std::make_unique<key_extras>()); }
+  key_life& own_life() { return *(life ? life : life = std::make_unique<key_life>(*this)); }
   void pin() {
     if (!self) self = shared_from_this();
   }
 
   const std::uint32_t hash;
+  const bool is_spawned;  // It has one life.
 
   mutable spin_lock lock;
   key_phase phase = key_phase::idle;
-  std::uint8_t listed_in =
-      0;                  // a bit for each `ready_queue` that has it, also if it is no longer ready
-  bool is_alive = false;  // It counts for `max_keys`.
+  // A bit for each `ready_queue` that has it, also if it is no longer ready.
+  std::uint8_t listed_in = 0;
   std::uint32_t open_gate = 0;  // the generation of the `key_gate` that has let it pass
-  bool is_new = false;          // It stems from `new_key`, and has had no message.
-  bool is_cleared = false;      // while it was running; that thread drops its state
+  bool is_alive = false;        // It counts for `max_keys`, and may begin messages.
+  bool is_new = false;          // It stems from `new_key` or `spawn`, and has had no message.
+  bool is_cleared : 1 = false;  // while it was running; that thread drops its state
+  bool is_paused : 1 = false;   // see `key_supervisor`
+  bool is_closed : 1 = false;   // It was spawned, and takes no more messages.
   bool awaits_timer = false;    // Its mailbox has the message for one.
   detail::mailbox mailbox;
   std::shared_ptr<service_client>
@@ -107,7 +118,8 @@ struct key_cell final : hosted_client, std::enable_shared_from_this<key_cell> {
   time_point used;  // the end of its latest turn
   usual_turn_time turn_time;
   // Up to 48 bytes at the end share a cache line with the count of references to the next cell, which another thread may
-  // run. So no usual message uses what follows. Only the first needs the lock.
+  // run. So no usual message uses what follows. Only the first two need the lock.
+  std::unique_ptr<key_life> life;
   std::unique_ptr<key_alarm> alarm;
   key_cell* next_in_bucket = nullptr;  // belongs to the directory
   const std::string name;

@@ -13,7 +13,9 @@ void change_off_links(std::shared_ptr<key_cell> cell, const Change& change) {
     const std::lock_guard hold(cell->lock);
     change(effects);
   }
-  if (!effects.worker && !effects.rare && effects.destination == key_destination::none) return;
+  if (!effects.worker && !effects.ended_actor && !effects.rare &&
+      effects.destination == key_destination::none)
+    return;
   run_off_links([cell = std::move(cell), kept = std::make_shared<key_effects>(std::move(effects))] {
     cell->keys().turns().apply(*cell, *kept);
   });
@@ -29,9 +31,8 @@ result<std::optional<key_contents>> check_out_key(local_keys& keys, const std::s
   const std::shared_ptr<key_cell> cell = keys.directory().find_or_add(std::string(key));
   change_off_links(cell, [&](key_effects& effects) {
     problem = keys.closure();
-    if (!problem && !ignores_limit && !cell->exists() &&
-        !keys.lifecycle().may_begin(message_kind::checkout))
-      problem = keys.lifecycle().reason_not_to_begin(message_kind::checkout);
+    if (!problem && !ignores_limit && !cell->exists() && !keys.lifecycle().has_room())
+      problem = keys.lifecycle().no_room();
     if (problem) return;
     if (!cell->is_busy()) return void(contents = check_out_contents(*cell));
     keys.turns().push(*cell,
@@ -52,7 +53,7 @@ void check_in_key(local_keys& keys, const std::string& key, key_contents content
     cell->more().version = contents.version;
     cell->extras->busy_time = contents.busy_time;
     cell->turn_time = usual_turn_time(contents.turn_time);
-    keys.lifecycle().store(*cell, contents.state, effects);
+    keys.lifecycle().store(*cell, contents.state, {end_reason::node_gone, false}, effects);
     keys.turns().advance(*cell, effects);
   });
 }

@@ -1,7 +1,5 @@
 #include "runtime/service/keys/key_client.hpp"
 
-#include "runtime/service/keys/key_names.hpp"
-
 namespace troupe::detail {
 namespace {
 
@@ -51,6 +49,11 @@ class key_client final : public hosted_client {
                                 const any_value& /*notice*/) override {
     return unfit_key(key_);
   }
+
+  [[nodiscard]] std::shared_ptr<service_client> spawn(spawn_order& order) override {
+    return keys_->spawn(order);
+  }
+  [[nodiscard]] service_address address() const override { return keys_->address(); }
 
   void count_rejection() override { keys_->parts().runners->count_rejection(); }
   [[nodiscard]] std::shared_ptr<lost_messages> losses() const override {
@@ -113,7 +116,7 @@ std::shared_ptr<local_keys> keys_of(const service_client& client) {
 }
 
 // A thread of a pool serves one node, and counts on from one random id of that.
-std::string new_key_name(service_host& host) {
+std::string new_key_name(service_host& host, char mark) {
   static constinit thread_local trace_id latest;
   if (latest.high == 0 || this_pool_thread.system == nullptr) {
     request_id id;
@@ -122,7 +125,7 @@ std::string new_key_name(service_host& host) {
   } else {
     ++latest.low;
   }
-  return make_key_name(latest.high, latest.low);
+  return make_key_name(latest.high, latest.low, mark);
 }
 
 }  // namespace troupe::detail

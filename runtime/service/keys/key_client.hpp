@@ -1,5 +1,6 @@
 #pragma once
 
+#include "runtime/service/keys/key_names.hpp"
 #include "runtime/service/keys/local_keys.hpp"
 
 namespace troupe::detail {
@@ -20,6 +21,6 @@ namespace troupe::detail {
 [[nodiscard]] error only_for_cluster();
 
 /// A name that no key has had, on any node.
-[[nodiscard]] std::string new_key_name(service_host& host);
+[[nodiscard]] std::string new_key_name(service_host& host, char mark = new_key_mark);
 
 }  // namespace troupe::detail

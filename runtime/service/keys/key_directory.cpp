@@ -51,19 +51,25 @@ std::shared_ptr<key_cell> key_directory::find_or_add(std::string&& name) {
   const std::lock_guard hold(part.lock);
   cell = part.find(name, hash);
   if (cell) return cell;
-  cell = std::make_shared<key_cell>(keys_, std::move(name), hash);
+  cell = keys_.supervisor().closed_cell(name, hash);
+  if (!cell) cell = std::make_shared<key_cell>(keys_, std::move(name), hash);
   link(part, *cell);
   return cell;
 }
 
 std::shared_ptr<key_cell> key_directory::add_new(std::string&& name) {
   const std::uint32_t hash = hash_of_key(name);
+  if (!keys_.setup().runners.make) return find_or_add(std::move(name));
   auto cell = std::make_shared<key_cell>(keys_, std::move(name), hash);
   cell->is_new = true;
-  shard& part = shard_of(hash);
-  const std::lock_guard hold(part.lock);
-  link(part, *cell);
+  add(*cell);
   return cell;
+}
+
+void key_directory::add(key_cell& cell) {
+  shard& part = shard_of(cell.hash);
+  const std::lock_guard hold(part.lock);
+  link(part, cell);
 }
 
 void key_directory::forget(key_cell& cell) {

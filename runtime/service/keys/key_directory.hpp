@@ -20,6 +20,7 @@ class key_directory {
   [[nodiscard]] std::shared_ptr<key_cell> find_or_add(std::string&& name);
   /// For a name that was never used.
   [[nodiscard]] std::shared_ptr<key_cell> add_new(std::string&& name);
+  void add(key_cell& cell);
   /// For the destructor of a cell. The keys may be gone when it returns.
   void forget(key_cell& cell);
 

@@ -33,12 +33,21 @@ struct key_effects {
     owned_message message;
     error reason;
   };
+  struct watch_changes {
+    watch_list due;  // Their watchers get their notices.
+    key_end end;     // of the key that they watch
+    std::vector<std::shared_ptr<key_watch>> cancelled;
+    std::vector<std::shared_ptr<key_watch>> dormant;
+  };
   struct rare_effects {
     std::shared_ptr<key_cell> cell;  // of the rejections
     std::vector<rejection> rejections;
     owned_message checkout;
     key_contents contents;
-    std::vector<std::unique_ptr<key_extras>> ended;  // Their watchers get their notices.
+    std::vector<std::unique_ptr<key_extras>> ended;  // Their timers have messages of the program.
+    watch_changes watches;
+    std::shared_ptr<key_cell> parked;  // It may take its next step.
+    std::unique_ptr<suspended_handler> interrupted;
     time_point alarm = time_point::max();
   };
 
@@ -51,6 +60,7 @@ struct key_effects {
   std::shared_ptr<service_client>
       pin;                       // It may be the last reference to the cell, and so to all keys.
   std::shared_ptr<void> worker;  // Its destructor is code of the program.
+  std::shared_ptr<service_client> ended_actor;  // the cell, if it was spawned
   std::unique_ptr<rare_effects> rare;
   key_destination destination = key_destination::none;
 };

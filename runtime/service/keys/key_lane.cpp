@@ -105,6 +105,9 @@ class alignas(2 * cache_line_bytes) key_lane final : public worker_lane {
   void balance();
   void update_sampling();
   void report_successes();
+  [[nodiscard]] std::size_t index() const noexcept {
+    return static_cast<std::size_t>(&slot_ - keys_->scheduler().slots().data());
+  }
   [[nodiscard]] bool routes() const noexcept { return runner_ != nullptr && !options_.is_blocking; }
 
   const std::shared_ptr<local_keys> keys_;
@@ -173,11 +176,13 @@ void key_lane::open(handler_runner& runner) {
   reported_background_ = successes_.background();
   reported_of_callers_ = successes_.of_callers();
   keys_->scheduler().attach(slot_, queue_);
+  keys_->steps().attach(index(), runner);
   keys_->offer_ready_keys(true, false);
 }
 
 [[gnu::noinline]] void key_lane::close() {
-  if (std::exchange(runner_, nullptr) == nullptr) return;
+  if (runner_ == nullptr) return;
+  keys_->steps().detach(index(), *std::exchange(runner_, nullptr));
   watch_for_work(nullptr);
   const bool is_latest = key_scheduler::is_attached(slot_, *queue_);
   end_pause();
@@ -259,8 +264,7 @@ inline bool key_lane::is_plain_send(const key_cell& cell, const key_message* fir
     return false;
   if (cell.is_alive && !saves_ && !spans_.is_on()) [[likely]]
     return true;
-  return (cell.is_alive ||
-          (!cell.is_cleared && keys_->lifecycle().may_begin(message_kind::send))) &&
+  return (cell.is_alive || keys_->lifecycle().may_begin(cell, message_kind::send)) &&
          !spans_.wants(first->ids.trace) && (!saves_ || in_place_->may_borrow(cell));
 }
 

@@ -4,7 +4,7 @@
 #include <troupe/support/text.hpp>
 
 #include "messages/failure_rules.hpp"
-#include "runtime/node/pool_thread.hpp"
+#include "runtime/service/keys/local_keys.hpp"
 
 namespace troupe::detail {
 namespace {
@@ -25,19 +25,22 @@ key_lifecycle::key_lifecycle(std::string service, const key_setup& setup, servic
       setup_(setup),
       host_(host),
       system_(system),
-      alive_(threads, setup.options.max_keys),
-      watches_(threads, setup.max_messages()),
-      added_watches_(threads, setup.max_messages()) {}
+      alive_(threads, setup.options.max_keys) {}
 
 [[gnu::noinline]] error key_lifecycle::reason_not_to_begin(message_kind kind) const {
-  if (kind == message_kind::notice) return {errc::unavailable, "the watching key has ended"};
+  return kind == message_kind::notice ? unwanted_notice() : no_room();
+}
+
+[[gnu::noinline]] error key_lifecycle::no_room() const {
   return caused_by(failure_cause::limit,
                    {errc::overloaded,
                     concat({"the service '", service_, "' has as many keys as max_keys allows"})});
 }
 
 void key_lifecycle::begin(key_cell& cell) noexcept {
-  if (!std::exchange(cell.is_alive, true)) alive_.add(pool_thread_index(system_), 1);
+  if (cell.is_alive || cell.is_paused) return;
+  cell.is_alive = true;
+  alive_.add(pool_thread_index(system_), 1);
 }
 
 void key_lifecycle::lend(key_cell& cell, key_state& state) {
@@ -49,22 +52,48 @@ void key_lifecycle::lend(key_cell& cell, key_state& state) {
   if (!cell.extras->timers.empty()) state.timers = cell.extras->timers;
 }
 
-void key_lifecycle::store(key_cell& cell, key_state& state, key_effects& effects) {
-  if (state.is_erased || !(setup_.saves() ? state.bytes.has_value() : state.worker != nullptr))
-    return end(cell, effects);
+void key_lifecycle::store(key_cell& cell, key_state& state, const key_end& loss,
+                          key_effects& effects) {
+  const bool has_failed = loss.problem != nullptr;
+  if (state.is_erased || has_failed ||
+      !(setup_.saves() ? state.bytes.has_value() : state.worker != nullptr)) {
+    if (!setup_.saves()) cell.worker.swap(state.worker);
+    const bool is_erased = state.is_erased && !has_failed;
+    return end(cell, is_erased ? key_end{end_reason::finished, !setup_.saves()} : loss, effects);
+  }
   cell.worker.swap(state.worker);
   if (!setup_.saves() && state.timers.empty()) return;
   cell.more().bytes.swap(state.bytes);
   cell.extras->timers.swap(state.timers);
 }
 
-[[gnu::noinline]] void key_lifecycle::end(key_cell& cell, key_effects& effects) {
-  if (std::exchange(cell.is_alive, false)) alive_.add(pool_thread_index(system_), -1);
-  if (cell.phase != key_phase::running && cell.worker) effects.worker = std::move(cell.worker);
-  if (cell.extras || cell.alarm) end_extras(cell, effects);
+[[gnu::noinline]] void key_lifecycle::end(key_cell& cell, const key_end& reason,
+                                          key_effects& effects) {
+  key_supervisor& supervisor = cell.keys().supervisor();
+  supervisor.is_for(cell) ? supervisor.end(cell, reason, effects) : release(cell, reason, effects);
 }
 
-[[gnu::noinline]] void key_lifecycle::end_extras(key_cell& cell, key_effects& effects) {
+void key_lifecycle::release(key_cell& cell, const key_end& reason, key_effects& effects) {
+  if (std::exchange(cell.is_alive, false)) alive_.add(pool_thread_index(system_), -1);
+  if (cell.phase != key_phase::running && cell.worker) effects.worker = std::move(cell.worker);
+  if (cell.extras || cell.alarm) end_extras(cell, reason, effects);
+}
+
+void key_lifecycle::forget_object(key_cell& cell, const key_end& reason, key_effects& effects) {
+  watch_list kept;
+  if (cell.extras) {
+    watch_list& all = cell.extras->watches;
+    for (auto next = all.begin(); next != all.end();) {
+      const auto watch = next++;
+      if (cell.is_spawned || (*watch)->is_link) kept.splice(kept.end(), all, watch);
+    }
+  }
+  end_extras(cell, reason, effects);
+  if (!kept.empty()) cell.more().watches.swap(kept);
+}
+
+[[gnu::noinline]] void key_lifecycle::end_extras(key_cell& cell, const key_end& reason,
+                                                 key_effects& effects) {
   if (cell.alarm) {
     alarm_shard& shard = shard_of(cell);
     const std::lock_guard hold(shard.lock);
@@ -72,9 +101,11 @@ void key_lifecycle::store(key_cell& cell, key_state& state, key_effects& effects
   }
   cell.alarm.reset();
   if (!cell.extras) return;
-  count_forgotten_watches(cell.extras->watches.size());
+  cell.keys().watches().take_all(cell, reason, effects);
   const std::uint64_t version = cell.extras->version;
+  const std::uint32_t deferred_calls = cell.extras->deferred_calls;
   effects.more().ended.push_back(std::move(cell.extras));
+  if (deferred_calls > 0) cell.more().deferred_calls = deferred_calls;
   // The cluster compares the versions of a key for as long as it is busy.
   if (setup_.cluster && cell.mailbox.first() != nullptr) cell.more().version = version;
 }
@@ -91,34 +122,11 @@ void key_lifecycle::store(key_cell& cell, key_state& state, key_effects& effects
     if (const duration left = idle_time - (now - cell.used); left > duration{0})
       return set_alarm(cell, deadline_after(now, left), effects);
   }
-  end(cell, effects);
+  if (!cell.is_closed)
+    end(cell, {cell.is_alive ? end_reason::expired : end_reason::absent}, effects);
+  if (cell.is_paused) return key_supervisor::park(cell, effects);
   cell.turn_time = {};
   if (cell.listed_in == 0 && cell.self) effects.pin = std::move(cell.self);
-}
-
-error key_lifecycle::add_watch(key_cell& cell, key_watch& added) {
-  const std::size_t thread = pool_thread_index(system_);
-  added_watches_.add(thread, 1);
-  const std::size_t own = cell.extras ? cell.extras->watches.size() : 0;
-  if (!watches_.is_below(setup_.max_messages()) || own >= setup_.max_messages() / 2) {
-    return caused_by(failure_cause::limit,
-                     {errc::overloaded, "there are as many watches as max_messages allows"});
-  }
-  cell.more().watches.push_back(std::move(added));
-  cell.pin();
-  watches_.add(thread, 1);
-  return {};
-}
-
-bool key_lifecycle::claim_search_for_watchers() noexcept {
-  const std::size_t added = added_watches_.value();
-  if (added < watches_.value() / 16) return false;
-  added_watches_.add(pool_thread::none, -static_cast<std::int64_t>(added));
-  return true;
-}
-
-void key_lifecycle::count_forgotten_watches(std::size_t count) noexcept {
-  if (count > 0) watches_.add(pool_thread_index(system_), -static_cast<std::int64_t>(count));
 }
 
 [[gnu::noinline]] key_timers::value_type* key_lifecycle::due_timer(key_cell& cell) const {

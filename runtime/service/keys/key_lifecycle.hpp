@@ -8,7 +8,7 @@
 
 namespace troupe::detail {
 
-/// The keys of one service from their beginning to their end: their states, timers and watches. It knows no messages.
+/// The keys of one service from their beginning to their end: their states and timers. It knows no messages.
 ///
 /// Any thread may call it. A function that takes a cell needs the lock of that, and the others need none.
 class key_lifecycle {
@@ -20,9 +20,12 @@ class key_lifecycle {
   [[nodiscard]] const std::string& service() const noexcept { return service_; }
   [[nodiscard]] std::size_t alive() const noexcept { return alive_.value(); }
 
+  [[nodiscard]] bool has_room() const noexcept { return alive_.is_below(setup_.options.max_keys); }
+  [[nodiscard]] error no_room() const;
   /// Whether such a message may begin a key that is not alive.
-  [[nodiscard]] bool may_begin(message_kind kind) const noexcept {
-    return kind != message_kind::notice && alive_.is_below(setup_.options.max_keys);
+  [[nodiscard]] bool may_begin(const key_cell& cell, message_kind kind) const noexcept {
+    return kind != message_kind::notice && !(cell.is_cleared || cell.is_paused || cell.is_closed) &&
+           has_room();
   }
   [[nodiscard]] error reason_not_to_begin(message_kind kind) const;
   void begin(key_cell& cell) noexcept;
@@ -33,23 +36,22 @@ class key_lifecycle {
                                                    key_effects& effects);
   /// When the alarm of a key has rung. After true, the key is free.
   [[nodiscard]] bool ends_late_borrow(key_cell& cell, time_point now, key_effects& effects);
-  /// Exchanges the two states. Without a worker and without bytes, the key ends.
-  void store(key_cell& cell, key_state& state, key_effects& effects);
+  /// Exchanges the two states. The key ends if it is erased. It ends for `loss` if that has a problem, or if it has no state.
+  void store(key_cell& cell, key_state& state, const key_end& loss, key_effects& effects);
+  /// The object of the key ends. Unless `key_supervisor` pauses the key, this is `release`.
+  void end(key_cell& cell, const key_end& reason, key_effects& effects);
   /// The key loses all but its messages, and its watchers are notified.
-  void end(key_cell& cell, key_effects& effects);
+  void release(key_cell& cell, const key_end& reason, key_effects& effects);
+  /// The same before a restart, which links and the watchers of a spawned actor do not notice.
+  void forget_object(key_cell& cell, const key_end& reason, key_effects& effects);
   /// For an idle key: sets its alarm, or ends it and lets go of the cell.
   void rest(key_cell& cell, key_effects& effects);
-
-  /// Takes over `added` unless it returns an error.
-  [[nodiscard]] error add_watch(key_cell& cell, key_watch& added);
-  /// Whether there were enough calls of `add_watch` since the last search for dead watchers to pay for another one.
-  [[nodiscard]] bool claim_search_for_watchers() noexcept;
-  void count_forgotten_watches(std::size_t count) noexcept;
 
   /// The earliest timer of the key if it is due, and else null.
   [[nodiscard]] key_timers::value_type* due_timer(key_cell& cell) const;
   /// Returns whether that timer will come again.
   [[nodiscard]] bool retry_timer(key_cell& cell, const error& problem, time_point now) const;
+  void set_alarm(key_cell& cell, time_point due, key_effects& effects);
   /// Takes a bounded number of keys whose alarms are due out of the schedule, the earliest first.
   [[nodiscard]] std::vector<std::shared_ptr<key_cell>> take_due(time_point now);
   [[nodiscard]] time_point next_alarm() const;
@@ -63,16 +65,13 @@ class key_lifecycle {
   [[nodiscard]] alarm_shard& shard_of(const key_cell& cell) noexcept {
     return alarms_[cell.hash % alarms_.size()];
   }
-  void set_alarm(key_cell& cell, time_point due, key_effects& effects);
-  void end_extras(key_cell& cell, key_effects& effects);
+  void end_extras(key_cell& cell, const key_end& reason, key_effects& effects);
 
   const std::string service_;
   const key_setup& setup_;
   service_host& host_;
   const void* const system_;
   split_count alive_;
-  split_count watches_;
-  split_count added_watches_;  // since the last search
   std::array<alarm_shard, 16>
       alarms_;  // An alarm may be early, so that most messages leave it alone.
 };

@@ -9,7 +9,6 @@
 namespace troupe::detail {
 namespace {
 
-constexpr char mark = '~';
 constexpr std::size_t digits_in_half = 7;
 constexpr std::size_t name_bytes = 1 + 2 * digits_in_half;
 constexpr std::string_view digits =
@@ -27,7 +26,7 @@ constexpr auto values_of_digits = [] {
 
 }  // namespace
 
-std::string make_key_name(std::uint64_t series, std::uint64_t number) {
+std::string make_key_name(std::uint64_t series, std::uint64_t number, char mark) {
   std::array<char, name_bytes> name{mark};
 #pragma GCC unroll 7
   for (std::size_t index = 0; index < digits_in_half; ++index) {
@@ -37,9 +36,13 @@ std::string make_key_name(std::uint64_t series, std::uint64_t number) {
   return {name.data(), name.size()};
 }
 
+bool has_mark(std::string_view name, char mark) noexcept {
+  return name.size() == name_bytes && name.front() == mark;
+}
+
 // The lowest three digits of the number are added to a hash of the rest.
 std::uint32_t hash_of_key(std::string_view name) noexcept {
-  if (name.size() != name_bytes || name.front() != mark)
+  if (!has_mark(name, new_key_mark) && !has_mark(name, spawned_mark))
     return static_cast<std::uint32_t>(std::hash<std::string_view>()(name));
   std::uint64_t series = 0;
   std::uint32_t high_digits = 0;

@@ -24,6 +24,16 @@ time_point deadline_of_move(const key_cell& cell, time_point now) {
   return deadline;
 }
 
+// No sender could repeat a timer or a notice that is lost on its way to the handler. Without `save`, it is known whether
+// that has begun.
+bool may_repeat_own_message(const key_request& request, const error& problem) {
+  constexpr std::uint32_t max_attempts = 20;
+  const local_keys& keys = request.cell->keys();
+  return request.kind != message_kind::send && !keys.setup().saves() && !keys.closure() &&
+         request.handler == key_request::progress::not_begun && request.rejections < max_attempts &&
+         verdict_on(problem).has_fallback && problem.cause != failure_cause::validator;
+}
+
 }  // namespace
 
 key_permits::key_permits(local_keys& keys, const service_options& options)
@@ -169,8 +179,9 @@ bool key_permits::give_back(key_request& request) {
 [[gnu::noinline]] bool key_permits::pause(key_request& request, const error& problem) {
   using namespace std::chrono_literals;
   const failure_verdict verdict = verdict_on(problem);
-  if (problem.may_have_run || !request.is_send() || verdict.is_final || verdict.uses_attempt ||
-      problem.code == errc::stopping)
+  const bool is_repeated = may_repeat_own_message(request, problem);
+  if (!request.is_send() || verdict.is_final || problem.code == errc::stopping ||
+      ((problem.may_have_run || verdict.uses_attempt) && !is_repeated))
     return false;
   key_cell& cell = *request.cell;
   const time_point now = keys_.now();
@@ -178,9 +189,9 @@ bool key_permits::give_back(key_request& request) {
   const key_cluster* const cluster = keys_.setup().cluster.get();
   const bool is_foreign = cluster != nullptr && !cluster->is_own(cell.name);
   cell_lock cell_hold(cell.lock);
-  if (cell.holder != &request) return false;
+  if (cell.holder != &request || cell.is_ending()) return false;
   // Other keys may have opened the breaker, so the wait for it takes none of this message's time.
-  if (is_held_by_breaker) request.deadline = now + cell.send_time();
+  if (is_held_by_breaker || is_repeated) request.deadline = now + cell.send_time();
   const duration backoff = resilience::exponential_backoff(1ms, 1s, ++request.rejections);
   time_point due = now + std::clamp<duration>(problem.retry_after, backoff, 1s);
   const bool moves = is_foreign && !keys_.gate().admits(cell);
@@ -188,9 +199,11 @@ bool key_permits::give_back(key_request& request) {
       last != time_point::max()) {
     request.deadline = std::min(request.deadline, last);
     // There is no time to wait for the breaker, so the send passes as work that the service has accepted.
-    if (is_held_by_breaker &&
-        std::exchange(request.origin.waiting.front(), keys_.id()) != keys_.id())
-      due = now;
+    if (is_held_by_breaker) {
+      const bool was_answer = std::exchange(request.is_answer, false);
+      if (std::exchange(request.origin.waiting.front(), keys_.id()) != keys_.id() || was_answer)
+        due = now;
+    }
   }
   std::unique_lock hold(lock_);
   if (due >= request.deadline || request.window == nullptr) return false;
@@ -203,6 +216,18 @@ bool key_permits::give_back(key_request& request) {
   keys_.ring_by(due);
   keys_.offer_ready_keys(true, false);
   return true;
+}
+
+void key_permits::end_pauses() {
+  const time_point now = keys_.now();
+  std::vector<key_request*> paused;
+  {
+    const std::lock_guard hold(lock_);
+    while (key_request* const request = paused_.take_due(time_point::max()))
+      paused.push_back(request);
+    for (key_request* const request : paused) paused_.set(*request, now);
+  }
+  if (!paused.empty()) keys_.ring_by(now);
 }
 
 std::vector<key_request*> key_permits::take_paused(time_point now) {

@@ -45,6 +45,8 @@ class key_permits {
   [[nodiscard]] bool pause(key_request& request, const error& problem);
   /// Returns whether that has made room in a window.
   bool give_back(key_request& request);
+  /// The paused requests ask again at once.
+  void end_pauses();
   /// Takes the paused requests that are due.
   [[nodiscard]] std::vector<key_request*> take_paused(time_point now);
   [[nodiscard]] time_point next_due();

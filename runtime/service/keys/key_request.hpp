@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "messages/span.hpp"
+#include "runtime/service/keys/key_life.hpp"
 #include "runtime/service/keys/key_runner.hpp"
 #include "runtime/service/keys/mailbox.hpp"
 #include "runtime/service/keys/timer_schedule.hpp"
@@ -66,6 +67,7 @@ struct key_request : keyed_request, mailbox_call, scheduled_item {
   const std::string* worker = nullptr;  // its path
   time_point attempt_start;
   std::vector<tracing::span> spans;
+  std::unique_ptr<key_end> failure;  // of a key without `save`; its runner sets it before `handled`
 
   // The lock of `key_permits` guards these three.
   permit_window* window = nullptr;
@@ -79,9 +81,12 @@ struct key_request : keyed_request, mailbox_call, scheduled_item {
 
   timing timed = timing::exact;
   bool is_awaited = false;  // It is an `awaited_request`.
-  // The lock of its key guards these two.
+  // The lock of its key guards these four.
   bool is_outlived = false;     // by its handler, which still holds the key
   bool blocks_mailbox = false;  // Messages wait for that handler, so it counts in `key_activity`.
+  // It counts in `key_extras::deferred_calls`, and perhaps at the client of the router.
+  bool is_kept_by_key = false;
+  bool is_kept_at_router = false;
 
   bool is_item = false;
   bool took_key = false;      // Otherwise it waits, or its lane runs it in place.

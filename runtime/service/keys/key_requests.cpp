@@ -250,11 +250,38 @@ bool key_requests::take_key(key_request& request) {
   cell.holder = &request;
   request.took_key = true;
   keys_.lifecycle().lend(cell, request.state);
+  request.has_state = request.state.worker || request.state.bytes;
+  if (cell.extras && cell.extras->deferred_calls > 0) admit_answer(request);
   if (timer == nullptr) return true;
   request.origin.is_repeated = timer->second.attempts > 0;
-  request.state.timers.erase(
-      request.state.timers.find(timer->first));  // The request has its message.
+  pass_timer(request.state.timers, std::string(timer->first), keys_.now());
   return true;
+}
+
+// The calls whose replies the key keeps may have all slots of the service, and wait for this message.
+[[gnu::noinline]] void key_requests::admit_answer(key_request& request) const {
+  auto& waiting = request.origin.waiting;
+  if (std::ranges::count(waiting, keys_.id()) > 0 ||
+      (request.is_call() && keys_.setup().suspends(request.request.get())))
+    return;
+  std::shift_right(waiting.begin(), waiting.end(), 1);
+  waiting.front() = keys_.id();
+  request.is_answer = true;
+}
+
+// Beyond `max_messages` they take the room of other calls, so that their number has a bound.
+void key_requests::defer(key_request& call) {
+  const std::lock_guard hold(call.cell->lock);
+  if (call.handler == progress::responded) return;
+  call.is_deferred = call.is_kept_by_key = true;
+  ++call.cell->more().deferred_calls;
+  call.is_kept_at_router = call.reached == stage::routed &&
+                           keys_.parts().runners->add_deferred(keys_.setup().max_messages());
+}
+
+[[gnu::noinline]] void key_requests::end_deferral(key_request& call) {
+  --call.cell->extras->deferred_calls;
+  if (call.is_kept_at_router) keys_.parts().runners->remove_deferred();
 }
 
 void key_requests::route(key_request& request) {
@@ -335,6 +362,11 @@ void key_requests::deliver_answer(key_request& request) {
 void key_requests::finish(key_request& request, any_result&& response) {
   const std::shared_ptr<key_request> alive = request.self;
   if (!response && keys_.permits().pause(request, response.error())) return;
+  if (request.is_timer && !response && response.error().code == errc::stopping &&
+      request.handler == progress::not_begun) {  // Its next periods would hold up the stop.
+    std::erase_if(request.state.timers,
+                  [](const auto& named) { return named.second.period > duration{0}; });
+  }
   key_effects effects;
   const bool responds = !request.took_key || give_back_key(request, response, keys_.now(), effects);
   const bool had_permit = keys_.permits().give_back(request);
@@ -350,6 +382,7 @@ bool key_requests::give_back_key(key_request& request, any_result& response, tim
   const bool has_handler = request.handler.exchange(progress::responded) == progress::begun;
   if (keys_.setup().saves()) return give_back_saved_key(request, response, now, effects);
   const std::lock_guard hold(request.cell->lock);
+  if (request.is_kept_by_key) end_deferral(request);
   if (has_handler) {
     request.is_outlived = true;
     keys_.turns().count_blocked_mailbox(*request.cell);
@@ -388,9 +421,10 @@ void key_requests::free_key(key_request& request, key_state* changed, time_point
   cell.used = now;
   cell.turn_time.record(now - request.start);
   if (changed != nullptr) {
-    keys_.lifecycle().store(cell, *changed, effects);
+    keys_.lifecycle().store(cell, *changed, request.failure ? *request.failure : key_end(),
+                            effects);
   } else if (!cell.has_bytes()) {
-    keys_.lifecycle().end(cell, effects);
+    keys_.lifecycle().end(cell, {}, effects);
   }
   if (cell.extras) {
     cell.extras->version += changed != nullptr ? 1 : 0;
@@ -462,8 +496,10 @@ void key_requests::interrupt_waiting(key_request& request, const error& reason) 
   owned_message removed = keys_.turns().remove(cell, request);
   key_effects effects;
   // A key that has begun only for this call has no state.
-  if (!request.is_waiting && !cell.worker && !cell.has_bytes())
-    keys_.lifecycle().end(cell, effects);
+  const bool is_between_objects = cell.is_paused || (cell.life && cell.life->restarts);
+  if (!request.is_waiting && !is_between_objects && !cell.worker && !cell.has_bytes())
+    keys_.lifecycle().end(cell, {}, effects);
+  if (cell.is_paused && cell.phase == key_phase::ready) keys_.turns().advance(cell, effects);
   hold.unlock();
   keys_.turns().notify(effects);
   reject(cell, std::move(removed), not_run(reason));

@@ -47,6 +47,9 @@ class key_requests {
   /// For a runner of keys without `save`: the handler has ended, and `request.state` is what the key has now.
   void end_handler(key_request& request);
 
+  /// Likewise for a call whose reply the key keeps, before `end_handler`.
+  void defer(key_request& call);
+
   /// Ends the requests whose deadline is not after `latest_deadline`. Returns the earliest deadline of the others.
   /// A reason without a text gets the one that fits each request.
   time_point end_overdue(time_point latest_deadline, const error& reason);
@@ -59,6 +62,9 @@ class key_requests {
   [[nodiscard]] bool submit(key_request& call, const std::shared_ptr<const keyed_request>& waiter,
                             delivery& outcome, error& problem);
   void check_accepted(key_request& call, const std::shared_ptr<const keyed_request>& waiter);
+  /// These two need the lock of the cell.
+  void admit_answer(key_request& request) const;
+  void end_deferral(key_request& call);
   void watch_cancellation(key_request& call);
   void succeed_otherwise(key_request& request, any_value&& response, time_point now, bool routes);
   static void resume(key_request& request, any_result&& response);

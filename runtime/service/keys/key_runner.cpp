@@ -90,6 +90,19 @@ std::shared_ptr<late_response> make_posted_response(const call_context& context,
                                                     drop_hint);
 }
 
+/// Whether the object of a key that ends is still needed, for its hook or by its children.
+bool outlasts_handler(const key_cell& cell) {
+  const std::lock_guard hold(cell.lock);
+  return cell.keys().setup().worker().has_end_hook ||
+         (cell.life && cell.life->children.first() != nullptr);
+}
+
+bool has_waited_past_stop(const key_request* request) {
+  if (request == nullptr || request->reached != key_request::stage::routed) return false;
+  const std::lock_guard hold(request->cell->lock);
+  return request->cell->is_ending();
+}
+
 class key_runner final : public isolating_worker {
  public:
   explicit key_runner(key_runner_setup setup) : setup_(std::move(setup)) {}
@@ -104,6 +117,8 @@ class key_runner final : public isolating_worker {
                                                  const make_late_response& later) override {
     const keyed_request& job = job_in(content);
     attempt current{content};
+    if (has_waited_past_stop(request_in_memory(job)))
+      return caused_by(failure_cause::ended_actor, {errc::unavailable, "the actor has ended"});
     if (!setup_.saves) {
       current.unsaved = request_in_memory(job);
       if (auto first = key_request::progress::not_begun;
@@ -116,13 +131,21 @@ class key_runner final : public isolating_worker {
       if (current.session) current.session->is_over = true;
       if (current.unsaved == nullptr) throw;
       open_.erase(context.open_request_key());
-      current.worker.reset();
       give_back(current, false);
       throw;
     }
   }
 
   void discard(std::uint64_t open_request_key) override { end(open_request_key, false); }
+
+  void abort(std::uint64_t open_request_key) override {
+    const auto found = open_.find(open_request_key);
+    if (found == open_.end()) return;
+    found->second.response->deliver(caused_by(
+        failure_cause::ended_actor, {errc::unavailable, "the actor has ended during its handler"}));
+    found->second.worker->drop_tasks();
+    end(open_request_key, true);
+  }
 
  private:
   struct attempt {
@@ -131,6 +154,8 @@ class key_runner final : public isolating_worker {
     std::shared_ptr<any_keyed_worker> worker = {};
     std::shared_ptr<running_session> session = {};
     bool only_reads = false;
+    bool has_begun_key = false;                  // Its start hook has run.
+    std::shared_ptr<call_context> context = {};  // for the end hook of a key with `save`
     std::shared_ptr<late_response> response = {};
     worker_timer expiry = {};
   };
@@ -139,10 +164,15 @@ class key_runner final : public isolating_worker {
                                 const make_late_response& later) {
     const keyed_request& job = job_in(current.content);
     job.depends_on_key.store(false, std::memory_order_relaxed);
+    const bool is_new = !job.state.bytes && (setup_.saves || !job.state.worker);
     current.worker = worker_for(job);
     current.session = session_for(current);
+    current.has_begun_key = is_new && setup_.worker.has_start_hook;
     if (setup_.saves) note_first_state(current);
     context.set_key(current.session);
+    if (setup_.saves && setup_.worker.has_end_hook)
+      current.context = std::make_shared<call_context>(context);
+    if (current.has_begun_key) current.worker->start({}, context);
     const auto keep_open = [&] { return keep(current, later(), context); };
     std::optional<any_result> response =
         current.worker->handle(job.request, context, std::cref(keep_open));
@@ -172,7 +202,7 @@ class key_runner final : public isolating_worker {
 
   static void note_first_state(attempt& current) {
     const keyed_request& job = job_in(current.content);
-    current.only_reads = current.worker->only_reads(job.request);
+    current.only_reads = !current.has_begun_key && current.worker->only_reads(job.request);
     worker_owner& owner = *std::get_deleter<worker_owner>(current.worker);
     if (!current.only_reads && !std::exchange(owner.has_saved, true))
       owner.first_state = first_state_of(*current.worker, job.state);
@@ -232,10 +262,13 @@ class key_runner final : public isolating_worker {
 
   // A coroutine always ends by itself. A worker that keeps its `reply` may not.
   [[gnu::noinline]] void suspend(attempt& current, const call_context& context) {
-    if (key_request* const request = request_in_memory(job_in(current.content)))
-      request->cell->keys().permits().suspend(*request);
     const std::uint64_t id = context.open_request_key();
     const std::shared_ptr<worker_scope>& scope = context.scope();
+    if (key_request* const request = request_in_memory(job_in(current.content))) {
+      key_cell& cell = *request->cell;
+      cell.keys().permits().suspend(*request);
+      if (cell.is_spawned) key_supervisor::note_suspension(cell, {scope, this, id});
+    }
     const bool is_coroutine = std::exchange(current.worker, {})->has_open_tasks();
     if (!setup_.saves) {
       current.session->is_suspended_coroutine = is_coroutine;
@@ -261,6 +294,7 @@ class key_runner final : public isolating_worker {
     request.is_released = true;
     if (request.is_send())
       found->second.response->deliver(error{errc::cancelled, "the key keeps the send for later"});
+    if (request.is_call()) request.cell->keys().requests().defer(request);
     end(id, true);
   }
 
@@ -276,9 +310,17 @@ class key_runner final : public isolating_worker {
   // For a key without `save`. Another thread may have its worker when this returns.
   static void give_back(attempt& ended, bool keeps_state) {
     key_state& state = ended.unsaved->state;
-    if (keeps_state && !ended.session->is_erased) {
+    if (!keeps_state) {
+      ended.unsaved->failure =
+          std::make_unique<key_end>(ended.unsaved->cell->keys().supervisor().failure_of_handler());
+    }
+    state.is_erased = keeps_state && ended.session->is_erased;
+    if (keeps_state && !state.is_erased) {
       state.worker = std::move(ended.worker);
       if (!ended.session->timers.empty()) state.timers.swap(ended.session->timers);
+    } else if (ended.worker && outlasts_handler(*ended.unsaved->cell)) {
+      ended.worker->drop_tasks();
+      state.worker = std::move(ended.worker);
     }
     ended.worker.reset();
     ended.unsaved->cell->keys().requests().end_handler(*ended.unsaved);
@@ -291,11 +333,13 @@ class key_runner final : public isolating_worker {
       return error{errc::unavailable, "an earlier attempt at the request has released its key"};
     key_state state;
     if (ended.session->is_erased) {
+      if (ended.context && !job.is_released) ended.worker->end({}, *ended.context);
       state = {.bytes = std::string(), .is_erased = true};
     } else if (!job.is_released) {
       state = (ended.only_reads ? state_after_read : state_after)(ended.worker, job.state);
       if (state.was_only_read && !job.state.bytes)
         state.is_unchanged = is_usual_beginning(job.key, state.bytes.value_or(""));
+      state.is_unchanged &= !ended.has_begun_key;
       state.timers = std::move(ended.session->timers);
     }
     if (job.is_released && !ended.session->sends.empty())

@@ -45,6 +45,7 @@ struct key_runner_setup {
   std::string (*encode)(const any_value&) = nullptr;  // see `key_session`
   std::uint32_t max_timers = 0;
   bool saves = true;
+  keyed_class worker = {};
   // The runners of one version of the service share it, and mark the workers that they make with it.
   std::shared_ptr<const void> origin = std::make_shared<char>();
 };
@@ -52,8 +53,8 @@ struct key_runner_setup {
 /// The supervised worker behind a keyed service. Each request brings the worker of its key along, and the
 /// response takes it back. A worker of another version is replaced by one that is restored from its state.
 ///
-/// Without `save` it takes only a `key_request`, begins each once at most, and changes its state in place. After an exception,
-/// or if the runner ends during a handler, that state is empty.
+/// Without `save` it takes only a `key_request`, begins each once at most, and changes its state in place. An exception,
+/// or the end of the runner during a handler, is a failure of the key.
 [[nodiscard]] std::unique_ptr<any_worker> make_key_runner(key_runner_setup setup);
 
 }  // namespace troupe::detail

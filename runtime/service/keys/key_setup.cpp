@@ -27,18 +27,24 @@ service_definition define_keys(const std::string& name, const service_codecs& co
 
 service_definition define_local_keys(const std::string& name, const keyed_options& options,
                                      const service_codecs& codecs, keyed_factory make,
-                                     suspension_test suspends, bool saves) {
+                                     suspension_test suspends, bool saves,
+                                     const keyed_class& worker) {
   constexpr std::uint32_t default_max_timers = 100;
   if (options.recovery == key_recovery::store)
     throw std::invalid_argument("recovery = store: it needs `add_keyed` of a cluster");
+  const failure_policy policy = worker.on_failure.value_or(failure_policy());
+  if (policy.period <= duration{0} || policy.pause < duration{0} || policy.max_pause < policy.pause)
+    throw std::invalid_argument("on_failure: it needs period > 0, and 0 <= pause <= max_pause");
   const std::uint32_t max_timers =
       options.max_timers == 0 ? default_max_timers : options.max_timers;
-  return define_keys(
-      name, codecs,
-      {.options = options,
-       .runners = {.make = std::move(make), .max_timers = max_timers, .saves = saves},
-       .suspends = suspends,
-       .uses_all_threads = true});
+  return define_keys(name, codecs,
+                     {.options = options,
+                      .runners = {.make = std::move(make),
+                                  .max_timers = max_timers,
+                                  .saves = saves,
+                                  .worker = worker},
+                      .suspends = suspends,
+                      .uses_all_threads = true});
 }
 
 void fit_options_to_keys(service_definition& definition, std::uint32_t scheduler_threads) {
@@ -50,6 +56,8 @@ void fit_options_to_keys(service_definition& definition, std::uint32_t scheduler
   if (keys.uses_all_threads && options.workers == 1 && !options.stated.workers && !options.direct)
     options.workers = scheduler_threads == 0 ? telemetry::usable_cores() : scheduler_threads;
   if (keys.saves()) return;
+  if (keys.worker().takes_over && options.fallback.service)
+    throw std::invalid_argument("fallback.service: it needs the message that a handler takes over");
   // There is no earlier state on which a handler could run again.
   options.retries.attempts = std::min(options.retries.attempts, 1U);
   options.retries.hedge_ratio = 0;

@@ -27,6 +27,7 @@ struct key_setup {
   std::size_t max_ahead = SIZE_MAX;
 
   [[nodiscard]] bool saves() const noexcept { return runners.saves; }
+  [[nodiscard]] const keyed_class& worker() const noexcept { return runners.worker; }
   [[nodiscard]] std::size_t max_messages() const { return options.max_messages.value_or(250'000); }
 };
 

@@ -82,13 +82,15 @@ bool key_turns::try_accept(key_cell& cell, key_message& message, message_kind ki
   if (!goes_first && !(is_send && bounds_.has_room(cell.mailbox, kind, sender_waits))) [[unlikely]]
     return unlock_unchanged(cell);
   if (cell.is_busy()) {
+    if (cell.is_closed) [[unlikely]]
+      return unlock_unchanged(cell);
     bounds_.push_send(cell.mailbox, message, thread);
     if (cell.holder != nullptr) [[unlikely]]
       count_blocked_mailbox(cell);
     cell.lock.unlock();
     return true;
   }
-  if (!cell.is_alive) [[unlikely]]
+  if (!cell.is_alive || cell.is_new) [[unlikely]]
     return try_begin(cell, message, goes_first, near);
   goes_first ? cell.mailbox.push(message, false) : bounds_.push_send(cell.mailbox, message, thread);
   if (!is_send) mark_as_queued(message);
@@ -100,12 +102,13 @@ bool key_turns::try_accept(key_cell& cell, key_message& message, message_kind ki
   return true;
 }
 
-// It goes on with `try_accept` for an idle key that is not alive.
+// It goes on with `try_accept` for an idle key that is new or not alive.
 [[gnu::hot, gnu::flatten, gnu::noinline]] bool key_turns::try_begin(key_cell& cell,
                                                                     key_message& message,
                                                                     bool goes_first,
                                                                     lane_slot* near) {
-  if (!keys_.lifecycle().may_begin(message.kind)) return unlock_unchanged(cell);
+  if (!cell.is_alive && !keys_.lifecycle().may_begin(cell, message.kind))
+    return unlock_unchanged(cell);
   const bool is_new = cell.is_new;
   keep(cell);
   if (goes_first) keys_.lifecycle().begin(cell);
@@ -133,7 +136,9 @@ bool key_turns::try_accept(key_cell& cell, key_message& message, message_kind ki
   const bool goes_first =
       is_idle && may_go_first(message->kind, keys_.scheduler().slot_near(keys_.thread()));
   problem = keys_.closure();
-  if (!problem && is_idle && !cell.is_alive && !lifecycle.may_begin(message->kind))
+  if (!problem && cell.is_closed) problem = key_supervisor::closure_of(cell);
+  if (problem && message->kind == message_kind::notice) problem = unwanted_notice();
+  if (!problem && is_idle && !cell.is_alive && !lifecycle.may_begin(cell, message->kind))
     problem = lifecycle.reason_not_to_begin(message->kind);
   if (!problem && !goes_first) problem = find_room(cell, *message, sender_waits, effects);
   if (!problem) {
@@ -281,8 +286,10 @@ error key_turns::check_turn(const key_cell& cell, key_message& first, time_point
     if (error problem = check_first_call(cell.mailbox, call_of(first), cell.turn_time.mean(), now))
       return problem;
   }
+  if (first.kind == message_kind::notice && key_watches::is_cancelled(first))
+    return unwanted_notice();
   const key_lifecycle& lifecycle = keys_.lifecycle();
-  return cell.is_alive || lifecycle.may_begin(first.kind)
+  return cell.is_alive || lifecycle.may_begin(cell, first.kind)
              ? error()
              : lifecycle.reason_not_to_begin(first.kind);
 }
@@ -291,7 +298,8 @@ error key_turns::check_turn(const key_cell& cell, key_message& first, time_point
 [[gnu::noinline]] owned_message key_turns::take(key_cell& cell, time_point now,
                                                 key_effects& effects) {
   key_lifecycle& lifecycle = keys_.lifecycle();
-  for (key_message* first = cell.mailbox.first(); first != nullptr && !cell.is_cleared;) {
+  for (key_message* first = cell.mailbox.first();
+       first != nullptr && !cell.is_cleared && !cell.is_paused;) {
     if (first->kind == message_kind::checkout) break;
     if (first->kind == message_kind::timer) return take_timer(cell);
     error problem = check_turn(cell, *first, now);
@@ -351,8 +359,10 @@ void key_turns::leave(key_cell& cell) {
   key_lifecycle& lifecycle = keys_.lifecycle();
   cell.phase = key_phase::idle;
   cell.holder = nullptr;
-  if (std::exchange(cell.is_cleared, false) || (!cell.is_alive && cell.worker))
-    lifecycle.end(cell, effects);
+  if (!cell.is_paused && (cell.is_cleared || (!cell.is_alive && cell.worker)))
+    lifecycle.end(cell, {end_reason::node_gone, false}, effects);
+  cell.is_cleared = false;
+  if (cell.is_paused) return key_supervisor::park(cell, effects);
   if (cell.has_timers() && !cell.awaits_timer && lifecycle.due_timer(cell) != nullptr) {
     cell.awaits_timer = true;
     bounds_.push(cell.mailbox, *make_message(message_kind::timer, nullptr).release(),
@@ -369,19 +379,37 @@ void key_turns::check_out(key_cell& cell, key_effects& effects) {
   effects.more().contents = check_out_contents(cell);
 }
 
+// A timer that is due ends like those that are not, and so does a notice.
+[[gnu::noinline]] void key_turns::reject_all(key_cell& cell, const error& reason,
+                                             key_effects& effects) {
+  while (key_message* const first = cell.mailbox.first()) {
+    const bool is_own = first->kind == message_kind::timer || first->kind == message_kind::notice;
+    effects.reject(cell, remove(cell, *first),
+                   is_own && cell.is_closed ? unwanted_notice() : reason);
+  }
+  cell.awaits_timer = false;
+}
+
+// An object without `save` exists only once, so its hook and its children must wait for its handler.
 void key_turns::clear(key_cell& cell, const error& reason, key_effects& effects) {
-  while (key_message* const first = cell.mailbox.first())
-    effects.reject(cell, remove(cell, *first), reason);
-  cell.awaits_timer = cell.is_new = false;
+  reject_all(cell, reason, effects);
+  cell.is_new = false;
+  const key_end end{end_reason::node_gone};
+  if (cell.is_paused ||
+      (cell.is_alive && !keys_.setup().saves() && keys_.supervisor().is_for(cell)))
+    return keys_.supervisor().stop(cell, end, effects);
   cell.is_cleared = cell.phase == key_phase::running;
   if (!cell.is_cleared) cell.phase = key_phase::idle;
-  keys_.lifecycle().end(cell, effects);
+  if (cell.extras) cell.extras->borrower = nullptr;
+  keys_.lifecycle().end(cell, end, effects);
   if (!cell.is_cleared) advance(cell, effects);
 }
 
 void key_turns::notify(key_effects& effects) {
   effects.worker.reset();
   if (effects.rare) notify_rarely(*std::exchange(effects.rare, {}));
+  if (effects.ended_actor) [[unlikely]]
+    key_supervisor::leave_parent(static_cast<key_cell&>(*std::exchange(effects.ended_actor, {})));
 }
 
 [[gnu::noinline]] void key_turns::notify_rarely(key_effects::rare_effects& effects) {
@@ -390,11 +418,8 @@ void key_turns::notify(key_effects& effects) {
   if (effects.checkout)
     static_cast<const key_checkout*>(content_of(*effects.checkout))
         ->receive(std::move(effects.contents));
-  for (const std::unique_ptr<key_extras>& ended : effects.ended) {
-    if (keys_.closure().code == errc::stopping) break;  // Their watchers end too.
-    for (auto& [watcher, notice] : ended->watches)      // The watcher counts a failure.
-      std::ignore = watcher->post(std::move(notice), nullptr, send_mode::if_alive);
-  }
+  key_watches::apply(effects.watches);
+  key_supervisor::apply(effects);
   keys_.ring_by(effects.alarm);
 }
 

@@ -47,6 +47,7 @@ class key_turns {
   void advance(key_cell& cell, key_effects& effects);
   /// Needs the lock. A stop waits for a handler that has outlived its request only if messages wait behind it.
   void count_blocked_mailbox(key_cell& cell) const;
+  void reject_all(key_cell& cell, const error& reason, key_effects& effects);
   /// The key ends. Its messages are rejected, and whoever has it loses it.
   void clear(key_cell& cell, const error& reason, key_effects& effects);
 

@@ -2,8 +2,6 @@
 
 #include <troupe/support/text.hpp>
 
-#include <unordered_set>
-
 #include "runtime/service/fault_seam.hpp"
 #include "runtime/service/service_id.hpp"
 
@@ -12,13 +10,6 @@ namespace {
 
 // After this time without a free lane, a call goes to the router's queue, where callers take turns and overload is shed.
 constexpr duration max_wait_for_lane = std::chrono::milliseconds(5);
-
-bool may_be_alive(const service_client& watcher) {
-  const auto* const cell = dynamic_cast<const key_cell*>(&watcher);
-  if (cell == nullptr) return true;
-  const std::lock_guard hold(cell->lock);
-  return cell->exists();
-}
 
 }  // namespace
 
@@ -64,40 +55,6 @@ std::optional<error> local_keys::post(const std::string& key, const outgoing_req
   if (outcome == delivery::accepted) return problem;
   if (!sender_waits || problem.code != errc::overloaded) cell->losses()->count(problem);
   return not_run(std::move(problem));
-}
-
-error local_keys::watch(key_cell& cell, key_watch added, bool may_begin) {
-  for (bool has_searched = false;; has_searched = true) {
-    cell_lock hold(cell.lock);
-    if (closure() || !(cell.exists() || cell.is_new || may_begin)) {
-      hold.unlock();  // The watcher counts a failure.
-      std::ignore = added.watcher->post(std::move(added.notice), nullptr, send_mode::if_alive);
-      return {};
-    }
-    error problem = lifecycle_.add_watch(cell, added);
-    hold.unlock();
-    if (!problem || has_searched || !lifecycle_.claim_search_for_watchers()) return problem;
-    forget_dead_watchers();
-  }
-}
-
-// The watches of a key that has not begun are its only bound, so they stay.
-void local_keys::forget_dead_watchers() {
-  std::unordered_set<std::shared_ptr<service_client>> gone;
-  inspect([&](const key_cell& cell) {
-    if (!cell.extras) return;
-    for (const key_watch& each : cell.extras->watches) gone.insert(each.watcher);
-  });
-  std::erase_if(gone, [](const auto& watcher) { return may_be_alive(*watcher); });
-  if (gone.empty()) return;
-  directory_.for_each([&](key_cell& cell) {
-    std::vector<key_watch> forgotten;
-    const std::lock_guard hold(cell.lock);
-    if (!cell.extras || !cell.is_alive) return;
-    for (key_watch& each : std::exchange(cell.extras->watches, {}))
-      (gone.contains(each.watcher) ? forgotten : cell.extras->watches).push_back(std::move(each));
-    lifecycle_.count_forgotten_watches(forgotten.size());
-  });
 }
 
 void local_keys::inspect(const std::function<void(const key_cell&)>& visit) const {
@@ -185,6 +142,7 @@ time_point local_keys::tick() {
     key_effects effects;
     cell_lock hold(cell->lock);
     if (cell->alarm) cell->alarm->due = time_point::max();
+    if (cell->phase == key_phase::parked) key_supervisor::park(*cell, effects);
     if ((!cell->is_busy() && cell->is_alive) || lifecycle_.ends_late_borrow(*cell, time, effects))
       turns_.advance(*cell, effects);
     hold.unlock();
@@ -210,8 +168,12 @@ void local_keys::clear(const error& reason,
   finish([self = shared_from_this(), cleared, paused = permits_.take_paused(time_point::max())] {
     for (; !cleared->empty(); cleared->pop_front())
       self->turns_.apply(*cleared->front().first, cleared->front().second);
-    for (key_request* const request : paused) self->requests_.finish(*request, lost_key());
+    self->end_paused(paused);
   });
+}
+
+void local_keys::end_paused(const std::vector<key_request*>& paused) {
+  for (key_request* const request : paused) requests_.finish(*request, lost_key());
 }
 
 void local_keys::close() {
@@ -228,13 +190,16 @@ void local_keys::close() {
   is_restricted_ = true;
   if (const std::size_t alive = lifecycle_.alive(); alive > 0 && setup().cluster)
     log.warn("keys_dropped", {{"service", name()}, {"keys", std::to_string(alive)}});
-  clear(closure_, [](const std::function<void()>& rest) { rest(); });
+  steps_.close();
+  directory_.for_each([this](key_cell& cell) {
+    key_effects effects;
+    cell_lock hold(cell.lock);
+    turns_.clear(cell, closure_, effects);
+    hold.unlock();
+    turns_.apply(cell, effects);
+  });
+  end_paused(permits_.take_paused(time_point::max()));
   offer_ready_keys(false, false);
-}
-
-const error& local_keys::closure() const noexcept {
-  static const error none;
-  return (obstacles_.load(std::memory_order_acquire) & closed) != 0 ? closure_ : none;
 }
 
 key_contents check_out_contents(key_cell& cell) {

@@ -7,6 +7,10 @@
 #include "runtime/service/keys/key_lifecycle.hpp"
 #include "runtime/service/keys/key_permits.hpp"
 #include "runtime/service/keys/key_requests.hpp"
+#include "runtime/service/keys/key_supervisor.hpp"
+#include "runtime/service/keys/key_watches.hpp"
+#include "runtime/service/keys/life_steps.hpp"
+#include "runtime/shared/log_limit.hpp"
 
 namespace troupe::detail {
 
@@ -41,8 +45,10 @@ class local_keys final : public client_home,
                                           key_callback& done);
   [[nodiscard]] std::optional<error> post(const std::string& key, const outgoing_request& request,
                                           send_mode mode);
-  /// A key that does not exist has ended, unless it is new or `may_begin`.
-  [[nodiscard]] error watch(key_cell& cell, key_watch added, bool may_begin);
+  /// See `service_client::spawn`.
+  [[nodiscard]] std::shared_ptr<service_client> spawn(spawn_order& order) {
+    return setup().saves() ? nullptr : supervisor_.spawn(order);
+  }
   /// Calls `visit` under the lock of each key that exists.
   void inspect(const std::function<void(const key_cell&)>& visit) const;
 
@@ -80,9 +86,17 @@ class local_keys final : public client_home,
   /// Its path without "services/".
   [[nodiscard]] const std::string& name() const noexcept { return lifecycle_.service(); }
   [[nodiscard]] std::uint32_t id() const noexcept { return id_; }  // see `service_id`
+  [[nodiscard]] service_address address() const {
+    return {name(), setup().cluster ? nullptr : host.get()};
+  }
   [[nodiscard]] bool has_work() const { return activity_->has_any() || turns_.waiting() > 0; }
   /// What all messages get after `close`.
-  [[nodiscard]] const error& closure() const noexcept;
+  [[nodiscard]] const error& closure() const noexcept {
+    return (obstacles_.load(std::memory_order_acquire) & closed) != 0 ? closure_ : no_closure_;
+  }
+  /// For the exceptions of constructors and hooks, and for actors that give up.
+  [[nodiscard]] bool may_log_failure() const { return failure_lines_.admits(now()); }
+  [[nodiscard]] bool is_stopping() const noexcept { return (obstacles_ & no_alarm) != 0; }
   /// Whether a message must ask `gate` or `closure`.
   [[nodiscard]] bool is_restricted() const noexcept {
     return is_restricted_.load(std::memory_order_relaxed);
@@ -100,6 +114,10 @@ class local_keys final : public client_home,
   [[nodiscard]] key_turns& turns() noexcept { return turns_; }
   [[nodiscard]] key_requests& requests() noexcept { return requests_; }
   [[nodiscard]] key_permits& permits() noexcept { return permits_; }
+  [[nodiscard]] key_supervisor& supervisor() noexcept { return supervisor_; }
+  [[nodiscard]] const key_supervisor& supervisor() const noexcept { return supervisor_; }
+  [[nodiscard]] key_watches& watches() noexcept { return watches_; }
+  [[nodiscard]] life_steps& steps() noexcept { return steps_; }
 
  private:
   enum obstacle : std::uint8_t { by_options = 1, no_alarm = 2, closed = 4 };
@@ -108,8 +126,8 @@ class local_keys final : public client_home,
   void wake_alarm(time_point due);
   [[nodiscard]] bool lower_next_tick(time_point due) noexcept;
   void drop_ready_keys();
+  void end_paused(const std::vector<key_request*>& paused);
   void route_waiting_calls(time_point now);
-  void forget_dead_watchers();
 
   const dependencies deps_;
   const std::uint32_t id_;
@@ -125,6 +143,8 @@ class local_keys final : public client_home,
   std::atomic<time_point> next_tick_ = time_point::max();
   std::once_flag closing_;
   error closure_;  // is written once, before `closed` is set
+  const error no_closure_;
+  mutable log_limit failure_lines_;
   actor_slot alarm_;
   key_gate gate_;
   key_directory directory_{*this};
@@ -132,6 +152,9 @@ class local_keys final : public client_home,
   key_turns turns_;
   key_requests requests_{*this, threads_};
   key_permits permits_;
+  key_supervisor supervisor_{*this, setup()};
+  key_watches watches_{*this, threads_, setup().max_messages()};
+  life_steps steps_{*this, deps_.worker_paths.size()};
 };
 
 /// Needs the lock of the cell, which is free. The cluster has the key from then on.

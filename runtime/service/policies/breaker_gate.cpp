@@ -28,15 +28,26 @@ struct permit_note {
   std::uint64_t question = 0;  // The permit is that of this question.
 };
 
+bool are_default(const service_breaker& rules) {
+  const auto members = [](const service_breaker& of) {
+    return std::tie(of.failure_threshold, of.slow_call, of.slow_threshold, of.calls,
+                    of.minimum_calls, of.open_time, of.probes);
+  };
+  constexpr service_breaker defaults;
+  return members(rules) == members(defaults);
+}
+
 }  // namespace
 
 breaker_gate::breaker_gate(std::string service, const service_options& options,
-                           metric_registry& registry)
+                           metric_registry& registry, bool has_keys)
     : service_(std::move(service)),
       rules_(options.breaker),
       promised_latency_(options.objective.latency),
       metrics_(
-          std::make_shared<resilience::circuit_breaker_metrics>(registry.registry(), service_)) {}
+          std::make_shared<resilience::circuit_breaker_metrics>(registry.registry(), service_)),
+      keys_(has_keys && are_default(rules_) ? std::make_unique<failing_keys>(rules_.open_time)
+                                            : nullptr) {}
 
 void breaker_gate::note_permit(intercepted_call& call, const breaker_permit& permit) {
   call.set_note(permit_note{permit, call.now()});
@@ -52,8 +63,10 @@ interception breaker_gate::before(intercepted_call& call) {
   const breaker_view& view = published_.view;
   const auto permission = view.permission_at(call.now());
   const bool is_clear = backlog_.changes == 0 && permission == breaker_view::permission::rejected;
-  if (!is_clear && call.deadline() > call.now()) return ask(call, hold);
-  if (permission == breaker_view::permission::allowed) return interception::pass();
+  // A key that is spared asks too, because its success as a probe closes the breaker.
+  const bool is_spared = view.state != breaker_state::forced_open && spares_key(call);
+  if (!is_clear && call.deadline() > call.now()) return ask(call, is_spared, hold);
+  if (is_spared || permission == breaker_view::permission::allowed) return interception::pass();
   return rejection(view.state == breaker_state::forced_open
                        ? rules_.open_time
                        : std::max(view.retry_at - call.now(), duration{0}));
@@ -62,11 +75,17 @@ interception breaker_gate::before(intercepted_call& call) {
 // The caller of these two has the lock.
 bool breaker_gate::needs_no_permit(const intercepted_call& call) const {
   if (published_.view.state == breaker_state::forced_open) return false;
-  if (call.is_admitted()) return true;
+  const auto* const keyed = envelope_of<key_envelope>(call.shared_request());
+  if (call.is_admitted() && (keyed == nullptr || !keyed->is_answer)) return true;
   const bool is_open =
       published_.view.permission_at(call.now()) == breaker_view::permission::rejected;
   if (call.origin().source == call_origin::kind::caller) return has_background_failed_ && is_open;
   return !is_open && call.origin().is_repeated && call.now() < last_asking_caller_ + caller_memory;
+}
+
+bool breaker_gate::spares_key(const intercepted_call& call) const {
+  const auto* const keyed = keys_ ? envelope_of<key_envelope>(call.shared_request()) : nullptr;
+  return keyed != nullptr && !keys_->holds_back(keyed->key, keyed->has_state, call.now());
 }
 
 interception breaker_gate::rejection(duration retry_after) const {
@@ -80,11 +99,12 @@ interception breaker_gate::rejection(duration retry_after) const {
                  retry_after}));
 }
 
-interception breaker_gate::ask(intercepted_call& call, lock& hold) {
+interception breaker_gate::ask(intercepted_call& call, bool is_spared, lock& hold) {
   const std::uint64_t id = ++last_question_;
   permits_[id] = {};
   call.set_note(permit_note{{}, call.now(), id});
-  const bool may_pass = has_background_failed_ && call.origin().source == call_origin::kind::caller;
+  const bool may_pass =
+      is_spared || (has_background_failed_ && call.origin().source == call_origin::kind::caller);
   bool is_sent = false;
   flush(hold, [&](const caf::actor& actor) {
     is_sent = true;
@@ -130,8 +150,9 @@ interception breaker_gate::after(const intercepted_call& call, const call_respon
     const std::lock_guard hold(lock_);
     note.permit = permits_.extract(note.question).mapped();
   }
-  const bool counts =
-      response.was_accepted() && !has_missed_short_deadline(call, response, promised_latency_);
+  const bool counts = response.was_accepted() &&
+                      !has_missed_short_deadline(call, response, promised_latency_) &&
+                      !is_expired_wait(call.shared_request(), response.failure());
   const duration excused = counts && !response.failure() ? excused_wait_ : duration{0};
   count(note.permit, call.origin(), call.shared_request(),
         counts ? evidence_in(response.failure()) : call_outcome::ignored,
@@ -144,6 +165,7 @@ void breaker_gate::count(const breaker_permit& permit, const call_origin& origin
                          time_point now) {
   if (origin.source == call_origin::kind::caller && outcome != call_outcome::ignored)
     serves_callers_until_ = outcome == call_outcome::succeeded ? now + caller_memory : time_point{};
+  if (keys_) count_for_key(request, outcome, now);
   const bool is_good = outcome == call_outcome::succeeded &&
                        (rules_.slow_call == duration{0} || elapsed <= rules_.slow_call);
   const bool counts =
@@ -153,6 +175,19 @@ void breaker_gate::count(const breaker_permit& permit, const call_origin& origin
     ++skipped_calls_;
   } else if (permit.generation != 0) {
     report(permit, {counts ? outcome : call_outcome::ignored, elapsed}, counts && !is_good, now);
+  }
+}
+
+[[gnu::noinline]] void breaker_gate::count_for_key(const any_value& request, call_outcome outcome,
+                                                   time_point now) {
+  const bool is_closed = closed_permit().generation != 0;
+  if (is_closed) keys_->record_closing();
+  const auto* const keyed = is_closed ? nullptr : envelope_of<key_envelope>(request);
+  if (outcome == call_outcome::succeeded) {
+    keys_->record_success(keyed != nullptr ? &keyed->key : nullptr, now);
+  } else if (outcome != call_outcome::ignored && keyed != nullptr && !keyed->depends_on_key &&
+             keyed->open_key_calls == 0) {
+    keys_->record_failure(keyed->key, now);
   }
 }
 
@@ -261,9 +296,14 @@ void breaker_gate::attach(const caf::actor& actor) {
 }
 
 void breaker_gate::publish(const breaker_status& latest) {
-  const std::lock_guard hold(lock_);
+  lock hold(lock_);
+  const bool is_new = latest.view.generation > published_.view.generation;
   if (latest.view.generation >= published_.view.generation) published_ = latest;
   update();
+  hold.unlock();
+  const breaker_state state = latest.view.state;
+  const bool is_closed = state == breaker_state::closed || state == breaker_state::forced_closed;
+  if (is_new && is_closed && at_closing_) at_closing_();
 }
 
 breaker_status breaker_gate::status() const {

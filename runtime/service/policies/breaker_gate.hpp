@@ -13,6 +13,7 @@
 #include <unordered_map>
 
 #include "runtime/service/calls/own_attempt.hpp"
+#include "runtime/service/policies/failing_keys.hpp"
 
 namespace troupe::resilience {
 class circuit_breaker_metrics;
@@ -25,14 +26,16 @@ namespace troupe::detail {
 /// half open, or if unconfirmed reports or orders may have changed it. Without a response they pass.
 ///
 /// A key has at most one failed or slow call in the window, so that it cannot open the breaker for the others.
-/// Neither can background work open it for callers, and an admitted call needs no permit.
+/// With the default rules it rejects only what `failing_keys` holds back.
+/// Background work cannot open it for callers, and an admitted call needs no permit.
 /// Thread-safe, but only the thread that routes calls `before`, `after`, `excuse_wait`, `count` and `count_successes`.
 class breaker_gate final : public interceptor, public std::enable_shared_from_this<breaker_gate> {
  public:
   /// Is set to whether the actor has responded.
   using confirmation = std::shared_ptr<awaited_value<bool>>;
 
-  breaker_gate(std::string service, const service_options& options, metric_registry& registry);
+  breaker_gate(std::string service, const service_options& options, metric_registry& registry,
+               bool has_keys);
 
   interception before(intercepted_call& call) override;
   interception after(const intercepted_call& call, const call_response& response) override;
@@ -47,6 +50,8 @@ class breaker_gate final : public interceptor, public std::enable_shared_from_th
              call_outcome outcome, duration elapsed, time_point now);
   void count_successes(const own_successes& successes, time_point now);
 
+  /// The function is called on any thread when the breaker has closed. To be called before the actor starts.
+  void call_at_closing(std::function<void()> function) { at_closing_ = std::move(function); }
   /// For each incarnation of the actor. The reference is weak.
   void attach(const caf::actor& actor);
   void publish(const breaker_status& latest);
@@ -66,7 +71,7 @@ class breaker_gate final : public interceptor, public std::enable_shared_from_th
   };
   using lock = std::unique_lock<std::mutex>;
 
-  [[nodiscard]] interception ask(intercepted_call& call, lock& hold);
+  [[nodiscard]] interception ask(intercepted_call& call, bool is_spared, lock& hold);
   void grant(std::uint64_t id, bool may_pass, const held_call& call,
              const caf::type_erased_tuple* response);
   void give_back(lock& hold, const permit_return& returned);
@@ -75,6 +80,8 @@ class breaker_gate final : public interceptor, public std::enable_shared_from_th
                      bool may_change = false);
   void update();
   [[nodiscard]] bool needs_no_permit(const intercepted_call& call) const;
+  [[nodiscard]] bool spares_key(const intercepted_call& call) const;
+  void count_for_key(const any_value& request, call_outcome outcome, time_point now);
   [[nodiscard]] bool counts_bad_call(const call_origin& origin, const any_value& request,
                                      time_point now);
   [[nodiscard]] bool may_have_opened() const;
@@ -85,6 +92,7 @@ class breaker_gate final : public interceptor, public std::enable_shared_from_th
   const service_breaker rules_;
   const duration promised_latency_;
   const std::shared_ptr<resilience::circuit_breaker_metrics> metrics_;
+  std::function<void()> at_closing_;
 
   mutable std::mutex lock_;
   caf::actor_addr actor_;
@@ -98,6 +106,7 @@ class breaker_gate final : public interceptor, public std::enable_shared_from_th
   std::atomic<bool> is_flawless_ = false;  // The window is full of good calls; more change nothing.
 
   // Only the thread that routes uses these.
+  std::unique_ptr<failing_keys> keys_;  // null without keys, and with rules of the program
   duration excused_wait_{0};
   time_point next_report_;
   time_point serves_callers_until_;

@@ -4,6 +4,7 @@
 #include <numeric>
 
 #include "messages/failure_rules.hpp"
+#include "runtime/service/calls/keyed_work.hpp"
 #include "runtime/service/calls/short_deadline.hpp"
 
 namespace troupe::detail {
@@ -53,7 +54,9 @@ service_metrics::service_metrics(const std::string& service, duration promised_l
       now_(std::move(now)) {}
 
 interception service_metrics::after(const intercepted_call& call, const call_response& response) {
-  if (has_missed_short_deadline(call, response, promised_latency_)) return interception::pass();
+  if (has_missed_short_deadline(call, response, promised_latency_) ||
+      is_expired_wait(call.shared_request(), response.failure()))
+    return interception::pass();
   const errc code = response.failure().code;
   const bool is_given_up = code == errc::cancelled && has_caller_given_up(call);
   const bool has_failed = code != errc::none && counts_as_failed(response.failure());

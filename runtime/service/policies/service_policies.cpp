@@ -174,7 +174,9 @@ service_policies make_policies(const std::string& path, const std::string& branc
   if (keeps_responses(options)) out.cache = make_cache(context, definition, host);
   if (out.cache) parts.caches->add(out.cache);
   if (options.breaker.enabled) {
-    out.breaker = std::make_shared<breaker_gate>(branch, options, *parts.node_metrics);
+    const bool may_have_keys = definition.unoffered_codecs.request.type != nullptr;
+    out.breaker =
+        std::make_shared<breaker_gate>(branch, options, *parts.node_metrics, may_have_keys);
   }
   out.metrics = std::make_shared<service_metrics>(
       path, options.objective.latency, *parts.readable_metrics, [host] { return host->now(); });

@@ -177,7 +177,7 @@ handler_runner::handler_runner(service_worker_actor::pointer self, worker_depend
 
 task_scope* handler_runner::scope_of(const call_context& context) noexcept {
   worker_scope* const base = context.scope().get();
-  if (base == nullptr || typeid(*base) != typeid(scope)) return nullptr;
+  if (base == nullptr || typeid(*base) != typeid(scope)) return dynamic_cast<task_scope*>(base);
   // NOLINTNEXTLINE(cppcoreguidelines-pro-type-static-cast-downcast): a `dynamic_cast` takes 200 instructions
   return static_cast<scope*>(base);
 }
@@ -251,8 +251,10 @@ handler_runner::~handler_runner() {
 
 caf::error handler_runner::report_isolated_crash(request_id request) const {
   const std::exception_ptr thrown = std::current_exception();
-  scope_->log.error("handler_threw", {{"worker", queue_->path}, {"reason", text_of(thrown)}},
-                    {request, {}});
+  if (crash_lines_.admits(host_->now())) {
+    scope_->log.error("handler_threw", {{"worker", queue_->path}, {"reason", text_of(thrown)}},
+                      {request, {}});
+  }
   return crash_error(thrown, request, true);
 }
 

@@ -6,6 +6,7 @@
 #include "runtime/service/worker/posted_functions.hpp"
 #include "runtime/service/worker/timer_table.hpp"
 #include "runtime/service/worker/worker_ending.hpp"
+#include "runtime/shared/log_limit.hpp"
 
 namespace troupe::detail {
 
@@ -36,7 +37,7 @@ class handler_runner {
   handler_runner(const handler_runner&) = delete;
   handler_runner& operator=(const handler_runner&) = delete;
 
-  /// Null if no runner has made the context, as in the process of an isolated worker.
+  /// Null if no node has made the context, as in the process of an isolated worker.
   [[nodiscard]] static task_scope* scope_of(const call_context& context) noexcept;
 
   /// To be called first, on the worker's thread.
@@ -96,6 +97,7 @@ class handler_runner {
   actor_clock time_;
   alarm alarm_;
   worker_ending ending_;
+  mutable log_limit crash_lines_;
 };
 
 /// Shows the watchdog and a fatal signal that code of the program runs.

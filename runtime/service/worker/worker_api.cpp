@@ -46,7 +46,9 @@ key_context::key_context(const call_context& context)
 }
 
 void key_context::add_timer(const std::string& timer_name, duration delay,
-                            const std::type_info& type, const detail::any_value& message) const {
+                            const std::type_info& type, const detail::any_value& message,
+                            bool repeats) const {
+  if (repeats && delay <= duration{0}) throw std::invalid_argument("a period must be above 0");
   const detail::any_value request = session_->make_request(type, message);
   if (!request)
     throw std::invalid_argument(
@@ -56,7 +58,8 @@ void key_context::add_timer(const std::string& timer_name, duration delay,
   session_->timers[timer_name] = {
       .due = scope_->now() + delay,
       .request = session_->encode != nullptr ? session_->encode(request) : std::string(),
-      .message = session_->encode != nullptr ? nullptr : request};
+      .message = session_->encode != nullptr ? nullptr : request,
+      .period = repeats ? delay : duration{0}};
 }
 
 void key_context::release() const {

@@ -441,6 +441,7 @@ TEST_F(a_local_key, notifies_a_watcher_once_when_it_is_erased_lost_or_missing) {
 
 TEST_F(a_local_key, has_a_bound_of_watches_and_revives_no_watcher_that_is_gone) {
   const auto watcher = add({.max_messages = 4});
+  watcher.send(1);
   const auto child = keys_.new_key();
   EXPECT_FALSE(child.watch(watcher, 1));
   EXPECT_FALSE(child.watch(watcher, 2));
@@ -449,7 +450,7 @@ TEST_F(a_local_key, has_a_bound_of_watches_and_revives_no_watcher_that_is_gone) 
   watcher.send(erasure());
   settle();
   EXPECT_EQ(alive(), 0);
-  EXPECT_EQ(lost("unavailable"), 2);
+  EXPECT_LE(std::max(lost("unavailable"), lost("cancelled")), 0);
 }
 
 TEST_F(a_local_key, forgets_watchers_that_are_gone_when_it_needs_their_room) {

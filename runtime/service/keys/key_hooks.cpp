@@ -1,0 +1,102 @@
+#include "runtime/service/keys/key_hooks.hpp"
+
+#include <troupe/module/external_request.hpp>
+
+#include "runtime/service/keys/local_keys.hpp"
+#include "runtime/service/keys/running_session.hpp"
+
+namespace troupe::detail {
+namespace {
+
+any_keyed_worker& object_of(const key_cell& cell) {
+  return *static_cast<any_keyed_worker*>(cell.worker.get());
+}
+
+// Without ids, as when the node has stopped, its sends are rejected.
+log_context ids_for_hook(service_host& host) {
+  log_context ids;
+  if (const auto permit = host.enter_nested()) host.assign_ids(ids.request, ids.trace);
+  return ids;
+}
+
+/// The context of one hook. It may run within a handler of another key, if its own service has ended.
+class hook_run {
+ public:
+  hook_run(key_cell& cell, const std::shared_ptr<task_scope>& scope)
+      : client_(cell.shared_from_this()),
+        session_(std::make_shared<running_session>(cell.keys().setup().runners, object_of(cell))),
+        call_{ids_for_hook(cell.host()), scope->traces.get()},
+        context_(call_.ids.request, call_.ids.trace, cell.now() + cell.send_time(), scope, {},
+                 {.source = call_origin::kind::send}),
+        outer_(std::exchange(key_of_thread, {session_.get(), &client_})) {
+    session_->key = cell.name;
+    context_.set_key(session_);
+  }
+  ~hook_run() { key_of_thread = outer_; }
+  hook_run(const hook_run&) = delete;
+  hook_run& operator=(const hook_run&) = delete;
+
+  [[nodiscard]] call_context& context() noexcept { return context_; }
+  /// Throws if the hook has used an outbox.
+  [[nodiscard]] key_session& outcome() const {
+    if (const error problem = check_no_outbox(session_->sends))
+      throw std::logic_error(problem.text);
+    return *session_;
+  }
+
+ private:
+  const std::shared_ptr<service_client> client_;
+  const std::shared_ptr<running_session> session_;
+  running_call call_;
+  const call_scope in_call_{call_};
+  call_context context_;
+  const running_key outer_;
+};
+
+}  // namespace
+
+key_end key_end::by_exception() {
+  const std::exception_ptr thrown = std::current_exception();
+  return by(end_reason::failed,
+            {errc::crashed, thrown ? text_of(thrown) : "its worker has ended during a handler"});
+}
+
+void log_exception(const local_keys& keys, const char* source) {
+  if (!keys.may_log_failure()) return;
+  keys.log.error(
+      "actor_threw",
+      {{"service", keys.name()}, {"in", source}, {"reason", text_of(std::current_exception())}});
+}
+
+std::optional<key_end> start_object(key_cell& cell, std::uint64_t restarts,
+                                    const std::shared_ptr<task_scope>& scope,
+                                    key_timers& timers) try {
+  const key_setup& setup = cell.keys().setup();
+  if (!cell.worker)
+    cell.worker = cell.is_spawned ? cell.life->make() : setup.runners.make(cell.name);
+  if (!setup.worker().has_start_hook) return std::nullopt;
+  hook_run run(cell, scope);
+  object_of(cell).start({restarts}, run.context());
+  if (run.outcome().is_erased) return key_end{end_reason::finished};
+  timers.swap(run.outcome().timers);
+  return std::nullopt;
+} catch (...) {
+  log_exception(cell.keys(), cell.worker ? "start hook" : "constructor");
+  return key_end::by_exception();
+}
+
+void run_end_hook(key_cell& cell, const std::optional<std::string>& bytes, const actor_end& event,
+                  const std::shared_ptr<task_scope>& scope) try {
+  if (!cell.worker && bytes) {
+    cell.worker = cell.keys().setup().runners.make(cell.name);
+    object_of(cell).restore(*bytes);
+  }
+  if (!cell.worker) return;
+  hook_run run(cell, scope);
+  object_of(cell).end(event, run.context());
+  std::ignore = run.outcome();
+} catch (...) {
+  log_exception(cell.keys(), "end hook");
+}
+
+}  // namespace troupe::detail

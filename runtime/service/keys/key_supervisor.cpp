@@ -1,0 +1,376 @@
+#include "runtime/service/keys/key_supervisor.hpp"
+
+#include <troupe/support/text.hpp>
+
+#include "runtime/service/keys/key_client.hpp"
+#include "runtime/service/keys/key_hooks.hpp"
+#include "runtime/service/keys/key_names.hpp"
+
+namespace troupe::detail {
+namespace {
+
+std::shared_ptr<key_cell> parent_of(const call_context& context) {
+  const key_lifetime* const session = context.key().get();
+  std::shared_ptr<key_cell> cell;
+  if (session != nullptr && session == key_of_thread.session) {
+    cell = std::static_pointer_cast<key_cell>(*key_of_thread.client);
+  } else if (const std::shared_ptr<service_client> own = client_of_own_key(context)) {
+    cell = own->key_in_memory();
+  }
+  if (!cell) {
+    throw std::logic_error(
+        "only a key in memory can be a parent: call spawn without the context here");
+  }
+  return cell;
+}
+
+void interrupt(const suspended_handler& handler) {
+  if (const std::shared_ptr<worker_scope> scope = handler.scope.lock())
+    scope->post(0, [runner = handler.runner, id = handler.open_request_key] { runner->abort(id); });
+}
+
+}  // namespace
+
+key_supervisor::key_supervisor(local_keys& keys, const key_setup& setup)
+    : keys_(keys),
+      class_(setup.worker()),
+      policy_(class_.on_failure.value_or(failure_policy())),
+      restarts_named_keys_(!setup.saves() && (class_.has_start_hook || class_.on_failure)),
+      is_for_all_(restarts_named_keys_ || class_.has_end_hook),
+      has_idle_time_(setup.options.idle_time > duration{0}) {}
+
+[[gnu::noinline]] std::optional<key_end> key_supervisor::reason_not_to_spawn(bool has_ids) const {
+  if (keys_.closure() || (!has_ids && !keys_.host->enter())) return key_end{end_reason::node_gone};
+  if (keys_.lifecycle().has_room()) return std::nullopt;
+  error problem = keys_.lifecycle().no_room();
+  keys_.parts().runners->count_rejection();
+  keys_.parts().runners->losses()->count(problem);
+  return key_end::by(end_reason::failed, std::move(problem));
+}
+
+inline bool key_supervisor::adopt(std::shared_ptr<key_cell>&& parent, key_cell& child) {
+  const std::lock_guard hold(parent->lock);
+  if (!parent->is_alive) return false;
+  parent->own_life().children.push(*child.life);
+  child.life->parent = std::move(parent);
+  return true;
+}
+
+// No other thread knows the cell until its parent or the directory lists it.
+[[gnu::hot, gnu::flatten]] std::shared_ptr<key_cell> key_supervisor::spawn(spawn_order& order) {
+  if (class_.type == nullptr || *order.type != *class_.type)
+    throw std::logic_error("spawn needs the class with which the service was added");
+  std::shared_ptr<key_cell> parent = order.parent != nullptr ? parent_of(*order.parent) : nullptr;
+  if (!has_spawned_.load(std::memory_order_relaxed)) has_spawned_ = true;
+  std::string name = new_key_name(*keys_.host, spawned_mark);
+  const std::uint32_t hash = hash_of_key(name);
+  auto cell = std::make_shared<key_cell>(keys_, std::move(name), hash, true);
+  key_life& life = cell->own_life();
+  const bool has_ids = call_of_thread != nullptr && call_of_thread->ids.request;
+  std::optional<key_end> end;
+  if (!has_ids || keys_.closure() || !keys_.lifecycle().has_room()) [[unlikely]]
+    end = reason_not_to_spawn(has_ids);
+  if (end) [[unlikely]] {
+    cell->is_closed = true;
+    life.end = *std::move(end);
+    keys_.directory().add(*cell);
+    return cell;
+  }
+  try {
+    cell->worker = order.make();
+  } catch (...) {
+    log_exception(keys_, "constructor");
+    end = key_end::by_exception();
+  }
+  if (policy_.action == failure_action::restart) life.make = std::move(order.make);
+  cell->is_new = true;
+  cell->self = cell;
+  keys_.lifecycle().begin(*cell);
+  const bool is_ready = !end && !class_.has_start_hook && !has_idle_time_;
+  if (!is_ready) cell->phase = key_phase::running;
+  if (parent && !adopt(std::move(parent), *cell)) end = key_end{end_reason::parent_ended};
+  keys_.directory().add(*cell);
+  if (keys_.closure()) end = key_end{end_reason::node_gone};
+  if (!is_ready) {
+    finish_spawn(*cell, end);
+  } else if (end) {
+    stop(*cell, *end);
+  }
+  return cell;
+}
+
+// Its parent or the end of the service may have paused it meanwhile.
+[[gnu::noinline]] void key_supervisor::finish_spawn(key_cell& cell,
+                                                    const std::optional<key_end>& end) {
+  key_effects effects;
+  cell_lock hold(cell.lock);
+  cell.used = keys_.now();
+  if (!cell.is_paused && (end || class_.has_start_hook))
+    pause(cell, end.value_or(key_end()), !end || decides_restart(cell, *end), effects);
+  cell.life->has_started = !class_.has_start_hook;
+  keys_.turns().advance(cell, effects);
+  hold.unlock();
+  keys_.turns().apply(cell, effects);
+}
+
+std::shared_ptr<key_cell> key_supervisor::closed_cell(std::string& name, std::uint32_t hash) const {
+  const bool was_spawned = has_spawned_ && has_mark(name, spawned_mark);
+  if (!was_spawned && keys_.setup().runners.make) return nullptr;
+  auto cell = std::make_shared<key_cell>(keys_, std::move(name), hash, true);
+  cell->is_closed = true;
+  key_end& end = cell->own_life().end;
+  if (was_spawned) return cell;
+  end = key_end::by(end_reason::absent, {errc::bad_input,
+                                         "a service of add_spawned has no named keys: use spawn, "
+                                         "or add it with add_keyed"});
+  return cell;
+}
+
+[[gnu::noinline]] error key_supervisor::closure_of(const key_cell& cell) {
+  const key_end& end = cell.life->end;
+  if (end.reason == end_reason::absent && end.problem) return *end.problem;
+  std::string text = "the actor has ended";
+  if (end.reason != end_reason::absent) text += concat({" (", to_string(end.reason), ")"});
+  if (end.problem) text += ": " + end.problem->text;
+  return caused_by(failure_cause::ended_actor, {errc::unavailable, std::move(text)});
+}
+
+inline bool key_supervisor::decides_restart(key_cell& cell, const key_end& reason) const {
+  if (reason.reason != end_reason::failed || policy_.action != failure_action::restart ||
+      !(cell.is_spawned || restarts_named_keys_))
+    return false;
+  key_life& life = cell.own_life();
+  if (!life.restarts) life.restarts = std::make_unique<key_restarts>(policy_);
+  return life.restarts->intensity.record(keys_.now());
+}
+
+[[gnu::hot, gnu::flatten]] void key_supervisor::end(key_cell& cell, const key_end& reason,
+                                                    key_effects& effects) {
+  if (cell.is_paused) {
+    if (reason.reason == end_reason::finished) cell.life->end.runs_hook &= reason.runs_hook;
+    if (!cell.life->will_start || reason.reason == end_reason::failed) return;
+    cell.life->end = reason;
+    cell.life->will_start = false;
+    if (cell.is_spawned) close(cell, effects);
+    if (cell.phase == key_phase::parked) park(cell, effects);
+    return;
+  }
+  if (cell.is_closed) return;
+  const bool has_object = cell.worker || cell.has_bytes();
+  const bool will_start = cell.is_alive && decides_restart(cell, reason);
+  if (will_start || (has_object && class_.has_end_hook && reason.runs_hook) ||
+      (cell.life && (cell.life->children.first() != nullptr ||
+                     (cell.life->restarts && reason.reason == end_reason::failed))))
+    return pause(cell, reason, will_start, effects);
+  if (cell.is_spawned) {
+    cell.life->end = reason;
+    close(cell, effects);
+  }
+  conclude(cell, reason, effects);
+}
+
+[[gnu::noinline]] void key_supervisor::stop(key_cell& cell, const key_end& reason) {
+  key_effects effects;
+  cell_lock hold(cell.lock);
+  stop(cell, reason, effects);
+  hold.unlock();
+  keys_.turns().apply(cell, effects);
+}
+
+// It never ends the key at once, since that could end the next one of a chain.
+void key_supervisor::stop(key_cell& cell, const key_end& reason, key_effects& effects) {
+  if (cell.is_paused) return end(cell, reason, effects);
+  if (!cell.is_alive) return;
+  pause(cell, reason, decides_restart(cell, reason), effects);
+  if (cell.phase == key_phase::idle || cell.phase == key_phase::ready)
+    return keys_.turns().advance(cell, effects);
+  if (cell.life->suspended) effects.more().interrupted = std::move(cell.life->suspended);
+}
+
+[[gnu::noinline]] void key_supervisor::pause(key_cell& cell, const key_end& reason, bool will_start,
+                                             key_effects& effects) {
+  key_life& life = cell.own_life();
+  life.end = reason;
+  life.is_counted = std::exchange(cell.is_alive, false);
+  life.will_start = will_start;
+  life.has_started = true;
+  life.has_stopped_children = false;
+  cell.is_paused = true;
+  if (cell.is_spawned && !will_start) close(cell, effects);
+}
+
+inline void key_supervisor::close(key_cell& cell, key_effects& effects) {
+  cell.is_closed = true;
+  cell.is_new = false;
+  if (cell.mailbox.first() != nullptr) keys_.turns().reject_all(cell, closure_of(cell), effects);
+}
+
+inline void key_supervisor::conclude(key_cell& cell, const key_end& reason, key_effects& effects) {
+  keys_.lifecycle().release(cell, reason, effects);
+  if (!cell.life) return;
+  key_life& life = *cell.life;
+  if (life.watches) key_watches::end_own(cell, false, effects);
+  life.restarts.reset();
+  if (cell.is_spawned) {
+    if (life.parent || life.make) effects.ended_actor = cell.self;
+  } else if (!life.watches || life.watches->empty()) {
+    cell.life.reset();
+  }
+}
+
+// An actor that restarts may find its service again, and else gets `node_gone` when that has closed.
+key_end key_supervisor::failure_of_handler() const {
+  key_end failure = key_end::by_exception();
+  if (!std::current_exception() && keys_.is_stopping() && policy_.action != failure_action::restart)
+    failure.reason = end_reason::node_gone;
+  return failure;
+}
+
+void key_supervisor::park(key_cell& cell, key_effects& effects) {
+  cell.phase = key_phase::parked;
+  effects.more().parked = cell.shared_from_this();
+}
+
+void key_supervisor::note_suspension(key_cell& cell, suspended_handler handler) {
+  cell_lock hold(cell.lock);
+  if (cell.is_paused) {
+    hold.unlock();
+    return interrupt(handler);
+  }
+  std::unique_ptr<suspended_handler>& noted = cell.life->suspended;
+  if (!noted) noted = std::make_unique<suspended_handler>();
+  *noted = std::move(handler);
+}
+
+void key_supervisor::apply(key_effects::rare_effects& effects) {
+  if (effects.interrupted) interrupt(*effects.interrupted);
+  if (effects.parked) effects.parked->keys().steps().add(effects.parked);
+}
+
+// Nothing changes these members of an actor that has ended.
+[[gnu::hot]] void key_supervisor::leave_parent(key_cell& cell) {
+  key_life& life = *cell.life;
+  life.make = nullptr;
+  const std::shared_ptr<key_cell> parent = std::move(life.parent);
+  if (!parent) return;
+  local_keys& its_keys = parent->keys();
+  const bool fails_parent =
+      life.end.reason == end_reason::failed &&
+      cell.keys().supervisor().policy_.action == failure_action::fail_parent &&
+      !its_keys.setup().saves();
+  key_effects effects;
+  cell_lock hold(parent->lock);
+  parent->life->children.remove(life);
+  if (!parent->is_paused && !fails_parent) [[likely]]
+    return;
+  if (parent->phase == key_phase::parked && parent->life->children.first() == nullptr)
+    park(*parent, effects);
+  if (fails_parent) its_keys.supervisor().stop(*parent, life.end, effects);
+  hold.unlock();
+  its_keys.turns().apply(*parent, effects);
+}
+
+void key_supervisor::proceed(key_cell& cell, const std::shared_ptr<task_scope>& scope) {
+  cell.lock.lock();
+  if (cell.phase != key_phase::parked) return cell.lock.unlock();
+  const key_life& life = *cell.life;
+  if (life.children.first() != nullptr) return stop_children(cell);
+  const bool may_start = life.will_start && !keys_.closure();
+  const bool is_first_start = !life.has_started && !life.restarts;
+  if (may_start && (is_first_start || life.has_pause)) return start(cell, scope);
+  end_object(cell, scope);
+}
+
+void key_supervisor::stop_children(key_cell& cell) {
+  cell_lock hold(cell.lock, std::adopt_lock);
+  if (std::exchange(cell.life->has_stopped_children, true)) return;
+  std::vector<std::shared_ptr<key_cell>> children;
+  for (key_life* child = cell.life->children.first(); child != nullptr; child = child->next_sibling)
+    children.push_back(child->cell.shared_from_this());
+  hold.unlock();
+  const bool stops_node = cell.keys().closure().code == errc::stopping;
+  for (const std::shared_ptr<key_cell>& child : children) {
+    key_watches::unlink(*child, cell);  // The end of the child must not undo a restart.
+    const bool is_gone = stops_node || child->keys().closure();
+    child->keys().supervisor().stop(*child,
+                                    {is_gone ? end_reason::node_gone : end_reason::parent_ended});
+  }
+}
+
+void key_supervisor::end_object(key_cell& cell, const std::shared_ptr<task_scope>& scope) {
+  cell_lock hold(cell.lock, std::adopt_lock);
+  key_life& life = *cell.life;
+  key_effects effects;
+  cell.phase = key_phase::running;
+  if (keys_.closure()) end(cell, {end_reason::node_gone}, effects);
+  const actor_end event{life.end.reason, life.end.problem_or_none(), life.will_start};
+  const bool has_hook = std::exchange(life.has_started, false) && class_.has_end_hook &&
+                        life.end.runs_hook && runs_end_hooks_;
+  const bool gives_up = life.restarts && !life.will_start && event.reason == end_reason::failed;
+  const std::optional<std::string> bytes =
+      has_hook && cell.extras ? cell.extras->bytes : std::nullopt;
+  hold.unlock();
+  if (gives_up && keys_.may_log_failure())
+    keys_.log.warn("actor_gave_up", {{"service", keys_.name()}, {"reason", event.problem.text}});
+  if (has_hook) run_end_hook(cell, bytes, event, scope);
+  cell.worker.reset();
+  hold.lock();
+  if (life.will_start) {
+    const time_point now = keys_.now();
+    supervision::child_lifecycle& child = life.restarts->child;
+    child.wait_until(now + child.next_pause(now, scope->random.uniform()));
+    life.has_pause = true;
+    keys_.lifecycle().forget_object(cell, life.end, effects);
+    key_watches::end_own(cell, true, effects);
+    cell.phase = key_phase::parked;
+    keys_.lifecycle().set_alarm(cell, child.due(), effects);
+  } else {
+    cell.is_paused = cell.is_cleared = life.has_pause = false;
+    cell.is_alive = life.is_counted;
+    conclude(cell, key_end(life.end), effects);
+    keys_.turns().advance(cell, effects);
+  }
+  hold.unlock();
+  keys_.turns().apply(cell, effects);
+}
+
+void key_supervisor::start(key_cell& cell, const std::shared_ptr<task_scope>& scope) {
+  cell_lock hold(cell.lock, std::adopt_lock);
+  key_life& life = *cell.life;
+  key_effects effects;
+  const time_point now = keys_.now();
+  if (life.restarts && now < life.restarts->child.due()) {  // An earlier alarm has rung.
+    keys_.lifecycle().set_alarm(cell, life.restarts->child.due(), effects);
+    hold.unlock();
+    return keys_.turns().apply(cell, effects);
+  }
+  const std::uint64_t restarts = life.restarts ? life.restarts->child.start().value : 0;
+  if (life.restarts) life.restarts->child.started(now);
+  cell.phase = key_phase::running;
+  cell.is_paused = life.has_pause = false;
+  cell.is_alive = true;
+  hold.unlock();
+  key_timers timers;
+  const std::optional<key_end> reason = start_object(cell, restarts, scope, timers);
+  hold.lock();
+  cell.used = now;
+  if (reason) end(cell, *reason, effects);
+  if (reason && !cell.is_paused) effects.worker = std::move(cell.worker);
+  if (!timers.empty()) cell.more().timers.swap(timers);
+  keys_.turns().advance(cell, effects);
+  hold.unlock();
+  keys_.turns().apply(cell, effects);
+}
+
+const char* defect_of_lifetime(const key_cell& cell) {
+  if (!cell.is_spawned || !cell.is_alive) return nullptr;
+  if (cell.is_closed) return "live again after their end";
+  if (const key_cell* const parent = cell.life->parent.get())
+    return parent->exists() ? nullptr : "have outlived their parent";
+  constexpr long own_references = 2;  // that of its pin, and that of the search
+  const bool is_unreachable = cell.self.use_count() <= own_references && !cell.is_busy() &&
+                              !cell.has_timers() && !cell.alarm;
+  return is_unreachable ? "have no parent, handle or timer, and never end" : nullptr;
+}
+
+}  // namespace troupe::detail

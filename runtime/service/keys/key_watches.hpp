@@ -1,0 +1,74 @@
+#pragma once
+
+#include <list>
+
+#include "runtime/service/keys/key_effects.hpp"
+#include "runtime/service/keys/split_count.hpp"
+
+namespace troupe::detail {
+
+/// The envelope of a notice that is made when its key has ended.
+struct notice_maker {
+  std::function<any_value(const actor_down&)> make;
+};
+
+/// Joins a watcher and a watched key. Both list it, and neither lock is held with the other.
+struct key_watch {
+  std::shared_ptr<key_cell> watched;
+  std::shared_ptr<service_client> watcher;
+  std::shared_ptr<key_cell> watcher_cell;  // null unless the watcher is a key in memory
+  any_value notice;
+  bool is_link = false;  // The watcher ends instead of getting a notice.
+
+  std::atomic<bool> is_cancelled = false;
+  // Its places in the lists of the watched key, of the watcher, and of dormant watches, each under that lock.
+  std::optional<watch_list::iterator> at_watched = {};
+  std::optional<own_watches::iterator> at_watcher = {};
+  std::optional<watch_list::iterator> among_dormant = {};
+};
+
+/// The watches of the keys of one service, within their bound.
+///
+/// A watch ends with the object of its watcher if that is spawned or has a start hook. Any other named key may begin again,
+/// so its watches become *dormant*: they stay until their room is needed.
+///
+/// Thread-safe. Only `take_all` and `end_own` are called with the lock of a cell.
+class key_watches {
+ public:
+  key_watches(local_keys& keys, std::size_t threads, std::size_t max_watches)
+      : keys_(keys), max_watches_(max_watches), count_(threads, max_watches) {}
+
+  /// A key that does not exist has ended, unless it is new or `may_begin`.
+  [[nodiscard]] error add(key_cell& cell, std::shared_ptr<service_client> watcher, any_value notice,
+                          bool may_begin);
+  [[nodiscard]] static error link(key_cell& first, key_cell& second);
+  /// The end of `cell` no longer ends `other`.
+  static void unlink(const key_cell& cell, const key_cell& other);
+  /// Cancels all but links.
+  static void cancel(key_cell& cell, service_client& watcher);
+  static void cancel(const std::shared_ptr<key_watch>& watch);
+
+  /// For a key that has lost its state: its watchers get their notices when the effects are applied.
+  void take_all(key_cell& cell, const key_end& end, key_effects& effects);
+  /// For a watcher whose object has ended. Its links stay if another one follows.
+  static void end_own(key_cell& watcher, bool will_restart, key_effects& effects);
+  static void apply(key_effects::watch_changes& changes);
+
+  /// Whether this message of the kind `notice` must not run.
+  [[nodiscard]] static bool is_cancelled(key_message& notice);
+
+ private:
+  [[nodiscard]] error add(const std::shared_ptr<key_watch>& watch, bool may_begin);
+  void set_dormant(const std::shared_ptr<key_watch>& watch, bool is_dormant);
+  /// Returns false if no watch is dormant.
+  [[nodiscard]] bool drop_dormant_watch();
+  static void notify(const std::shared_ptr<key_watch>& watch, const key_end& end);
+
+  local_keys& keys_;
+  const std::size_t max_watches_;
+  split_count count_;
+  spin_lock lock_;  // is taken after that of a cell
+  watch_list dormant_;
+};
+
+}  // namespace troupe::detail
