@@ -62,6 +62,19 @@ class program_generator {
     return std::move(drawn_);
   }
 
+  [[nodiscard]] program with_families(program rest) {
+    drawn_ = std::move(rest);
+    if (!random_.chance(0.5)) return std::move(drawn_);
+    family_plan& plan = drawn_.families.emplace();
+    plan.on_failure = any_of({0U, 0U, 1U, 2U});
+    plan.has_hooks = random_.chance(0.6);
+    if (random_.chance(0.4)) draw_actor_options(plan.service, random_);
+    for (std::size_t index = 0; index < life_action_names.size(); ++index) {
+      if (random_.chance(0.6)) plan.actions.push_back(static_cast<life_action>(index));
+    }
+    return std::move(drawn_);
+  }
+
   // The book of the actors knows no lost commits.
   [[nodiscard]] program with_store_fault(program rest) {
     drawn_ = std::move(rest);
@@ -312,7 +325,8 @@ program draw_program(std::uint64_t seed) {
   constexpr std::uint64_t first_with_store_faults = 402'000;
   program_generator generator(seed);
   program drawn = generator.with_actors(generator.draw());
-  return seed < first_with_store_faults ? drawn : generator.with_store_fault(std::move(drawn));
+  if (seed >= first_with_store_faults) drawn = generator.with_store_fault(std::move(drawn));
+  return seed < first_with_families ? drawn : generator.with_families(std::move(drawn));
 }
 
 program draw_program_without_actors(std::uint64_t seed) { return program_generator(seed).draw(); }

@@ -4,6 +4,8 @@
 
 namespace troupe::chaos::programs {
 
+inline constexpr std::uint64_t first_with_families = 404'200;
+
 /// The same seed gives the same program. A right runtime keeps all general rules with it.
 [[nodiscard]] program draw_program(std::uint64_t seed);
 /// The same without local keys and `actors`, which are drawn last.

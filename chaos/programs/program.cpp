@@ -85,6 +85,24 @@ std::string describe_actors(const actor_plan& plan) {
   return text + (plan.has_caf_actor ? ", and a CAF actor\n" : "\n");
 }
 
+std::string describe_families(const family_plan& plan) {
+  std::string text =
+      fmt::format("  families: {}, {} hooks, {} on failure", describe_service(plan.service),
+                  plan.has_hooks ? "with" : "without", failure_action_names.at(plan.on_failure));
+  for (const life_action step : plan.actions)
+    text += fmt::format(", {}", name_in(life_action_names, step));
+  return text + '\n';
+}
+
+void add_features(const family_plan& plan, std::set<std::string>& words) {
+  const auto add = [&](std::string_view detail) {
+    words.insert(fmt::format("families:{}", detail));
+  };
+  add(failure_action_names.at(plan.on_failure));
+  if (plan.has_hooks) add("hooks");
+  for (const life_action step : plan.actions) add(name_in(life_action_names, step));
+}
+
 void add_features(const actor_plan& plan, std::set<std::string>& words) {
   const auto add = [&](std::string_view detail) { words.insert(fmt::format("actors:{}", detail)); };
   add(name_in(service_kind_names, plan.service.kind));
@@ -180,6 +198,7 @@ std::string describe(const program& drawn) {
                         describe_service(drawn.services[index]));
   }
   if (drawn.actors) text += describe_actors(*drawn.actors);
+  if (drawn.families) text += describe_families(*drawn.families);
   for (std::size_t number = 0; const load_plan& load : drawn.loads) {
     text += fmt::format("  load {}: {:.3g} calls a second with {} keys{}\n{}", ++number, load.rate,
                         load.keys, load.retries ? " and retries" : "",
@@ -208,6 +227,7 @@ std::set<std::string> features_of(const program& drawn) {
   if (has_cycle(drawn, {route::send, route::publish})) words.insert("send_cycle");
   for (const trouble_plan& trouble : drawn.troubles) add_features(drawn, trouble, words);
   if (drawn.actors) add_features(*drawn.actors, words);
+  if (drawn.families) add_features(*drawn.families, words);
   return words;
 }
 

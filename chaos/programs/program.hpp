@@ -157,6 +157,35 @@ struct actor_plan {
   }
 };
 
+/// What a member of a family does for one message.
+enum class life_action : std::uint8_t {
+  nothing,
+  sleep,
+  spawn,   // a child
+  adopt,   // a child that it monitors
+  forget,  // a child that it monitors, unwatches and stops
+  link,    // to an actor without a parent
+  stop,    // its latest child
+  repeat,  // a timer, until it has rung three times
+  lookup,  // It sends to a named key of the other service, which spawns a child.
+  finish,
+  crash,
+  spoil,     // Its next constructor, start hook or end hook throws.
+  hand_over  // It sends its latest child a message that cannot be copied.
+};
+inline constexpr std::array life_action_names{"nothing", "sleep", "spawn",    "adopt",  "forget",
+                                              "link",    "stop",  "repeat",   "lookup", "finish",
+                                              "crash",   "spoil", "hand_over"};
+inline constexpr std::array failure_action_names{"restart", "end", "fail_parent"};
+
+/// Spawned actors beside the other services. Each second a node spawns one, sends to all of them, and later stops them.
+struct family_plan {
+  service_plan service = {service_kind::local};
+  std::size_t on_failure = 0;  // see `failure_action_names`
+  bool has_hooks = false;
+  std::vector<life_action> actions = {};
+};
+
 struct program {
   std::uint64_t seed = 0;
   std::uint32_t nodes = 1;
@@ -165,6 +194,7 @@ struct program {
   std::vector<load_plan> loads = {};
   std::vector<trouble_plan> troubles = {};
   std::optional<actor_plan> actors = {};
+  std::optional<family_plan> families = {};
 
   [[nodiscard]] service_kind kind_of(const operation& handled) const {
     return services.at(handled.service).kind;

@@ -8,6 +8,7 @@
 #include "chaos/kit/service_world.hpp"
 #include "chaos/programs/callers.hpp"
 #include "chaos/programs/drawn_actors.hpp"
+#include "chaos/programs/drawn_families.hpp"
 #include "chaos/programs/installation.hpp"
 
 namespace troupe::chaos::programs {
@@ -27,6 +28,7 @@ class program_run {
 
   [[nodiscard]] simulation_report play() {
     if (played_.actors) actors_.emplace(*world_, played_, *played_.actors);
+    if (played_.families) families_.emplace(*world_, played_, *played_.families);
     start_nodes();
     for (const load_plan& load : played_.loads) callers_.add_load(load);
     duration end = 10s;
@@ -47,6 +49,7 @@ class program_run {
       if (!run_.book.early_timer().empty())
         world_->violate("conservation: " + run_.book.early_timer());
       if (actors_) actors_->settle();
+      if (families_) families_->settle();
       return callers_.has_one_response_each();
     });
     return world_->run(end + measured_time);
@@ -58,6 +61,7 @@ class program_run {
       install_program(run_, starts_.emplace_back(run_, cluster.view().self, lacking), node,
                       cluster);
       if (actors_) actors_->install(node, cluster);
+      if (families_) families_->install(node, cluster.view().self);
     };
   }
 
@@ -171,6 +175,7 @@ class program_run {
   cluster_simulation cluster_{*world_, 0, {}};
   drawn_callers callers_{*world_, run_};
   std::optional<drawn_actors> actors_;
+  std::optional<drawn_families> families_;
   error read_error_;
 };
 

@@ -5,6 +5,7 @@
 #include <regex>
 
 #include "chaos/programs/drawn_actors.hpp"
+#include "chaos/programs/drawn_families.hpp"
 #include "chaos/programs/findings.hpp"
 #include "chaos/programs/generator.hpp"
 #include "chaos/programs/program_run.hpp"
@@ -16,6 +17,8 @@ namespace {
 std::set<std::string> all_drawn_features() {
   std::set<std::string> features;
   for (std::uint64_t seed = 1; seed <= 5000; ++seed)
+    features.merge(features_of(draw_program(seed)));
+  for (std::uint64_t seed = first_with_families; seed < first_with_families + 100; ++seed)
     features.merge(features_of(draw_program(seed)));
   return features;
 }
@@ -85,6 +88,9 @@ TEST(drawn_programs, have_each_kind_of_service_route_and_trouble) {
   expect_all(release_change_names, "deploy:");
   expect_all(action_names, "actors:");
   expect_all(std::array{"caf"}, "actors:");
+  expect_all(life_action_names, "families:");
+  expect_all(failure_action_names, "families:");
+  expect_all(std::array{"hooks"}, "families:");
   expect_all(
       std::array{"plain", "remote", "singleton", "local", "keyed", "stored", "saved", "unsaved"},
       "actors:");
@@ -192,6 +198,42 @@ TEST(drawn_programs, compare_the_losses_of_their_actors_with_the_metric) {
   });
   EXPECT_EQ(world.run(std::chrono::seconds(3)).violations,
             std::vector<std::string>{"conservation: 8 to 8 messages were lost, and 9 counted"});
+}
+
+class the_rule_of_lifetimes : public testing::Test {
+ protected:
+  std::string broken_;
+  life_book book_{[this](const std::string& text) { broken_ = text; }};
+  const life_book::object_id parent_ = book_.construct(book_.add(std::nullopt));
+  const life_book::object_id child_ = book_.construct(book_.add(parent_));
+};
+
+TEST_F(the_rule_of_lifetimes, finds_a_leaked_actor) {
+  book_.destroy(child_);
+  book_.settle();
+  EXPECT_EQ(broken_, "lifetime: actor 0 has leaked");
+}
+
+TEST_F(the_rule_of_lifetimes, finds_a_revived_actor) {
+  book_.destroy(child_);
+  book_.report_end(child_.actor);
+  std::ignore = book_.construct(child_.actor);
+  EXPECT_EQ(broken_, "lifetime: actor 1 was revived");
+}
+
+TEST_F(the_rule_of_lifetimes, finds_a_child_that_outlives_its_parent) {
+  book_.destroy(parent_);
+  EXPECT_EQ(broken_, "lifetime: actor 0 was destroyed before its children");
+}
+
+TEST(drawn_programs, keep_the_rules_with_all_that_families_do) {
+  for (std::uint64_t seed = 0; seed < 12; ++seed) {
+    family_plan plan{.on_failure = seed % 3, .has_hooks = seed % 2 == 0};
+    for (std::size_t index = 0; index < life_action_names.size(); ++index)
+      plan.actions.push_back(static_cast<life_action>(index));
+    const program played{.seed = seed, .families = plan};
+    EXPECT_EQ(play_program(played).violations, std::vector<std::string>()) << describe(played);
+  }
 }
 
 struct past_failure {
