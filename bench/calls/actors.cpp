@@ -1,5 +1,6 @@
 // actor-workloads WORKLOAD COUNT: like call-workloads, for sends and for the keys of a plain node.
 // `idle_key` prints the bytes that eight times COUNT keys take, with their names and states.
+// `ended_actor` prints those that as many spawned actors leave behind.
 
 #include <troupe/actors.hpp>
 #include <troupe/module.hpp>
@@ -158,6 +159,24 @@ struct awaiting_key {
   count_calls([&](int calls) { await_calls(callers, calls); }, count);
 }
 
+/// Ends at its first message, and passes the token on to a new actor.
+struct mayfly {
+  const keyed_service<mayfly>* all = nullptr;
+
+  void operator()(const token& message, call_context& context) const {
+    this_key(context).erase();
+    if (message.hops_left == 0) return message.running->count_down();
+    if (const error problem = all->spawn(all).send(token{message.hops_left - 1, message.running}))
+      fail(problem.text);
+  }
+};
+
+void pass_to_new_actors(const keyed_service<mayfly>& all, int hops) {
+  std::vector<actor_ref<mayfly>> first(client_count);
+  std::ranges::generate(first, [&] { return all.spawn(&all); });
+  pass_tokens(first, hops);
+}
+
 struct name_list {
   std::vector<std::string> names;
 
@@ -214,6 +233,13 @@ void print_bytes_of_keys(node& host, int keys) {
   std::printf("%zu\n", allocated_bytes() - before);
 }
 
+void print_bytes_of_ended_actors(const keyed_service<mayfly>& all, int hops) {
+  pass_to_new_actors(all, 1000);
+  const std::size_t before = allocated_bytes();
+  pass_to_new_actors(all, hops);
+  std::printf("%zu\n", std::max(allocated_bytes(), before) - before);
+}
+
 void run(std::string_view name, int count) {
   options settings;
   settings.log.level = "off";
@@ -232,6 +258,11 @@ void run(std::string_view name, int count) {
   if (name == "key_to_key") count_calls_between_keys(host, count);
   if (name == "local_key") count_key_calls(host, 1000, 0, count);
   if (name == "large_key") count_key_calls(host, 10, 10'000, count);
+  if (name == "spawn" || name == "ended_actor") {
+    const keyed_service<mayfly> all = host.add_spawned<mayfly>("mayflies");
+    if (name == "ended_actor") return print_bytes_of_ended_actors(all, count);
+    count_calls([&](int hops) { pass_to_new_actors(all, hops); }, count);
+  }
   if (name != "idle_key") fail("there is no such workload");
   print_bytes_of_keys(host, count * client_count);
 }

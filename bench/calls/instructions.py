@@ -45,6 +45,8 @@ WORKLOADS = {
     "key_to_key": Workload(3_000, 1000, program="actor-workloads"),
     "local_key": Workload(4_800, 1000, program="actor-workloads"),
     "large_key": Workload(4_800, 1000, program="actor-workloads"),
+    "spawn": Workload(3_000, 1000, program="actor-workloads"),
+    "ended_actor": Workload(1, 125_000, program="actor-workloads", unit="bytes"),
     "idle_key": Workload(300, 12_500, program="actor-workloads", unit="bytes"),
 }
 

@@ -137,7 +137,7 @@ struct forker {
 
   void operator()(const start& run) const {
     for (number index = 0; index < run.size; ++index)
-      run.children.new_key().send(forked::start{index, run.total});
+      run.children.spawn().send(forked::start{index, run.total});
   }
 };
 
@@ -320,7 +320,7 @@ struct subtree {
     const auto children = this_service<subtree>(context);
     const number leaves = run.leaves / skynet_width;
     for (number index = 0; index < skynet_width; ++index)
-      children.new_key().send(start{run.first + index * leaves, leaves, self});
+      children.spawn(context).send(start{run.first + index * leaves, leaves, self});
   }
   void operator()(number part, call_context& context) {
     sum += part;
@@ -339,8 +339,8 @@ struct subtree {
 inline void skynet(arena& host, number size) {
   const keyed_options raised{.max_keys = 2'000'000, .max_messages = 2'000'000};
   const actor_ref<subtree> root = size <= 100'000
-                                      ? host.spawn<subtree>("skynet")
-                                      : host.service_of<subtree>("large_skynet", raised).new_key();
+                                      ? host.service_of<subtree>("skynet").spawn()
+                                      : host.service_of<subtree>("large_skynet", raised).spawn();
   root.send(host.sum_of(1));
   root.send(subtree::start{0, size, {}});
 }

@@ -126,8 +126,8 @@ struct sorter {
     if (values.size() <= max_sorted_alone) co_return sorted(values);
     partition parts = split(values);
     const auto children = this_service<sorter>(context);
-    auto [low, high] = co_await when_all(children.new_key().call(std::move(parts[0])),
-                                         children.new_key().call(std::move(parts[2])));
+    auto [low, high] = co_await when_all(children.spawn(context).call(std::move(parts[0])),
+                                         children.spawn(context).call(std::move(parts[2])));
     if (!low) co_return low.error();
     if (!high) co_return high.error();
     parts[0] = std::move(*low);
@@ -140,7 +140,7 @@ inline void quicksort(arena& host, number size) {
   const auto report = [total = host.sum_of(1)](const result<numbers>& values) {
     total.send(values ? checksum(*values) : 0);
   };
-  host.spawn<sorter>("sorters").call(unsorted(size), std::chrono::minutes(1), report);
+  host.service_of<sorter>("sorters").spawn().call(unsorted(size), std::chrono::minutes(1), report);
 }
 
 // ---- filter bank
