@@ -33,7 +33,7 @@ endfunction()
 build(docs/examples build)
 expect("two teas cost 5" ${work}/build/first_service)
 expect("tea is on its way\ncoffee is sold out" ${work}/build/nested_calls)
-expect("Hello\nBob has left\nAnyone.\n1 is listening" ${work}/build/chat)
+expect("Ann: Hello\nBob has joined\nBob has left: timed out\nBob is too late: the actor has ended" ${work}/build/chat)
 # CAF writes "unhandled exception" to the same stream from a thread of its own, at times within a line.
 expect("the actor crashed while it handled the request.*sum after the restart: 6" ${work}/build/caf_actors)
 expect("the empty word is poisoned, troupe has 6 letters" ${work}/build/module)
