@@ -7,6 +7,7 @@
 #include <troupe/result.hpp>
 #include <troupe/rng.hpp>
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <functional>
@@ -226,8 +227,12 @@ struct cluster_context {
   // `store_watch` sets these two. All claims of the node are from this generation; 0 if the store has none.
   std::uint64_t store_generation = 0;
   time_point generation_seen = {};
+  time_point keys_due = time_point::max();  // when `incoming_calls::wake` has work
 
-  void count(event kind) { ++counters.events[static_cast<std::size_t>(kind)]; }
+  void count(event kind, std::uint64_t times = 1) {
+    counters.events[static_cast<std::size_t>(kind)] += times;
+  }
+  void wake_keys_by(time_point due) { keys_due = std::min(keys_due, due); }
   [[nodiscard]] std::int64_t wall_clock_ms() const { return clock.time_ms(now); }
   [[nodiscard]] wire::Clock clock_to_wire() const {
     wire::Clock out;

@@ -38,7 +38,8 @@ void frame_stream::send(std::string message, bool keeps_order) {
 }
 
 void frame_stream::send_pieces() {
-  for (; !waiting_.empty() && unconfirmed_pieces_ < window; ++unconfirmed_pieces_) {
+  while (!waiting_.empty() && pieces_.has_room()) {
+    pieces_.record_send(now_);
     const auto piece = std::string_view(waiting_.front()).substr(waiting_offset_, piece_bytes);
     waiting_offset_ += piece.size();
     waiting_bytes_ -= piece.size();
@@ -90,8 +91,8 @@ result<std::optional<std::string>> frame_stream::handle(segment kind, std::strin
       if (kind == segment::last_piece) return std::exchange(assembled_, {});
       break;
     case segment::piece_read:
-      if (unconfirmed_pieces_ == 0) return foreign_bytes();
-      --unconfirmed_pieces_;
+      if (pieces_.open() == 0) return foreign_bytes();
+      pieces_.record_confirmation(now_, !waiting_.empty());
       send_pieces();
       break;
     case segment::messages_read:

@@ -2,11 +2,14 @@
 
 #include <troupe/result.hpp>
 
+#include <algorithm>
 #include <cstdint>
 #include <list>
 #include <optional>
 #include <string>
 #include <string_view>
+
+#include "actors/cluster/piece_window.hpp"
 
 namespace troupe::cluster {
 
@@ -15,21 +18,26 @@ namespace troupe::cluster {
 ///   segment = 4 bytes size, big endian | 1 byte kind | at most `piece_bytes` of content
 ///
 /// A small message is one segment and is sent at once. A large one is cut into pieces, of which only
-/// `window` are sent before the peer confirms one. So a small message waits behind 128 KiB at most, in
-/// this process and in the kernel together. Small messages keep their order, and so do large ones.
+/// a `piece_window` are under way. A small message waits behind no more than these, in this process and in
+/// the kernel together. Small messages keep their order, and so do large ones.
 class frame_stream {
  public:
   static constexpr std::size_t piece_bytes = 32U << 10U;
-  static constexpr std::size_t window = 4;
+  static constexpr std::size_t window = piece_window::min_pieces;  // at first
 
+  /// To be called before `send` and `receive`. Without it, the window does not grow.
+  void set_time(time_point now) noexcept { now_ = now; }
   /// A message that `keeps_order` overtakes no earlier one.
   void send(std::string message, bool keeps_order = false);
   /// The bytes that are ready for the socket.
   [[nodiscard]] std::string take_output() { return std::exchange(output_, {}); }
-  /// The size of the messages that the peer has not read yet, exact to one piece.
+  /// The size of the messages that the peer has not read yet, without the first `window` of open pieces.
   [[nodiscard]] std::size_t backlog_bytes() const noexcept {
-    return waiting_bytes_ + unconfirmed_bytes_;
+    return waiting_bytes_ + unconfirmed_bytes_ +
+           (std::max(pieces_.open(), window) - window) * piece_bytes;
   }
+  /// The part of that which small messages have.
+  [[nodiscard]] std::size_t small_backlog_bytes() const noexcept { return unconfirmed_bytes_; }
 
   [[nodiscard]] bool has_unsent_pieces() const noexcept { return !waiting_.empty(); }
 
@@ -55,7 +63,8 @@ class frame_stream {
   std::list<std::string> waiting_;  // large messages
   std::size_t waiting_offset_ = 0;  // in the first of them
   std::size_t waiting_bytes_ = 0;
-  std::size_t unconfirmed_pieces_ = 0;
+  piece_window pieces_;
+  time_point now_;
   std::size_t unconfirmed_bytes_ = 0;  // of small messages
 
   std::string input_;

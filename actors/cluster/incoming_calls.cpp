@@ -18,6 +18,7 @@ bool can_execute(const wire::Order& order, const wire::Offer& offer) {
   switch (order.kind()) {
     case wire::Order::INVALIDATE:
     case wire::Order::INVALIDATE_ALL: return offer.kind() == wire::Offer::STATELESS;
+    case wire::Order::FETCH_KEY: return offer.kind() == wire::Offer::KEYED_IN_MEMORY;
     case wire::Order::LIST_KEYS:
     case wire::Order::RESET_KEY: return is_keyed(offer);
     case wire::Order::FIND_CIRCLE: return is_keyed(offer) && order.path_size() > 1;
@@ -39,8 +40,9 @@ void incoming_calls::offer(wire::Offer added, const key_limits& limits) {
   added.set_knows_identities(true);
   added.set_knows_backlogs(is_keyed(added));
   added.set_knows_tag_column(added.kind() == wire::Offer::KEYED_IN_STORE);
+  added.set_knows_send_batches(added.kind() == wire::Offer::KEYED_IN_MEMORY);
   if (is_keyed(added)) {
-    keyed_service& keys = keyed_.try_emplace(name, parts_, name, slots_).first->second;
+    keyed_service& keys = keyed_.try_emplace(name, parts_, name, slots_, absences_).first->second;
     keys.in_memory.configure(limits);
     keys.in_memory.set_lender(added.kind() == wire::Offer::KEYED_IN_MEMORY
                                   ? parts_.context.services.lender_of(name)
@@ -124,6 +126,32 @@ void incoming_calls::serve(wire::Call&& call, const std::stop_token& cancel, rep
                                .may_be_relayed = false,
                                .cancel = cancel});
   }
+  if (call.has_batch()) return sends_.serve(std::move(call), deadline, cancel, std::move(done));
+  execute(std::move(call), deadline, cancel, std::move(done), std::move(on_chunk));
+}
+
+bool incoming_calls::run_sends(send_series series, series_callback done) {
+  const wire::Call& call = series.sends->call;
+  if (call.has_order() || call.key().empty() || check(call) || !keyed_.contains(call.service()))
+    return false;
+  const call_slots::slot slot{.bytes = series.sends->batch.ByteSizeLong()};
+  if (slots_.acquire(slot, call.priority())) return false;
+  auto finish = [this, slot, done = std::move(done)](int succeeded,
+                                                     std::optional<wire::Reply> failure) {
+    slots_.release(slot);
+    parts_.context.count(event::call_served,
+                         static_cast<std::uint64_t>(succeeded) + (failure ? 1 : 0));
+    done(succeeded, std::move(failure));
+  };
+  memory_keys& keys = keyed_.at(call.service()).in_memory;
+  const bool has_begun = keys.run_sends(std::move(series), std::move(finish));
+  if (!has_begun) slots_.release(slot);
+  return has_begun;
+}
+
+void incoming_calls::execute(wire::Call&& call, time_point deadline, const std::stop_token& cancel,
+                             reply_callback done, chunk_callback on_chunk) {
+  cluster_context& context = parts_.context;
   if (auto reply = check(call)) return done(*std::move(reply));
   if (const auto problem = slots_.acquire(call)) return done(rejected(problem));
   context.count(event::call_served);
@@ -145,6 +173,9 @@ void incoming_calls::serve(wire::Call&& call, const std::stop_token& cancel, rep
     return context.services.execute(std::move(call), deadline, {},
                                     {.cancel = cancel, .on_chunk = std::move(on_chunk)},
                                     std::move(respond));
+  }
+  if (call.order().kind() == wire::Order::FETCH_KEY) {
+    return respond(keyed_.at(call.service()).in_memory.fetch(call.key(), call.order().placement()));
   }
   key_table& table = keys_of(call.service());
   table.submit(std::move(call), deadline, cancel, std::move(respond));
@@ -169,15 +200,20 @@ void incoming_calls::forget_work(const std::function<bool(const pending_entry&, 
 }
 
 void incoming_calls::apply_placement() {
-  // The others have gone on without this node, so its states are stale.
+  // The others have gone on without this node, so its states may be stale.
   const bool was_evicted =
-      std::exchange(evictions_, parts_.members.evictions()) != parts_.members.evictions() ||
-      parts_.members.self().is_gone();
+      std::exchange(evictions_, parts_.members.evictions()) != parts_.members.evictions();
+  const member& self = parts_.members.self();
+  const std::uint64_t former_incarnation = std::exchange(incarnation_, self.record.incarnation());
+  absences_.note_owners();
   for (auto& [name, keys] : keyed_) {
-    if (was_evicted || parts_.directory.own_offer(name) == nullptr) {
+    const bool is_offered = parts_.directory.own_offer(name) != nullptr;
+    if (!is_offered || self.has_left() || (self.is_gone() && self.record.leaving())) {
       keys.in_memory.abandon();
-      keys.stored.drop_all();
+    } else if (was_evicted) {
+      keys.in_memory.suspend(former_incarnation);
     }
+    if (was_evicted || self.is_gone() || !is_offered) keys.stored.drop_all();
     keys.in_memory.apply_placement();
     keys.stored.apply_placement(is_stored(name) && janitor_.has_older_member());
     if (is_stored(name)) announce_store();
@@ -202,6 +238,23 @@ void incoming_calls::tick() {
     keys.stored.tick();
   }
   for (auto& [name, lease] : singletons_) lease.tick();
+  sends_.tick();
+}
+
+void incoming_calls::wake() {
+  parts_.context.keys_due = time_point::max();
+  for (auto& [name, keys] : keyed_) keys.in_memory.wake();
+}
+
+void incoming_calls::receive(const std::string& member, const wire::AbsenceQuery& query) {
+  if (const auto found = keyed_.find(query.service()); found != keyed_.end())
+    found->second.in_memory.read_news();
+  absences_.answer(member, query);
+}
+
+void incoming_calls::receive(const std::string& member, const wire::AbsenceReport& report) {
+  if (const auto found = keyed_.find(report.query().service()); found != keyed_.end())
+    found->second.in_memory.receive(member, report);
 }
 
 std::size_t incoming_calls::keys() const {

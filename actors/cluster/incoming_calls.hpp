@@ -3,19 +3,21 @@
 #include <map>
 #include <string>
 
+#include "actors/cluster/incoming_sends.hpp"
 #include "actors/cluster/keys/key_janitor.hpp"
 #include "actors/cluster/keys/memory_keys.hpp"
-#include "actors/cluster/singleton.hpp"
 #include "actors/cluster/keys/stored_keys.hpp"
+#include "actors/cluster/singleton.hpp"
 
 namespace troupe::cluster {
 
 /// Offers the services of this node to the cluster, and brings calls to them.
-class incoming_calls {
+class incoming_calls final : private incoming_sends::receivers {
  public:
   static constexpr std::size_t max_key_bytes = 512;
 
-  explicit incoming_calls(cluster_parts parts) : parts_(parts), slots_(parts.context.settings) {}
+  incoming_calls(cluster_parts parts, outgoing_calls::sender send)
+      : parts_(parts), slots_(parts.context.settings), absences_(parts, std::move(send)) {}
 
   void offer(wire::Offer added, const key_limits& limits = {});
   void withdraw(const std::string& service);
@@ -30,6 +32,10 @@ class incoming_calls {
   /// To be called after records have changed.
   void apply_placement();
   void tick();
+  /// To be called at `cluster_context::keys_due`.
+  void wake();
+  void receive(const std::string& member, const wire::AbsenceQuery& query);
+  void receive(const std::string& member, const wire::AbsenceReport& report);
   /// See these two of `stored_keys`.
   void forget_stored_keys();
   void apply_clock();
@@ -46,8 +52,9 @@ class incoming_calls {
  private:
   /// The offer says which of the two gets the calls.
   struct keyed_service {
-    keyed_service(cluster_parts parts, const std::string& name, const call_slots& slots)
-        : in_memory(parts, name, slots), stored(parts, name, slots) {}
+    keyed_service(cluster_parts parts, const std::string& name, const call_slots& slots,
+                  absences& witnesses)
+        : in_memory(parts, name, slots, witnesses), stored(parts, name, slots) {}
 
     memory_keys in_memory;
     stored_keys stored;
@@ -56,16 +63,26 @@ class incoming_calls {
   [[nodiscard]] bool is_stored(const std::string& service) const;
   [[nodiscard]] key_table& keys_of(const std::string& service);
   [[nodiscard]] std::optional<wire::Reply> check(const wire::Call& call);
+  void execute(wire::Call&& call, time_point deadline, const std::stop_token& cancel,
+               reply_callback done, chunk_callback on_chunk);
+  [[nodiscard]] bool run_sends(send_series series, series_callback done) override;
+  void serve_alone(wire::Call&& call, time_point deadline, const std::stop_token& cancel,
+                   reply_callback done) override {
+    execute(std::move(call), deadline, cancel, std::move(done), {});
+  }
   void identify_store();
 
   cluster_parts parts_;
   call_slots slots_;
   call_retry_budget budget_;
+  absences absences_;
+  incoming_sends sends_{parts_, *this};
   // These stay when their service is withdrawn, because callbacks may still refer to them.
   std::map<std::string, keyed_service> keyed_;
   std::map<std::string, singleton> singletons_;
   key_janitor janitor_{parts_};
   std::uint64_t evictions_ = 0;
+  std::uint64_t incarnation_ = 0;                  // as of the last placement
   std::optional<time_point> next_identification_;  // `nullopt` until the store is needed
 };
 

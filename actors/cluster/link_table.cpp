@@ -52,6 +52,7 @@ void link_table::received(connection_id id, std::string_view bytes) {
   auto* source = find(id);
   if (source == nullptr) return;
   source->traffic.received_bytes += bytes.size();
+  source->stream.set_time(context_.now);
   source->stream.receive(bytes);
   // Each frame may end the connection.
   for (; source != nullptr; source = find(id)) {
@@ -145,10 +146,11 @@ error link_table::send(const std::string& name, const wire::Frame& frame) {
             concat({"the message for ", name, " has ", std::to_string(size),
                     " bytes, and cluster.message_limit_bytes allows ", std::to_string(limit)})};
   }
-  if ((frame.has_call() || size > frame_stream::piece_bytes) &&
-      link.stream.backlog_bytes() > max_backlog_messages * limit) {
+  const bool may_wait = size > frame_stream::piece_bytes ||
+                        (frame.has_call() && link.stream.small_backlog_bytes() > limit);
+  if (may_wait && link.stream.backlog_bytes() > max_backlog_messages * limit)
     return {errc::overloaded, concat({"too much waits for the link to ", name})};
-  }
+  link.stream.set_time(context_.now);
   if (frame.has_heartbeat()) {
     write(link, link.clock.stamp_heartbeat(frame, context_.now));
   } else {
@@ -162,6 +164,7 @@ error link_table::send(const std::string& name, const wire::Frame& frame) {
 }
 
 void link_table::write(connection& target, const wire::Frame& frame) {
+  target.stream.set_time(context_.now);
   target.stream.send(frame.SerializeAsString());
   flush(target);
 }

@@ -53,7 +53,7 @@ class link_table {
   void disconnect(const std::string& name);
 
   /// Returns `unavailable` without a link, `too_large` beyond the limit of either side, and `overloaded`
-  /// if too much waits for the peer. Small frames other than calls are never rejected for overload.
+  /// if too much waits for the peer. Large frames shut out no small call, and nothing shuts out other small frames.
   error send(const std::string& name, const wire::Frame& frame);
 
   [[nodiscard]] dial_schedule& schedule() noexcept { return schedule_; }

@@ -91,6 +91,7 @@ void member_table::store(member& target, wire::Member record) {
   const bool was_gone = target.is_gone();
   const bool is_new_phase = record.state() != target.record.state() ||
                             record.incarnation() != target.record.incarnation();
+  if (is_new_phase && !target.is_self && on_new_phase) on_new_phase(target.record, record);
   digest_ ^= digest_of(target);
   target.record = std::move(record);
   digest_ ^= digest_of(target);

@@ -74,6 +74,9 @@ class member_table {
   [[nodiscard]] std::uint64_t version() const noexcept { return version_; }
   void add_to(wire::View& view, const member& listed) const;
 
+  /// Gets the present and the next record of another member whose state or incarnation changes. It must not use the table.
+  std::function<void(const wire::Member&, const wire::Member&)> on_new_phase = {};
+
  private:
   member& add(const std::string& name);
   void store(member& target, wire::Member record);

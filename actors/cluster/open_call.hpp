@@ -1,5 +1,6 @@
 #pragma once
 
+#include <deque>
 #include <set>
 #include <string>
 #include <vector>
@@ -16,6 +17,23 @@ class attempt_observer : public interface {
   [[nodiscard]] virtual std::uint64_t begin(const std::string& target, time_point now) = 0;
   /// Is not called for attempts that are under way when the call ends.
   virtual void end(std::uint64_t span, errc code, bool has_reply, time_point now) = 0;
+};
+
+struct queued_send {
+  wire::SendBatch::Send content;  // `outgoing_sends` may take it.
+  std::size_t bytes = 0;          // of its payload
+  std::shared_ptr<attempt_observer> observer = {};
+  std::uint64_t span = 0;  // of its latest attempt
+};
+
+/// Sends that follow each other to one receiver, and differ only in their payloads and ids. Their senders add to it
+/// until its turn comes, so that the cluster's actor gets one message for all.
+class send_group : public interface {
+ public:
+  /// No further send is added. The sends belong to the caller's thread from now on.
+  [[nodiscard]] virtual std::deque<queued_send>& close() = 0;
+  /// Removes the first `count` sends, which have all ended in this way.
+  virtual void end(std::size_t count, const error& problem) = 0;
 };
 
 struct call_request {
@@ -39,6 +57,8 @@ struct call_request {
   std::shared_ptr<attempt_observer> observer = {};
   chunk_callback on_chunk = {};  // Its `taken` may be called only within `cluster_state::run`.
   std::uint64_t after_send = 0;  // Unless it is 0, the call waits for `resume` with this number.
+  std::shared_ptr<send_group> sends =
+      {};  // for `outgoing_sends`; `call` has what they have in common
 };
 
 using sequence_set = std::set<std::pair<std::uint64_t, std::uint64_t>>;  // by the hashes of keys

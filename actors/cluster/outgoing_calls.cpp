@@ -20,14 +20,7 @@ std::size_t max_attempts_of(const wire::Offer& offer, bool has_sequence) {
 
 // This node has accepted such a send, within the bounds of sends. So it takes no slot, and callers cannot shut it out.
 bool is_own_send(const call_request& request, const wire::Call& call) {
-  return call.one_way() && !request.has_one_attempt;
-}
-
-// Nobody else would repeat a send that finds its receiver full, or its breaker open.
-bool waits_for_receiver(const call_request& request, const wire::Call& call, const error& problem) {
-  return is_own_send(request, call) && !problem.may_have_run &&
-         (problem.code == errc::overloaded || is_caused_by(failure_cause::limit, problem) ||
-          is_caused_by(failure_cause::breaker, problem));
+  return call.one_way() && request.may_be_relayed;
 }
 
 }  // namespace
@@ -126,8 +119,7 @@ void outgoing_calls::dispatch(open_call& open) {
   if (request.cancels_if_local && chosen->hop->is_self)
     return finish(open, failure({errc::cancelled, {}}));
   if (const auto problem = send(open, *chosen)) {
-    const bool waits_for_link =
-        problem.code == errc::overloaded && is_own_send(request, open.frame.call());
+    const bool waits_for_link = problem.code == errc::overloaded && !request.has_one_attempt;
     return waits_for_link ? pause(open, problem) : finish(open, failure(problem));
   }
   const bool hedges =
@@ -201,7 +193,8 @@ void outgoing_calls::receive(const std::string& name, wire::Reply&& reply) {
     observer->end(ended->span, reply.misrouted() ? errc::cancelled : problem.code, true,
                   context_.now);
   open.may_have_run |= !reply.not_run();
-  if (open.attempts.empty() && waits_for_receiver(open.request, open.frame.call(), problem))
+  if (open.attempts.empty() && open.frame.call().one_way() && !open.request.has_one_attempt &&
+      waits_for_receiver(problem))
     return pause(open, problem);
   if (open.sequence) {
     const bool is_lost = ended->hop != ended->target && is_caused_by(failure_cause::link, problem);

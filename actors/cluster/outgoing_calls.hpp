@@ -13,7 +13,7 @@ namespace troupe::cluster {
 
 /// Brings each call to a member that runs its service, and gives it exactly one reply by its deadline.
 ///
-/// If `member_choice` finds nobody who can take the call now, it waits.
+/// If `member_choice` finds nobody who can take the call now, or the link is full, it waits.
 /// It is sent again after it may have been executed only if its service allows that. A call may be what
 /// ends a process, so each member that is lost with it, or still has it, uses one of the service's attempts.
 /// So does each member whose handler has begun it. After its first chunk, a call stays with its member.

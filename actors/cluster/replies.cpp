@@ -85,6 +85,20 @@ error lost_link(const std::string& name) {
                    {errc::unavailable, concat({"the link to ", name, loss_text})});
 }
 
+bool waits_for_receiver(const error& problem) {
+  return !problem.may_have_run &&
+         (problem.code == errc::overloaded || is_caused_by(failure_cause::limit, problem) ||
+          is_caused_by(failure_cause::breaker, problem));
+}
+
+void set_send(wire::Call& call, wire::SendBatch::Send&& send) {
+  call.set_payload(std::move(*send.mutable_payload()));
+  call.set_request_id(send.request_id());
+  call.set_trace_high(send.trace_high());
+  call.set_trace_low(send.trace_low());
+  call.set_allocated_position(send.release_position());
+}
+
 void set_origin(wire::Call& call, const detail::call_origin& origin) {
   call.set_source(static_cast<std::uint32_t>(origin.source));
   call.set_repeated(origin.is_repeated);
@@ -121,11 +135,10 @@ error call_slots::full_error() {
                      std::chrono::milliseconds(100)});
 }
 
-error call_slots::acquire(const wire::Call& call) {
+error call_slots::acquire(slot wanted, wire::Call::Priority priority) {
   std::uint64_t tenths = 9;
-  if (call.priority() == wire::Call::BACKGROUND) tenths = 5;
-  if (call.priority() == wire::Call::URGENT) tenths = 10;
-  const slot wanted = slot_of(call);
+  if (priority == wire::Call::BACKGROUND) tenths = 5;
+  if (priority == wire::Call::URGENT) tenths = 10;
   pool& used = wanted.is_awaited ? awaited_ : new_;
   const std::uint64_t max_calls = max_calls_ * (wanted.is_awaited ? awaited_calls_per_slot : 1);
   if (10 * used.calls >= tenths * max_calls || 10 * used.bytes >= tenths * max_bytes_)

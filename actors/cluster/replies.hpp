@@ -33,6 +33,19 @@ using reply_callback = std::function<void(wire::Reply&&)>;
          evidence_in(problem) == call_outcome::failed;
 }
 [[nodiscard]] error lost_link(const std::string& name);
+/// Whether a send has found its receiver full, or its breaker open. Nobody but its node would repeat it.
+[[nodiscard]] bool waits_for_receiver(const error& problem);
+/// Whether a send that has got this reply will be tried again.
+[[nodiscard]] inline bool comes_again(const wire::Reply& reply) {
+  return reply.misrouted() || waits_for_receiver(error_in(reply));
+}
+
+/// The limit of a `SendBatch`.
+inline constexpr std::size_t max_batch_sends = 1024;
+/// The call with a batch has this much more time than its first send, so that it can report one that is late.
+inline constexpr duration batch_reply_time = std::chrono::seconds(1);
+/// Gives a call the payload and the ids of the send.
+void set_send(wire::Call& call, wire::SendBatch::Send&& send);
 
 void set_origin(wire::Call& call, const detail::call_origin& origin);
 [[nodiscard]] detail::call_origin origin_in(const wire::Call& call);
@@ -60,12 +73,16 @@ class call_slots {
       : max_calls_(settings.max_calls), max_bytes_(16ULL * settings.message_limit_bytes) {}
 
   [[nodiscard]] static slot slot_of(const wire::Call& call) {
-    return {call.payload().size(), !call.waiting_services().empty()};
+    return {call.has_batch() ? call.batch().ByteSizeLong() : call.payload().size(),
+            !call.waiting_services().empty()};
   }
   [[nodiscard]] static error full_error();
 
   /// Returns `overloaded`, or takes a slot for the call and its payload.
-  [[nodiscard]] error acquire(const wire::Call& call);
+  [[nodiscard]] error acquire(const wire::Call& call) {
+    return acquire(slot_of(call), call.priority());
+  }
+  [[nodiscard]] error acquire(slot wanted, wire::Call::Priority priority);
   void release(slot taken);
   /// Whether a queue of this size leaves as much to normal calls as it has taken itself (Choudhury and Hahne,
   /// "Dynamic Queue Length Thresholds for Shared-Memory Packet Switches", 1998).

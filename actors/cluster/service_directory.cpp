@@ -75,12 +75,14 @@ void service_directory::choose_owners(service_placement& placement) const {
     const auto& record = candidate.node->record;
     placement.hash ^= mix(mix(record.node_id(), record.incarnation()), record.drain_changes());
   }
-  placement.others_have_settled = std::ranges::all_of(owners, [&](const provider& candidate) {
-    return candidate.node->is_self || stores_keys(candidate) ||
-           candidate.offer->settled_placement() == placement.hash;
-  });
-  placement.others_have_settled &=
-      std::ranges::none_of(placement.providers, &wire::Offer::empties_memory, &provider::offer);
+  for (const provider& candidate : owners) {
+    if (!candidate.node->is_self && !stores_keys(candidate) &&
+        candidate.offer->settled_placement() != placement.hash)
+      placement.unsettled.push_back(candidate);
+  }
+  std::ranges::copy_if(placement.providers, std::back_inserter(placement.unsettled),
+                       &wire::Offer::empties_memory, &provider::offer);
+  placement.others_have_settled = placement.unsettled.empty();
   // While `recovery` changes, all keys move into the store.
   if (std::ranges::all_of(owners, &wire::Offer::knows_identities, &provider::offer))
     prefer(owners, stores_keys);

@@ -24,6 +24,7 @@ struct service_placement {
   std::vector<provider> owners = {};  // those among which the keys are divided
   std::uint64_t hash = 0;           // differs after each change of the owners, also after one back
   bool others_have_settled = true;  // No other member holds a key that belongs to this node.
+  std::vector<provider> unsettled = {};  // the members that may
 };
 
 /// Keeps the candidates that have the property, if there are any.

@@ -20,11 +20,15 @@ class simulated_lender final : public cluster::key_lender {
     }
   }
   void clear() override { keys_.clear(); }
+  void clear(const std::string& key) override { keys_.erase(key); }
+  [[nodiscard]] bool exists(const std::string& key) override { return keys_.contains(key); }
   [[nodiscard]] bool has_state(const std::string& key) override { return keys_.contains(key); }
   [[nodiscard]] std::size_t size() override { return keys_.size(); }
-  void for_each(const cluster::key_visitor& visit) override {
-    for (const auto& [name, key] : keys_)
+  void for_each(cluster::key_slice slice, const cluster::key_visitor& visit) override {
+    for (const auto& [name, key] : keys_) {
+      if (cluster::stable_hash(name) % slice.count != slice.index) continue;
       visit({.name = name, .has_state = key.state.bytes.has_value(), .busy_time = key.busy_time});
+    }
   }
 
  private:

@@ -191,6 +191,8 @@ void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target
   };
   sent.observer = std::move(spans);
   target->hub->call(std::move(sent));
+  if (open_messages& messages = target->hub->messages; !key.empty() && messages.sends() > 0)
+    messages.note_call(open_messages::receiver_hash(target->service, key));
 }
 
 /// Returns the key if the memory of this node may have it.
@@ -280,11 +282,18 @@ error post_to_cluster(const cluster_client::target& target, const std::string& k
   if (!target.codecs.is_serializable()) return removed_service(target.service);
   result<std::string> payload = encode(target.codecs.request, request.content);
   if (!payload) return payload.error();
-  wire::Call call = make_call(target.service, target.codecs, request);
-  call.set_key(key);
-  call.set_target(target.calls.member);
-  call.set_payload(*std::move(payload));
-  return start_send(target.hub, std::move(call), request, mode);
+  const auto make = [&] {
+    wire::Call call = make_call(target.service, target.codecs, request);
+    call.set_key(key);
+    call.set_target(target.calls.member);
+    return call;
+  };
+  return start_send(target.hub,
+                    {.service = target.service,
+                     .key = key,
+                     .member = target.calls.member,
+                     .codecs = target.codecs},
+                    *std::move(payload), request, mode, std::cref(make));
 }
 
 /// Returns `nullopt` if the send must go through the cluster. Otherwise its receiver has counted an error.

@@ -4,32 +4,116 @@
 
 namespace troupe::cluster {
 
-error start_send(const std::shared_ptr<const cluster_hub>& hub, wire::Call call,
-                 const detail::outgoing_request& request, detail::send_mode mode) {
-  if (call.key().size() > incoming_calls::max_key_bytes)
+/// Thread-safe until it is closed. It has a mutex because senders cannot wait for a message.
+class open_send_group final : public send_group {
+ public:
+  open_send_group(std::shared_ptr<const cluster_hub> hub, const send_address& address,
+                  std::uint64_t receiver, const detail::outgoing_request& request,
+                  queued_send&& first)
+      : hub_(std::move(hub)),
+        service_(address.service),
+        key_(address.key),
+        member_(address.member),
+        types_(address.codecs.request.type, address.codecs.response.type),
+        receiver_(receiver),
+        time_(request.deadline - request.sent),
+        attributes_(request.attributes) {
+    sends_.push_back(std::move(first));
+  }
+
+  /// Takes the send if it returns true.
+  [[nodiscard]] bool try_add(const send_address& address, const detail::outgoing_request& request,
+                             queued_send& send) {
+    if (address.key != key_ || address.service != service_ || address.member != member_ ||
+        std::pair(address.codecs.request.type, address.codecs.response.type) != types_ ||
+        request.deadline - request.sent != time_)
+      return false;
+    const std::lock_guard hold(lock_);
+    if (is_closed_ || sends_.size() == max_batch_sends ||
+        (request.attributes != attributes_ &&
+         detail::or_defaults(request.attributes) != detail::or_defaults(attributes_)))
+      return false;
+    sends_.push_back(std::move(send));
+    return true;
+  }
+
+  [[nodiscard]] std::deque<queued_send>& close() override {
+    const std::lock_guard hold(lock_);
+    is_closed_ = true;
+    return sends_;
+  }
+
+  void end(std::size_t count, const error& problem) override {
+    if (count == 0) return;
+    std::size_t bytes = 0;
+    for (std::size_t index = 0; index < count; ++index) {
+      const queued_send& send = sends_.front();
+      bytes += send.bytes;
+      if (send.observer) static_cast<hop_spans&>(*send.observer).finish(problem.code);
+      sends_.pop_front();
+    }
+    if (problem) hub_->losses_of(service_)->count(problem, count);
+    hub_->messages.remove_sends(receiver_, count, bytes);
+  }
+
+  /// For the end of its request. Sends are left only if the cluster's actor has ended. The attributes may hold what forwards
+  /// a cancellation, so they do not end on the thread of the links.
+  void finish(const error& problem) {
+    end(close().size(), problem);
+    attributes_.reset();
+  }
+
+ private:
+  const std::shared_ptr<const cluster_hub> hub_;
+  const std::string service_;
+  const std::string key_;
+  const std::string member_;
+  const std::pair<const std::type_info*, const std::type_info*> types_;
+  const std::uint64_t receiver_;
+  const duration time_;
+  std::mutex lock_;
+  detail::shared_attributes attributes_;
+  std::deque<queued_send> sends_;
+  bool is_closed_ = false;
+};
+
+error start_send(const std::shared_ptr<const cluster_hub>& hub, const send_address& address,
+                 std::string payload, const detail::outgoing_request& request,
+                 detail::send_mode mode, const std::function<wire::Call()>& make_call) {
+  if (address.key.size() > incoming_calls::max_key_bytes)
     return {errc::too_large, "a key has at most 512 bytes"};
-  const std::size_t bytes = call.payload().size();
-  if (bytes > hub->settings.message_limit_bytes)
+  if (payload.size() > hub->settings.message_limit_bytes)
     return {errc::too_large, "the message is larger than cluster.message_limit_bytes"};
-  const std::uint64_t receiver = open_messages::receiver_hash(call.service(), call.key());
-  if (error problem = hub->messages.add_send(receiver, bytes, mode)) return problem;
+  const std::uint64_t receiver = open_messages::receiver_hash(address.service, address.key);
+  const auto admitted = hub->messages.add_send(receiver, payload.size(), mode);
+  if (!admitted) return admitted.error();
+  queued_send send{.content = {}, .bytes = payload.size()};
+  send.content.set_payload(std::move(payload));
+  send.content.set_request_id(request.id.value);
+  send.content.set_trace_high(request.trace.high);
+  send.content.set_trace_low(request.trace.low);
+  send.observer = hop_spans::start(hub->traces, request.trace, address.service, send.content);
+  const std::stop_token& cancel = detail::or_defaults(request.attributes).cancel;
+  const bool needs_state = mode == detail::send_mode::if_alive;
+  // Any member may get a send without a key, so those do not wait for each other.
+  const bool may_share = !address.key.empty() && !needs_state && !cancel.stop_possible();
+  if (may_share && admitted->group && admitted->group->try_add(address, request, send)) return {};
+
+  const auto group =
+      std::make_shared<open_send_group>(hub, address, receiver, request, std::move(send));
+  wire::Call call = make_call();
+  call.clear_request_id();
+  call.clear_trace_high();
+  call.clear_trace_low();
   call.set_one_way(true);
-  call.set_needs_state(mode == detail::send_mode::if_alive);
+  call.set_needs_state(needs_state);
   call.set_remaining_ns((request.deadline - request.sent).count());
-  const auto spans = hop_spans::start(hub->traces, request.trace, call);
-  // The attributes may hold what forwards a cancellation.
-  auto done = [hub, spans, receiver, bytes, service = call.service(),
-               attributes = request.attributes](const wire::Reply& reply) {
-    hub->messages.remove_send(receiver, bytes);
-    const error problem = error_in(reply);
-    if (spans) spans->finish(problem.code);
-    if (problem) hub->losses_of(service)->count(problem);
-  };
   hub->call({.call = std::move(call),
              .deadline = request.deadline,
-             .done = std::move(done),
-             .cancel = detail::or_defaults(request.attributes).cancel,
-             .observer = spans});
+             .done = [group](const wire::Reply& reply) { group->finish(error_in(reply)); },
+             .cancel = cancel,
+             .sends = group});
+  hub->messages.note_group(receiver, *admitted, may_share ? group : nullptr);
   return {};
 }
 

@@ -4,8 +4,18 @@
 
 namespace troupe::cluster {
 
-/// Gives a send to the cluster's actor, and counts its failure from then on. `call` is complete but for what makes it a send.
-[[nodiscard]] error start_send(const std::shared_ptr<const cluster_hub>& hub, wire::Call call,
-                               const detail::outgoing_request& request, detail::send_mode mode);
+struct send_address {
+  const std::string& service;
+  const std::string& key;
+  const std::string& member;
+  const detail::service_codecs& codecs;
+};
+
+/// Gives a send to the cluster's actor, and counts its failure from then on. It calls `make_call` unless the send can join
+/// those before it. That call is complete but for its payload, and for what makes it a send.
+[[nodiscard]] error start_send(const std::shared_ptr<const cluster_hub>& hub,
+                               const send_address& address, std::string payload,
+                               const detail::outgoing_request& request, detail::send_mode mode,
+                               const std::function<wire::Call()>& make_call);
 
 }  // namespace troupe::cluster

@@ -36,7 +36,7 @@ wire::Member first_record(cluster_context& context, const node_identity& identit
 // The binding does not compile if it lacks a member.
 cluster_context with_watched_store(cluster_context context, store_watch& watch) {
   auto& [settings, peers, services, store, log, random, now, clock, protocol, interval, counters,
-         system_clock_offset, store_generation, generation_seen] = context;
+         system_clock_offset, store_generation, generation_seen, keys_due] = context;
   return {.settings = std::move(settings),
           .peers = peers,
           .services = services,
@@ -50,7 +50,8 @@ cluster_context with_watched_store(cluster_context context, store_watch& watch) 
           .counters = counters,
           .system_clock_offset = system_clock_offset,
           .store_generation = store_generation,
-          .generation_seen = generation_seen};
+          .generation_seen = generation_seen,
+          .keys_due = keys_due};
 }
 
 wire::Frame quarantine_frame(const wire::Quarantine::Entry& entry) {
@@ -77,7 +78,8 @@ cluster_state::cluster_state(cluster_context context, const node_identity& ident
       outgoing_(context_, members_, directory_, outliers_,
                 std::bind_front(&cluster_state::send, this)),
       incoming_(
-          {.context = context_, .members = members_, .directory = directory_, .calls = outgoing_}),
+          {.context = context_, .members = members_, .directory = directory_, .calls = outgoing_},
+          std::bind_front(&cluster_state::send, this)),
       next_tick_(context_.now) {
   store_.on_new_generation = [this] { incoming_.forget_stored_keys(); };
   store_.on_identified = [this](const store_response& response, time_point start) {
@@ -161,6 +163,8 @@ void cluster_state::receive(const std::string& name, wire::Frame&& frame) {
     case wire::Frame::kCancel: return served_.cancel(name, frame.cancel().id());
     case wire::Frame::kChunk: return outgoing_.receive(name, std::move(*frame.mutable_chunk()));
     case wire::Frame::kChunkTaken: return served_.confirm_chunk(name, frame.chunk_taken().id());
+    case wire::Frame::kAbsenceQuery: return incoming_.receive(name, frame.absence_query());
+    case wire::Frame::kAbsenceReport: return incoming_.receive(name, frame.absence_report());
     case wire::Frame::kView:
       members_.receive(frame.view());
       for (const auto& record : frame.view().members()) {
@@ -185,6 +189,8 @@ void cluster_state::apply_records() {
 void cluster_state::finish_run() {
   if (context_.now >= next_tick_) tick();
   apply_records();
+  if (context_.now >= context_.keys_due) incoming_.wake();
+  served_.send_waiting_replies();
   const auto& self = members_.self();
   if (self.record.leaving() && !self.has_left() &&
       ((is_drained() && outgoing_.size() == 0 && sends_.empty()) ||
@@ -217,6 +223,7 @@ void cluster_state::tick() {
   store_.tick(stall);
   incoming_.tick();
   served_.tick();
+  sends_.tick();
   links_.tick(stall);
   links_.connect();
   outgoing_.avoid_suspects();
@@ -252,7 +259,7 @@ bool cluster_state::is_drained() const {
   const bool others_know =
       links_.connections() == 0 || context_.now - last_drain_notice_ >= context_.interval / 2;
   return members_.self().record.draining() && others_know && links_.is_quiet() &&
-         incoming_.size() == 0 && !served_.has_streams() && incoming_.has_handed_over();
+         incoming_.size() == 0 && served_.is_idle() && incoming_.has_handed_over();
 }
 
 cluster_view cluster_state::view() {

@@ -38,7 +38,9 @@ class cluster_state final : private link_listener {
     action();
     finish_run();
   }
-  [[nodiscard]] time_point next_due() const { return std::min(next_tick_, outgoing_.next_due()); }
+  [[nodiscard]] time_point next_due() const {
+    return std::min({next_tick_, outgoing_.next_due(), sends_.next_due(), context_.keys_due});
+  }
 
   /// A node that drains gets no calls that another can take, and hands over its keys and leases.
   void set_draining(bool is_draining);

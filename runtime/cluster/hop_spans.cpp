@@ -14,13 +14,12 @@ constexpr std::size_t max_kept_in_heartbeat = 500;  // 12 KB
 // A member may send anything.
 float valid_probability(float value) { return value >= 0 && value <= 1 ? value : 1; }
 
-}  // namespace
-
-std::shared_ptr<hop_spans> hop_spans::start(const std::shared_ptr<detail::tracer>& traces,
-                                            trace_id trace, wire::Call& call) {
+template <class Message>
+std::shared_ptr<hop_spans> start_spans(const std::shared_ptr<detail::tracer>& traces,
+                                       trace_id trace, const std::string& service,
+                                       Message& message) {
   std::optional<tracing::span> begun;
   if (traces && traces->wants(trace)) {
-    const std::string& service = call.service();
     const auto& source = traces->operation_of(concat({"remote ", service}), [&] {
       return tracing::operation{
           .name = tracing::span_text(service),
@@ -32,7 +31,7 @@ std::shared_ptr<hop_spans> hop_spans::start(const std::shared_ptr<detail::tracer
     begun = traces->begin(source, trace, traces->now());
   }
   if (const trace_position& position = trace.position; position.is_decided) {
-    wire::TracePosition& sent = *call.mutable_position();
+    wire::TracePosition& sent = *message.mutable_position();
     sent.set_span(position.span);
     sent.set_probability(position.probability);
     sent.set_foreign(position.origin == trace_position::source::foreign);
@@ -41,6 +40,35 @@ std::shared_ptr<hop_spans> hop_spans::start(const std::shared_ptr<detail::tracer
     sent.set_random(position.is_random);
   }
   return begun ? std::make_shared<hop_spans>(traces, *std::move(begun)) : nullptr;
+}
+
+template <class Message>
+trace_id trace_of_message(const Message& message) {
+  if (!message.has_position()) return {message.trace_high(), message.trace_low()};
+  const wire::TracePosition& position = message.position();
+  using source = trace_position::source;
+  return {message.trace_high(),
+          message.trace_low(),
+          {.span = position.span(),
+           .probability = valid_probability(position.probability()),
+           .origin = position.foreign() ? source::foreign : source::member,
+           .is_decided = true,
+           .is_sampled = position.sampled(),
+           .awaits_end = position.awaits_end(),
+           .is_random = position.random()}};
+}
+
+}  // namespace
+
+std::shared_ptr<hop_spans> hop_spans::start(const std::shared_ptr<detail::tracer>& traces,
+                                            trace_id trace, wire::Call& call) {
+  return start_spans(traces, trace, call.service(), call);
+}
+
+std::shared_ptr<hop_spans> hop_spans::start(const std::shared_ptr<detail::tracer>& traces,
+                                            trace_id trace, const std::string& service,
+                                            wire::SendBatch::Send& send) {
+  return start_spans(traces, trace, service, send);
 }
 
 std::uint64_t hop_spans::begin(const std::string& target, time_point now) {
@@ -86,20 +114,9 @@ void hop_spans::finish(errc code) {
   traces_->record(spans_);
 }
 
-trace_id trace_in(const wire::Call& call) {
-  if (!call.has_position()) return {call.trace_high(), call.trace_low()};
-  const wire::TracePosition& position = call.position();
-  using source = trace_position::source;
-  return {call.trace_high(),
-          call.trace_low(),
-          {.span = position.span(),
-           .probability = valid_probability(position.probability()),
-           .origin = position.foreign() ? source::foreign : source::member,
-           .is_decided = true,
-           .is_sampled = position.sampled(),
-           .awaits_end = position.awaits_end(),
-           .is_random = position.random()}};
-}
+trace_id trace_in(const wire::Call& call) { return trace_of_message(call); }
+
+trace_id trace_in(const wire::SendBatch::Send& send) { return trace_of_message(send); }
 
 void write_kept_traces(detail::tracer& traces, wire::Heartbeat& sent) {
   for (const auto& [id, probability] :

@@ -18,6 +18,9 @@ class hop_spans final : public attempt_observer {
   /// Writes the position of the trace into the call. Returns null if that is not recorded here.
   [[nodiscard]] static std::shared_ptr<hop_spans> start(
       const std::shared_ptr<detail::tracer>& traces, trace_id trace, wire::Call& call);
+  [[nodiscard]] static std::shared_ptr<hop_spans> start(
+      const std::shared_ptr<detail::tracer>& traces, trace_id trace, const std::string& service,
+      wire::SendBatch::Send& send);
 
   hop_spans(std::shared_ptr<detail::tracer> traces, tracing::span call)
       : traces_(std::move(traces)), spans_{std::move(call)} {}
@@ -35,6 +38,7 @@ class hop_spans final : public attempt_observer {
 };
 
 [[nodiscard]] trace_id trace_in(const wire::Call& call);
+[[nodiscard]] trace_id trace_in(const wire::SendBatch::Send& send);
 
 void write_kept_traces(detail::tracer& traces, wire::Heartbeat& sent);
 void read_kept_traces(detail::tracer& traces, const wire::Heartbeat& received);

@@ -19,21 +19,6 @@ error conversion_error(std::string_view problem, std::string_view subject) {
   return caused_by(failure_cause::conversion, {errc::bad_input, concat({problem, subject})});
 }
 
-detail::shared_attributes attributes_of(const wire::Call& call, const std::stop_token& cancel) {
-  call_attributes out{.caller = call.caller(),
-                      .routing_key = call.routing_key(),
-                      .cancel = cancel,
-                      .version = call.version(),
-                      .trace_state = call.trace_state(),
-                      .idempotency_key = call.identity().idempotency_key(),
-                      .accepts_changed_request = call.identity().accepts_changed_request()};
-  if (call.wants_version()) out.receipt = std::make_shared<call_receipt>();
-  if (call.priority() == wire::Call::BACKGROUND) out.priority = call_priority::background;
-  if (call.priority() == wire::Call::URGENT) out.priority = call_priority::urgent;
-  return out == call_attributes{} ? nullptr
-                                  : std::make_shared<const call_attributes>(std::move(out));
-}
-
 // A request that this node cannot read stands for all. A service without a cache has nothing to forget.
 wire::Reply invalidate(const local_service& service, const wire::Call& call) {
   const bool is_single = call.order().kind() == wire::Order::INVALIDATE &&
@@ -112,6 +97,21 @@ class singleton_runner final : public detail::any_worker {
 };
 
 }  // namespace
+
+detail::shared_attributes attributes_of(const wire::Call& call, const std::stop_token& cancel) {
+  call_attributes out{.caller = call.caller(),
+                      .routing_key = call.routing_key(),
+                      .cancel = cancel,
+                      .version = call.version(),
+                      .trace_state = call.trace_state(),
+                      .idempotency_key = call.identity().idempotency_key(),
+                      .accepts_changed_request = call.identity().accepts_changed_request()};
+  if (call.wants_version()) out.receipt = std::make_shared<call_receipt>();
+  if (call.priority() == wire::Call::BACKGROUND) out.priority = call_priority::background;
+  if (call.priority() == wire::Call::URGENT) out.priority = call_priority::urgent;
+  return out == call_attributes{} ? nullptr
+                                  : std::make_shared<const call_attributes>(std::move(out));
+}
 
 result<std::string> encode(const detail::codec& type, const any_value& value) try {
   return type.encode(value);

@@ -74,6 +74,10 @@ struct local_service {
   void set_lease(std::uint64_t fencing, time_point valid_until) const;
 };
 
+/// Those of a call that has arrived; null if they are the defaults.
+[[nodiscard]] detail::shared_attributes attributes_of(const wire::Call& call,
+                                                      const std::stop_token& cancel);
+
 /// Return the error of a conversion that the program has written, instead of its exception.
 [[nodiscard]] result<std::string> encode(const detail::codec& type, const detail::any_value& value);
 [[nodiscard]] detail::any_result decode(const detail::codec& type, const std::string& bytes);

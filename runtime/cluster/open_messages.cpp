@@ -29,44 +29,58 @@ void open_messages::add_call(std::uint64_t receiver) {
   ++total_;
 }
 
-error open_messages::add_send(std::uint64_t receiver, std::size_t bytes, detail::send_mode mode) {
+result<open_messages::admitted_send> open_messages::add_send(std::uint64_t receiver,
+                                                             std::size_t bytes,
+                                                             detail::send_mode mode) {
   const std::lock_guard hold(lock_);
-  const auto found = by_receiver_.find(receiver);
-  const amount own = found == by_receiver_.end() ? amount{} : found->second;
+  const auto position = by_receiver_.try_emplace(receiver).first;
+  amount& own = position->second;
   const bool may_wait = mode == detail::send_mode::if_room;
   const std::size_t divisor = may_wait ? 2 : 1;
   if (std::max(sends(), 2 * own.messages) >= max_sends / divisor ||
       std::max(bytes_, 2 * own.bytes) >= max_bytes_ / divisor ||
       (may_wait && own.messages >= enough_sends)) {
+    if (own.messages == 0) by_receiver_.erase(position);
     return on_the_way({errc::overloaded,
                        "as many sends wait for the cluster as may: use send_when_ready",
                        std::chrono::milliseconds(100)});
   }
-  by_receiver_[receiver] = {own.messages + 1, own.bytes + bytes};
+  ++own.messages;
+  own.bytes += bytes;
   bytes_ += bytes;
   ++sends_;
   ++total_;
-  return {};
+  return admitted_send{own.group.lock(), own.posts};
 }
 
-void open_messages::remove(std::uint64_t receiver, std::size_t bytes) {
+void open_messages::note_group(std::uint64_t receiver, const admitted_send& first,
+                               const std::shared_ptr<open_send_group>& group) {
+  const std::lock_guard hold(lock_);
+  const auto found = by_receiver_.find(receiver);
+  if (found == by_receiver_.end()) return;
+  amount& own = found->second;
+  own.group = own.posts++ == first.posts ? group : nullptr;
+}
+
+void open_messages::remove(std::uint64_t receiver, std::size_t count, std::size_t bytes) {
   std::unique_lock hold(lock_);
   amount& own = by_receiver_.at(receiver);
   own.bytes -= bytes;
   bytes_ -= bytes;
-  --total_;
-  if (--own.messages > 0) return;
+  total_ -= count;
+  own.messages -= count;
+  if (own.messages > 0) return;
   by_receiver_.erase(receiver);
   const auto action = after_last_.extract(receiver);
   hold.unlock();
   if (action) action.mapped()();
 }
 
-void open_messages::remove_call(std::uint64_t receiver) { remove(receiver, 0); }
+void open_messages::remove_call(std::uint64_t receiver) { remove(receiver, 1, 0); }
 
-void open_messages::remove_send(std::uint64_t receiver, std::size_t bytes) {
-  remove(receiver, bytes);
-  --sends_;
+void open_messages::remove_sends(std::uint64_t receiver, std::size_t count, std::size_t bytes) {
+  remove(receiver, count, bytes);
+  sends_ -= count;
 }
 
 }  // namespace troupe::cluster

@@ -7,14 +7,19 @@
 
 namespace troupe::cluster {
 
+class open_send_group;
+
 /// Counts the messages that this node has given to the cluster's actor, by the hash of their receiver. That bounds the
 /// sends, and lets later messages for a local key take the same way, so that they keep their order.
+///
+/// It also knows the group that the next send to a receiver may join. That is the last message which the actor was given
+/// for it, provided that no other was given meanwhile. So a send that joins overtakes nothing of its own thread.
 ///
 /// Thread-safe. It has a mutex because senders cannot wait for a message.
 class open_messages {
  public:
   static constexpr std::size_t max_sends = 100'000;  // One receiver may have half of both bounds.
-  /// From this many on, the sender of `send_when_ready` waits. More would not be faster.
+  /// From this many on, the sender of `send_when_ready` waits, so that calls need not wait long behind them.
   static constexpr std::size_t enough_sends = 256;
 
   explicit open_messages(std::size_t max_bytes) : max_bytes_(max_bytes) {}
@@ -29,17 +34,29 @@ class open_messages {
 
   void add_call(std::uint64_t receiver);
   void remove_call(std::uint64_t receiver);
+  struct admitted_send {
+    std::shared_ptr<open_send_group> group;  // may be null
+    std::uint64_t posts = 0;                 // for `note_group`
+  };
   /// Returns `overloaded`, or adds it.
-  [[nodiscard]] error add_send(std::uint64_t receiver, std::size_t bytes, detail::send_mode mode);
-  void remove_send(std::uint64_t receiver, std::size_t bytes);
+  [[nodiscard]] result<admitted_send> add_send(std::uint64_t receiver, std::size_t bytes,
+                                               detail::send_mode mode);
+  void remove_sends(std::uint64_t receiver, std::size_t count, std::size_t bytes);
+
+  /// These two follow the moment at which the actor was given a new group, or a call.
+  void note_group(std::uint64_t receiver, const admitted_send& first,
+                  const std::shared_ptr<open_send_group>& group);
+  void note_call(std::uint64_t receiver) { note_group(receiver, {}, nullptr); }
 
  private:
   struct amount {
     std::size_t messages = 0;
     std::size_t bytes = 0;
+    std::uint64_t posts = 0;  // of groups and calls to the actor
+    std::weak_ptr<open_send_group> group = {};
   };
 
-  void remove(std::uint64_t receiver, std::size_t bytes);
+  void remove(std::uint64_t receiver, std::size_t count, std::size_t bytes);
 
   const std::size_t max_bytes_;
   mutable std::mutex lock_;

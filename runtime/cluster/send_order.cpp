@@ -29,7 +29,7 @@ bool send_order::has_several_receivers(const wire::Call& call) const {
 
 void send_order::start(call_request&& request) {
   const wire::Call& call = request.call;
-  if (!call.one_way()) {
+  if (!request.sends) {
     if (!empty()) hold(request);
     return parts_.calls.start(std::move(request));
   }
@@ -53,12 +53,11 @@ void send_order::hold(call_request& request) {
 
 void send_order::begin_first(position target) {
   call_request& request = target->second.sends.front().request;
-  request.deadline = parts_.context.now + duration(request.call.remaining_ns());
   request.done = [this, target, done = std::move(request.done)](wire::Reply&& reply) {
     ended_.push_back(target);
     done(std::move(reply));
   };
-  parts_.calls.start(std::move(request));
+  deliveries_.start(std::move(request));
 }
 
 void send_order::remove_first(position target) {
@@ -80,6 +79,7 @@ bool send_order::advance() {
     ended_.pop_front();
     return true;
   }
+  if (deliveries_.advance()) return true;
   const std::size_t under_way = receivers_.size() - ready_.size();
   if (ready_.empty() || 4 * under_way >= parts_.context.settings.max_calls) return false;
   begin_first(ready_.extract(ready_.begin()).mapped());

@@ -2,23 +2,25 @@
 
 #include <list>
 
-#include "actors/cluster/cluster_parts.hpp"
+#include "actors/cluster/outgoing_sends.hpp"
 
 namespace troupe::cluster {
 
-/// Keeps the sends of this node to each receiver in order, also over retries and moves: one leaves when the one before
-/// it has its reply, and a call waits for the sends before it. The time of a send begins when it leaves.
+/// Keeps the sends of this node to each receiver in order, also over retries and moves: a `send_group` begins when
+/// the one before it has ended, and a call waits for the groups before it.
 ///
-/// A quarter of `cluster.max_calls` may be under way. Their handlers may wait for calls behind other sends, so those
+/// As many groups as a quarter of `cluster.max_calls` may be under way. Their handlers may wait for calls behind other sends, so those
 /// sends ignore that limit. `open_messages` bounds the sends that wait.
 class send_order {
  public:
-  explicit send_order(cluster_parts parts) : parts_(parts) {}
+  explicit send_order(cluster_parts parts) : parts_(parts), deliveries_(parts) {}
 
-  /// Like `outgoing_calls::start`. A send has its time in `Call.remaining_ns`.
+  /// Like `outgoing_calls::start`. A request with sends is one for `outgoing_sends::start`.
   void start(call_request&& request);
   /// Starts the next send that may leave. Returns false if nothing was to do.
   [[nodiscard]] bool advance();
+  void tick() { deliveries_.forget_gone_members(); }
+  [[nodiscard]] time_point next_due() const { return deliveries_.next_due(); }
   [[nodiscard]] bool empty() const noexcept { return receivers_.empty(); }
 
  private:
@@ -46,6 +48,7 @@ class send_order {
   void remove_first(position target);
 
   cluster_parts parts_;
+  outgoing_sends deliveries_;
   std::map<address, receiver> receivers_;
   std::map<std::uint64_t, position> ready_;  // by the serial of the first send
   std::list<position> ended_;

@@ -19,6 +19,8 @@ constexpr duration max_send_wait = std::chrono::milliseconds(100);
 constexpr std::size_t slots_for_turns = 32;  // They leave half of a group commit to calls.
 constexpr std::size_t max_waiting_names =
     100'000;  // in a lane; in the schedule, beyond the keys in memory
+constexpr duration min_tick_gap = std::chrono::milliseconds(1);  // as on a plain node
+constexpr std::size_t max_keys_of_tick = 4096;                   // in memory
 constexpr std::size_t max_lanes = 1024;
 constexpr duration lane_period = std::chrono::seconds(1);
 constexpr duration first_work_pause = std::chrono::milliseconds(100);
@@ -100,6 +102,13 @@ void deliveries::review(key_entry& key) {
   if (key.is_dropped || (keys_.is_stored() && !key.claim)) return;
   const time_point next = review_timers(key);
   schedule_.set(key.name, key.claim ? std::min(next, review_outbox(key)) : next);
+  parts_.context.wake_keys_by(next_due());
+}
+
+time_point deliveries::next_due() const {
+  const time_point first = schedule_.next_due();
+  if (keys_.is_stored() || first == time_point::max()) return time_point::max();
+  return std::max(first + std::chrono::microseconds(1), last_tick_ + min_tick_gap);
 }
 
 void deliveries::review_later(const std::string& name) {
@@ -141,7 +150,9 @@ void deliveries::tick() {
   std::erase_if(lanes_, [](const auto& named) {
     return named.second.waiting.size() + named.second.open + named.second.failed == 0;
   });
-  while (const auto name = schedule_.next(now - duration(1))) {
+  for (std::size_t count = 0; keys_.is_stored() || count < max_keys_of_tick; ++count) {
+    const std::optional<std::string> name = schedule_.next(now - duration(1));
+    if (!name) break;
     const auto key = keys_.entries().find(*name);
     const bool is_claimed = key && key->claim;
     if (keys_.is_stored() && !is_claimed) {
@@ -152,6 +163,7 @@ void deliveries::tick() {
     if (is_claimed && key->claim->outbox.has_changes())
       std::ignore = enqueue({turn_kind::upkeep}, *name);
   }
+  parts_.context.wake_keys_by(next_due());
   begin_waiting();
 }
 

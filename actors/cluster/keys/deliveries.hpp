@@ -40,6 +40,8 @@ class deliveries {
 
   void begin_waiting();
   void tick();
+  /// When the next timer of a key in memory needs a `tick`. Stored keys wait for that of the cluster.
+  [[nodiscard]] time_point next_due() const;
 
   /// Makes the request that of the next timer, and returns its name. Earlier requests may have left none that is due.
   [[nodiscard]] std::optional<std::string> prepare_timer(const key_entry& key,

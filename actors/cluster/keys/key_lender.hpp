@@ -50,6 +50,27 @@ struct key_news {
   detail::key_timers timers = {};  // that it has now
 };
 
+/// One of `count` parts of all keys, which is a power of two. A key always belongs to the same one.
+struct key_slice {
+  std::uint32_t index = 0;
+  std::uint32_t count = 1;
+};
+
+struct received_sends {
+  wire::Call call;  // what they have in common
+  wire::SendBatch batch;
+};
+
+/// The sends of a batch from `first` on.
+struct send_series {
+  std::shared_ptr<const received_sends> sends = {};
+  int first = 0;
+  duration time{0};            // of each
+  time_point last_start = {};  // of all but the first
+};
+/// Gets how many have succeeded, and the failure of the next one, if that was tried.
+using series_callback = std::function<void(int succeeded, std::optional<wire::Reply> failure)>;
+
 /// The keys of one service in the memory of this node, which serve local messages by themselves. The cluster borrows
 /// one for each of its own turns.
 class key_lender : public interface {
@@ -62,16 +83,31 @@ class key_lender : public interface {
   virtual void give_back(const std::string& key, lent_key lent, bool was_used) = 0;
   /// All keys end, and all loans are void.
   virtual void clear() = 0;
+  /// The same for one key.
+  virtual void clear(const std::string& key) = 0;
+  /// A key exists also while its first message waits or runs.
+  [[nodiscard]] virtual bool exists(const std::string& key) = 0;
   [[nodiscard]] virtual bool has_state(const std::string& key) = 0;
   [[nodiscard]] virtual std::size_t size() = 0;
   /// `visit` must not use the lender.
-  virtual void for_each(const key_visitor& visit) = 0;
+  virtual void for_each(key_slice slice, const key_visitor& visit) = 0;
 
   /// Local messages reach the own keys without the cluster if these are open.
-  virtual void set_ownership(const key_ownership& /*own*/, bool /*is_open*/) {}
+  virtual void set_ownership(const key_ownership& /*own*/, bool /*is_open*/, bool /*notes_begun*/) {
+  }
+  /// Runs the sends like local messages, one after the other, for as long as the key is open. `done` comes later, unless
+  /// this returns false.
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): implementations keep them
+  [[nodiscard]] virtual bool run_sends(send_series /*series*/, series_callback /*done*/) {
+    return false;
+  }
   [[nodiscard]] virtual key_holder holder_of(const std::string& /*key*/) { return {}; }
   /// Of the keys that have failed or changed their timers since the last time.
   [[nodiscard]] virtual std::map<std::string, key_news> take_news() { return {}; }
+  /// `read` is called when there is news of a timer that is due within a heartbeat interval.
+  virtual void call_at_urgent_news(const std::function<void()>& /*read*/) {}
+  /// With `notes_begun`: the keys without a state that local messages have reached since the last time.
+  [[nodiscard]] virtual std::vector<std::string> take_begun() { return {}; }
 };
 
 }  // namespace troupe::cluster

@@ -1,6 +1,7 @@
 #include "actors/cluster/keys/memory_keys.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 namespace troupe::cluster {
@@ -12,6 +13,10 @@ constexpr std::size_t max_handover_bytes = 1U << 20U;
 constexpr std::size_t max_batch_bytes = 128U << 10U;
 constexpr duration handover_time_per_byte = std::chrono::microseconds(1);
 constexpr int handover_intervals = 10;
+constexpr std::size_t keys_in_slice = 2048;  // It takes about a millisecond.
+// With this many keys that leave, a search goes on only at each tick.
+constexpr std::size_t enough_leaving_keys = 8192;
+constexpr duration pause_between_slices = std::chrono::microseconds(200);
 
 std::size_t max_keys_on_way_to(const provider& successor) {
   if (!successor.offer->knows_identities()) return 128;
@@ -43,7 +48,8 @@ void to_single_handover(wire::Call& call) {
 error memory_keys::check_serving(const key_entry& key) {
   const bool has_state = key.loan ? key.state.bytes.has_value() : lender_->has_state(key.name);
   const bool has_only_copy = has_state && !key.may_have_moved;
-  return !has_seen_store_ && owns(key.name) && (has_only_copy || others_have_settled())
+  return !has_seen_store_ && !is_suspended() && owns(key.name) &&
+                 (has_only_copy || others_have_settled() || fetches_.is_clear(key.name))
              ? error{}
              : moving_key();
 }
@@ -51,13 +57,15 @@ error memory_keys::check_serving(const key_entry& key) {
 void memory_keys::close_lender() {
   is_open_ = false;
   if (!lender_) return;
-  lender_->set_ownership({}, false);
+  lender_->set_ownership({}, false, false);
+  read_begun_keys();
   lender_->clear();
 }
 
 void memory_keys::set_lender(std::unique_ptr<key_lender> lender) {
   close_lender();
   lender_ = std::move(lender);
+  if (lender_) lender_->call_at_urgent_news(then_deliver([this] { read_news(); }));
 }
 
 std::size_t memory_keys::size() const {
@@ -66,7 +74,7 @@ std::size_t memory_keys::size() const {
 
 void memory_keys::for_each(const key_visitor& visit) const {
   if (!lender_) return;
-  lender_->for_each([&](key_summary listed) {
+  lender_->for_each({}, [&](key_summary listed) {
     if (const entry_ptr key = entries().find(listed.name)) {
       listed.waiting += key->waiting.size();
       listed.has_state |= key->state.bytes.has_value();
@@ -80,8 +88,13 @@ key_holder memory_keys::holder_of(const std::string& name) const {
   return key && key->loan ? key->holder : lender_->holder_of(name);
 }
 
+void memory_keys::read_begun_keys() {
+  for (const std::string& name : lender_->take_begun()) absences_.note_begun(service(), name);
+}
+
 void memory_keys::read_news() {
   if (!lender_) return;
+  read_begun_keys();
   for (auto& [name, news] : lender_->take_news()) {
     if (news.failures > 0) troubles().count_failure(name, news.last_error, news.failures);
     const entry_ptr key = news.timers.empty() ? entries().find(name) : use(name);
@@ -156,6 +169,7 @@ void memory_keys::begin_turn(const entry_ptr& key) {
   turn current{std::move(request.done)};
   key->is_busy = true;
   key->may_have_moved = false;
+  if (notes_begun_ && !key->state.bytes) absences_.note_begun(service(), key->name);
   if (!request.call.has_order()) return execute(key, std::move(request), std::move(current));
   const wire::Order& order = request.call.order();
   if (order.kind() == wire::Order::RESET_KEY) {
@@ -222,9 +236,87 @@ void memory_keys::abandon() {
   close_lender();
   drop_all();
   leaving_.clear();
+  check_.reset();
+  search_.reset();
+  is_discarding_ = false;
   if (parts().directory.own_offer(service()) != nullptr) return;
   has_seen_store_ = false;
   lender_.reset();
+}
+
+void memory_keys::forget(const std::string& name) {
+  if (const entry_ptr key = entries().find(name)) drop(key);
+  lender_->clear(name);
+}
+
+// A key whose handover has begun may have arrived, and may have changed without beginning anew.
+void memory_keys::suspend(std::uint64_t incarnation) {
+  if (size() == 0 || has_seen_store_) return abandon();
+  if (is_suspended()) return discard_all();
+  is_open_ = false;
+  lender_->set_ownership({}, false, false);
+  search_.reset();
+  stale_keys_ = 0;
+  check_.emplace(parts(), absences_, service(), incarnation);
+  std::vector<std::string> names(leaving_.begin(), leaving_.end());
+  names.insert(names.end(), unsettled_.begin(), unsettled_.end());
+  for (const std::string& name : names) {
+    const entry_ptr key = entries().find(name);
+    if (!key || !key->may_have_moved) continue;
+    ++stale_keys_;
+    forget(name);
+  }
+}
+
+void memory_keys::receive(const std::string& member, const wire::AbsenceReport& report) {
+  if (!check_) return;
+  if (check_->receive(member, report)) {
+    for (const std::string& name : report.keys()) {
+      if (lender_->has_state(name)) ++stale_keys_;
+      forget(name);
+    }
+  }
+  apply_placement();
+}
+
+void memory_keys::continue_check() {
+  const return_check::verdict outcome = check_ ? check_->advance() : return_check::verdict::open;
+  if (outcome == return_check::verdict::open) return;
+  if (outcome == return_check::verdict::failed) return discard_all();
+  check_.reset();
+  placement_hash_ = 0;
+  const logger& log = parts().context.log;
+  if (stale_keys_ > 0)
+    log.warn("keys_dropped", {{"service", service()}, {"keys", std::to_string(stale_keys_)}});
+  log.info("keys_kept", {{"service", service()}, {"keys", std::to_string(size())}});
+}
+
+void memory_keys::discard_all() {
+  if (size() <= keys_in_slice) return abandon();
+  if (std::exchange(is_discarding_, true)) return;
+  parts().context.log.warn("keys_dropped",
+                           {{"service", service()}, {"keys", std::to_string(size())}});
+  check_.reset();
+  begin_search();
+}
+
+// The gate is closed to the key, so it cannot begin here once it is found to be missing.
+wire::Reply memory_keys::fetch(const std::string& name, std::uint64_t placement) {
+  if (is_suspended() || placement != placement_hash_ || owns(name))
+    return misrouted("the members do not agree on the owners yet");
+  if (!lender_->exists(name) && !entries().find(name)) return {};
+  leaving_.insert(name);
+  std::vector<handover_batch> batches;
+  if (handover_bytes_ < 2 * max_handover_bytes) add_to_batch(name, batches);
+  for (handover_batch& batch : batches) hand_over(std::move(batch));
+  return misrouted(moving_key().text);
+}
+
+// Calls that wait in the queue of the key may be earlier messages of the same sender.
+bool memory_keys::run_sends(send_series series, series_callback done) {
+  const entry_ptr key = entries().find(series.sends->call.key());
+  return is_open_ && (!key || key->waiting.empty()) &&
+         lender_->run_sends(std::move(series), std::move(done));
 }
 
 void memory_keys::tick() {
@@ -233,12 +325,22 @@ void memory_keys::tick() {
   for (const auto& name : std::exchange(unsettled_, {})) {
     if (const entry_ptr key = entries().find(name)) advance(key);
   }
+  if (leaving_.size() >= enough_leaving_keys) search_slice();
   work().tick();
 }
 
+void memory_keys::wake() {
+  if (work().next_due() <= parts().context.now) work().tick();
+  if (search_) apply_placement();
+  parts().context.wake_keys_by(work().next_due());
+}
+
 void memory_keys::apply_placement() {
+  if (parts().directory.own_offer(service()) == nullptr) return;
+  continue_check();
+  if (is_discarding_) search_slice();
+  if (is_suspended()) return;
   const auto* offer = parts().directory.own_offer(service());
-  if (offer == nullptr) return;
   if (offer->kind() != wire::Offer::KEYED_IN_MEMORY) return continue_handovers();
   const service_placement& placement = *parts().directory.find(service());
   const bool goes_to_store =
@@ -246,28 +348,53 @@ void memory_keys::apply_placement() {
   const bool is_news = goes_to_store && !std::exchange(has_seen_store_, true);
   const bool has_changed = std::exchange(placement_hash_, placement.hash) != placement.hash;
   const bool is_open = placement.others_have_settled && !has_seen_store_;
-  if (std::exchange(is_open_, is_open) != is_open || has_changed || is_news)
+  const bool notes_begun = absences_.wants_keys_of(service());
+  const bool has_other_notes = std::exchange(notes_begun_, notes_begun) != notes_begun;
+  if (std::exchange(is_open_, is_open) != is_open || has_changed || is_news || has_other_notes) {
     lender_->set_ownership(has_seen_store_ ? key_ownership() : key_ownership(placement.owners),
-                           is_open);
-  if (has_changed || is_news) find_leaving_keys();
+                           is_open, notes_begun);
+    fetches_.reset();
+  }
+  if (has_changed || is_news) begin_search();
   if (has_seen_store_ && !goes_to_store) follow_into_store();
   continue_handovers();
 }
 
-void memory_keys::find_leaving_keys() {
-  leaving_.clear();
-  std::vector<std::string> names;
-  lender_->for_each([&](const key_summary& key) { names.push_back(key.name); });
-  for (const entry_ptr& key : entries().by_use) names.push_back(key->name);
-  for (std::string& name : names) {
-    if (!owns(name)) leaving_.insert(std::move(name));
+// Keys that were to leave may stay now. Those that wait until the others have settled may have nothing but their entries.
+void memory_keys::begin_search() {
+  search_ = {.count = static_cast<std::uint32_t>(std::bit_ceil(size() / keys_in_slice + 1))};
+  std::set<std::string> names = std::exchange(leaving_, {});
+  names.insert(unsettled_.begin(), unsettled_.end());
+  for (const std::string& name : names) {
+    if (!owns(name)) leaving_.insert(name);
+    if (const entry_ptr key = entries().find(name)) advance(key);
   }
-  for (const entry_ptr& key : entries().copy()) advance(key);
+}
+
+void memory_keys::search_slice() {
+  if (!search_) return;
+  std::vector<std::string> names;
+  if (lender_)
+    lender_->for_each(*search_, [&](const key_summary& key) { names.push_back(key.name); });
+  if (++search_->index == search_->count) search_.reset();
+  for (std::string& name : names) {
+    if (is_discarding_) {
+      forget(name);
+    } else if (!owns(name)) {
+      leaving_.insert(std::move(name));
+    }
+  }
+  if (search_) return parts().context.wake_keys_by(parts().context.now + pause_between_slices);
+  if (!std::exchange(is_discarding_, false)) return;
+  drop_all();
+  leaving_.clear();
+  placement_hash_ = 0;
 }
 
 // If this node is handing over the same key, both would drop it. So it accepts none that is busy.
 void memory_keys::adopt(const entry_ptr& key, wire::KeyHandover moved, time_point /*deadline*/,
                         reply_callback done) {
+  if (is_suspended()) return done(misrouted("the new owner is not ready"));
   if (const error problem = borrow(key, true)) return done(misrouted(problem.text));
   if (moved.version() < key->version) return done({});
   if (key->is_busy || !owns(key->name)) return done(misrouted("the new owner is not ready"));
@@ -341,12 +468,13 @@ void memory_keys::add_to_batch(const std::string& name, std::vector<handover_bat
 }
 
 void memory_keys::continue_handovers() {
-  if (parts().directory.own_offer(service()) == nullptr) return;
+  if (parts().directory.own_offer(service()) == nullptr || is_suspended()) return;
+  if (leaving_.size() < enough_leaving_keys) search_slice();
   std::vector<handover_batch> batches;
   // Waiting for room keeps the batches from getting ever smaller.
   const bool has_room = handover_bytes_ + max_batch_bytes <= max_handover_bytes;
-  for (auto turns = leaving_.size(); has_room && handover_bytes_ < max_handover_bytes && turns > 0;
-       --turns) {
+  for (std::size_t turns = std::min(leaving_.size(), enough_leaving_keys);
+       has_room && handover_bytes_ < max_handover_bytes && turns > 0; --turns) {
     const auto next = leaving_.upper_bound(last_handover_);
     last_handover_ = next == leaving_.end() ? *leaving_.begin() : *next;
     add_to_batch(last_handover_, batches);
@@ -363,7 +491,7 @@ void memory_keys::announce_progress() {
                                       [](wire::Offer& own) { own.set_empties_memory(false); });
   if (offer.kind() != wire::Offer::KEYED_IN_MEMORY) return;
   if (has_seen_store_ && size() == 0) return follow_into_store();
-  const auto settled = leaving_.empty() ? placement_hash_ : 0;
+  const auto settled = has_settled() ? placement_hash_ : 0;
   if (offer.settled_placement() == settled) return;
   directory.update_own_offer(service(),
                              [&](wire::Offer& own) { own.set_settled_placement(settled); });
@@ -378,7 +506,7 @@ void memory_keys::follow_into_store() {
     own.set_kind(wire::Offer::KEYED_IN_STORE);
     own.set_empties_memory(size() > 0);
   });
-  find_leaving_keys();
+  begin_search();
 }
 
 }  // namespace troupe::cluster

@@ -4,7 +4,9 @@
 #include <string>
 #include <vector>
 
+#include "actors/cluster/keys/key_fetches.hpp"
 #include "actors/cluster/keys/key_table.hpp"
+#include "actors/cluster/keys/return_check.hpp"
 
 namespace troupe::cluster {
 
@@ -12,14 +14,18 @@ namespace troupe::cluster {
 /// come through the cluster, for timers, orders and handovers, and has an entry only while the key has any of these.
 ///
 /// When the owners change, each node hands over the keys that are no longer its own, and then announces that it has
-/// settled. A node begins a new key only when all others have settled, so a key whose state is on its way never starts empty.
+/// settled. A node begins a new key only when all others have settled or have said that they lack it (`key_fetches`), so a
+/// key whose state is on its way never starts empty. It searches its keys in slices, so that heartbeats pass between them.
+///
+/// A node that was declared down serves and moves no key until its `return_check` has shown which are stale.
 ///
 /// If another member stores the keys, this one hands all over and then stores, too. If that member is lost meanwhile,
 /// this one stores at once, and hands the rest over to the new owners, of which it is one.
 class memory_keys final : public key_table {
  public:
-  using key_table::key_table;
-
+  memory_keys(cluster_parts parts, const std::string& service, const call_slots& slots,
+              absences& witnesses)
+      : key_table(parts, service, slots), absences_(witnesses), fetches_(parts, service) {}
   ~memory_keys() override { close_lender(); }
 
   /// Replaces the former one, whose keys end. It is null if the service stores its keys.
@@ -28,14 +34,25 @@ class memory_keys final : public key_table {
   void read_news();
   /// To be called after records have changed.
   void apply_placement();
-  /// Runs timers.
   void tick();
+  /// Runs timers, and goes on with a search. To be called at `cluster_context::keys_due`.
+  void wake();
   /// Drops all keys, and logs their loss.
   void abandon();
+  /// This incarnation of the node was declared down.
+  void suspend(std::uint64_t incarnation);
+  void receive(const std::string& member, const wire::AbsenceReport& report);
+
+  /// Executes FETCH_KEY.
+  [[nodiscard]] wire::Reply fetch(const std::string& name, std::uint64_t placement);
+  /// See `key_lender::run_sends`.
+  [[nodiscard]] bool run_sends(send_series series, series_callback done);
 
   /// Adds timers that have failed, and dead ones, until there are this many entries.
   void list_troubled_timers(std::vector<pending_entry>& entries, std::size_t limit) const;
-  [[nodiscard]] bool has_settled() const noexcept { return leaving_.empty(); }
+  [[nodiscard]] bool has_settled() const noexcept {
+    return leaving_.empty() && !search_ && !is_suspended();
+  }
   [[nodiscard]] bool is_stored() const noexcept override { return false; }
   [[nodiscard]] std::size_t size() const override;
   void for_each(const key_visitor& visit) const override;
@@ -65,15 +82,28 @@ class memory_keys final : public key_table {
   [[nodiscard]] error borrow(const entry_ptr& key, bool ignores_limit);
   void give_back(key_entry& key);
   void close_lender();
-  void find_leaving_keys();
+  void read_begun_keys();
+  [[nodiscard]] bool is_suspended() const noexcept { return check_ || is_discarding_; }
+  void forget(const std::string& name);
+  void continue_check();
+  void discard_all();
+  void begin_search();
+  void search_slice();
   void continue_handovers();
   void add_to_batch(const std::string& name, std::vector<handover_batch>& batches);
   void hand_over(handover_batch batch);
   void announce_progress();
   void follow_into_store();
 
+  absences& absences_;
+  key_fetches fetches_;
   std::unique_ptr<key_lender> lender_;
+  std::optional<return_check> check_;
+  std::size_t stale_keys_ = 0;       // that it has found
+  bool is_discarding_ = false;       // The check has failed, so the search drops all keys.
+  std::optional<key_slice> search_;  // the next slice
   bool is_open_ = false;             // to local messages
+  bool notes_begun_ = false;         // for `absences_`
   bool has_seen_store_ = false;      // Keys may be in the store, so none may start empty any more.
   std::set<std::string> leaving_;    // keys that belong to other nodes
   std::set<std::string> unsettled_;  // entries that stay until the others have settled

@@ -26,6 +26,9 @@ class timer_schedule {
     const auto found = by_key_.find(key);
     return found == by_key_.end() ? time_point::max() : found->second;
   }
+  [[nodiscard]] time_point next_due() const {
+    return by_time_.empty() ? time_point::max() : by_time_.begin()->first;
+  }
   [[nodiscard]] std::size_t size() const noexcept { return by_key_.size(); }
 
  private:

@@ -1,5 +1,6 @@
 #include "runtime/cluster/keys/clustered_keys.hpp"
 
+#include "runtime/cluster/keys/send_run.hpp"
 #include "runtime/service/keys/key_checkout.hpp"
 
 namespace troupe::cluster {
@@ -20,7 +21,10 @@ To converted_loan(From from) {
 class local_lender final : public key_lender {
  public:
   local_lender(const local_service& service, caf::actor_addr actor)
-      : keys_(service.keys), shared_(service.keys_in_cluster), actor_(std::move(actor)) {}
+      : keys_(service.keys),
+        shared_(service.keys_in_cluster),
+        request_type_(service.codecs.request),
+        actor_(std::move(actor)) {}
 
   [[nodiscard]] result<std::optional<lent_key>> borrow(
       const std::string& key, bool ignores_limit, std::function<void(lent_key)> later) override {
@@ -38,6 +42,12 @@ class local_lender final : public key_lender {
     detail::check_in_key(*keys_, key, converted_loan<key_contents>(std::move(lent)), was_used);
   }
   void clear() override { detail::clear_keys(*keys_); }
+  void clear(const std::string& key) override { detail::clear_key(*keys_, key); }
+  [[nodiscard]] bool exists(const std::string& key) override {
+    bool is_found = false;
+    detail::inspect_key(*keys_, key, [&](const key_cell& /*cell*/) { is_found = true; });
+    return is_found;
+  }
   [[nodiscard]] bool has_state(const std::string& key) override {
     bool has_bytes = false;
     detail::inspect_key(*keys_, key, [&](const key_cell& cell) { has_bytes = cell.has_bytes(); });
@@ -45,8 +55,10 @@ class local_lender final : public key_lender {
   }
   [[nodiscard]] std::size_t size() override { return keys_->lifecycle().alive(); }
 
-  void for_each(const key_visitor& visit) override {
-    keys_->inspect([&](const key_cell& cell) {
+  void for_each(key_slice slice, const key_visitor& visit) override {
+    keys_->directory().for_each(slice.index, slice.count, [&](const key_cell& cell) {
+      const std::lock_guard hold(cell.lock);
+      if (!cell.exists()) return;
       visit({.name = cell.name,
              .has_state = cell.has_bytes(),
              .waiting = cell.mailbox.waiting(),
@@ -54,11 +66,31 @@ class local_lender final : public key_lender {
     });
   }
 
-  void set_ownership(const key_ownership& own, bool is_open) override {
+  void set_ownership(const key_ownership& own, bool is_open, bool notes_begun) override {
     shared_->set_ownership(own);
-    detail::set_key_gate(*keys_, is_open ? std::bind_front(&key_ownership::includes, own)
-                                         : detail::key_gate::rule());
+    const auto admits = [own, notes = notes_begun ? shared_ : nullptr](const key_cell& cell) {
+      if (!own.includes(cell.name)) return false;
+      if (notes && !cell.has_bytes()) notes->note_begun(cell.name);
+      return true;
+    };
+    detail::set_key_gate(*keys_, is_open ? admits : detail::key_gate::rule());
   }
+
+  [[nodiscard]] bool run_sends(send_series series, series_callback done) override {
+    auto on_actor = [actor = actor_, done = std::move(done)](
+                        int succeeded, std::optional<wire::Reply> failure) mutable {
+      post_to(actor, {[done = std::move(done), succeeded, failure = std::move(failure)](
+                          cluster_state&) { done(succeeded, failure); }});
+    };
+    run_sends_in_mailbox(keys_, request_type_, std::move(series), std::move(on_actor));
+    return true;
+  }
+
+  void call_at_urgent_news(const std::function<void()>& read) override {
+    shared_->call_at_urgent_news(
+        [actor = actor_, read] { post_to(actor, {[read](cluster_state&) { read(); }}); });
+  }
+  [[nodiscard]] std::vector<std::string> take_begun() override { return shared_->take_begun(); }
 
   [[nodiscard]] key_holder holder_of(const std::string& key) override {
     key_holder holder;
@@ -85,6 +117,7 @@ class local_lender final : public key_lender {
  private:
   const std::shared_ptr<detail::local_keys> keys_;
   const std::shared_ptr<clustered_keys> shared_;
+  const detail::codec request_type_;
   const caf::actor_addr actor_;
 };
 
@@ -96,15 +129,42 @@ error clustered_keys::check(const key_state& changed) {
 }
 
 void clustered_keys::report(const std::string& key, const error& problem) {
-  if (problem && !is_failure_of_key(problem)) return;
+  if (!is_failure_of_key(problem)) return;
   const std::lock_guard hold(lock_);
   key_news& news = news_[key];
-  if (problem) news = {news.failures + 1, problem.code};
+  news = {news.failures + 1, problem.code};
+}
+
+// The actor reads all news twice in an interval, which is soon enough for a later timer.
+void clustered_keys::report_timers(const std::string& key, duration first_delay) {
+  std::unique_lock hold(lock_);
+  news_.try_emplace(key);
+  if (first_delay >= settings_.heartbeat_interval || !wake_ || std::exchange(has_woken_, true))
+    return;
+  const std::function<void()> wake = wake_;
+  hold.unlock();
+  wake();
 }
 
 std::map<std::string, key_news> clustered_keys::take_news() {
   const std::lock_guard hold(lock_);
+  has_woken_ = false;
   return std::exchange(news_, {});
+}
+
+void clustered_keys::call_at_urgent_news(std::function<void()> wake) {
+  const std::lock_guard hold(lock_);
+  wake_.swap(wake);
+}
+
+void clustered_keys::note_begun(const std::string& key) {
+  const std::lock_guard hold(lock_);
+  begun_.push_back(key);
+}
+
+std::vector<std::string> clustered_keys::take_begun() {
+  const std::lock_guard hold(lock_);
+  return std::exchange(begun_, {});
 }
 
 void clustered_keys::set_ownership(const key_ownership& own) {

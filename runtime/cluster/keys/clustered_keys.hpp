@@ -13,8 +13,13 @@ class clustered_keys final : public detail::key_cluster {
 
   [[nodiscard]] error check(const key_state& changed) override;
   void report(const std::string& key, const error& problem) override;
+  void report_timers(const std::string& key, duration first_delay) override;
   /// They have no timers yet.
   [[nodiscard]] std::map<std::string, key_news> take_news();
+  /// `wake` is called on any thread, and once between two calls of `take_news`. See `key_lender::call_at_urgent_news`.
+  void call_at_urgent_news(std::function<void()> wake);
+  void note_begun(const std::string& key);
+  [[nodiscard]] std::vector<std::string> take_begun();
 
   void set_ownership(const key_ownership& own);
   [[nodiscard]] bool is_own(std::string_view key) const override;
@@ -23,6 +28,9 @@ class clustered_keys final : public detail::key_cluster {
   const cluster_section settings_;
   mutable std::mutex lock_;
   std::map<std::string, key_news> news_;
+  std::function<void()> wake_;
+  bool has_woken_ = false;
+  std::vector<std::string> begun_;
   std::optional<key_ownership> own_;
 };
 

@@ -5,6 +5,8 @@
 namespace troupe::detail {
 namespace {
 
+error cleared_key() { return {errc::unavailable, "the node has lost the key"}; }
+
 /// Calls `change(effects)` under the lock of the cell.
 template <class Change>
 void change_off_links(std::shared_ptr<key_cell> cell, const Change& change) {
@@ -78,8 +80,13 @@ void inspect_key(local_keys& keys, const std::string& key,
   if (cell->exists()) read(*cell);
 }
 
-void clear_keys(local_keys& keys) {
-  keys.clear({errc::unavailable, "the node has lost the key"}, run_off_links);
+void clear_keys(local_keys& keys) { keys.clear(cleared_key(), run_off_links); }
+
+void clear_key(local_keys& keys, const std::string& key) {
+  const std::shared_ptr<key_cell> cell = keys.directory().find(key);
+  if (!cell) return;
+  change_off_links(
+      cell, [&](key_effects& effects) { keys.turns().clear(*cell, cleared_key(), effects); });
 }
 
 }  // namespace troupe::detail

@@ -27,5 +27,7 @@ void inspect_key(local_keys& keys, const std::string& key,
 
 /// All keys end. Checkouts are void, also those that wait, and the messages that wait or run get `unavailable`.
 void clear_keys(local_keys& keys);
+/// The same for one key.
+void clear_key(local_keys& keys, const std::string& key);
 
 }  // namespace troupe::detail

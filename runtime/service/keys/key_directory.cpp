@@ -87,14 +87,20 @@ void key_directory::forget(key_cell& cell) {
     part.resize(part.buckets.size() / 4);
 }
 
-void key_directory::for_each(const std::function<void(key_cell&)>& visit) const {
-  for (shard& part : shards_) {
+void key_directory::for_each(std::uint32_t slice, std::uint32_t slices,
+                             const std::function<void(key_cell&)>& visit) const {
+  for (std::size_t index = slice % shards_.size(); index < shards_.size(); index += slices) {
+    shard& part = shards_[index];
     std::vector<std::shared_ptr<key_cell>> cells;
     std::unique_lock hold(part.lock);
-    cells.reserve(part.size);
-    for (key_cell* cell : part.buckets) {
-      for (; cell != nullptr; cell = cell->next_in_bucket)
-        cells.push_back(cell->weak_from_this().lock());
+    const std::size_t step =
+        std::max<std::size_t>(std::min<std::size_t>(slices >> shard_bits, part.buckets.size()), 1);
+    cells.reserve(part.size / step);
+    for (std::size_t bucket = (slice >> shard_bits) % step; bucket < part.buckets.size();
+         bucket += step) {
+      for (key_cell* cell = part.buckets[bucket]; cell != nullptr; cell = cell->next_in_bucket) {
+        if ((cell->hash & (slices - 1)) == slice) cells.push_back(cell->weak_from_this().lock());
+      }
     }
     hold.unlock();
     for (const std::shared_ptr<key_cell>& cell : cells) {

@@ -25,7 +25,10 @@ class key_directory {
   void forget(key_cell& cell);
 
   /// Visits each cell that is there all the time, and holds no lock meanwhile.
-  void for_each(const std::function<void(key_cell&)>& visit) const;
+  void for_each(const std::function<void(key_cell&)>& visit) const { for_each(0, 1, visit); }
+  /// The same for those whose hash leaves the remainder `slice`. `slices` is a power of two.
+  void for_each(std::uint32_t slice, std::uint32_t slices,
+                const std::function<void(key_cell&)>& visit) const;
 
  private:
   static constexpr unsigned shard_bits = 6;

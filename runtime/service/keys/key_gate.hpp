@@ -13,7 +13,7 @@ namespace troupe::detail {
 /// earlier rule has admitted.
 class key_gate {
  public:
-  using rule = std::function<bool(std::string_view key)>;
+  using rule = std::function<bool(const key_cell&)>;
 
   /// An empty rule admits no key, as at the start. The rule is called under locks.
   void set(rule admits_key) {
@@ -24,7 +24,7 @@ class key_gate {
   [[nodiscard]] bool admits(key_cell& cell) const {
     if (cell.open_gate == generation_) return true;
     const std::lock_guard hold(lock_);
-    if (!rule_ || !rule_(cell.name)) return false;
+    if (!rule_ || !rule_(cell)) return false;
     cell.open_gate = generation_;
     return true;
   }

@@ -35,6 +35,12 @@ bool have_same_times(const key_timers& a, const key_timers& b) {
   return std::ranges::equal(a, b, {}, times, times);
 }
 
+duration first_delay_of(const key_timers& timers, time_point now) {
+  duration delay = duration::max();
+  for (const auto& [name, timer] : timers) delay = std::min(delay, timer.due - now);
+  return delay;
+}
+
 /// Sets `outcome` unless it returns an error.
 error read_saved_response(const any_result& response, const key_request& request,
                           key_cluster* cluster, keyed_response& outcome) {
@@ -235,7 +241,12 @@ bool key_requests::take_key(key_request& request) {
     request.hold = ++last_hold_;
   }
   if (setup.saves() && !request.is_timer)
-    request.release = [this, &request] { free_key(request, nullptr); };
+    request.release = [this, &request] {
+      const any_value content = request.request;
+      free_key(request, nullptr);
+      if (const auto* const listener = envelope_of<release_listener>(content))
+        listener->on_release();
+    };
   count_as_open(request);
   cell_lock hold(cell.lock);
   if (cell.is_cleared) {
@@ -402,6 +413,7 @@ bool key_requests::give_back_saved_key(key_request& request, any_result& respons
   key_state& state = outcome.state;
   const bool has_new_times =
       cluster != nullptr && state.bytes && !have_same_times(state.timers, request.state.timers);
+  const duration first_delay = has_new_times ? first_delay_of(state.timers, now) : duration{0};
   cell_lock hold(cell.lock);
   const bool has_key = cell.holder == &request;
   const bool comes_again =
@@ -409,7 +421,7 @@ bool key_requests::give_back_saved_key(key_request& request, any_result& respons
   if (state.bytes && !has_key && !request.is_released) problem = lost_key();
   free_key(request, state.bytes ? &state : nullptr, now, effects);
   hold.unlock();
-  if (has_new_times) cluster->report(cell.name, {});
+  if (has_new_times) cluster->report_timers(cell.name, first_delay);
   response = problem ? any_result(std::move(problem)) : std::move(outcome.response);
   return !comes_again;
 }

@@ -11,10 +11,18 @@ class key_cluster : public interface {
  public:
   /// Whether a key may have this state.
   [[nodiscard]] virtual error check(const key_state& changed) = 0;
-  /// A message has failed or, without an error, has changed the timers.
+  /// A message has failed.
   virtual void report(const std::string& key, const error& problem) = 0;
+  /// A message has changed the timers. Without any, the delay is `duration::max()`.
+  virtual void report_timers(const std::string& key, duration first_delay) = 0;
   /// Whether the key belongs on this node. It is true for all keys until the owners are known.
   [[nodiscard]] virtual bool is_own(std::string_view key) const = 0;
+};
+
+/// The envelope of a request to a key with `save` whose sender must know when its handler calls `release`.
+class release_listener : public interface {
+ public:
+  virtual void on_release() const = 0;
 };
 
 struct key_setup {

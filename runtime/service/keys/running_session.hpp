@@ -8,7 +8,10 @@
 namespace troupe::detail {
 
 [[nodiscard]] inline const keyed_request& job_in(const any_value& content) {
-  return static_cast<const keyed_request&>(*envelope_of<key_envelope>(content));
+  const auto* const envelope = envelope_of<key_envelope>(content);
+  if (envelope == nullptr) [[unlikely]]
+    throw std::logic_error("a request to a keyed service has lost its key");
+  return static_cast<const keyed_request&>(*envelope);
 }
 
 /// The deleter of the worker of a key with `save`.

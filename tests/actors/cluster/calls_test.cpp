@@ -325,16 +325,42 @@ TEST_F(calls, a_receiver_limits_the_retries_of_all_its_callers_together) {
   }
 }
 
-TEST_F(calls, a_message_that_is_too_large_or_a_full_link_fails_the_call_and_keeps_the_link) {
+TEST_F(calls, a_message_that_is_too_large_fails_the_call_and_keeps_the_link) {
   auto request = request_for("once", key);
   request.call.set_payload(std::string(1U << 20U, 'x'));
   EXPECT_EQ(call(0, request), "too_large");
-  request.call.mutable_payload()->resize(1'000'000);
-  for (int index = 0; index < 5; ++index) EXPECT_EQ(*begin_call(0, request), "");
-  EXPECT_EQ(*begin_call(0, request), "overloaded");
-  wait(1s);
   EXPECT_EQ(call(0, "once", key), "node-1");
   EXPECT_EQ(nodes.count(event::link_lost), 0U);
+}
+
+TEST_F(calls, large_calls_wait_for_a_full_link_and_a_small_one_passes_them) {
+  auto request = request_for("once", key, 10s);
+  request.call.set_payload(std::string(1'000'000, 'x'));
+  std::vector<std::shared_ptr<std::string>> outcomes(12);
+  for (auto& outcome : outcomes) outcome = begin_call(0, request);
+  EXPECT_EQ(call(0, "once", key), "node-1");
+  EXPECT_EQ(*outcomes.back(), "");
+  wait(5s);
+  for (const auto& outcome : outcomes) EXPECT_EQ(outcome->size(), 1'000'006U);
+}
+
+TEST_F(calls, large_replies_wait_for_a_full_link_within_their_bound) {
+  world.on_execution = [](auto&&...) {
+    return error{errc::bad_input, std::string(1'000'000, 'x')};
+  };
+  nodes[1].max_cost = 20ms;
+  world.network.transit = [](std::size_t, std::size_t) { return std::optional<duration>(50ms); };
+  std::vector<std::shared_ptr<std::string>> outcomes(100);
+  auto request = request_for("once", {}, 30s);
+  request.call.set_target("node-1");
+  for (auto& outcome : outcomes) outcome = begin_call(0, request);
+  wait(30s);
+  std::map<std::string, int> codes;
+  for (const auto& outcome : outcomes) ++codes[*outcome];
+  // Five are on the link, and 68 fill 64 MiB.
+  EXPECT_NEAR(codes["bad_input"], 73, 1);
+  EXPECT_EQ(codes["bad_input"] + codes["unavailable"], 100);
+  EXPECT_EQ(view(1).open_calls, 0U);
 }
 
 TEST_F(calls, a_node_leaves_only_after_the_last_piece_of_its_last_reply) {

@@ -4,6 +4,8 @@
 
 #include <troupe/rng.hpp>
 
+#include <deque>
+
 namespace troupe::cluster {
 namespace {
 
@@ -59,6 +61,33 @@ TEST(frame_stream, a_small_message_waits_for_one_window_of_a_large_one_at_most) 
     sender.send("small");
     EXPECT_EQ(transfer(sender)->front() == "small", beyond == 1);
   }
+}
+
+/// The open pieces of a link that takes `piece_time` for each and is never idle, after 2,000 of them.
+std::size_t window_of_link(duration round_trip, duration piece_time) {
+  piece_window window;
+  std::deque<time_point> confirmations;
+  time_point now;
+  time_point link_is_free;
+  for (int count = 0;; ++count) {
+    while (window.has_room()) {
+      window.record_send(now);
+      link_is_free = std::max(link_is_free, now) + piece_time;
+      confirmations.push_back(link_is_free + round_trip);
+    }
+    if (count == 2000) return window.open();
+    now = confirmations.front();
+    confirmations.pop_front();
+    window.record_confirmation(now, true);
+  }
+}
+
+TEST(a_piece_window, is_one_and_a_half_round_trips_within_its_limits) {
+  using namespace std::chrono_literals;
+  EXPECT_EQ(window_of_link(10us, 100us), piece_window::min_pieces);
+  EXPECT_NEAR(static_cast<double>(window_of_link(2ms, 100us)), 33, 1);
+  EXPECT_NEAR(static_cast<double>(window_of_link(20ms, 10ms)), 6, 1);
+  EXPECT_EQ(window_of_link(100ms, 100us), piece_window::max_pieces);
 }
 
 TEST(frame_stream, a_message_may_have_the_size_of_the_limit_and_no_byte_more) {

@@ -1,0 +1,216 @@
+#include "actors/cluster/outgoing_sends.hpp"
+
+#include <troupe/resilience/retry_backoff.hpp>
+#include <troupe/support/text.hpp>
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::cluster {
+namespace {
+
+constexpr std::size_t max_bytes_of_sends = 128U << 10U;  // in a batch of more than one
+constexpr duration first_send_pause = std::chrono::milliseconds(2);
+
+bool takes_batches(const wire::Offer& offer) {
+  return offer.kind() == wire::Offer::KEYED_IN_MEMORY && offer.knows_send_batches();
+}
+
+void add_sends(wire::SendBatch& batch, std::deque<queued_send>& sends, std::size_t max_count,
+               const std::string& member, time_point now) {
+  constexpr std::size_t bytes_of_ids = 64;
+  std::size_t bytes = 0;
+  for (std::size_t index = 0; index < std::min(max_count, sends.size()); ++index) {
+    queued_send& send = sends[index];
+    bytes += send.bytes + bytes_of_ids;
+    if (index > 0 && bytes > max_bytes_of_sends) return;
+    wire::SendBatch::Send& added = *batch.add_sends() = send.content;
+    if (!send.observer) continue;
+    send.span = send.observer->begin(member, now);
+    added.mutable_position()->set_span(send.span);
+  }
+}
+
+errc code_of_send(std::size_t index, const wire::Reply& reply) {
+  const std::size_t succeeded = reply.batch().succeeded();
+  if (index < succeeded) return errc::none;
+  const wire::Reply& own = reply.has_batch() ? reply.batch().failure() : reply;
+  const bool is_own = !reply.has_batch() || (index == succeeded && reply.batch().has_failure());
+  return is_own && !own.misrouted() ? error_in(own).code : errc::cancelled;
+}
+
+std::size_t sends_in(const wire::BatchOutcome& outcome) {
+  return std::size_t{outcome.succeeded()} + (outcome.has_failure() ? 1 : 0);
+}
+
+}  // namespace
+
+void outgoing_sends::start(call_request&& request) {
+  std::deque<queued_send>& sends = request.sends->close();
+  attempt(open_.insert(open_.end(), {.request = std::move(request), .sends = sends}));
+}
+
+bool outgoing_sends::advance() {
+  if (next_due() > parts_.context.now) return false;
+  attempt(due_.extract(due_.begin()).mapped());
+  return true;
+}
+
+void outgoing_sends::forget_gone_members() {
+  std::erase_if(confirmed_, [this](const auto& named) {
+    return parts_.members.table().find(named.first) == nullptr;
+  });
+}
+
+const member* outgoing_sends::batch_receiver_for(const wire::Call& call) const {
+  const service_placement* const placement = parts_.directory.find(call.service());
+  if (placement == nullptr || call.key().empty() || !call.target().empty() ||
+      parts_.members.self().record.state() == wire::Member::JOINING)
+    return nullptr;
+  const provider* const owner = owner_of(call.key(), placement->owners);
+  return owner != nullptr && takes_batches(*owner->offer) ? owner->node : nullptr;
+}
+
+bool outgoing_sends::is_still_served(const turn& current, const std::string& service) const {
+  const service_placement* const placement = parts_.directory.find(service);
+  return placement != nullptr &&
+         std::ranges::any_of(placement->providers, [&](const provider& candidate) {
+           return candidate.node->record.node_id() == current.node_id;
+         });
+}
+
+void outgoing_sends::attempt(position open) {
+  if (open->sends.empty()) {
+    const reply_callback done = std::move(open->request.done);
+    open_.erase(open);
+    return done({});
+  }
+  const wire::Call& call = open->request.call;
+  const time_point now = parts_.context.now;
+  turn& current =
+      open->current ? *open->current
+                    : open->current.emplace(turn{.batch = ++last_batch_,
+                                                 .deadline = now + duration(call.remaining_ns())});
+  if (now >= current.deadline) {
+    const error& reason = current.wait_reason;
+    return give_up(open, current.unsettled,
+                   caused_by(reason.cause, {errc::unavailable, reason.text}));
+  }
+  if (current.unsettled == 0) {
+    const member* const owner = batch_receiver_for(call);
+    if (owner == nullptr) return send_alone(open, current);
+    current.member = owner->name();
+    current.node_id = owner->record.node_id();
+  } else if (!is_still_served(current, call.service())) {
+    return give_up(open, current.unsettled, lost_link(current.member));
+  }
+  send_batch(open, current);
+}
+
+void outgoing_sends::send_alone(position open, turn& current) {
+  queued_send& first = open->sends.front();
+  wire::Call call = open->request.call;
+  set_send(call, std::move(first.content));
+  parts_.calls.start({.call = std::move(call),
+                      .deadline = current.deadline,
+                      .done =
+                          [this, open](const wire::Reply& reply) {
+                            open->request.sends->end(1, error_in(reply));
+                            end_turn(open, {});
+                          },
+                      .cancel = open->request.cancel,
+                      .observer = first.observer});
+}
+
+// A further attempt brings only the first send. That is enough to learn the outcome of all.
+void outgoing_sends::send_batch(position open, turn& current) {
+  wire::Call call = open->request.call;
+  call.set_target(current.member);
+  wire::SendBatch& batch = *call.mutable_batch();
+  batch.set_signature(std::exchange(*call.mutable_signature(), "sends"));
+  batch.set_sender(parts_.members.self().record.node_id());
+  batch.set_receiver(current.node_id);
+  batch.set_id(current.batch);
+  batch.set_losses(current.losses);
+  std::vector<std::uint64_t>& confirmed = confirmed_[current.member];
+  for (; !confirmed.empty() && std::cmp_less(batch.confirmed_size(), max_batch_sends);
+       confirmed.pop_back())
+    batch.add_confirmed(confirmed.back());
+  add_sends(batch, open->sends, current.pauses > 0 ? 1 : open->window, current.member,
+            parts_.context.now);
+  const auto count = static_cast<std::size_t>(batch.sends_size());
+  parts_.calls.start(
+      {.call = std::move(call),
+       .deadline = current.deadline + batch_reply_time,
+       .done = [this, open, &current,
+                count](const wire::Reply& reply) { receive(open, current, count, reply); },
+       .has_one_attempt = true,
+       .cancel = open->request.cancel});
+}
+
+void outgoing_sends::receive(position open, turn& current, std::size_t count,
+                             const wire::Reply& reply) {
+  for (std::size_t index = 0; index < count; ++index) {
+    if (const queued_send& send = open->sends[index]; send.observer)
+      send.observer->end(send.span, code_of_send(index, reply), reply.has_batch(),
+                         parts_.context.now);
+  }
+  error problem = error_in(reply);
+  if (reply.has_batch() || !reply.not_run()) current.unsettled = std::max(current.unsettled, count);
+  if (reply.has_batch() || !problem) return settle(open, current, reply.batch());
+  const bool is_lost = !reply.not_run() && problem.code == errc::unavailable;
+  // The member may have a lower limit for messages than a batch needs.
+  const bool is_too_large = reply.not_run() && problem.code == errc::too_large && count > 1;
+  if (!is_lost && !is_too_large && !comes_again(reply))
+    return give_up(open, current.unsettled, problem);
+  if (is_lost) {
+    ++current.losses;
+    parts_.context.count(event::retry);
+  }
+  pause(open, current, std::move(problem));
+}
+
+// The member keeps the outcome of a batch that was repeated, because a lost attempt may still arrive.
+void outgoing_sends::settle(position open, turn& current, const wire::BatchOutcome& outcome) {
+  const std::size_t tried = sends_in(outcome);
+  if (tried == 0 || tried > current.unsettled) {
+    return give_up(
+        open, current.unsettled,
+        {errc::internal, concat({current.member, " has confirmed other sends than it was given"})});
+  }
+  current.unsettled = 0;
+  const bool is_refused = outcome.has_failure() && comes_again(outcome.failure());
+  if (is_refused && tried == 1) return pause(open, current, error_in(outcome.failure()));
+  if (current.losses == 0) confirmed_[current.member].push_back(current.batch);
+  if (current.member != parts_.members.self().name())
+    parts_.context.count(event::call_sent, tried - 1);
+  open->window = std::min(2 * tried, max_batch_sends);
+  open->request.sends->end(outcome.succeeded(), {});
+  if (outcome.has_failure() && !is_refused) return give_up(open, 1, error_in(outcome.failure()));
+  end_turn(open, is_refused ? first_send_pause : duration{0});
+}
+
+void outgoing_sends::pause(position open, turn& current, error reason) {
+  cluster_context& context = parts_.context;
+  current.wait_reason = std::move(reason);
+  const duration max_pause =
+      resilience::exponential_backoff(first_send_pause, context.interval, ++current.pauses);
+  due_.emplace(
+      std::min(context.now + context.random.between(max_pause / 2, max_pause), current.deadline),
+      open);
+}
+
+// It takes the first send at least.
+void outgoing_sends::give_up(position open, std::size_t count, const error& reason) {
+  count = std::max<std::size_t>(count, 1);
+  if (is_retryable(reason.code)) parts_.context.count(event::call_failed, count);
+  open->request.sends->end(count, reason);
+  end_turn(open, {});
+}
+
+void outgoing_sends::end_turn(position open, duration delay) {
+  open->current.reset();
+  due_.emplace(parts_.context.now + delay, open);
+}
+
+}  // namespace troupe::cluster

@@ -1,0 +1,174 @@
+#include "actors/cluster/outgoing_sends.hpp"
+
+#include "tests/actors/cluster/cluster_fixture.hpp"
+
+namespace troupe::cluster {
+namespace {
+
+/// The ids of its sends count from `first`.
+class numbered_sends final : public send_group {
+ public:
+  numbered_sends(std::uint64_t first, std::size_t count, std::size_t bytes) {
+    for (std::size_t index = 0; index < count; ++index) {
+      queued_send& send = sends_.emplace_back();
+      send.content.set_request_id(first + index);
+      send.content.set_payload(std::string(send.bytes = bytes, 'x'));
+    }
+  }
+  [[nodiscard]] std::deque<queued_send>& close() override { return sends_; }
+  void end(std::size_t count, const error& problem) override {
+    if (count > 0) outcomes[problem.code] += count;
+    sends_.erase(sends_.begin(), sends_.begin() + static_cast<std::ptrdiff_t>(count));
+  }
+
+  std::map<errc, std::size_t> outcomes;
+
+ private:
+  std::deque<queued_send> sends_;
+};
+
+class send_batches : public cluster_fixture {
+ protected:
+  using outcomes = std::map<errc, std::size_t>;
+
+  void SetUp() override {
+    nodes.add_service("memory", wire::Offer::KEYED_IN_MEMORY);
+    start(3, {.message_limit_bytes = 1U << 20U});
+    key = key_of(1, "memory");
+    for (const std::size_t host : nodes.hosts()) nodes[host].max_cost = 10us;
+    world.on_execution = [this](std::size_t /*host*/, const wire::Call& call) {
+      executed.push_back(call.request_id());
+      return fail(call);
+    };
+  }
+  std::shared_ptr<numbered_sends> send(std::size_t count, std::size_t bytes = 0) {
+    const auto group = std::make_shared<numbered_sends>(sent + 1, count, bytes);
+    sent += count;
+    call_request request = request_for("memory", key);
+    request.call.set_one_way(true);
+    request.call.set_remaining_ns(duration(1min).count());
+    request.done = [](const wire::Reply&) {};
+    request.sends = group;
+    on(0, [&](cluster_state& state) { state.sends().start(std::move(request)); });
+    return group;
+  }
+  [[nodiscard]] bool has_each_once_in_order() const {
+    std::vector<std::uint64_t> all(sent);
+    std::iota(all.begin(), all.end(), 1);
+    return executed == all;
+  }
+  void end_link() {
+    on(0, [](cluster_state& state) { state.links().disconnect("node-1"); });
+  }
+
+  std::string key;  // of node-1
+  std::uint64_t sent = 0;
+  std::vector<std::uint64_t> executed;
+  std::function<error(const wire::Call&)> fail = [](const wire::Call&) { return error(); };
+};
+
+TEST_F(send_batches, bring_a_thousand_sends_in_one_round_trip) {
+  world.network.transit = [](std::size_t, std::size_t) { return std::optional<duration>(50ms); };
+  const auto group = send(1000);
+  wait(120ms);
+  EXPECT_EQ(group->outcomes, (outcomes{{errc::none, 1000}}));
+  EXPECT_TRUE(has_each_once_in_order());
+}
+
+TEST_F(send_batches, take_sends_of_any_size_and_fail_only_one_that_is_too_large) {
+  const auto large = send(5, 900'000);
+  const auto too_large = send(1, 1U << 20U);
+  const auto small = send(300, 1000);
+  wait(2s);
+  EXPECT_EQ(large->outcomes, (outcomes{{errc::none, 5}}));
+  EXPECT_EQ(too_large->outcomes, (outcomes{{errc::too_large, 1}}));
+  EXPECT_EQ(small->outcomes, (outcomes{{errc::none, 300}}));
+}
+
+TEST_F(send_batches, count_a_failure_once_and_go_on_behind_it) {
+  fail = [](const wire::Call& call) {
+    return call.request_id() % 10 == 0 ? error{errc::bad_input, "no"} : error();
+  };
+  const auto group = send(100);
+  wait(1s);
+  EXPECT_EQ(group->outcomes, (outcomes{{errc::none, 90}, {errc::bad_input, 10}}));
+  EXPECT_TRUE(has_each_once_in_order());
+}
+
+TEST_F(send_batches, wait_in_their_order_for_a_receiver_that_is_full) {
+  int refusals = 0;
+  fail = [&](const wire::Call& call) {
+    if (call.request_id() != 50 || ++refusals > 5) return error();
+    executed.pop_back();
+    return detail::not_run({errc::overloaded, "full"});
+  };
+  const auto group = send(100);
+  wait(1s);
+  EXPECT_EQ(group->outcomes, (outcomes{{errc::none, 100}}));
+  EXPECT_TRUE(has_each_once_in_order());
+}
+
+TEST_F(send_batches, give_each_send_a_minute_from_its_turn_on) {
+  nodes[1].max_cost = 50s;
+  const auto group = send(4);
+  wait(4min);
+  EXPECT_EQ(group->outcomes, (outcomes{{errc::none, 4}}));
+}
+
+TEST_F(send_batches, have_one_effect_whenever_the_link_ends_or_the_key_moves) {
+  const auto seed = static_cast<std::uint64_t>(testing::UnitTest::GetInstance()->random_seed());
+  SCOPED_TRACE(seed);
+  rng random(seed);
+  std::vector<std::shared_ptr<numbered_sends>> groups;
+  for (int round = 0; round < 60; ++round) {
+    groups.push_back(send(1 + random.below(100)));
+    wait(random.between(0us, 2ms));
+    end_link();
+    if (random.chance(0.3))
+      on(1, [&](cluster_state& state) { state.set_draining(random.chance(0.5)); });
+    wait(random.between(0ms, 600ms));
+  }
+  wait(10s);
+  for (const auto& group : groups) EXPECT_EQ(group->outcomes.size(), group->outcomes.count({}));
+  EXPECT_TRUE(has_each_once_in_order());
+  EXPECT_GT(nodes.count(event::retry), 0U);
+}
+
+TEST_F(send_batches, lose_only_the_one_under_way_with_its_receiver) {
+  const auto first = send(10);
+  nodes.kill(1);
+  const auto second = send(10);
+  wait(10s);
+  EXPECT_EQ(first->outcomes, (outcomes{{errc::unavailable, 10}}));
+  EXPECT_EQ(second->outcomes, (outcomes{{errc::none, 10}}));
+  EXPECT_EQ(executed.size(), 10U);
+}
+
+TEST_F(send_batches, go_one_by_one_to_an_older_member) {
+  on(1, [](cluster_state& state) {
+    state.members().update_self(
+        [](wire::Member& own) { own.mutable_offers(0)->set_knows_send_batches(false); });
+  });
+  wait(10ms);
+  world.network.transit = [](std::size_t, std::size_t) { return std::optional<duration>(50ms); };
+  const auto group = send(10);
+  wait(550ms);
+  EXPECT_LT(executed.size(), 10U);
+  wait(550ms);
+  EXPECT_TRUE(has_each_once_in_order());
+}
+
+TEST_F(send_batches, count_as_lost_if_the_member_confirms_what_it_never_got) {
+  fail = [&](const wire::Call& call) {
+    wire::Frame frame;
+    frame.mutable_reply()->set_id(call.id());
+    frame.mutable_reply()->mutable_batch()->set_succeeded(4);
+    return nodes[1].state().links().send("node-0", frame);
+  };
+  const auto group = send(3);
+  wait(1s);
+  EXPECT_EQ(group->outcomes, (outcomes{{errc::internal, 3}}));
+}
+
+}  // namespace
+}  // namespace troupe::cluster
