@@ -42,4 +42,5 @@ troupe_program(bench_false_positives SOURCES bench_false_positives.cpp LIBRARIES
 add_subdirectory(calls)
 add_subdirectory(grpc)
 add_subdirectory(peers)
+add_subdirectory(remote)
 add_subdirectory(suite)

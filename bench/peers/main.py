@@ -61,7 +61,7 @@ def prepare_java(sources: Path = SOURCES, heap: str = "1g") -> list[str]:
     """Compiles the classes of a folder, and returns the command of a JVM that has them and Pekko."""
     programs = install("openjdk", JDK_VERSION)
     jars = BUILD / f"pekko-{PEKKO_VERSION}"
-    if not any(jars.glob("pekko-stream*")):
+    if not any(jars.glob("pekko-remote*")):
         print(f"peers: installing Pekko {PEKKO_VERSION}", file=sys.stderr)
         output_of("mvn", "-q", "-B", "-f", shutil.copy(SOURCES / "pom.xml", BUILD), f"-Dmaven.repo.local={BUILD}/maven",
                   f"-Dpekko.version={PEKKO_VERSION}", f"-DoutputDirectory={jars}",
@@ -121,11 +121,18 @@ def cell_of(samples: list[tuple[float, float]]) -> str:
     return f"{float(f'{median(rates):.3g}'):,.0f}/s ({spread:.0%}), {median(p99s):,.0f} us{mark}"
 
 
-def print_heading(is_quick: bool) -> None:
+def print_rows(head: list[str], rows: list[list[str]]) -> None:
+    print("", *(f"| {' | '.join(row)} |" for row in [head, ["---"] * len(head), *rows]), sep="\n", flush=True)
+
+
+def machine() -> str:
     model = re.search(r"^model name\s*: (.*)", Path("/proc/cpuinfo").read_text(), re.MULTILINE)
+    return f"{model[1] if model else platform.machine()}, {len(os.sched_getaffinity(0))} cores"
+
+
+def print_heading(is_quick: bool) -> None:
     caf_version = output_of("dpkg-query", "-W", "-f", "${Version}", "libcaf-dev")
-    print(f"{model[1] if model else platform.machine()}, {len(os.sched_getaffinity(0))} cores. CAF {caf_version}, "
-          f"Erlang/OTP {ERLANG_VERSION}, Pekko {PEKKO_VERSION} on OpenJDK {JDK_VERSION}.")
+    print(f"{machine()}. CAF {caf_version}, Erlang/OTP {ERLANG_VERSION}, Pekko {PEKKO_VERSION} on OpenJDK {JDK_VERSION}.")
     print("A quick run only checks the programs. Its figures mean nothing." if is_quick else
           f"A cell has the median rate of {PROCESSES} processes, their range as a fraction of it, and their median p99.")
     print("(!): The p99 is below the mean. It hides a few long waits, such as those of clients that starve.")

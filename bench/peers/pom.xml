@@ -14,5 +14,10 @@
       <artifactId>pekko-stream_2.13</artifactId>
       <version>${pekko.version}</version>
     </dependency>
+    <dependency>
+      <groupId>org.apache.pekko</groupId>
+      <artifactId>pekko-remote_2.13</artifactId>
+      <version>${pekko.version}</version>
+    </dependency>
   </dependencies>
 </project>

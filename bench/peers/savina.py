@@ -8,7 +8,7 @@ from pathlib import Path
 from statistics import geometric_mean, mean, median
 from typing import NamedTuple
 
-from main import BUILD, SOURCES, prepare_java
+from main import BUILD, SOURCES, prepare_java, print_rows
 
 SIZES = {"ping_pong": 40_000, "ring": 100_000, "counting": 200_000, "fork_join": 40_000, "throughput": 2_500,
          "chameneos": 20_000, "big": 400,
@@ -107,10 +107,6 @@ def means_of(rounds: Rounds, names: list[str]) -> list[float]:
 def rate_cells(means: list[float]) -> list[str]:
     """The rate of the first contestant against each other one."""
     return ["", *(f"{seconds / means[0]:.2f}" for seconds in means[1:])]
-
-
-def print_rows(head: list[str], rows: list[list[str]]) -> None:
-    print("", *(f"| {' | '.join(row)} |" for row in [head, ["---"] * len(head), *rows]), sep="\n", flush=True)
 
 
 def print_table(rounds: Rounds, names: list[str], threads: int) -> None:

@@ -1,0 +1,97 @@
+// The server and the client of README.md as two nodes of a cluster. Only the server runs the services.
+
+#include <troupe/cluster.hpp>
+
+#include <google/protobuf/wrappers.pb.h>
+
+#include "bench/remote/commands.hpp"
+
+namespace troupe::bench::remote {
+namespace {
+
+using request = google::protobuf::BytesValue;
+using response = google::protobuf::Int64Value;
+using receiver_list = std::vector<service<request, response>>;
+
+struct counter {
+  response count;
+  int last_round = 0;
+
+  response operator()(const request& message) {
+    server_tally().add(message.value().size(), last_round);
+    count.set_value(count.value() + 1);
+    return count;
+  }
+  [[nodiscard]] response save() const { return count; }
+  void restore(const response& saved) { count = saved; }
+};
+
+request request_of(std::string payload) {
+  request message;
+  message.set_value(std::move(payload));
+  return message;
+}
+
+options options_of(const process_plan& plan) {
+  const auto address = [](std::uint16_t port) { return "127.0.0.1:" + std::to_string(port); };
+  options settings;
+  settings.log.level = "error";
+  settings.node.name = plan.is_server ? "server" : "client";
+  settings.node.scheduler_threads = 1;
+  settings.cluster.listen = address(plan.listen_port);
+  settings.cluster.advertise = address(plan.advertised_port);
+  if (!plan.is_server) settings.cluster.join = address(plan.server_port);
+  settings.cluster.heartbeat_interval =
+      std::chrono::seconds(1);  // A busy machine suspects no node.
+  if (plan.certificates.empty()) return settings;
+  settings.cluster.certificate_file = plan.certificates / "node.pem";
+  settings.cluster.key_file = plan.certificates / "node.key";
+  settings.cluster.ca_file = plan.certificates / "ca.pem";
+  return settings;
+}
+
+void call_next(const receiver_list& receivers, caller& loop) {
+  if (!loop.begin_call()) return;
+  receivers[loop.receiver].call(request_of(loop.messages.payload()), call_timeout,
+                                [&receivers, &loop](const result<response>& count) {
+                                  if (!count) fail(count.error().text);
+                                  loop.end_call(count->value());
+                                  call_next(receivers, loop);
+                                });
+}
+
+[[noreturn]] void run_server(cluster_node& host) {
+  host.add<counter>("small");
+  host.add<counter>("large");
+  host.add_keyed<counter>("keys");
+  execute_commands();
+}
+
+[[noreturn]] void run_client(const cluster_node& host) {
+  receiver_list receivers{host.service<request, response>("small"),
+                          host.service<request, response>("large")};
+  const auto keys = host.service<request, response>("keys");
+  for (std::size_t key = 0; key < key_count; ++key)
+    receivers.push_back(keys.for_key(std::to_string(key)));
+  // This call waits until the node has joined.
+  if (const auto count = receivers[first_key].call({}, call_timeout); !count)
+    fail(count.error().text);
+  const auto send = [&](std::size_t receiver, std::string payload) {
+    if (const error problem = receivers[receiver].send(request_of(std::move(payload))))
+      fail(problem.text);
+  };
+  execute_commands({[&](caller& loop) { call_next(receivers, loop); }, send});
+}
+
+}  // namespace
+}  // namespace troupe::bench::remote
+
+int main(int argc, char** argv) try {
+  namespace remote = troupe::bench::remote;
+  const remote::process_plan plan = remote::parse_plan(argc, argv);
+  troupe::cluster_node host(remote::options_of(plan));
+  if (plan.is_server) remote::run_server(host);
+  remote::run_client(host);
+} catch (const std::exception& problem) {
+  troupe::bench::remote::fail(problem.what());
+}
