@@ -1,5 +1,6 @@
 #pragma once
 
+#include <troupe/actor_life.hpp>
 #include <troupe/interface.hpp>
 #include <troupe/key_timers.hpp>
 #include <troupe/log.hpp>
@@ -56,6 +57,46 @@ struct call_control {
   chunk_callback on_chunk = {};  // empty without a reader
 };
 
+struct received_sends {
+  wire::Call call;  // what they have in common
+  wire::SendBatch batch;
+};
+
+/// The sends of a batch from `first` on.
+struct send_series {
+  std::shared_ptr<const received_sends> sends = {};
+  int first = 0;
+  duration time{0};            // of each
+  time_point last_start = {};  // of all but the first
+};
+/// Gets how many have succeeded, and the failure of the next one, if that was tried.
+using series_callback = std::function<void(int succeeded, std::optional<wire::Reply> failure)>;
+
+/// The actors in the memory of this node, which take messages from other nodes like local ones.
+class local_actors : public interface {
+ public:
+  /// Gets `nullopt` and the call if the mailbox has left that to the cluster.
+  using call_callback = std::function<void(std::optional<wire::Reply>, wire::Call&&)>;
+
+  /// These two keep their order for one service. `done` comes later.
+  virtual void call(wire::Call&& call, time_point deadline, std::stop_token cancel,
+                    call_callback done) = 0;
+  /// Each send begins when the last has ended or released its key. It also takes a stateless service.
+  virtual void run_sends(send_series series, series_callback done) = 0;
+
+  /// Answers a question about an actor that is on this node if it lives. One without a life gets `new_life`, unless that is 0.
+  [[nodiscard]] virtual wire::Life find_life(const std::string& service, const wire::Life& question,
+                                             std::uint64_t new_life) = 0;
+  /// For a key that has arrived.
+  virtual void set_life(const std::string& service, const std::string& key, std::uint64_t life) = 0;
+  /// This node was declared down.
+  virtual void end_spawned() = 0;
+
+  /// The payload of a notice.
+  [[nodiscard]] virtual std::string encode(const actor_down& down, bool names_its_type) const = 0;
+  virtual void count_losses(const std::string& service, const error& reason, std::size_t count) = 0;
+};
+
 class local_services : public interface {
  public:
   using callback = std::function<void(wire::Reply&&, key_state&&)>;
@@ -63,6 +104,8 @@ class local_services : public interface {
   /// Calls `done` exactly once. After a success of a keyed service it gets the new state.
   virtual void execute(wire::Call&& call, time_point deadline, key_state state,
                        call_control control, callback done) = 0;
+  /// Null if all messages take the way of `execute`, and nothing can be watched.
+  [[nodiscard]] virtual local_actors* actors() { return nullptr; }
   /// For a service with keys in memory.
   [[nodiscard]] virtual std::unique_ptr<key_lender> lender_of(const std::string& service) = 0;
   /// The singleton may run until this time. The fencing number 0 stops it.

@@ -19,6 +19,8 @@ bool can_execute(const wire::Order& order, const wire::Offer& offer) {
     case wire::Order::INVALIDATE:
     case wire::Order::INVALIDATE_ALL: return offer.kind() == wire::Offer::STATELESS;
     case wire::Order::FETCH_KEY: return offer.kind() == wire::Offer::KEYED_IN_MEMORY;
+    case wire::Order::CHECK_LIVES: return can_be_watched(offer);
+    case wire::Order::ADOPT_WATCHES: return is_keyed(offer);
     case wire::Order::LIST_KEYS:
     case wire::Order::RESET_KEY: return is_keyed(offer);
     case wire::Order::FIND_CIRCLE: return is_keyed(offer) && order.path_size() > 1;
@@ -40,7 +42,7 @@ void incoming_calls::offer(wire::Offer added, const key_limits& limits) {
   added.set_knows_identities(true);
   added.set_knows_backlogs(is_keyed(added));
   added.set_knows_tag_column(added.kind() == wire::Offer::KEYED_IN_STORE);
-  added.set_knows_send_batches(added.kind() == wire::Offer::KEYED_IN_MEMORY);
+  added.set_knows_send_batches(true);
   if (is_keyed(added)) {
     keyed_service& keys = keyed_.try_emplace(name, parts_, name, slots_, absences_).first->second;
     keys.in_memory.configure(limits);
@@ -130,10 +132,36 @@ void incoming_calls::serve(wire::Call&& call, const std::stop_token& cancel, rep
   execute(std::move(call), deadline, cancel, std::move(done), std::move(on_chunk));
 }
 
+// The cluster searches cycles of keys among the calls that wait in its own queue.
+bool incoming_calls::may_enter_mailbox(const wire::Call& call, const wire::Offer& offer) {
+  if (parts_.context.services.actors() == nullptr || call.has_order() ||
+      call.handover_version() != 0 || call.handovers_size() > 0)
+    return false;
+  if (offer.kind() == wire::Offer::SPAWNED) return true;
+  return offer.kind() == wire::Offer::KEYED_IN_MEMORY && !call.key().empty() &&
+         !call.has_awaited_by() && !call.needs_state() && call.identity().outbox().empty() &&
+         keyed_.at(call.service()).in_memory.is_open_to(call.key());
+}
+
+void incoming_calls::call_actor(wire::Call&& call, time_point deadline,
+                                const std::stop_token& cancel, reply_callback done) {
+  parts_.context.services.actors()->call(
+      std::move(call), deadline, cancel,
+      [this, deadline, cancel, done = std::move(done)](std::optional<wire::Reply> reply,
+                                                       wire::Call&& left) mutable {
+        if (reply) return done(*std::move(reply));
+        memory_keys* const keys = keys_in_memory(left.service());
+        if (keys == nullptr) return done(misrouted("the service no longer runs on this member"));
+        keys->submit(std::move(left), deadline, cancel, std::move(done));
+      });
+}
+
 bool incoming_calls::run_sends(send_series series, series_callback done) {
   const wire::Call& call = series.sends->call;
-  if (call.has_order() || call.key().empty() || check(call) || !keyed_.contains(call.service()))
-    return false;
+  local_actors* const actors = parts_.context.services.actors();
+  if (actors == nullptr || call.has_order() || check(call)) return false;
+  const wire::Offer& offer = *parts_.directory.own_offer(call.service());
+  if (offer.kind() != wire::Offer::STATELESS && !may_enter_mailbox(call, offer)) return false;
   const call_slots::slot slot{.bytes = series.sends->batch.ByteSizeLong()};
   if (slots_.acquire(slot, call.priority())) return false;
   auto finish = [this, slot, done = std::move(done)](int succeeded,
@@ -143,10 +171,8 @@ bool incoming_calls::run_sends(send_series series, series_callback done) {
                          static_cast<std::uint64_t>(succeeded) + (failure ? 1 : 0));
     done(succeeded, std::move(failure));
   };
-  memory_keys& keys = keyed_.at(call.service()).in_memory;
-  const bool has_begun = keys.run_sends(std::move(series), std::move(finish));
-  if (!has_begun) slots_.release(slot);
-  return has_begun;
+  actors->run_sends(std::move(series), std::move(finish));
+  return true;
 }
 
 void incoming_calls::execute(wire::Call&& call, time_point deadline, const std::stop_token& cancel,
@@ -169,6 +195,10 @@ void incoming_calls::execute(wire::Call&& call, time_point deadline, const std::
       *reply.mutable_load() = parts_.context.services.load_of(service);
     done(std::move(reply));
   };
+  if (call.order().kind() >= wire::Order::CHECK_LIVES) return respond(on_watch_order(call));
+  // The queue of the cluster confirms a single send when it releases its key.
+  if (may_enter_mailbox(call, offer) && !(call.one_way() && is_keyed(offer)))
+    return call_actor(std::move(call), deadline, cancel, std::move(respond));
   if (!is_keyed(offer)) {
     return context.services.execute(std::move(call), deadline, {},
                                     {.cancel = cancel, .on_chunk = std::move(on_chunk)},
@@ -206,6 +236,9 @@ void incoming_calls::apply_placement() {
   const member& self = parts_.members.self();
   const std::uint64_t former_incarnation = std::exchange(incarnation_, self.record.incarnation());
   absences_.note_owners();
+  if (local_actors* const actors = parts_.context.services.actors();
+      actors != nullptr && was_evicted)
+    actors->end_spawned();
   for (auto& [name, keys] : keyed_) {
     const bool is_offered = parts_.directory.own_offer(name) != nullptr;
     if (!is_offered || self.has_left() || (self.is_gone() && self.record.leaving())) {
@@ -263,14 +296,27 @@ std::size_t incoming_calls::keys() const {
   return total;
 }
 
-std::map<std::string, std::vector<key_report>> incoming_calls::worst_keys(std::size_t count) {
-  std::map<std::string, std::vector<key_report>> out;
+void incoming_calls::find_worst_keys(std::size_t count,
+                                     const std::function<void(const key_reports&)>& done) {
+  if (keyed_.empty()) return done({});
+  const auto found = std::make_shared<key_reports>();
   for (auto& named : keyed_) {
     named.second.in_memory.read_news();
     key_table& table = keys_of(named.first);
-    out[named.first] = table.troubles().worst(table, count);
+    table.troubles().find_worst(
+        table, count,
+        [found, done, name = named.first, services = keyed_.size()](std::vector<key_report> worst) {
+          (*found)[name] = std::move(worst);
+          if (found->size() == services) done(*found);
+        });
   }
-  return out;
+}
+
+memory_keys* incoming_calls::keys_in_memory(const std::string& service) {
+  const wire::Offer* const offer = parts_.directory.own_offer(service);
+  return offer != nullptr && offer->kind() == wire::Offer::KEYED_IN_MEMORY
+             ? &keyed_.at(service).in_memory
+             : nullptr;
 }
 
 std::vector<pending_entry> incoming_calls::troubled_timers(std::size_t limit) const {

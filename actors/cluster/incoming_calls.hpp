@@ -42,12 +42,18 @@ class incoming_calls final : private incoming_sends::receivers {
 
   [[nodiscard]] std::size_t size() const noexcept { return slots_.size(); }
   [[nodiscard]] std::size_t keys() const;
-  /// By service.
-  [[nodiscard]] std::map<std::string, std::vector<key_report>> worst_keys(std::size_t count);
+  using key_reports = std::map<std::string, std::vector<key_report>>;  // by service
+  /// May call `done` before it returns.
+  void find_worst_keys(std::size_t count, const std::function<void(const key_reports&)>& done);
+  /// Null unless this node runs the service with keys in memory.
+  [[nodiscard]] memory_keys* keys_in_memory(const std::string& service);
   /// Those of keys in memory that have failed, or are dead letters.
   [[nodiscard]] std::vector<pending_entry> troubled_timers(std::size_t limit) const;
   /// Whether the node has no lease and no key that another node can take.
   [[nodiscard]] bool has_handed_over() const;
+
+  /// Executes CHECK_LIVES and ADOPT_WATCHES.
+  std::function<wire::Reply(const wire::Call&)> on_watch_order;
 
  private:
   /// The offer says which of the two gets the calls.
@@ -65,6 +71,9 @@ class incoming_calls final : private incoming_sends::receivers {
   [[nodiscard]] std::optional<wire::Reply> check(const wire::Call& call);
   void execute(wire::Call&& call, time_point deadline, const std::stop_token& cancel,
                reply_callback done, chunk_callback on_chunk);
+  [[nodiscard]] bool may_enter_mailbox(const wire::Call& call, const wire::Offer& offer);
+  void call_actor(wire::Call&& call, time_point deadline, const std::stop_token& cancel,
+                  reply_callback done);
   [[nodiscard]] bool run_sends(send_series series, series_callback done) override;
   void serve_alone(wire::Call&& call, time_point deadline, const std::stop_token& cancel,
                    reply_callback done) override {

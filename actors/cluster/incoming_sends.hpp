@@ -5,7 +5,6 @@
 #include <optional>
 
 #include "actors/cluster/cluster_parts.hpp"
-#include "actors/cluster/keys/key_lender.hpp"
 
 namespace troupe::cluster {
 
@@ -18,10 +17,10 @@ class incoming_sends {
   /// No send of a batch begins later than this after the first.
   static constexpr duration max_batch_time = std::chrono::milliseconds(100);
 
-  /// The two ways to a key.
+  /// The two ways to a receiver.
   class receivers : public interface {
    public:
-    /// See `key_lender::run_sends`.
+    /// See `local_actors::run_sends`. After false, `done` is not called.
     [[nodiscard]] virtual bool run_sends(send_series series, series_callback done) = 0;
     /// For one send, as if it had come alone. A success does not come before it returns.
     virtual void serve_alone(wire::Call&& call, time_point deadline, const std::stop_token& cancel,

@@ -26,8 +26,20 @@ error member_choice::no_route(const open_call& open, errc code, std::string_view
                      members_.is_partitioned() ? "; this node is partitioned" : ""})});
 }
 
+// The address of an actor may arrive a moment before the record of its member.
+bool member_choice::has_lost_its_node(const open_call& open) {
+  constexpr std::uint32_t pauses_for_record = 10;
+  const member* const target = members_.table().find(open.fixed_target);
+  return target != nullptr ? target->is_gone()
+                           : members_.self().is_up() && open.pauses >= pauses_for_record;
+}
+
 result<std::vector<provider>> member_choice::candidates_for(const open_call& open) {
   const auto& call = open.frame.call();
+  if (call.to_spawned() && has_lost_its_node(open)) {
+    return caused_by(failure_cause::ended_actor,
+                     {errc::unavailable, "the actor has ended (node_gone)"});
+  }
   const auto* placement = directory_.find(call.service());
   if (placement == nullptr)
     return no_route(open, errc::unavailable, "runs on no member that this node knows");

@@ -44,6 +44,7 @@ class member_choice {
   [[nodiscard]] const calls_of_hops& calls_by_hop() const noexcept { return calls_by_hop_; }
 
  private:
+  [[nodiscard]] bool has_lost_its_node(const open_call& open);
   [[nodiscard]] result<std::vector<provider>> candidates_for(const open_call& open);
   [[nodiscard]] const member* hop_to(const member& target);
   [[nodiscard]] provider balance(const open_call& open, std::vector<provider> candidates);

@@ -55,6 +55,7 @@ void outgoing_calls::start(call_request&& request) {
         });
   }
   open.fixed_target = call.target();
+  open.losses = open.request.earlier_losses;
   budget_.first_attempt(context_.now);
   if (open.request.local_rejection) {
     open.may_have_run = open.request.local_rejection.may_have_run;
@@ -111,7 +112,8 @@ void outgoing_calls::dispatch(open_call& open) {
   if (!chosen) {
     const bool is_unknown =
         directory_.find(service) == nullptr && members_.self().is_up() && !request.has_one_attempt;
-    if (is_unknown || members_.self().has_left() || chosen.error().code != errc::unavailable) {
+    if (is_unknown || members_.self().has_left() || chosen.error().code != errc::unavailable ||
+        chosen.error().cause == failure_cause::ended_actor) {
       return finish(open, failure(chosen.error()));
     }
     return pause(open, chosen.error());

@@ -12,8 +12,18 @@ namespace {
 constexpr std::size_t max_bytes_of_sends = 128U << 10U;  // in a batch of more than one
 constexpr duration first_send_pause = std::chrono::milliseconds(2);
 
-bool takes_batches(const wire::Offer& offer) {
-  return offer.kind() == wire::Offer::KEYED_IN_MEMORY && offer.knows_send_batches();
+/// Null if there is a choice.
+const provider* only_receiver(const wire::Call& call, const service_placement& placement) {
+  if (call.target().empty() && is_keyed(*placement.providers.front().offer))
+    return call.key().empty() ? nullptr : owner_of(call.key(), placement.owners);
+  const provider* found = nullptr;
+  for (const provider& candidate : placement.providers) {
+    if (candidate.offer->standby() ||
+        (!call.target().empty() && candidate.node->name() != call.target()))
+      continue;
+    if (std::exchange(found, &candidate) != nullptr) return nullptr;
+  }
+  return found;
 }
 
 void add_sends(wire::SendBatch& batch, std::deque<queued_send>& sends, std::size_t max_count,
@@ -62,13 +72,13 @@ void outgoing_sends::forget_gone_members() {
   });
 }
 
-const member* outgoing_sends::batch_receiver_for(const wire::Call& call) const {
+const provider* outgoing_sends::batch_receiver_for(const wire::Call& call) const {
   const service_placement* const placement = parts_.directory.find(call.service());
-  if (placement == nullptr || call.key().empty() || !call.target().empty() ||
-      parts_.members.self().record.state() == wire::Member::JOINING)
+  if (placement == nullptr || parts_.members.self().record.state() == wire::Member::JOINING)
     return nullptr;
-  const provider* const owner = owner_of(call.key(), placement->owners);
-  return owner != nullptr && takes_batches(*owner->offer) ? owner->node : nullptr;
+  const provider* const found = only_receiver(call, *placement);
+  return found != nullptr && found->offer->knows_send_batches() && !stores_keys(*found) ? found
+                                                                                        : nullptr;
 }
 
 bool outgoing_sends::is_still_served(const turn& current, const std::string& service) const {
@@ -96,13 +106,17 @@ void outgoing_sends::attempt(position open) {
     return give_up(open, current.unsettled,
                    caused_by(reason.cause, {errc::unavailable, reason.text}));
   }
+  if (current.unsettled > 0 && !is_still_served(current, call.service())) {
+    if (!current.is_repeatable) return give_up(open, current.unsettled, lost_link(current.member));
+    open->repeated = current.unsettled;
+  }
+  if (open->repeated > 0) return send_alone(open, current);
   if (current.unsettled == 0) {
-    const member* const owner = batch_receiver_for(call);
-    if (owner == nullptr) return send_alone(open, current);
-    current.member = owner->name();
-    current.node_id = owner->record.node_id();
-  } else if (!is_still_served(current, call.service())) {
-    return give_up(open, current.unsettled, lost_link(current.member));
+    const provider* const receiver = batch_receiver_for(call);
+    if (receiver == nullptr) return send_alone(open, current);
+    current.member = receiver->node->name();
+    current.node_id = receiver->node->record.node_id();
+    current.is_repeatable = receiver->offer->repeatable() && !can_be_watched(*receiver->offer);
   }
   send_batch(open, current);
 }
@@ -111,15 +125,19 @@ void outgoing_sends::send_alone(position open, turn& current) {
   queued_send& first = open->sends.front();
   wire::Call call = open->request.call;
   set_send(call, std::move(first.content));
+  const std::size_t earlier_losses = std::min<std::size_t>(open->repeated, 1);
+  open->repeated -= earlier_losses;
   parts_.calls.start({.call = std::move(call),
                       .deadline = current.deadline,
                       .done =
                           [this, open](const wire::Reply& reply) {
-                            open->request.sends->end(1, error_in(reply));
+                            const error problem = error_in(reply);
+                            open->request.sends->end(sends_that_share(problem, 1, *open), problem);
                             end_turn(open, {});
                           },
                       .cancel = open->request.cancel,
-                      .observer = first.observer});
+                      .observer = first.observer,
+                      .earlier_losses = earlier_losses});
 }
 
 // A further attempt brings only the first send. That is enough to learn the outcome of all.
@@ -200,9 +218,16 @@ void outgoing_sends::pause(position open, turn& current, error reason) {
       open);
 }
 
-// It takes the first send at least.
+// An actor that has ended takes none of the rest.
+std::size_t outgoing_sends::sends_that_share(const error& problem, std::size_t count,
+                                             const delivery& open) {
+  const bool has_ended = open.request.call.to_spawned() && !problem.may_have_run &&
+                         is_caused_by(failure_cause::ended_actor, problem);
+  return has_ended ? open.sends.size() : std::max<std::size_t>(count, 1);
+}
+
 void outgoing_sends::give_up(position open, std::size_t count, const error& reason) {
-  count = std::max<std::size_t>(count, 1);
+  count = sends_that_share(reason, count, *open);
   if (is_retryable(reason.code)) parts_.context.count(event::call_failed, count);
   open->request.sends->end(count, reason);
   end_turn(open, {});

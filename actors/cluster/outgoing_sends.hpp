@@ -9,11 +9,12 @@
 
 namespace troupe::cluster {
 
-/// Delivers the sends of a `send_group` in their order. A key in memory gets them in batches, of which one is under way.
-/// Any other receiver, and an older member, gets one call for each.
+/// Delivers the sends of a `send_group` in their order. They travel in batches, of which one is under way.
+/// A stored key, a service that several members run, and an older member get one call for each.
 ///
 /// If the reply to a batch is lost, the batch comes again to the same process, which has kept its outcome. So each send
-/// takes effect once. If that process is gone, the whole batch counts as lost.
+/// takes effect once. If that process is gone, the whole batch counts as lost, unless it was for a service that allows
+/// a second attempt.
 class outgoing_sends {
  public:
   explicit outgoing_sends(cluster_parts parts) : parts_(parts) {}
@@ -36,6 +37,7 @@ class outgoing_sends {
     std::string member = {};  // that got the latest attempt, with its node id
     std::uint64_t node_id = 0;
     std::size_t unsettled = 0;  // sends that this member may have begun. No other one may get them.
+    bool is_repeatable = false;  // in another process
     std::uint32_t losses = 0;
     std::uint32_t pauses = 0;
     error wait_reason = {};
@@ -44,11 +46,12 @@ class outgoing_sends {
     call_request request;
     std::deque<queued_send>& sends;
     std::size_t window = max_batch_sends;
+    std::size_t repeated = 0;  // sends of a batch that was lost with its process. They go alone.
     std::optional<turn> current = {};
   };
   using position = std::list<delivery>::iterator;
 
-  [[nodiscard]] const member* batch_receiver_for(const wire::Call& call) const;
+  [[nodiscard]] const provider* batch_receiver_for(const wire::Call& call) const;
   [[nodiscard]] bool is_still_served(const turn& current, const std::string& service) const;
   void attempt(position open);
   void send_alone(position open, turn& current);
@@ -56,6 +59,8 @@ class outgoing_sends {
   void receive(position open, turn& current, std::size_t count, const wire::Reply& reply);
   void settle(position open, turn& current, const wire::BatchOutcome& outcome);
   void pause(position open, turn& current, error reason);
+  [[nodiscard]] static std::size_t sends_that_share(const error& problem, std::size_t count,
+                                                    const delivery& open);
   void give_up(position open, std::size_t count, const error& reason);
   void end_turn(position open, duration delay);
 

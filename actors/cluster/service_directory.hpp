@@ -35,6 +35,9 @@ void prefer(std::vector<provider>& candidates, Property has_property) {
 }
 
 [[nodiscard]] bool is_keyed(const wire::Offer& offer);
+[[nodiscard]] inline bool can_be_watched(const wire::Offer& offer) {
+  return offer.kind() == wire::Offer::KEYED_IN_MEMORY || offer.kind() == wire::Offer::SPAWNED;
+}
 [[nodiscard]] bool stores_keys(const provider& candidate);
 /// The same on all machines and in all versions.
 [[nodiscard]] std::uint64_t stable_hash(std::string_view bytes);

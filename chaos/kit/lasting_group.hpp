@@ -75,6 +75,12 @@ class lasting_client final : public detail::standalone_client {
   [[nodiscard]] std::string_view key_name() const override { return key_; }
   [[nodiscard]] error watch_key(const std::shared_ptr<service_client>& watcher,
                                 const detail::any_value& notice) override;
+  void unwatch_key(const std::shared_ptr<service_client>& watcher) override {
+    if (host_->exists) find_()->unwatch_key(watcher);
+  }
+  [[nodiscard]] std::shared_ptr<service_client> current() const override {
+    return host_->exists ? find_() : nullptr;
+  }
   [[nodiscard]] std::shared_ptr<detail::key_cell> key_in_memory() override;
   /// The actor ends with the start of the node that has it.
   [[nodiscard]] std::shared_ptr<service_client> spawn(detail::spawn_order& order) override;

@@ -9,7 +9,8 @@ troupe_library(troupe_cluster_tls SOURCES tls.cpp certificates.cpp LIBRARIES tro
 troupe_actor_library(troupe_cluster
   SOURCES node_addresses.cpp socket_network.cpp cluster_actor.cpp local_service.cpp cluster_hub.cpp
           cluster_client.cpp cluster_metrics.cpp cluster_routes.cpp cluster_module.cpp cluster_api.cpp lease_slot.cpp
-          cluster_driver.cpp simulated_actor.cpp hop_spans.cpp keys/clustered_keys.cpp keys/send_run.cpp open_messages.cpp cluster_send.cpp keys/listing_route.cpp
+          cluster_driver.cpp simulated_actor.cpp hop_spans.cpp keys/clustered_keys.cpp actors/send_run.cpp actors/node_actors.cpp actors/cluster_watches.cpp ordered_jobs.cpp paced_tasks.cpp
+          open_messages.cpp cluster_send.cpp keys/listing_route.cpp
           quarantine/quarantine_table.cpp quarantine/node_quarantine.cpp quarantine/quarantine_routes.cpp keys/key_inspection.cpp
           topics/topic_api.cpp topics/topic_parts.cpp topics/topic_publisher.cpp topics/topic_subscription.cpp topics/stored_topic.cpp
           keys/saved_state.cpp store_witness.cpp loss_reports.cpp

@@ -140,6 +140,14 @@ std::shared_ptr<detail::service_client> cluster_handle::make_client(
       target{.hub = hub, .service = name, .codecs = std::move(codecs), .calls = calls}));
 }
 
+detail::found_client cluster_handle::client_at(std::string_view address,
+                                               const detail::service_codecs& codecs) const {
+  if (is_worker_process())
+    return error{errc::bad_input, "an isolated worker cannot reach the actors of its node"};
+  return detail::client_at(*module_.services().implementation()->environment().names, address,
+                           codecs);
+}
+
 void cluster_handle::add_keyed_service(const std::string& name, const keyed_options& settings,
                                        const detail::service_codecs& codecs,
                                        detail::keyed_factory make, detail::suspension_test suspends,

@@ -2,13 +2,14 @@
 
 #include <troupe/support/text.hpp>
 
+#include "runtime/cluster/actors/cluster_watches.hpp"
 #include "runtime/cluster/cluster_send.hpp"
-#include "runtime/cluster/keys/clustered_keys.hpp"
 #include "runtime/cluster/hop_spans.hpp"
-#include "runtime/service/worker/chunk_sink.hpp"
+#include "runtime/cluster/keys/clustered_keys.hpp"
 #include "runtime/service/calls/dispatcher.hpp"
 #include "runtime/service/keys/key_checkout.hpp"
 #include "runtime/service/keys/key_client.hpp"
+#include "runtime/service/worker/chunk_sink.hpp"
 
 namespace troupe::cluster {
 namespace {
@@ -174,6 +175,7 @@ void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target
   if (!key.empty()) call.set_key(key);
   const auto awaiting = link_to_awaiting_key(call);
   call.set_target(target->calls.member);
+  call.set_to_spawned(target->is_spawned);
   call.set_payload(*std::move(payload));
   auto spans = hop_spans::start(target->hub->traces, request.trace, call);
   // The attributes may hold what forwards a cancellation.
@@ -191,7 +193,7 @@ void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target
   };
   sent.observer = std::move(spans);
   target->hub->call(std::move(sent));
-  if (open_messages& messages = target->hub->messages; !key.empty() && messages.sends() > 0)
+  if (open_messages& messages = target->hub->messages; messages.sends() > 0)
     messages.note_call(open_messages::receiver_hash(target->service, key));
 }
 
@@ -286,6 +288,7 @@ error post_to_cluster(const cluster_client::target& target, const std::string& k
     wire::Call call = make_call(target.service, target.codecs, request);
     call.set_key(key);
     call.set_target(target.calls.member);
+    call.set_to_spawned(target.is_spawned);
     return call;
   };
   return start_send(target.hub,
@@ -364,18 +367,56 @@ std::shared_ptr<detail::service_client> cluster_client::client_of_key(
   return client;
 }
 
+wire::Watch cluster_client::watch_record() const {
+  wire::Watch record;
+  record.set_service(target_->service);
+  record.set_member(std::string(address().member));
+  record.mutable_watched()->set_key(key_);
+  record.mutable_watched()->set_may_begin(is_unused_);
+  return record;
+}
+
+// A key of this node gets its life at once, so that the next message cannot end it unnoticed.
 error cluster_client::watch_key(const std::shared_ptr<detail::service_client>& watcher,
                                 const detail::any_value& notice) {
   const auto desired = target_->hub->desired.get();
   const local_service* local = desired->find(target_->service);
-  if (key_kept_here(local, *target_, key_, {}) == nullptr || !local->keys_in_cluster->is_own(key_))
+  if (key_.empty() || key_.size() > incoming_calls::max_key_bytes ||
+      !target_->codecs.is_serializable() || (local != nullptr && !can_be_watched(local->offer)))
     return hosted_client::watch_key(watcher, notice);
+  wire::Watch record = watch_record();
+  if (key_kept_here(local, *target_, key_, {}) != nullptr) {
+    if (detail::envelope_of<detail::notice_maker>(notice) == nullptr &&
+        local->keys_in_cluster->is_own(key_))
+      return watch_on_this_node(*local, watcher, notice);
+    const auto cell = local->keys->directory().find_or_add(std::string(key_));
+    const bool is_reached = !has_open_messages(*target_, key_);
+    const std::uint64_t new_life = random_life(*target_->hub);
+    const std::lock_guard hold(cell->lock);
+    if (is_reached && (cell->exists() || is_unused_) && local->keys->gate().admits(*cell))
+      record.mutable_watched()->set_life(mark_life(target_->hub, *cell, new_life));
+  }
+  error problem = start_watch(target_->hub, std::move(record), watcher, notice);
+  target_->hub->messages.note_call(open_messages::receiver_hash(target_->service, key_));
+  return problem;
+}
+
+void cluster_client::unwatch_key(const std::shared_ptr<detail::service_client>& watcher) {
+  if (const std::shared_ptr<detail::key_cell> cell = key_in_memory())
+    detail::key_watches::cancel(*cell, *watcher);
+  if (!key_.empty()) cancel_watch(target_->hub, watch_record(), watcher);
+}
+
+error cluster_client::watch_on_this_node(const local_service& local,
+                                         const std::shared_ptr<detail::service_client>& watcher,
+                                         const detail::any_value& notice) {
   const bool may_begin = has_open_messages(*target_, key_);
-  const auto cell = local->keys->directory().find_or_add(std::string(key_));
-  error problem = local->keys->watches().add(*cell, watcher, notice, is_unused_ || may_begin);
+  const auto cell = local.keys->directory().find_or_add(std::string(key_));
+  error problem = local.keys->watches().add(*cell, watcher, notice, is_unused_ || may_begin);
   if (may_begin) {
-    target_->hub->messages.after_last(open_messages::receiver_hash(target_->service, key_),
-                                      [keys = local->keys, key = key_] { detail::end_key_unless_begun(*keys, key); });
+    target_->hub->messages.after_last(
+        open_messages::receiver_hash(target_->service, key_),
+        [keys = local.keys, key = key_] { detail::end_key_unless_begun(*keys, key); });
   }
   return problem;
 }

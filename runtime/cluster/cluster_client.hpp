@@ -15,6 +15,7 @@ class cluster_client final : public detail::standalone_client, public detail::dr
     detail::service_codecs codecs;
     call_options calls;
     bool uses_routing_key = false;  // see `by_routing_key`
+    bool is_spawned = false;        // Its keys are actors that stay on `calls.member`.
   };
 
   explicit cluster_client(std::shared_ptr<const target> called, std::string key = {})
@@ -41,10 +42,19 @@ class cluster_client final : public detail::standalone_client, public detail::dr
   [[nodiscard]] std::string_view key_name() const override { return key_; }
   [[nodiscard]] error watch_key(const std::shared_ptr<detail::service_client>& watcher,
                                 const detail::any_value& notice) override;
+  void unwatch_key(const std::shared_ptr<detail::service_client>& watcher) override;
   [[nodiscard]] std::shared_ptr<detail::key_cell> key_in_memory() override;
-  [[nodiscard]] detail::service_address address() const override { return {target_->service}; }
+  [[nodiscard]] detail::service_address address() const override {
+    return {target_->service, nullptr,
+            target_->is_spawned ? std::string_view(target_->calls.member) : std::string_view()};
+  }
+  [[nodiscard]] const target& called() const noexcept { return *target_; }
 
  private:
+  [[nodiscard]] wire::Watch watch_record() const;
+  [[nodiscard]] error watch_on_this_node(const local_service& local,
+                                         const std::shared_ptr<detail::service_client>& watcher,
+                                         const detail::any_value& notice);
   /// Checks a call or a send, and completes its ids and attributes.
   [[nodiscard]] error prepare(detail::outgoing_request& request);
   [[nodiscard]] error try_send(detail::outgoing_request& request,

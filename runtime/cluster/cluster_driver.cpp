@@ -12,6 +12,21 @@
 #include "runtime/store/shared_state.hpp"
 
 namespace troupe::cluster {
+namespace {
+
+std::set<std::string> lone_services_in(const cluster_view& view) {
+  std::map<std::string_view, int> members;
+  for (const cluster_member& shown : view.members) {
+    for (const std::string& service : shown.services) ++members[service];
+  }
+  std::set<std::string> lone;
+  for (const auto& [service, count] : members) {
+    if (count == 1) lone.emplace(service);
+  }
+  return lone;
+}
+
+}  // namespace
 
 cluster_driver::cluster_driver(dependencies deps)
     : actor_(std::move(deps.actor)),
@@ -31,7 +46,9 @@ cluster_driver::cluster_driver(dependencies deps)
               .clock = wall_clock(hub_->system_clock_offset())},
              hub_->identity),
       owner_(concat(
-          {hub_->identity.name, "#", hex_number(state_.members().self().record.node_id())})) {}
+          {hub_->identity.name, "#", hex_number(state_.members().self().record.node_id())})) {
+  state_.watches().count = hub_->watches;
+}
 
 cluster_driver::~cluster_driver() {
   for (const auto& [name, service] : desired_->services) {
@@ -114,6 +131,7 @@ void cluster_driver::publish(time_point time) {
   hub_->clock->set(state_.context().clock);
   hub_->clock_problem.set(state_.clock_problem());
   hub_->ejections.set(ejections(time));
+  hub_->lone_services.set(lone_services_in(view));
   hub_->view->set(std::move(view));
 }
 

@@ -5,6 +5,7 @@
 #include <optional>
 #include <tuple>
 
+#include "runtime/cluster/actors/node_actors.hpp"
 #include "runtime/cluster/cluster_hub.hpp"
 #include "runtime/cluster/cluster_metrics.hpp"
 #include "runtime/cluster/keys/group_commit.hpp"
@@ -56,6 +57,7 @@ class cluster_driver final : private local_services, private lease_store {
 
   void execute(wire::Call&& call, time_point deadline, key_state state, call_control control,
                local_services::callback done) override;
+  [[nodiscard]] local_actors* actors() override { return &actors_; }
   [[nodiscard]] std::unique_ptr<key_lender> lender_of(const std::string& name) override;
   void set_lease(const std::string& name, std::uint64_t fencing, time_point valid_until) override;
   [[nodiscard]] std::uint32_t load() const override;
@@ -76,6 +78,7 @@ class cluster_driver final : private local_services, private lease_store {
   const caf::actor_addr actor_;
   const std::shared_ptr<cluster_hub> hub_;
   published<desired_state>::version desired_ = std::make_shared<desired_state>();
+  node_actors actors_{actor_, hub_, desired_};
   cluster_metrics metrics_;
   group_commit key_writes_;
   group_commit key_claims_;

@@ -2,40 +2,12 @@
 
 #include <troupe/support/text.hpp>
 
-#include <deque>
-#include <mutex>
-
 #include "runtime/store/shared_state.hpp"
 #include "runtime/node/scheduler.hpp"
 #include "runtime/service/calls/dispatcher.hpp"
 
 namespace troupe::cluster {
 namespace {
-
-/// Like `run_off_links`, but one function at a time and in their order.
-class ordered_jobs : public std::enable_shared_from_this<ordered_jobs> {
- public:
-  void run(std::function<void()> job) {
-    std::unique_lock hold(lock_);
-    jobs_.push_back(std::move(job));
-    if (jobs_.size() > 1) return;
-    hold.unlock();
-    detail::run_off_links(std::bind_front(&ordered_jobs::run_all, shared_from_this()));
-  }
-
- private:
-  void run_all() {
-    for (std::unique_lock hold(lock_); !jobs_.empty(); jobs_.pop_front()) {
-      std::function<void()> job = std::exchange(jobs_.front(), {});
-      hold.unlock();
-      std::exchange(job, {})();
-      hold.lock();
-    }
-  }
-
-  std::mutex lock_;  // The thread of the links adds, and one of the pool removes.
-  std::deque<std::function<void()>> jobs_;  // The first one runs.
-};
 
 /// Gives a call its reply even if the actor ends with it, or with the message that brings it.
 class pending_reply {

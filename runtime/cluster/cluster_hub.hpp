@@ -4,11 +4,13 @@
 #include <troupe/published.hpp>
 
 #include <map>
+#include <set>
 
 #include "runtime/cluster/local_service.hpp"
 #include "runtime/cluster/node_addresses.hpp"
-#include "runtime/cluster/quarantine/node_quarantine.hpp"
 #include "runtime/cluster/open_messages.hpp"
+#include "runtime/cluster/paced_tasks.hpp"
+#include "runtime/cluster/quarantine/node_quarantine.hpp"
 #include "runtime/cluster/tls.hpp"
 #include "runtime/node/simulated_process.hpp"
 
@@ -103,6 +105,9 @@ struct cluster_hub {
   const std::shared_ptr<detail::open_request_count> open_calls =
       std::make_shared<detail::open_request_count>();
   mutable open_messages messages{8 * std::size_t{settings.message_limit_bytes}};
+  published<std::set<std::string>> lone_services;  // Only one member takes their sends.
+  mutable paced_tasks watch_tasks;
+  const std::shared_ptr<watch_count> watches = std::make_shared<watch_count>();
   // for services that this node does not run
   mutable published<std::map<std::string, std::shared_ptr<detail::lost_messages>>> losses;
 };

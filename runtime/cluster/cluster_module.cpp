@@ -3,6 +3,7 @@
 #include <troupe/module/configured_children.hpp>
 #include <troupe/support/text.hpp>
 
+#include "runtime/cluster/actors/cluster_watches.hpp"
 #include "runtime/cluster/cluster_actor.hpp"
 #include "runtime/cluster/cluster_client.hpp"
 #include "runtime/cluster/cluster_metrics.hpp"
@@ -10,11 +11,12 @@
 #include "runtime/cluster/keys/pending_privacy.hpp"
 #include "runtime/cluster/simulated_actor.hpp"
 #include "runtime/cluster/store_monitor.hpp"
-#include "runtime/store/store_module.hpp"
 #include "runtime/node/call_drain.hpp"
 #include "runtime/service/calls/batch_job.hpp"
+#include "runtime/service/keys/key_client.hpp"
 #include "runtime/service/process/process_service.hpp"
 #include "runtime/service/service_module.hpp"
+#include "runtime/store/store_module.hpp"
 
 namespace troupe::cluster {
 namespace {
@@ -49,6 +51,15 @@ bool gains_by_spilling(const service_options& options) {
          options.rate_limit.per_caller == 0;
 }
 
+// Other members can watch its actors even if they cannot send to them.
+void offer_spawned(local_service& added, const detail::service_definition& definition) {
+  added.codecs = definition.unoffered_codecs;
+  added.spawned = detail::keys_of(*added.client->self()->client());
+  added.offer.set_kind(wire::Offer::SPAWNED);
+  added.offer.set_signature(added.codecs.is_serializable() ? added.codecs.signature()
+                                                           : "of local messages");
+}
+
 void add_service(const std::shared_ptr<cluster_hub>& hub, const detail::service_roster* roster,
                  const std::string& path, const detail::service_definition& definition,
                  std::shared_ptr<detail::routed_service_client> client) {
@@ -69,6 +80,7 @@ void add_service(const std::shared_ptr<cluster_hub>& hub, const detail::service_
   added.offer.set_deadline_ms(
       std::chrono::duration_cast<std::chrono::milliseconds>(options.deadline).count());
   if (definition.codecs.is_serializable()) added.offer.set_signature(definition.codecs.signature());
+  if (definition.keys && !definition.keys->runners.make) offer_spawned(added, definition);
   hub->offer(std::move(added));
 }
 
@@ -249,6 +261,7 @@ void cluster_module::add_services(group& root) {
   *parts_.member_client = [weak = std::weak_ptr(hub)](const auto&... target) {
     return client_of(weak.lock(), target...);
   };
+  root.implementation()->environment().names->set_cluster(make_cluster_access(hub));
   *root.implementation()->environment().observer = {
       .service_added = std::bind_front(add_service, hub,
                                        &root.implementation()->environment().processes->roster),

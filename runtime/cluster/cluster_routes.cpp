@@ -64,10 +64,10 @@ http_response view_response(const cluster_view& view) {
 void list_keys(const std::shared_ptr<cluster_hub>& hub, const http_request& /*request*/,
                const http_responder& respond) {
   constexpr std::size_t keys_per_service = 20;
-  const bool is_posted = hub->post({[respond](cluster_state& state) {
+  const auto show = [respond](const incoming_calls::key_reports& found) {
     using json = nlohmann::ordered_json;
     json page{{"keys", json::array()}};
-    for (const auto& [service, keys] : state.incoming().worst_keys(keys_per_service)) {
+    for (const auto& [service, keys] : found) {
       for (const key_report& each : keys) {
         page["keys"].push_back({{"service", service},
                                 {"key", each.key},
@@ -78,7 +78,9 @@ void list_keys(const std::shared_ptr<cluster_hub>& hub, const http_request& /*re
       }
     }
     respond({.body = concat({page.dump(-1, ' ', false, json::error_handler_t::replace), "\n"})});
-  }});
+  };
+  const bool is_posted = hub->post(
+      {[show](cluster_state& state) { state.incoming().find_worst_keys(keys_per_service, show); }});
   if (!is_posted) respond(error_response({errc::unavailable, "the links of this node do not run"}));
 }
 

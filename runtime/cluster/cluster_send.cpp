@@ -95,8 +95,10 @@ error start_send(const std::shared_ptr<const cluster_hub>& hub, const send_addre
   send.observer = hop_spans::start(hub->traces, request.trace, address.service, send.content);
   const std::stop_token& cancel = detail::or_defaults(request.attributes).cancel;
   const bool needs_state = mode == detail::send_mode::if_alive;
-  // Any member may get a send without a key, so those do not wait for each other.
-  const bool may_share = !address.key.empty() && !needs_state && !cancel.stop_possible();
+  // The sends to a service that several members run do not wait for each other.
+  const bool has_order = !address.key.empty() || !address.member.empty() ||
+                         hub->lone_services.get()->contains(address.service);
+  const bool may_share = has_order && !needs_state && !cancel.stop_possible();
   if (may_share && admitted->group && admitted->group->try_add(address, request, send)) return {};
 
   const auto group =

@@ -81,6 +81,10 @@ cluster_state::cluster_state(cluster_context context, const node_identity& ident
           {.context = context_, .members = members_, .directory = directory_, .calls = outgoing_},
           std::bind_front(&cluster_state::send, this)),
       next_tick_(context_.now) {
+  incoming_.on_watch_order = [this](const wire::Call& call) {
+    return call.order().kind() == wire::Order::CHECK_LIVES ? lives_.check(call)
+                                                           : watches_.adopt(call.order());
+  };
   store_.on_new_generation = [this] { incoming_.forget_stored_keys(); };
   store_.on_identified = [this](const store_response& response, time_point start) {
     if (response.last_mark_ms) clocks_.observe_past(*response.last_mark_ms, context_.now);
@@ -128,6 +132,7 @@ void cluster_state::link_up(const wire::Hello& hello) {
   for (const auto& entry : context_.services.quarantined())
     links_.send(peer.name(), quarantine_frame(entry));
   members_.link_up(peer);
+  watches_.review();
 }
 
 void cluster_state::announce(const wire::Quarantine::Entry& entry) {
@@ -163,6 +168,7 @@ void cluster_state::receive(const std::string& name, wire::Frame&& frame) {
     case wire::Frame::kCancel: return served_.cancel(name, frame.cancel().id());
     case wire::Frame::kChunk: return outgoing_.receive(name, std::move(*frame.mutable_chunk()));
     case wire::Frame::kChunkTaken: return served_.confirm_chunk(name, frame.chunk_taken().id());
+    case wire::Frame::kEnds: return watches_.receive(frame.ends());
     case wire::Frame::kAbsenceQuery: return incoming_.receive(name, frame.absence_query());
     case wire::Frame::kAbsenceReport: return incoming_.receive(name, frame.absence_report());
     case wire::Frame::kView:
@@ -183,13 +189,16 @@ void cluster_state::receive(const std::string& name, wire::Frame&& frame) {
 
 void cluster_state::apply_records() {
   const auto version = members_.table().version();
-  if (std::exchange(applied_version_, version) != version) incoming_.apply_placement();
+  if (std::exchange(applied_version_, version) == version) return;
+  incoming_.apply_placement();
+  watches_.review();
 }
 
 void cluster_state::finish_run() {
   if (context_.now >= next_tick_) tick();
   apply_records();
   if (context_.now >= context_.keys_due) incoming_.wake();
+  if (context_.now >= watches_.next_due()) watches_.wake();
   served_.send_waiting_replies();
   const auto& self = members_.self();
   if (self.record.leaving() && !self.has_left() &&
@@ -224,6 +233,7 @@ void cluster_state::tick() {
   incoming_.tick();
   served_.tick();
   sends_.tick();
+  watches_.tick();
   links_.tick(stall);
   links_.connect();
   outgoing_.avoid_suspects();
@@ -259,7 +269,8 @@ bool cluster_state::is_drained() const {
   const bool others_know =
       links_.connections() == 0 || context_.now - last_drain_notice_ >= context_.interval / 2;
   return members_.self().record.draining() && others_know && links_.is_quiet() &&
-         incoming_.size() == 0 && served_.is_idle() && incoming_.has_handed_over();
+         incoming_.size() == 0 && served_.is_idle() && incoming_.has_handed_over() &&
+         watches_.has_handed_over();
 }
 
 cluster_view cluster_state::view() {

@@ -9,6 +9,7 @@
 #include "actors/cluster/cluster_readiness.hpp"
 #include "actors/cluster/incoming_calls.hpp"
 #include "actors/cluster/link_table.hpp"
+#include "actors/cluster/watches/watch_table.hpp"
 #include "runtime/cluster/member_outliers.hpp"
 #include "runtime/cluster/send_order.hpp"
 #include "runtime/cluster/served_calls.hpp"
@@ -39,7 +40,8 @@ class cluster_state final : private link_listener {
     finish_run();
   }
   [[nodiscard]] time_point next_due() const {
-    return std::min({next_tick_, outgoing_.next_due(), sends_.next_due(), context_.keys_due});
+    return std::min({next_tick_, outgoing_.next_due(), sends_.next_due(), context_.keys_due,
+                     watches_.next_due()});
   }
 
   /// A node that drains gets no calls that another can take, and hands over its keys and leases.
@@ -68,6 +70,8 @@ class cluster_state final : private link_listener {
   [[nodiscard]] outgoing_calls& outgoing() noexcept { return outgoing_; }
   [[nodiscard]] send_order& sends() noexcept { return sends_; }
   [[nodiscard]] incoming_calls& incoming() noexcept { return incoming_; }
+  [[nodiscard]] watch_table& watches() noexcept { return watches_; }
+  [[nodiscard]] watched_lives& lives() noexcept { return lives_; }
 
  private:
   void link_up(const wire::Hello& hello) override;
@@ -94,6 +98,12 @@ class cluster_state final : private link_listener {
   send_order sends_{{context_, members_, directory_, outgoing_}};
   incoming_calls incoming_;
   served_calls served_{context_, incoming_, std::bind_front(&cluster_state::send, this)};
+  watched_lives lives_{{context_, members_, directory_, outgoing_},
+                       incoming_,
+                       std::bind_front(&cluster_state::send, this)};
+  watch_table watches_{{context_, members_, directory_, outgoing_},
+                       incoming_,
+                       std::bind_front(&send_order::start, &sends_)};
   std::deque<wire::Frame> own_frames_;  // calls of this node to itself, and their replies
   std::uint64_t applied_version_ = 0;
   time_point next_tick_;

@@ -120,7 +120,7 @@ result<std::string> encode(const detail::codec& type, const any_value& value) tr
 }
 
 any_result decode(const detail::codec& type, const std::string& bytes) try {
-  if (auto value = type.decode(bytes)) return value;
+  if (auto value = type.decode == nullptr ? nullptr : type.decode(bytes)) return value;
   return conversion_error("the message is no valid ", type.message_name);
 } catch (...) {
   return conversion_error("from_proto threw: ", text_of(std::current_exception()));

@@ -8,6 +8,7 @@
 #include "actors/cluster/keys/key_table.hpp"
 #include "runtime/cluster/failure_streak.hpp"
 #include "runtime/cluster/lease_slot.hpp"
+#include "runtime/cluster/ordered_jobs.hpp"
 #include "runtime/service/calls/service_client.hpp"
 
 namespace troupe::detail {
@@ -57,8 +58,15 @@ struct local_service {
   std::shared_ptr<detail::local_keys> keys = {};         // if they are in memory
   std::shared_ptr<clustered_keys> keys_in_cluster = {};  // likewise
   std::shared_ptr<lease_slot> lease = {};                // of a singleton
+  std::shared_ptr<detail::local_keys> spawned = {};      // the actors of `add_spawned`
+  // Messages from other nodes pass it on their way into a mailbox.
+  std::shared_ptr<ordered_jobs> arrivals = std::make_shared<ordered_jobs>();
   std::shared_ptr<service_standing> standing = std::make_shared<service_standing>();
 
+  /// Null unless the service has mailboxes on this node.
+  [[nodiscard]] const std::shared_ptr<detail::local_keys>& actors() const noexcept {
+    return keys ? keys : spawned;
+  }
   /// See `failure_streak`.
   [[nodiscard]] bool is_resting() const {
     return standing->failures.is_failing() && standing->failures.is_resting(client->now());

@@ -46,7 +46,8 @@ void send_order::start(call_request&& request) {
 void send_order::hold(call_request& request) {
   const wire::Call& call = request.call;
   const auto target = receivers_.find({call.service(), call.key(), call.target()});
-  if (target == receivers_.end() || call.has_order() || is_awaited_by_its_receiver(call)) return;
+  const bool is_command = call.has_order() && call.order().kind() != wire::Order::CHECK_LIVES;
+  if (target == receivers_.end() || is_command || is_awaited_by_its_receiver(call)) return;
   request.after_send = target->second.last_awaited = target->second.sends.back().serial;
   if (ready_.erase(target->second.sends.front().serial) > 0) begin_first(target);
 }

@@ -287,7 +287,7 @@ TEST_F(actors_in_a_cluster, a_watch_ends_when_its_key_moves_and_begins_no_watche
   EXPECT_EQ(count_of(key("a", "stored")), 2);
   EXPECT_EQ(lost("unavailable", "stored") + lost("cancelled", "stored"), 0);
   EXPECT_EQ(count_of(key("gone", "stored")), 0);
-  EXPECT_EQ(watched.watch(key("a"), step(1)).code, errc::bad_input);
+  EXPECT_FALSE(watched.watch(key("a"), step(1)));
   EXPECT_EQ(key("a", "stored").watch(key("a"), step(1)).code, errc::bad_input);
 }
 

@@ -105,6 +105,22 @@ TEST_F(distant_keys, keep_up_with_sends_that_come_faster_than_the_round_trip) {
   EXPECT_EQ(count, 2000);
 }
 
+TEST_F(distant_keys, are_no_faster_than_a_service_that_one_member_runs) {
+  struct line {
+    void operator()(const number& next) const { count += next.value() == count + 1 ? 1 : 0; }
+    int& count;
+  };
+  int count = 0;
+  world_.node("n2").add_function("line", line{count});
+  world_.inject("latency", "target: '*/link/*', delay: 5ms, jitter: 0s");
+  world_.at(1s, [&] {
+    const auto remote = cluster_.service<number, success>("n1", "line");
+    for (int step = 1; step <= 2000; ++step) remote.send(with_value<number>(step));
+  });
+  world_.at(1100ms, [&] { EXPECT_EQ(count, 2000); });
+  play(2s);
+}
+
 TEST_F(distant_keys, get_the_sends_and_calls_of_a_sender_in_their_order) {
   const std::string name = new_key_of("n2");
   int answered = 0;

@@ -21,9 +21,10 @@ FORBIDDEN = {"one", "what", "which", "how", "why", "who", "whom", "whose", "give
 SOURCES = ("messages", "actors", "runtime", "chaos", "bench", "tests", "docs")
 PRODUCT = ("messages", "actors", "runtime", "chaos")
 # Each of these is compiled into the libraries of another folder, and counts as a part of it.
-PARTS = {"runtime/grpc/server": "runtime/http", "actors/cluster/keys": "actors/cluster",
+PARTS = {"runtime/grpc/server": "runtime/http",
+         **{f"actors/cluster/{part}": "actors/cluster" for part in ("keys", "watches")},
          **{f"runtime/service/{part}": "runtime/service" for part in ("calls", "keys", "policies", "process", "worker")},
-         **{f"runtime/cluster/{part}": "runtime/cluster" for part in ("keys", "topics", "quarantine")}}
+         **{f"runtime/cluster/{part}": "runtime/cluster" for part in ("actors", "keys", "topics", "quarantine")}}
 SHORT_LINES = 3
 CLOSING = {"(": ")", "[": "]", "{": "}"}
 NOT_CODE = re.compile(r"""//[^\n]*|/\*.*?\*/|R"(\w*)\(.*?\)\1"|"(?:\\.|[^"\\\n])*"|(?<!\w)'(?:\\.|[^'\\\n])+'""", re.DOTALL)

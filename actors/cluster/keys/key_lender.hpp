@@ -56,21 +56,6 @@ struct key_slice {
   std::uint32_t count = 1;
 };
 
-struct received_sends {
-  wire::Call call;  // what they have in common
-  wire::SendBatch batch;
-};
-
-/// The sends of a batch from `first` on.
-struct send_series {
-  std::shared_ptr<const received_sends> sends = {};
-  int first = 0;
-  duration time{0};            // of each
-  time_point last_start = {};  // of all but the first
-};
-/// Gets how many have succeeded, and the failure of the next one, if that was tried.
-using series_callback = std::function<void(int succeeded, std::optional<wire::Reply> failure)>;
-
 /// The keys of one service in the memory of this node, which serve local messages by themselves. The cluster borrows
 /// one for each of its own turns.
 class key_lender : public interface {
@@ -94,12 +79,6 @@ class key_lender : public interface {
 
   /// Local messages reach the own keys without the cluster if these are open.
   virtual void set_ownership(const key_ownership& /*own*/, bool /*is_open*/, bool /*notes_begun*/) {
-  }
-  /// Runs the sends like local messages, one after the other, for as long as the key is open. `done` comes later, unless
-  /// this returns false.
-  // NOLINTNEXTLINE(performance-unnecessary-value-param): implementations keep them
-  [[nodiscard]] virtual bool run_sends(send_series /*series*/, series_callback /*done*/) {
-    return false;
   }
   [[nodiscard]] virtual key_holder holder_of(const std::string& /*key*/) { return {}; }
   /// Of the keys that have failed or changed their timers since the last time.

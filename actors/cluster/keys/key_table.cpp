@@ -37,19 +37,23 @@ std::vector<pending_entry> work_in_memory_of(const std::string& service, const k
   return entries;
 }
 
-wire::Reply list_keys_of(const key_table& keys, const std::string& after, std::size_t limit) {
+void list_keys_of(key_table& keys, const std::string& after, std::size_t limit,
+                  reply_callback done) {
   limit = std::clamp<std::size_t>(limit, 1, 1000);
-  std::set<std::string> names;
-  keys.for_each([&](const key_summary& key) {
-    if (!key.has_state || key.name <= after ||
-        (names.size() == limit && key.name > *names.rbegin()))
-      return;
-    names.insert(key.name);
-    if (names.size() > limit) names.erase(std::prev(names.end()));
-  });
-  wire::Reply reply;
-  for (const std::string& name : names) reply.add_keys(name);
-  return reply;
+  const auto names = std::make_shared<std::set<std::string>>();
+  keys.scan(
+      [names, after, limit](const key_summary& key) {
+        if (!key.has_state || key.name <= after ||
+            (names->size() == limit && key.name > *names->rbegin()))
+          return;
+        names->insert(key.name);
+        if (names->size() > limit) names->erase(std::prev(names->end()));
+      },
+      [names, done = std::move(done)] {
+        wire::Reply reply;
+        for (const std::string& name : *names) reply.add_keys(name);
+        done(std::move(reply));
+      });
 }
 
 // The next send of its node waits for the reply, so a send gets that when it releases its key.
@@ -79,12 +83,14 @@ key_table::~key_table() {
   for (const entry_ptr& key : entries_.by_use) key->waiting = {};
 }
 
-void key_table::for_each(const key_visitor& visit) const {
+// NOLINTNEXTLINE(performance-unnecessary-value-param): keys in memory keep them
+void key_table::scan(key_visitor visit, std::function<void()> done) {
   for (const entry_ptr& key : entries_.by_use)
     visit({.name = key->name,
            .has_state = key->state.bytes.has_value(),
            .waiting = key->waiting.size(),
            .busy_time = key->busy_time});
+  done();
 }
 
 key_holder key_table::holder_of(const std::string& name) const {
@@ -145,7 +151,7 @@ void key_table::submit(wire::Call&& call, time_point deadline, std::stop_token c
     return done({});
   }
   if (call.order().kind() == wire::Order::LIST_KEYS)
-    return done(list_keys_of(*this, call.key(), call.order().limit()));
+    return list_keys_of(*this, call.key(), call.order().limit(), std::move(done));
   if (call.handover_version() != 0 || call.handovers_size() > 0)
     return adopt_all(std::move(call), deadline, std::move(done));
   const entry_ptr key = use(call.key());

@@ -55,7 +55,8 @@ class key_table : public interface {
 
   // These three are about all keys in the memory of this node, also those without an entry.
   [[nodiscard]] virtual std::size_t size() const { return entries_.by_name.size(); }
-  virtual void for_each(const key_visitor& visit) const;
+  /// Calls `done` when it has visited each key that is there all the time. That may be at once.
+  virtual void scan(key_visitor visit, std::function<void()> done);
   [[nodiscard]] virtual key_holder holder_of(const std::string& name) const;
 
   [[nodiscard]] const std::string& service() const noexcept { return service_; }

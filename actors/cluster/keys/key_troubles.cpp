@@ -102,26 +102,36 @@ void key_troubles::forget_old_failures() {
   });
 }
 
-std::vector<key_report> key_troubles::worst(const key_table& keys, std::size_t count) const {
-  std::vector<key_report> out;
-  const auto add = [&](key_report report) {
-    const auto badness = [](const key_report& each) {
-      return std::pair(each.failures + each.waiting, each.busy_time);
-    };
-    const auto position = std::ranges::upper_bound(out, badness(report), std::greater(), badness);
-    out.insert(position, std::move(report));
-    if (out.size() > count) out.pop_back();
+void key_troubles::find_worst(key_table& keys, std::size_t count,
+                              std::function<void(std::vector<key_report>)> done) const {
+  struct ranking {
+    std::size_t count = 0;
+    std::map<std::string, key_report> unlisted;
+    std::vector<key_report> worst = {};
+
+    void add(key_report report) {
+      const auto badness = [](const key_report& each) {
+        return std::pair(each.failures + each.waiting, each.busy_time);
+      };
+      const auto position =
+          std::ranges::upper_bound(worst, badness(report), std::greater(), badness);
+      worst.insert(position, std::move(report));
+      if (worst.size() > count) worst.pop_back();
+    }
   };
-  std::map<std::string, key_report> unlisted = failing_;
-  keys.for_each([&](const key_summary& key) {
-    auto failed = unlisted.extract(key.name);
-    key_report report = failed ? std::move(failed.mapped()) : key_report{key.name};
-    report.waiting = key.waiting;
-    report.busy_time = key.busy_time;
-    add(std::move(report));
-  });
-  for (const auto& [name, report] : unlisted) add(report);
-  return out;
+  const auto found = std::make_shared<ranking>(ranking{count, failing_});
+  keys.scan(
+      [found](const key_summary& key) {
+        auto failed = found->unlisted.extract(key.name);
+        key_report report = failed ? std::move(failed.mapped()) : key_report{key.name};
+        report.waiting = key.waiting;
+        report.busy_time = key.busy_time;
+        found->add(std::move(report));
+      },
+      [found, done = std::move(done)] {
+        for (const auto& [name, report] : found->unlisted) found->add(report);
+        done(std::move(found->worst));
+      });
 }
 
 }  // namespace troupe::cluster

@@ -30,7 +30,8 @@ class key_troubles {
   void forget(const std::string& key) { failing_.erase(key); }
   void forget_old_failures();
   /// By their failures and waiting requests, and then by their busy time.
-  [[nodiscard]] std::vector<key_report> worst(const key_table& keys, std::size_t count) const;
+  void find_worst(key_table& keys, std::size_t count,
+                  std::function<void(std::vector<key_report>)> done) const;
 
   /// For a call that waits for the key, while the request `waiter` waits for that call.
   void begin_search(const key_table& keys, const std::string& key, const wire::KeyHold& waiter);

@@ -72,15 +72,33 @@ std::size_t memory_keys::size() const {
   return std::max(lender_ ? lender_->size() : 0, leaving_.size());
 }
 
-void memory_keys::for_each(const key_visitor& visit) const {
-  if (!lender_) return;
-  lender_->for_each({}, [&](key_summary listed) {
+key_slice memory_keys::first_slice() const {
+  return {.count = static_cast<std::uint32_t>(std::bit_ceil(size() / keys_in_slice + 1))};
+}
+
+void memory_keys::scan(key_visitor visit, std::function<void()> done) {
+  scans_.push_back({first_slice(), std::move(visit), std::move(done)});
+  scan_slice();
+}
+
+void memory_keys::scan_slice() {
+  if (scans_.empty()) return;
+  open_scan& first = scans_.front();
+  const auto visit = [&](key_summary listed) {
     if (const entry_ptr key = entries().find(listed.name)) {
       listed.waiting += key->waiting.size();
       listed.has_state |= key->state.bytes.has_value();
     }
-    visit(listed);
-  });
+    first.visit(listed);
+  };
+  if (lender_) lender_->for_each(first.next, visit);
+  std::function<void()> done;
+  if (++first.next.index == first.next.count) {
+    done = std::move(first.done);
+    scans_.pop_front();
+  }
+  if (!scans_.empty()) parts().context.wake_keys_by(parts().context.now + pause_between_slices);
+  if (done) done();
 }
 
 key_holder memory_keys::holder_of(const std::string& name) const {
@@ -313,10 +331,16 @@ wire::Reply memory_keys::fetch(const std::string& name, std::uint64_t placement)
 }
 
 // Calls that wait in the queue of the key may be earlier messages of the same sender.
-bool memory_keys::run_sends(send_series series, series_callback done) {
-  const entry_ptr key = entries().find(series.sends->call.key());
-  return is_open_ && (!key || key->waiting.empty()) &&
-         lender_->run_sends(std::move(series), std::move(done));
+bool memory_keys::is_open_to(const std::string& name) const {
+  const entry_ptr key = entries().find(name);
+  return is_open_ && (!key || key->waiting.empty());
+}
+
+bool memory_keys::is_settled(const std::string& name, bool fetches) {
+  if (!lender_ || has_seen_store_ || is_suspended() || !owns(name)) return false;
+  const entry_ptr key = entries().find(name);
+  return others_have_settled() || (lender_->has_state(name) && !(key && key->may_have_moved)) ||
+         (fetches && fetches_.is_clear(name));
 }
 
 void memory_keys::tick() {
@@ -332,6 +356,7 @@ void memory_keys::tick() {
 void memory_keys::wake() {
   if (work().next_due() <= parts().context.now) work().tick();
   if (search_) apply_placement();
+  scan_slice();
   parts().context.wake_keys_by(work().next_due());
 }
 
@@ -362,7 +387,7 @@ void memory_keys::apply_placement() {
 
 // Keys that were to leave may stay now. Those that wait until the others have settled may have nothing but their entries.
 void memory_keys::begin_search() {
-  search_ = {.count = static_cast<std::uint32_t>(std::bit_ceil(size() / keys_in_slice + 1))};
+  search_ = first_slice();
   std::set<std::string> names = std::exchange(leaving_, {});
   names.insert(unsettled_.begin(), unsettled_.end());
   for (const std::string& name : names) {
@@ -406,6 +431,9 @@ void memory_keys::adopt(const entry_ptr& key, wire::KeyHandover moved, time_poin
   key->loan = {.was_used = true};
   key->version = moved.version();
   key->may_have_moved = moved.repeated();
+  if (local_actors* const actors = parts().context.services.actors();
+      actors != nullptr && moved.life() != 0)
+    actors->set_life(service(), key->name, moved.life());
   done({});
 }
 
@@ -457,6 +485,11 @@ void memory_keys::add_to_batch(const std::string& name, std::vector<handover_bat
   moved.set_state(*key->state.bytes);
   moved.set_timers(encode_work(service(), timers_to_wire(key->state.timers, parts().context)));
   moved.set_version(key->version);
+  if (local_actors* const actors = parts().context.services.actors()) {
+    wire::Life question;
+    question.set_key(name);
+    moved.set_life(actors->find_life(service(), question, 0).life());
+  }
   moved.set_repeated(std::exchange(key->may_have_moved, true));
   const std::size_t bytes =
       std::max(max_handover_bytes / max_keys_on_way_to(*successor), moved.ByteSizeLong());

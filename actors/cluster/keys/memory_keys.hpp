@@ -45,8 +45,14 @@ class memory_keys final : public key_table {
 
   /// Executes FETCH_KEY.
   [[nodiscard]] wire::Reply fetch(const std::string& name, std::uint64_t placement);
-  /// See `key_lender::run_sends`.
-  [[nodiscard]] bool run_sends(send_series series, series_callback done);
+  /// Whether a message from another node may enter the mailbox of the key.
+  [[nodiscard]] bool is_open_to(const std::string& name) const;
+  /// Whether the key is on this node if it lives at all. With `fetches`, it need not wait for all other keys.
+  [[nodiscard]] bool is_settled(const std::string& name, bool fetches);
+  /// Whether this node owns the key, and knows that it does not live.
+  [[nodiscard]] bool lacks(const std::string& name) {
+    return is_settled(name, false) && !lender_->exists(name);
+  }
 
   /// Adds timers that have failed, and dead ones, until there are this many entries.
   void list_troubled_timers(std::vector<pending_entry>& entries, std::size_t limit) const;
@@ -55,10 +61,15 @@ class memory_keys final : public key_table {
   }
   [[nodiscard]] bool is_stored() const noexcept override { return false; }
   [[nodiscard]] std::size_t size() const override;
-  void for_each(const key_visitor& visit) const override;
+  void scan(key_visitor visit, std::function<void()> done) override;
   [[nodiscard]] key_holder holder_of(const std::string& name) const override;
 
  private:
+  struct open_scan {
+    key_slice next;
+    key_visitor visit;
+    std::function<void()> done;
+  };
   struct handover_batch {
     wire::Call call;
     std::vector<entry_ptr> keys;
@@ -87,6 +98,8 @@ class memory_keys final : public key_table {
   void forget(const std::string& name);
   void continue_check();
   void discard_all();
+  [[nodiscard]] key_slice first_slice() const;
+  void scan_slice();
   void begin_search();
   void search_slice();
   void continue_handovers();
@@ -102,6 +115,7 @@ class memory_keys final : public key_table {
   std::size_t stale_keys_ = 0;       // that it has found
   bool is_discarding_ = false;       // The check has failed, so the search drops all keys.
   std::optional<key_slice> search_;  // the next slice
+  std::list<open_scan> scans_;
   bool is_open_ = false;             // to local messages
   bool notes_begun_ = false;         // for `absences_`
   bool has_seen_store_ = false;      // Keys may be in the store, so none may start empty any more.

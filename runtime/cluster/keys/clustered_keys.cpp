@@ -1,6 +1,5 @@
 #include "runtime/cluster/keys/clustered_keys.hpp"
 
-#include "runtime/cluster/keys/send_run.hpp"
 #include "runtime/service/keys/key_checkout.hpp"
 
 namespace troupe::cluster {
@@ -21,10 +20,7 @@ To converted_loan(From from) {
 class local_lender final : public key_lender {
  public:
   local_lender(const local_service& service, caf::actor_addr actor)
-      : keys_(service.keys),
-        shared_(service.keys_in_cluster),
-        request_type_(service.codecs.request),
-        actor_(std::move(actor)) {}
+      : keys_(service.keys), shared_(service.keys_in_cluster), actor_(std::move(actor)) {}
 
   [[nodiscard]] result<std::optional<lent_key>> borrow(
       const std::string& key, bool ignores_limit, std::function<void(lent_key)> later) override {
@@ -76,16 +72,6 @@ class local_lender final : public key_lender {
     detail::set_key_gate(*keys_, is_open ? admits : detail::key_gate::rule());
   }
 
-  [[nodiscard]] bool run_sends(send_series series, series_callback done) override {
-    auto on_actor = [actor = actor_, done = std::move(done)](
-                        int succeeded, std::optional<wire::Reply> failure) mutable {
-      post_to(actor, {[done = std::move(done), succeeded, failure = std::move(failure)](
-                          cluster_state&) { done(succeeded, failure); }});
-    };
-    run_sends_in_mailbox(keys_, request_type_, std::move(series), std::move(on_actor));
-    return true;
-  }
-
   void call_at_urgent_news(const std::function<void()>& read) override {
     shared_->call_at_urgent_news(
         [actor = actor_, read] { post_to(actor, {[read](cluster_state&) { read(); }}); });
@@ -117,7 +103,6 @@ class local_lender final : public key_lender {
  private:
   const std::shared_ptr<detail::local_keys> keys_;
   const std::shared_ptr<clustered_keys> shared_;
-  const detail::codec request_type_;
   const caf::actor_addr actor_;
 };
 

@@ -19,7 +19,7 @@ enum class end_reason : std::uint8_t {
   failed,        // It has thrown or could not begin, or a child has failed it.
   parent_ended,  // or was restarted
   link_ended,    // see `actor_ref::link`
-  node_gone,     // Its node has stopped, its service was removed, or the key has left the node.
+  node_gone,     // Its node has stopped or was declared down, or its service was removed.
   absent         // It did not exist when the watch began.
 };
 
@@ -43,11 +43,32 @@ struct actor_end {
   bool will_restart = false;  // unless it is stopped during its pause, which runs no further hook
 };
 
-/// What `actor_ref::monitor` reports.
+namespace detail {
+
+/// The Protobuf message `troupe.ActorDown`, whose fields 1 to 4 are these texts.
+struct down_message {
+  std::string key = {};
+  std::string reason = {};
+  std::string error_code = {};
+  std::string error_text = {};
+
+  // NOLINTBEGIN(readability-identifier-naming): see `protobuf_message`
+  [[nodiscard]] std::string SerializeAsString() const;
+  [[nodiscard]] bool ParseFromString(const std::string& encoded);
+  [[nodiscard]] static std::string GetTypeName() { return "troupe.ActorDown"; }
+  // NOLINTEND(readability-identifier-naming)
+};
+
+}  // namespace detail
+
+/// What `actor_ref::monitor` reports. It is `serializable`, so a class of a cluster can have it among its `requests`.
 struct actor_down {
   std::string key;
   end_reason reason = end_reason::finished;
   error problem = {};  // for `failed` and `link_ended`
+
+  [[nodiscard]] detail::down_message to_proto() const;
+  [[nodiscard]] static actor_down from_proto(const detail::down_message& message);
 };
 
 enum class failure_action : std::uint8_t {

@@ -56,9 +56,10 @@ task<Response> choosing_task(planned_call call) {
 }
 
 /// A notice for `service_client::watch_key` that is made when its actor has ended.
-[[nodiscard]] any_value notice_with_reason(std::function<any_value(const actor_down&)> make);
+[[nodiscard]] any_value notice_with_reason(std::function<any_value(const actor_down&)> make,
+                                           bool is_actor_down);
 // See the functions of `actor_ref`.
-void cancel_watches(service_client& watched, service_client& watcher);
+[[nodiscard]] std::string address_of_actor(const std::shared_ptr<service_client>& actor);
 [[nodiscard]] error link_actors(service_client& first, service_client& second);
 [[nodiscard]] error stop_actor(service_client& actor);
 /// Throws std::logic_error if the service cannot spawn such an actor.
@@ -91,7 +92,7 @@ inline constexpr bool is_first_a_context = std::is_same_v<std::remove_cvref_t<Fi
 /// The handle of one actor of the class `Worker`: a key, or a service. Its functions are those of `service`, for each
 /// message that the class takes, with the response type of its handler.
 ///
-/// It may travel in messages within its node, and `Worker` need only be declared where it is a member. It names its
+/// It may travel in messages within its node, and beyond that as its `address()`. `Worker` need only be declared where it is a member. It names its
 /// actor, and does not keep it alive. Handles of the same actor are equal, and have `<` and `std::hash`. Thread-safe.
 template <class Worker>
 class actor_ref {
@@ -150,8 +151,8 @@ class actor_ref {
                       });
   }
 
-  /// `watcher` gets `notice` once, when this actor ends, or if it is a named key, loses its state. Returns `bad_input` unless
-  /// this is a key in the memory of this node. See docs/guides/actors.md.
+  /// `watcher` gets `notice` once, when this actor ends, or if it is a named key, loses its state. For a key of a
+  /// cluster that this node has, a move counts too. Returns `bad_input` unless this is a spawned actor or a key in memory. See docs/guides/actors.md.
   template <class Watcher, class Notice>
   // NOLINTNEXTLINE(modernize-use-nodiscard): most callers can do nothing about the error
   error watch(const actor_ref<Watcher>& watcher, Notice&& notice) const {
@@ -159,20 +160,23 @@ class actor_ref {
         watcher.client(),
         detail::to_any(detail::request_for<Watcher>(std::forward<Notice>(notice))));
   }
-  /// Like `watch`. The notice is an `actor_down`, or what `make_notice` returns for that on any thread of the node.
+  /// Like `watch`, but a move is no end. The notice is an `actor_down`, or what `make_notice` returns for that on any thread
+  /// of the node. If the watch may cross nodes, `make_notice` is called at once for each reason, without a problem.
   template <class Watcher, class Make = std::identity>
   // NOLINTNEXTLINE(modernize-use-nodiscard): most callers can do nothing about the error
   error monitor(const actor_ref<Watcher>& watcher, Make make_notice = {}) const {
     auto make = [make_notice = std::move(make_notice)](const actor_down& down) {
       return detail::to_any(detail::request_for<Watcher>(make_notice(down)));
     };
-    return client_->watch_key(watcher.client(), detail::notice_with_reason(std::move(make)));
+    return client_->watch_key(
+        watcher.client(),
+        detail::notice_with_reason(std::move(make), std::is_same_v<Make, std::identity>));
   }
-  /// Cancels what `watch` and `monitor` have begun for this watcher. If that is a key, it then gets none of their notices,
-  /// also of those that are in its mailbox.
+  /// Cancels what `watch` and `monitor` have begun for this watcher. If that is a key that stays on its node, it then gets
+  /// none of their notices, also of those that are in its mailbox.
   template <class Watcher>
   void unwatch(const actor_ref<Watcher>& watcher) const {
-    detail::cancel_watches(*client_, *watcher.client());
+    client_->unwatch_key(watcher.client());
   }
   /// If one of the two actors ends for another reason than `finished`, the other one ends too. Returns `bad_input` unless
   /// both are of `group::add_keyed` or `add_spawned`.
@@ -193,6 +197,9 @@ class actor_ref {
   [[nodiscard]] auto as_service() const { return detail::service_of<Worker>(client_, attributes_); }
   /// It is empty for a service without keys.
   [[nodiscard]] std::string key() const { return std::string(client_->key_name()); }
+  /// A text of ASCII characters for messages and saved states, of which `actor_at` makes a handle again on any member of
+  /// the cluster. It is empty for a handle of no actor. Later releases can read it.
+  [[nodiscard]] std::string address() const { return detail::address_of_actor(client_); }
   [[nodiscard]] const std::shared_ptr<detail::service_client>& client() const noexcept {
     return client_;
   }
@@ -328,6 +335,16 @@ template <class Worker>
                                                              const std::type_info& request,
                                                              const std::type_info& response);
 
+using found_client = result<std::shared_ptr<service_client>>;
+/// See `actor_at`.
+[[nodiscard]] found_client client_at(const call_context& context, std::string_view address,
+                                     const service_codecs& codecs);
+template <class Worker>
+[[nodiscard]] result<actor_ref<Worker>> as_actor(found_client found) {
+  if (!found) return std::move(found).error();
+  return actor_ref<Worker>(*std::move(found));
+}
+
 }  // namespace detail
 
 /// The handle of the key or the service that handles this request. Throws std::logic_error if it has other types.
@@ -349,6 +366,15 @@ template <class Worker>
   using handler = detail::handler_of<Worker>;
   return keyed_service<Worker>(detail::client_by_name(
       context, name, typeid(typename handler::request), typeid(typename handler::response)));
+}
+
+/// The handle of which `address` is the `actor_ref::address`. Returns `bad_input` if the text is no address, or if this node
+/// knows that the actor has another class or cannot be reached from here. Otherwise the messages get such errors.
+template <class Worker>
+[[nodiscard]] result<actor_ref<Worker>> actor_at(const call_context& context,
+                                                 std::string_view address) {
+  return detail::as_actor<Worker>(
+      detail::client_at(context, address, detail::codecs_of<detail::service_of<Worker>>()));
 }
 
 /// The timers of `key_context`, for which a message that the class does not take is a compile error.

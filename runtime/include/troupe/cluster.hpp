@@ -83,6 +83,13 @@ class cluster_handle {
     return service_for<Worker>(name, calls);
   }
 
+  /// Like `troupe::actor_at`, outside of a handler.
+  template <detail::service_worker Worker>
+  [[nodiscard]] result<actor_ref<Worker>> actor_at(std::string_view address) const {
+    return detail::as_actor<Worker>(
+        client_at(address, detail::codecs_of<detail::service_of<Worker>>()));
+  }
+
   /// Adds a service with one worker for each key in the whole cluster. A worker is made at the first
   /// request for its key: by `make(key)`, which must be thread-safe, or by a constructor with the key or
   /// without. It moves with its state when nodes join, drain or leave. It returns a `cluster_service`, or a
@@ -184,6 +191,8 @@ class cluster_handle {
 
   [[nodiscard]] std::shared_ptr<detail::service_client> make_client(
       const std::string& name, detail::service_codecs codecs, const call_options& calls) const;
+  [[nodiscard]] detail::found_client client_at(std::string_view address,
+                                               const detail::service_codecs& codecs) const;
   void add_keyed_service(const std::string& name, const keyed_options& settings,
                          const detail::service_codecs& codecs, detail::keyed_factory make,
                          detail::suspension_test suspends, bool declares_requests,

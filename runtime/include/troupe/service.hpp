@@ -72,8 +72,9 @@ struct spawn_order;
 
 /// Tells the clients of one service from all others.
 struct service_address {
-  std::string_view name;       // It is valid as long as its client.
-  const void* node = nullptr;  // null for a service of a cluster
+  std::string_view name;         // It is valid as long as its client.
+  const void* node = nullptr;    // null for a service of a cluster
+  std::string_view member = {};  // of a cluster, if the actors of the service stay on that one
 };
 
 /// Sends requests to one service. It stays valid over restarts, and after the service was removed
@@ -123,8 +124,11 @@ class service_client : public interface {
   /// See `actor_ref::watch`.
   [[nodiscard]] virtual error watch_key(const std::shared_ptr<service_client>& /*watcher*/,
                                         const any_value& /*notice*/) {
-    return {errc::bad_input, "only a key in the memory of this node can be watched"};
+    return {errc::bad_input, "only a spawned actor or a key in memory can be watched"};
   }
+  virtual void unwatch_key(const std::shared_ptr<service_client>& /*watcher*/) {}
+  /// The client for which this one stands at the moment, or null.
+  [[nodiscard]] virtual std::shared_ptr<service_client> current() const { return nullptr; }
   /// Null unless this is the client of a key whose service keeps its keys in the memory of this node.
   [[nodiscard]] virtual std::shared_ptr<key_cell> key_in_memory() { return nullptr; }
   /// See `keyed_service::spawn`. Returns null unless the service has its keys on this node alone.

@@ -12,6 +12,7 @@ namespace {
 // The fields 1 and 2, each with a length (protobuf.dev/programming-guides/encoding).
 constexpr char type_url_tag = 0x0A;
 constexpr char any_value_tag = 0x12;
+constexpr int tag_step = any_value_tag - type_url_tag;
 
 void append_any_field(std::string& out, char tag, std::string_view content) {
   if (content.empty()) return;
@@ -65,4 +66,64 @@ std::size_t named_message::index_among(std::span<const std::string> names) const
           : concat({"two types of the actor travel as ", type, "; give each its own message"}));
 }
 
+std::string down_message::SerializeAsString() const {
+  std::string out;
+  char tag = type_url_tag;
+  for (const std::string* field : {&key, &reason, &error_code, &error_text})
+    append_any_field(out, std::exchange(tag, static_cast<char>(tag + tag_step)), *field);
+  return out;
+}
+
+// A later release may add texts.
+bool down_message::ParseFromString(const std::string& encoded) {
+  *this = {};
+  const std::array fields{&key, &reason, &error_code, &error_text};
+  for (std::string_view rest = encoded; !rest.empty();) {
+    const int offset = rest.front() - type_url_tag;
+    const std::optional<std::string_view> content = take_any_field(rest);
+    if (!content || offset < 0 || offset % tag_step != 0) return false;
+    if (const auto index = static_cast<std::size_t>(offset / tag_step); index < fields.size())
+      *fields[index] = *content;
+  }
+  return !reason.empty();
+}
+
 }  // namespace troupe::detail
+
+namespace troupe {
+namespace {
+
+/// A name of a later release gives `last`.
+template <class Enum>
+Enum value_named(std::string_view name, Enum first, Enum last) {
+  while (first != last && to_string(first) != name)
+    first = static_cast<Enum>(static_cast<int>(first) + 1);
+  return first;
+}
+
+}  // namespace
+
+std::string_view to_string(end_reason reason) noexcept {
+  constexpr std::array<std::string_view, 8> names{"finished",  "stopped",      "expired",
+                                                  "failed",    "parent_ended", "link_ended",
+                                                  "node_gone", "absent"};
+  return names[std::min<std::size_t>(static_cast<std::size_t>(reason), names.size() - 1)];
+}
+
+detail::down_message actor_down::to_proto() const {
+  return {.key = key,
+          .reason = std::string(to_string(reason)),
+          .error_code = problem ? std::string(to_string(problem.code)) : std::string(),
+          .error_text = problem.text};
+}
+
+actor_down actor_down::from_proto(const detail::down_message& message) {
+  actor_down down{message.key,
+                  value_named(message.reason, end_reason::finished, end_reason::absent)};
+  if (!message.error_code.empty())
+    down.problem = {value_named(message.error_code, errc::crashed, errc::internal),
+                    message.error_text};
+  return down;
+}
+
+}  // namespace troupe

@@ -2,18 +2,9 @@
 
 #include <troupe/actor_ref.hpp>
 
-#include <array>
-
 #include "runtime/service/keys/local_keys.hpp"
 
 namespace troupe {
-
-std::string_view to_string(end_reason reason) noexcept {
-  constexpr std::array<std::string_view, 8> names{"finished",  "stopped",      "expired",
-                                                  "failed",    "parent_ended", "link_ended",
-                                                  "node_gone", "absent"};
-  return names[std::min<std::size_t>(static_cast<std::size_t>(reason), names.size() - 1)];
-}
 
 namespace detail {
 namespace {
@@ -31,14 +22,9 @@ error no_local_actor() {
 
 }  // namespace
 
-any_value notice_with_reason(std::function<any_value(const actor_down&)> make) {
-  auto maker = std::make_shared<const notice_maker>(notice_maker{std::move(make)});
+any_value notice_with_reason(std::function<any_value(const actor_down&)> make, bool is_actor_down) {
+  auto maker = std::make_shared<const notice_maker>(notice_maker{std::move(make), is_actor_down});
   return enclose(maker, maker);
-}
-
-void cancel_watches(service_client& watched, service_client& watcher) {
-  if (const std::shared_ptr<key_cell> cell = watched.key_in_memory())
-    key_watches::cancel(*cell, watcher);
 }
 
 error link_actors(service_client& first, service_client& second) {

@@ -71,6 +71,7 @@ struct key_cell final : hosted_client, std::enable_shared_from_this<key_cell> {
   [[nodiscard]] std::string_view key_name() const override { return name; }
   [[nodiscard]] error watch_key(const std::shared_ptr<service_client>& watcher,
                                 const any_value& notice) override;
+  void unwatch_key(const std::shared_ptr<service_client>& watcher) override;
   [[nodiscard]] std::shared_ptr<key_cell> key_in_memory() override { return shared_from_this(); }
   [[nodiscard]] std::shared_ptr<service_client> spawn(spawn_order& order) override;
   [[nodiscard]] service_address address() const override;

@@ -70,6 +70,7 @@ struct key_life {
       false;  // The object has ended, and the next one is due at `restarts->child.due()`.
 
   bool has_awake_watches = false;  // see `key_watches`
+  bool has_address = false;        // The program has asked for it.
 };
 
 }  // namespace troupe::detail

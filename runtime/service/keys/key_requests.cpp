@@ -51,6 +51,9 @@ error read_saved_response(const any_result& response, const key_request& request
   if (keyed->state.bytes)
     problem =
         cluster != nullptr ? cluster->check(keyed->state) : check_no_outbox(keyed->state.sends);
+  if (const auto* const remote = envelope_of<remote_request>(request.request);
+      remote != nullptr && !problem)
+    problem = remote->take_response(keyed->response);
   if (!problem) outcome = *keyed;
   return problem;
 }
@@ -244,8 +247,7 @@ bool key_requests::take_key(key_request& request) {
     request.release = [this, &request] {
       const any_value content = request.request;
       free_key(request, nullptr);
-      if (const auto* const listener = envelope_of<release_listener>(content))
-        listener->on_release();
+      if (const auto* const remote = envelope_of<remote_request>(content)) remote->on_release();
     };
   count_as_open(request);
   cell_lock hold(cell.lock);

@@ -295,7 +295,9 @@ class key_runner final : public isolating_worker {
     if (request.is_send())
       found->second.response->deliver(error{errc::cancelled, "the key keeps the send for later"});
     if (request.is_call()) request.cell->keys().requests().defer(request);
+    const any_value content = request.request;
     end(id, true);
+    if (const auto* const remote = envelope_of<remote_request>(content)) remote->on_release();
   }
 
   void end(std::uint64_t id, bool keeps_state) {

@@ -19,10 +19,13 @@ class key_cluster : public interface {
   [[nodiscard]] virtual bool is_own(std::string_view key) const = 0;
 };
 
-/// The envelope of a request to a key with `save` whose sender must know when its handler calls `release`.
-class release_listener : public interface {
+/// The envelope of a request from another node.
+class remote_request : public interface {
  public:
-  virtual void on_release() const = 0;
+  /// Its handler has called `release`.
+  virtual void on_release() const {}
+  /// For a key with `save`. After an error, the request changes nothing.
+  [[nodiscard]] virtual error take_response(const any_value& /*response*/) const { return {}; }
 };
 
 struct key_setup {

@@ -114,7 +114,8 @@ inline bool key_supervisor::adopt(std::shared_ptr<key_cell>&& parent, key_cell& 
 }
 
 std::shared_ptr<key_cell> key_supervisor::closed_cell(std::string& name, std::uint32_t hash) const {
-  const bool was_spawned = has_spawned_ && has_mark(name, spawned_mark);
+  const bool was_spawned =
+      (has_spawned_ || !keys_.setup().runners.make) && has_mark(name, spawned_mark);
   if (!was_spawned && keys_.setup().runners.make) return nullptr;
   auto cell = std::make_shared<key_cell>(keys_, std::move(name), hash, true);
   cell->is_closed = true;
@@ -369,7 +370,7 @@ const char* defect_of_lifetime(const key_cell& cell) {
     return parent->exists() ? nullptr : "have outlived their parent";
   constexpr long own_references = 2;  // that of its pin, and that of the search
   const bool is_unreachable = cell.self.use_count() <= own_references && !cell.is_busy() &&
-                              !cell.has_timers() && !cell.alarm;
+                              !cell.has_timers() && !cell.alarm && !cell.life->has_address;
   return is_unreachable ? "have no parent, handle or timer, and never end" : nullptr;
 }
 

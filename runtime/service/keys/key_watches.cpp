@@ -152,7 +152,8 @@ void key_watches::cancel(key_cell& cell, service_client& watcher) {
     const std::lock_guard hold(cell.lock);
     if (!cell.extras) return;
     std::ranges::copy_if(cell.extras->watches, std::back_inserter(found), [&](const auto& watch) {
-      return !watch->watcher_cell && std::is_eq(compare_actors(*watch->watcher, watcher));
+      return watch->watcher && !watch->watcher_cell &&
+             std::is_eq(compare_actors(*watch->watcher, watcher));
     });
   }
   for (const shared_watch& watch : found) {
@@ -180,10 +181,24 @@ void key_watches::cancel(const shared_watch& watch) {
   if (!cell.exists() && cell.listed_in == 0) cell.self.reset();  // The watch has a reference too.
 }
 
+life_mark* key_watches::mark_of(const key_cell& cell) {
+  return !cell.extras || cell.extras->watches.empty() ? nullptr
+                                                      : cell.extras->watches.front()->mark.get();
+}
+
+life_mark& key_watches::add_mark(key_cell& cell) {
+  const auto watch = std::make_shared<key_watch>();
+  watch->watched = cell.shared_from_this();
+  watch->mark = std::make_unique<life_mark>();
+  cell.more().watches.push_front(watch);
+  cell.pin();
+  return *watch->mark;
+}
+
 void key_watches::take_all(key_cell& cell, const key_end& end, key_effects& effects) {
   if (!cell.extras || cell.extras->watches.empty()) return;
   watch_list& watches = cell.extras->watches;
-  count_.add(keys_.thread(), -static_cast<std::int64_t>(watches.size()));
+  count_.add(keys_.thread(), (watches.front()->mark ? 1 : 0) - std::ssize(watches));
   for (const shared_watch& watch : watches) watch->at_watched.reset();
   key_effects::watch_changes& changes = effects.more().watches;
   changes.due.splice(changes.due.end(), watches);
@@ -223,6 +238,10 @@ void key_watches::apply(key_effects::watch_changes& changes) {
 void key_watches::notify(const shared_watch& watch, const key_end& end) {
   const bool is_due =
       !watch->is_cancelled && watch->watched->keys().closure().code != errc::stopping;
+  if (const life_mark* const mark = watch->mark.get()) {
+    if (is_due) mark->report_end(*watch->watched, mark->life, end);
+    return;
+  }
   const any_value content = is_due && !watch->is_link ? notice_of(*watch, end) : nullptr;
   if (content) {  // The watcher counts a failure.
     auto sent = std::make_shared<const sent_notice>(watch, content);

@@ -10,6 +10,13 @@ namespace troupe::detail {
 /// The envelope of a notice that is made when its key has ended.
 struct notice_maker {
   std::function<any_value(const actor_down&)> make;
+  bool is_actor_down = false;  // The notice is its argument.
+};
+
+/// The number by which the members of a cluster know one life of an actor that they watch.
+struct life_mark {
+  std::atomic<std::uint64_t> life = 0;
+  std::function<void(const key_cell&, std::uint64_t life, const key_end&)> report_end;
 };
 
 /// Joins a watcher and a watched key. Both list it, and neither lock is held with the other.
@@ -19,6 +26,8 @@ struct key_watch {
   std::shared_ptr<key_cell> watcher_cell;  // null unless the watcher is a key in memory
   any_value notice;
   bool is_link = false;  // The watcher ends instead of getting a notice.
+  std::unique_ptr<life_mark>
+      mark;  // in place of a watcher. It is the first watch of its key, and counts for no bound.
 
   std::atomic<bool> is_cancelled = false;
   // Its places in the lists of the watched key, of the watcher, and of dormant watches, each under that lock.
@@ -47,6 +56,10 @@ class key_watches {
   /// Cancels all but links.
   static void cancel(key_cell& cell, service_client& watcher);
   static void cancel(const std::shared_ptr<key_watch>& watch);
+
+  /// These two need the lock of the cell. The first returns null if it has no mark.
+  [[nodiscard]] static life_mark* mark_of(const key_cell& cell);
+  static life_mark& add_mark(key_cell& cell);
 
   /// For a key that has lost its state: its watchers get their notices when the effects are applied.
   void take_all(key_cell& cell, const key_end& end, key_effects& effects);

@@ -2,6 +2,7 @@
 
 #include "runtime/node/pool_thread.hpp"
 #include "runtime/service/calls/dispatcher.hpp"
+#include "runtime/service/keys/actor_address.hpp"
 #include "runtime/service/keys/key_directory.hpp"
 #include "runtime/service/keys/key_gate.hpp"
 #include "runtime/service/keys/key_lifecycle.hpp"
@@ -87,8 +88,12 @@ class local_keys final : public client_home,
   [[nodiscard]] const std::string& name() const noexcept { return lifecycle_.service(); }
   [[nodiscard]] std::uint32_t id() const noexcept { return id_; }  // see `service_id`
   [[nodiscard]] service_address address() const {
-    return {name(), setup().cluster ? nullptr : host.get()};
+    if (setup().cluster) return {name()};
+    if (!cluster_) return {name(), host.get()};
+    return {name(), setup().runners.make ? host.get() : nullptr, cluster_->member()};
   }
+  /// Null unless the node is a member of one.
+  [[nodiscard]] const cluster_access* cluster() const noexcept { return cluster_.get(); }
   [[nodiscard]] bool has_work() const { return activity_->has_any() || turns_.waiting() > 0; }
   /// What all messages get after `close`.
   [[nodiscard]] const error& closure() const noexcept {
@@ -135,6 +140,8 @@ class local_keys final : public client_home,
   const std::size_t threads_;                                       // of its pool
   const dispatcher* const calls_;                                   // null for a direct service
   const std::shared_ptr<watchdog> watchdog_ = deps_.host->watch();  // may be null
+  const std::shared_ptr<const cluster_access> cluster_ =
+      deps_.runners->self()->neighbours().cluster();
   const std::shared_ptr<key_activity> activity_;
   const std::shared_ptr<key_scheduler> scheduler_;
   std::atomic<std::uint8_t> obstacles_;

@@ -142,6 +142,18 @@ TEST_F(moving_keys, a_node_drops_all_if_an_owner_is_of_an_older_release) {
   EXPECT_EQ(next_count(name), "1");
 }
 
+TEST_F(moving_keys, are_listed_in_slices) {
+  start_with(1);
+  begin_keys(0, 5000);
+  std::vector<key_report> worst;
+  on(0, [&](cluster_state& state) {
+    state.incoming().find_worst_keys(5000, [&](const auto& found) { worst = found.at("memory"); });
+  });
+  EXPECT_TRUE(worst.empty());
+  wait(10ms);
+  EXPECT_EQ(worst.size(), 5000U);
+}
+
 // The majority calls some keys while a node is away. From then on, each call must continue the count of the last.
 TEST_F(moving_keys, no_drawn_absence_brings_back_a_stale_state_or_loses_an_untouched_one) {
   const std::uint64_t seed =

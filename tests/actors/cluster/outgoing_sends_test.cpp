@@ -33,6 +33,7 @@ class send_batches : public cluster_fixture {
 
   void SetUp() override {
     nodes.add_service("memory", wire::Offer::KEYED_IN_MEMORY);
+    nodes.add_service("single", wire::Offer::SINGLETON, true);
     start(3, {.message_limit_bytes = 1U << 20U});
     key = key_of(1, "memory");
     for (const std::size_t host : nodes.hosts()) nodes[host].max_cost = 10us;
@@ -44,7 +45,7 @@ class send_batches : public cluster_fixture {
   std::shared_ptr<numbered_sends> send(std::size_t count, std::size_t bytes = 0) {
     const auto group = std::make_shared<numbered_sends>(sent + 1, count, bytes);
     sent += count;
-    call_request request = request_for("memory", key);
+    call_request request = request_for(service, key);
     request.call.set_one_way(true);
     request.call.set_remaining_ns(duration(1min).count());
     request.done = [](const wire::Reply&) {};
@@ -61,6 +62,7 @@ class send_batches : public cluster_fixture {
     on(0, [](cluster_state& state) { state.links().disconnect("node-1"); });
   }
 
+  std::string service = "memory";
   std::string key;  // of node-1
   std::uint64_t sent = 0;
   std::vector<std::uint64_t> executed;
@@ -142,6 +144,24 @@ TEST_F(send_batches, lose_only_the_one_under_way_with_its_receiver) {
   EXPECT_EQ(first->outcomes, (outcomes{{errc::unavailable, 10}}));
   EXPECT_EQ(second->outcomes, (outcomes{{errc::none, 10}}));
   EXPECT_EQ(executed.size(), 10U);
+}
+
+TEST_F(send_batches, for_a_singleton_go_to_its_successor_if_it_allows_a_second_attempt) {
+  service = "single";
+  key.clear();
+  std::size_t owner = 0;
+  while (!nodes[owner].runs_singleton()) ++owner;
+  on(owner, [&](cluster_state& state) { state.set_draining(owner == 0); });
+  wait(2s);
+  for (owner = 1; !nodes[owner].runs_singleton();) ++owner;
+  const auto before = send(500);
+  wait(20ms);
+  EXPECT_EQ(before->outcomes, (outcomes{{errc::none, 500}}));
+  const auto lost = send(10);
+  nodes.kill(owner);
+  wait(20s);
+  EXPECT_EQ(lost->outcomes, (outcomes{{errc::none, 10}}));
+  EXPECT_TRUE(has_each_once_in_order());
 }
 
 TEST_F(send_batches, go_one_by_one_to_an_older_member) {

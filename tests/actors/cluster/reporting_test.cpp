@@ -71,7 +71,8 @@ TEST_F(reports, the_failures_of_100_keys_are_kept_for_ten_minutes) {
   for (int key = 0; key <= 100; ++key) call(0, "cart", std::to_string(key));
   const auto worst = [&] {
     std::vector<key_report> all;
-    for (const auto& [name, keys] : nodes[0].state().incoming().worst_keys(200)) all = keys;
+    nodes[0].state().incoming().find_worst_keys(200,
+                                                [&](const auto& found) { all = found.at("cart"); });
     return all;
   };
   wait(599s);

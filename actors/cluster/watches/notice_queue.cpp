@@ -1,0 +1,74 @@
+#include "actors/cluster/watches/notice_queue.hpp"
+
+namespace troupe::cluster {
+namespace {
+
+constexpr std::size_t max_open_notices = 4096;
+constexpr duration notice_time = std::chrono::minutes(1);
+
+class notice_group final : public send_group {
+ public:
+  notice_group(local_actors& actors, std::string service)
+      : actors_(actors), service_(std::move(service)) {}
+
+  [[nodiscard]] std::deque<queued_send>& close() override { return sends; }
+  void end(std::size_t count, const error& problem) override {
+    sends.erase(sends.begin(), sends.begin() + static_cast<std::ptrdiff_t>(count));
+    // A notice that nobody needs is no lost message.
+    if (problem && !is_caused_by(failure_cause::ended_actor, problem))
+      actors_.count_losses(service_, problem, count);
+  }
+
+  std::deque<queued_send> sends;
+
+ private:
+  local_actors& actors_;
+  const std::string service_;
+};
+
+bool is_same_watcher(const wire::Call& a, const wire::Call& b) {
+  return a.key() == b.key() && a.service() == b.service() && a.target() == b.target() &&
+         a.signature() == b.signature();
+}
+
+}  // namespace
+
+void notice_queue::add(const wire::Watch& watch, const actor_down& down,
+                       std::shared_ptr<void> counted) {
+  const int index = std::min(static_cast<int>(down.reason), watch.notices_size() - 1);
+  waiting_.push_back({watch.watcher(),
+                      index < 0 ? context_.services.actors()->encode(down, watch.names_its_type())
+                                : watch.notices(index),
+                      std::move(counted)});
+}
+
+void notice_queue::advance() {
+  while (!waiting_.empty() && open_ < max_open_notices) {
+    wire::Call call = waiting_.front().watcher;
+    const auto group = std::make_shared<notice_group>(*context_.services.actors(), call.service());
+    std::vector<std::shared_ptr<void>> counted;
+    for (; !waiting_.empty() && counted.size() < max_batch_sends &&
+           is_same_watcher(waiting_.front().watcher, call);
+         waiting_.pop_front()) {
+      queued_send& send = group->sends.emplace_back();
+      send.bytes = waiting_.front().payload.size();
+      send.content.set_payload(std::move(waiting_.front().payload));
+      counted.push_back(std::move(waiting_.front().counted));
+    }
+    open_ += counted.size();
+    call.set_one_way(true);
+    call.set_needs_state(true);
+    call.set_remaining_ns(notice_time.count());
+    set_origin(call, {.source = detail::call_origin::kind::send});
+    start_({.call = std::move(call),
+            .deadline = context_.now + notice_time,
+            .done =
+                [this, counted = std::move(counted)](const wire::Reply&) {
+                  open_ -= counted.size();
+                  advance();
+                },
+            .sends = group});
+  }
+}
+
+}  // namespace troupe::cluster

@@ -1,0 +1,121 @@
+#pragma once
+
+#include <atomic>
+#include <list>
+#include <map>
+#include <set>
+#include <tuple>
+
+#include "actors/cluster/watches/notice_queue.hpp"
+#include "actors/cluster/watches/watched_lives.hpp"
+
+namespace troupe::cluster {
+
+/// A watcher that stays on this node, and whose notice need not be serializable.
+class local_watcher : public interface {
+ public:
+  [[nodiscard]] virtual bool has_cancelled() const = 0;
+  virtual void notify(const actor_down& down) = 0;
+};
+
+struct new_watch {
+  wire::Watch record;
+  std::shared_ptr<local_watcher> local = {};  // null if `record` has the notice
+  std::shared_ptr<void> counted = {};         // see `watch_count`
+};
+
+/// The number of watches that a node has, with those on their way to its table. Thread-safe.
+class watch_count : public std::enable_shared_from_this<watch_count> {
+ public:
+  static constexpr std::size_t max_watches = 1U << 20U;
+
+  /// One watch counts for as long as the result exists. It is null beyond the limit.
+  [[nodiscard]] std::shared_ptr<void> add(std::size_t limit = max_watches);
+  [[nodiscard]] std::size_t value() const noexcept { return value_; }
+
+ private:
+  std::atomic<std::size_t> value_ = 0;
+};
+
+/// The watches that cross nodes, or may come to. Each is on one node, its *home*, which alone sends its notice: the owner
+/// of the watcher if that is a key of the cluster, and else the node on which the watch began.
+///
+/// A watch first learns the `Life` of its actor, and then waits for the announcement of its end. Announcements may be lost,
+/// and a node that dies makes none. So after each change of the members or the links, and once a minute, a *review* asks the
+/// present owners about all lives. It also passes watches on to their new homes. It goes in slices, so that heartbeats pass.
+class watch_table {
+ public:
+  watch_table(cluster_parts parts, incoming_calls& incoming, notice_queue::starter start)
+      : parts_(parts),
+        incoming_(incoming),
+        start_(start),
+        notices_(parts.context, std::move(start)) {}
+
+  /// A record that `cancels` ends the watches between its two actors, also at their home.
+  void add(new_watch added);
+  /// Executes ADOPT_WATCHES.
+  [[nodiscard]] wire::Reply adopt(const wire::Order& order);
+  void receive(const wire::Ends& ends);
+  /// To be called after records or links have changed.
+  void review();
+  void tick();
+  /// To be called at `next_due`.
+  void wake();
+
+  [[nodiscard]] time_point next_due() const noexcept { return due_; }
+  /// Whether no watch needs another home, and all notices have arrived.
+  [[nodiscard]] bool has_handed_over() const noexcept {
+    return notices_.empty() && (watches_.empty() || (!has_leaving_ && open_adoptions_ == 0));
+  }
+
+  std::shared_ptr<watch_count> count = std::make_shared<watch_count>();
+
+ private:
+  using watch_id = std::tuple<std::uint64_t, std::uint64_t, std::uint64_t>;  // actor, watcher, own
+  struct held_watch : new_watch {
+    time_point added;
+    std::uint64_t reviewed = 0;  // in this round
+    bool is_asking = false;
+    bool is_leaving = false;                // Another home may have it.
+    std::optional<time_point> missed = {};  // since when the owner has lacked it without a reason
+  };
+  using position = std::map<watch_id, held_watch>::iterator;
+  struct order_draft {
+    wire::Call call;
+    std::vector<watch_id> ids = {};
+  };
+
+  [[nodiscard]] static watch_id id_of(const wire::Watch& record);
+  position insert(new_watch added);
+  void cancel(const wire::Watch& record);
+  [[nodiscard]] const provider* other_home(const held_watch& watch) const;
+  [[nodiscard]] bool has_lost_watcher(const held_watch& watch) const;
+  [[nodiscard]] const provider* owner_of_watched(const wire::Watch& record) const;
+  void visit(position watch, std::list<order_draft>& drafts);
+  void miss_owner(position watch);
+  void send(order_draft draft);
+  void receive_life(position watch, const wire::Life& answer);
+  void end_adoption(const std::vector<watch_id>& ids, const wire::Reply& reply);
+  void notify(position watch, end_reason reason, error problem = {});
+  void retry();
+
+  cluster_parts parts_;
+  incoming_calls& incoming_;
+  notice_queue::starter start_;
+  notice_queue notices_;
+  std::map<watch_id, held_watch> watches_;
+  std::uint64_t round_ = 1;
+  std::optional<watch_id> cursor_;  // of the pass over all watches that is under way
+  time_point due_ = time_point::max();
+  time_point next_pass_ = time_point::max();
+  time_point next_round_;
+  std::size_t open_questions_ = 0;
+  std::size_t open_adoptions_ = 0;
+  bool has_leaving_ = false;    // It is false only after a whole pass has found none.
+  bool pass_is_clean_ = false;  // So far, the present one has found none.
+  // The ids of the watches that were adopted last, in case their orders come again.
+  std::set<std::uint64_t> adopted_;
+  std::deque<std::uint64_t> adoption_order_;
+};
+
+}  // namespace troupe::cluster

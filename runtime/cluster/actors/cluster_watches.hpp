@@ -1,0 +1,27 @@
+#pragma once
+
+#include "runtime/cluster/cluster_hub.hpp"
+#include "runtime/service/keys/local_keys.hpp"
+
+// How the watches of handles reach the `watch_table`, and the ends of actors its members. All functions are thread-safe.
+
+namespace troupe::cluster {
+
+using shared_hub = std::shared_ptr<const cluster_hub>;
+
+/// `record` names the watched actor. See `actor_ref::watch`.
+[[nodiscard]] error start_watch(const shared_hub& hub, wire::Watch record,
+                                const std::shared_ptr<detail::service_client>& watcher,
+                                const detail::any_value& notice);
+void cancel_watch(const shared_hub& hub, wire::Watch record,
+                  const std::shared_ptr<detail::service_client>& watcher);
+
+/// Needs the lock of the cell. Returns its `Life`. Without one, it gets `new_life` unless that is 0.
+std::uint64_t mark_life(const shared_hub& hub, detail::key_cell& cell, std::uint64_t new_life);
+[[nodiscard]] std::uint64_t random_life(const cluster_hub& hub);
+void set_end(wire::Life& life, const detail::key_end& end);
+
+[[nodiscard]] std::shared_ptr<const detail::cluster_access> make_cluster_access(
+    const shared_hub& hub);
+
+}  // namespace troupe::cluster

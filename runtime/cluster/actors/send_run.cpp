@@ -1,0 +1,115 @@
+#include "runtime/cluster/actors/send_run.hpp"
+
+#include "runtime/cluster/hop_spans.hpp"
+#include "runtime/service/keys/local_keys.hpp"
+
+namespace troupe::cluster {
+namespace {
+
+/// Only one of its sends is open at a time, so it needs no lock. Each is a call, whose response the sender's node waits for.
+class send_run final : public std::enable_shared_from_this<send_run> {
+ public:
+  send_run(std::shared_ptr<const local_service> service, send_series series, series_callback done)
+      : service_(std::move(service)), series_(std::move(series)), done_(std::move(done)) {}
+
+  // A send may end before `begin_next` returns, which must not fill the stack.
+  void go_on() {
+    if (steps_++ > 0) return;
+    do {
+      begin_next();
+    } while (--steps_ > 0);
+  }
+
+ private:
+  /// The envelope of a send's content.
+  struct open_send final : detail::remote_request {
+    open_send(std::shared_ptr<send_run> its_run, detail::any_value its_content)
+        : run(std::move(its_run)), content(std::move(its_content)) {}
+
+    void on_release() const override { end({}); }
+    // After a release, the sender's node hears no more of it.
+    void end(const error& problem) const {
+      if (!has_ended.exchange(true)) return run->end_send(problem);
+      if (problem) run->service_->client->losses()->count(problem);
+    }
+
+    const std::shared_ptr<send_run> run;
+    const detail::any_value content;
+    mutable std::atomic<bool> has_ended = false;
+  };
+
+  void begin_next() {
+    const time_point now = service_->client->now();
+    const int index = series_.first + succeeded_;
+    if (index == series_.sends->batch.sends_size() || (succeeded_ > 0 && now > series_.last_start))
+      return finish(std::nullopt);
+    const wire::SendBatch::Send& send = series_.sends->batch.sends(index);
+    detail::any_result content = decode(service_->codecs.request, send.payload());
+    if (!content) return finish(rejected(content.error()));
+    detail::outgoing_request request{.content = *std::move(content),
+                                     .deadline = now + series_.time,
+                                     .id = {send.request_id()},
+                                     .trace = trace_in(send),
+                                     .attributes = attributes_,
+                                     .sent = now,
+                                     .origin = origin_};
+    cell_ ? call_actor(request) : call_service(std::move(request));
+  }
+
+  void call_actor(detail::outgoing_request& request) {
+    auto open = std::make_shared<const open_send>(shared_from_this(), std::move(request.content));
+    request.content = detail::enclose<detail::remote_request>(open->content, open);
+    detail::key_callback respond = [open = std::move(open)](const detail::any_result& response) {
+      open->end(response ? error() : response.error());
+    };
+    error problem;
+    const detail::delivery outcome =
+        cell_->keys().requests().call(*cell_, request, respond, problem);
+    if (outcome == detail::delivery::left_to_cluster) finish(std::nullopt);
+    if (outcome == detail::delivery::rejected) end_send(detail::not_run(std::move(problem)));
+  }
+
+  void call_service(detail::outgoing_request&& request) {
+    auto respond = [run = shared_from_this(), outcome = watched_outcome(*service_, request)](
+                       const detail::any_result& response) {
+      outcome.record(response);
+      run->end_send(response ? error() : response.error());
+    };
+    service_->client->send(std::move(request), std::move(respond));
+  }
+
+  void end_send(const error& problem) {
+    if (problem)
+      return finish(has_lost_receiver(problem) ? std::nullopt : std::optional(failure(problem)));
+    ++succeeded_;
+    go_on();
+  }
+
+  void finish(std::optional<wire::Reply> failure) {
+    std::exchange(done_, {})(succeeded_, std::move(failure));
+  }
+
+  const std::shared_ptr<const local_service> service_;
+  const send_series series_;
+  const std::shared_ptr<detail::key_cell> cell_ =
+      service_->actors()
+          ? service_->actors()->directory().find_or_add(std::string(series_.sends->call.key()))
+          : nullptr;
+  const detail::shared_attributes attributes_ = attributes_of(series_.sends->call, {});
+  const detail::call_origin origin_ = origin_in(series_.sends->call);
+  series_callback done_;
+  int succeeded_ = 0;
+  std::atomic<int> steps_ = 0;  // that `go_on` has yet to finish
+};
+
+}  // namespace
+
+// To decode a send is code of the program.
+void run_sends_of(std::shared_ptr<const local_service> service, send_series series,
+                  series_callback done) {
+  ordered_jobs& arrivals = *service->arrivals;
+  arrivals.run([run = std::make_shared<send_run>(std::move(service), std::move(series),
+                                                 std::move(done))] { run->go_on(); });
+}
+
+}  // namespace troupe::cluster
