@@ -3,6 +3,8 @@
 COMMON = """
 #include <caf/all.hpp>
 #include <caf/io/all.hpp>
+#include <google/protobuf/struct.pb.h>
+#include <google/protobuf/wrappers.pb.h>
 #include <gtest/gtest.h>
 #include <troupe/alerts.hpp>
 #include <troupe/caf.hpp>
