@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -62,12 +63,25 @@ struct received_sends {
   wire::SendBatch batch;
 };
 
+/// The unfinished calls of one key that were left to the cluster's queue. While there is one, no later message from another
+/// node enters the mailbox. See `key_entrance`.
+using queued_calls = std::shared_ptr<std::atomic<std::uint32_t>>;
+
+struct arriving_call {
+  wire::Call call;
+  time_point deadline;
+  std::stop_token cancel = {};
+  queued_calls queued = {};  // null for a spawned actor
+  bool needs_queue = false;  // It only takes its turn behind the earlier ones.
+};
+
 /// The sends of a batch from `first` on.
 struct send_series {
   std::shared_ptr<const received_sends> sends = {};
   int first = 0;
   duration time{0};            // of each
   time_point last_start = {};  // of all but the first
+  queued_calls queued = {};    // may be null
 };
 /// Gets how many have succeeded, and the failure of the next one, if that was tried.
 using series_callback = std::function<void(int succeeded, std::optional<wire::Reply> failure)>;
@@ -75,12 +89,11 @@ using series_callback = std::function<void(int succeeded, std::optional<wire::Re
 /// The actors in the memory of this node, which take messages from other nodes like local ones.
 class local_actors : public interface {
  public:
-  /// Gets `nullopt` and the call if the mailbox has left that to the cluster.
+  /// Gets `nullopt` and the call if that is left to the cluster, and so counts as queued.
   using call_callback = std::function<void(std::optional<wire::Reply>, wire::Call&&)>;
 
   /// These two keep their order for one service. `done` comes later.
-  virtual void call(wire::Call&& call, time_point deadline, std::stop_token cancel,
-                    call_callback done) = 0;
+  virtual void call(arriving_call&& arriving, call_callback done) = 0;
   /// Each send begins when the last has ended or released its key. It also takes a stateless service.
   virtual void run_sends(send_series series, series_callback done) = 0;
 

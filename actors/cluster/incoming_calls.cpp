@@ -132,36 +132,37 @@ void incoming_calls::serve(wire::Call&& call, const std::stop_token& cancel, rep
   execute(std::move(call), deadline, cancel, std::move(done), std::move(on_chunk));
 }
 
-// The cluster searches cycles of keys among the calls that wait in its own queue.
-bool incoming_calls::may_enter_mailbox(const wire::Call& call, const wire::Offer& offer) {
-  if (parts_.context.services.actors() == nullptr || call.has_order() ||
-      call.handover_version() != 0 || call.handovers_size() > 0)
-    return false;
-  if (offer.kind() == wire::Offer::SPAWNED) return true;
-  return offer.kind() == wire::Offer::KEYED_IN_MEMORY && !call.key().empty() &&
-         !call.has_awaited_by() && !call.needs_state() && call.identity().outbox().empty() &&
-         keyed_.at(call.service()).in_memory.is_open_to(call.key());
+// For a key in memory. The cluster searches cycles of keys among the calls that wait in its own queue.
+bool incoming_calls::needs_queue(const wire::Call& call) {
+  return call.key().empty() || call.has_awaited_by() || call.needs_state() ||
+         !call.identity().outbox().empty() || !keyed_.at(call.service()).in_memory.is_open();
 }
 
-void incoming_calls::call_actor(wire::Call&& call, time_point deadline,
-                                const std::stop_token& cancel, reply_callback done) {
+// The queue confirms a single send when that releases its key.
+void incoming_calls::call_actor(const wire::Offer& offer, arriving_call&& arriving,
+                                reply_callback done) {
+  if (offer.kind() == wire::Offer::KEYED_IN_MEMORY) {
+    arriving.needs_queue = arriving.call.one_way() || needs_queue(arriving.call);
+    return keyed_.at(offer.service()).entrance.submit(std::move(arriving), std::move(done));
+  }
   parts_.context.services.actors()->call(
-      std::move(call), deadline, cancel,
-      [this, deadline, cancel, done = std::move(done)](std::optional<wire::Reply> reply,
-                                                       wire::Call&& left) mutable {
-        if (reply) return done(*std::move(reply));
-        memory_keys* const keys = keys_in_memory(left.service());
-        if (keys == nullptr) return done(misrouted("the service no longer runs on this member"));
-        keys->submit(std::move(left), deadline, cancel, std::move(done));
+      std::move(arriving),
+      [done = std::move(done)](std::optional<wire::Reply> reply, const wire::Call& /*left*/) {
+        done(reply ? *std::move(reply) : misrouted("the actors of this member are not ready"));
       });
 }
 
 bool incoming_calls::run_sends(send_series series, series_callback done) {
   const wire::Call& call = series.sends->call;
   local_actors* const actors = parts_.context.services.actors();
-  if (actors == nullptr || call.has_order() || check(call)) return false;
+  if (actors == nullptr || check(call)) return false;
   const wire::Offer& offer = *parts_.directory.own_offer(call.service());
-  if (offer.kind() != wire::Offer::STATELESS && !may_enter_mailbox(call, offer)) return false;
+  if (offer.kind() == wire::Offer::KEYED_IN_MEMORY) {
+    if (needs_queue(call)) return false;
+    series.queued = keyed_.at(call.service()).entrance.queued_at(call.key());
+  } else if (offer.kind() != wire::Offer::STATELESS && offer.kind() != wire::Offer::SPAWNED) {
+    return false;
+  }
   const call_slots::slot slot{.bytes = series.sends->batch.ByteSizeLong()};
   if (slots_.acquire(slot, call.priority())) return false;
   auto finish = [this, slot, done = std::move(done)](int succeeded,
@@ -195,10 +196,11 @@ void incoming_calls::execute(wire::Call&& call, time_point deadline, const std::
       *reply.mutable_load() = parts_.context.services.load_of(service);
     done(std::move(reply));
   };
-  if (call.order().kind() >= wire::Order::CHECK_LIVES) return respond(on_watch_order(call));
-  // The queue of the cluster confirms a single send when it releases its key.
-  if (may_enter_mailbox(call, offer) && !(call.one_way() && is_keyed(offer)))
-    return call_actor(std::move(call), deadline, cancel, std::move(respond));
+  if (const auto order = call.order().kind();
+      order == wire::Order::CHECK_LIVES || order == wire::Order::ADOPT_WATCHES)
+    return respond(on_watch_order(call));
+  if (can_be_watched(offer) && is_message(call) && context.services.actors() != nullptr)
+    return call_actor(offer, {std::move(call), deadline, cancel}, std::move(respond));
   if (!is_keyed(offer)) {
     return context.services.execute(std::move(call), deadline, {},
                                     {.cancel = cancel, .on_chunk = std::move(on_chunk)},

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "actors/cluster/incoming_sends.hpp"
+#include "actors/cluster/keys/key_entrance.hpp"
 #include "actors/cluster/keys/key_janitor.hpp"
 #include "actors/cluster/keys/memory_keys.hpp"
 #include "actors/cluster/keys/stored_keys.hpp"
@@ -60,9 +61,12 @@ class incoming_calls final : private incoming_sends::receivers {
   struct keyed_service {
     keyed_service(cluster_parts parts, const std::string& name, const call_slots& slots,
                   absences& witnesses)
-        : in_memory(parts, name, slots, witnesses), stored(parts, name, slots) {}
+        : in_memory(parts, name, slots, witnesses),
+          entrance(parts.context, in_memory),
+          stored(parts, name, slots) {}
 
     memory_keys in_memory;
+    key_entrance entrance;
     stored_keys stored;
   };
 
@@ -71,9 +75,8 @@ class incoming_calls final : private incoming_sends::receivers {
   [[nodiscard]] std::optional<wire::Reply> check(const wire::Call& call);
   void execute(wire::Call&& call, time_point deadline, const std::stop_token& cancel,
                reply_callback done, chunk_callback on_chunk);
-  [[nodiscard]] bool may_enter_mailbox(const wire::Call& call, const wire::Offer& offer);
-  void call_actor(wire::Call&& call, time_point deadline, const std::stop_token& cancel,
-                  reply_callback done);
+  [[nodiscard]] bool needs_queue(const wire::Call& call);
+  void call_actor(const wire::Offer& offer, arriving_call&& arriving, reply_callback done);
   [[nodiscard]] bool run_sends(send_series series, series_callback done) override;
   void serve_alone(wire::Call&& call, time_point deadline, const std::stop_token& cancel,
                    reply_callback done) override {

@@ -31,11 +31,13 @@ send_series series_of(wire::Call&& call, time_point deadline, time_point now) {
 }  // namespace
 
 // Returns the reply if the batch is not looked at.
-std::optional<wire::Reply> incoming_sends::check(const wire::SendBatch& sent) {
+std::optional<wire::Reply> incoming_sends::check(const wire::Call& call) {
+  const wire::SendBatch& sent = call.batch();
   if (sent.receiver() != parts_.members.self().record.node_id())
     return misrouted("the member has restarted");
-  if (sent.sends().empty() || std::cmp_greater(sent.sends_size(), max_batch_sends))
-    return rejected({errc::bad_input, "a batch has 1 to 1,024 sends"});
+  if (sent.sends().empty() || std::cmp_greater(sent.sends_size(), max_batch_sends) ||
+      !is_message(call))
+    return rejected({errc::bad_input, "a batch has 1 to 1,024 sends, and nothing else"});
   for (const std::uint64_t id : sent.confirmed()) {
     const auto found = batches_.find({sent.sender(), id});
     if (found != batches_.end() && !found->second.done) batches_.erase(found);
@@ -51,7 +53,7 @@ std::optional<wire::Reply> incoming_sends::check(const wire::SendBatch& sent) {
 
 void incoming_sends::serve(wire::Call&& call, time_point deadline, const std::stop_token& cancel,
                            reply_callback done) {
-  if (std::optional<wire::Reply> reply = check(call.batch())) return done(*std::move(reply));
+  if (std::optional<wire::Reply> reply = check(call)) return done(*std::move(reply));
   const position found = batches_.try_emplace({call.batch().sender(), call.batch().id()}).first;
   batch& known = found->second;
   known.expiry = std::max(known.expiry, deadline);
@@ -90,12 +92,18 @@ void incoming_sends::serve_next_alone(position running) {
   const send_series& rest = running->second.rest;
   wire::Call call = rest.sends->call;
   set_send(call, wire::SendBatch::Send(rest.sends->batch.sends(rest.first)));
-  keys_.serve_alone(std::move(call), parts_.context.now + rest.time,
-                    std::stop_token(running->second.cancel), [this, running](wire::Reply&& reply) {
-                      if (!reply.error_code().empty()) return finish(running, std::move(reply));
-                      ++running->second.rest.first;
-                      go_on(running);
-                    });
+  const time_point deadline = parts_.context.now + rest.time;
+  const std::weak_ptr is_awaited = running->second.deadline_alone =
+      std::make_shared<time_point>(deadline);
+  auto done = [this, running, is_awaited](wire::Reply&& reply) {
+    if (is_awaited.expired()) return;
+    running->second.deadline_alone.reset();
+    if (!reply.error_code().empty()) return finish(running, std::move(reply));
+    ++running->second.rest.first;
+    go_on(running);
+  };
+  keys_.serve_alone(std::move(call), deadline, std::stop_token(running->second.cancel),
+                    std::move(done));
 }
 
 // A batch that had no effect may run when it comes again. After a loss it stays known, so that the lost attempt cannot.
@@ -112,7 +120,15 @@ void incoming_sends::finish(position running, std::optional<wire::Reply> failure
   done(std::move(reply));
 }
 
+// The queue of a key that stays busy reports no deadline. The sender would take all sends of the batch for lost.
 void incoming_sends::tick() {
+  for (auto next = batches_.begin(); next != batches_.end();) {
+    const position running = next++;
+    std::shared_ptr<time_point>& deadline = running->second.deadline_alone;
+    if (!deadline || *deadline >= parts_.context.now) continue;
+    deadline.reset();
+    finish(running, failure({errc::deadline_exceeded, "its receiver was busy for too long"}));
+  }
   std::erase_if(batches_, [this](const auto& entry) {
     return !entry.second.done && entry.second.expiry < parts_.context.now;
   });

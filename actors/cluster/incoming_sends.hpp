@@ -43,11 +43,12 @@ class incoming_sends {
     send_series rest = {};
     std::stop_token cancel = {};
     reply_callback done = {};
+    std::shared_ptr<time_point> deadline_alone = {};  // while a send is served alone
   };
   using batch_map = std::map<std::pair<std::uint64_t, std::uint64_t>, batch>;  // by sender and id
   using position = batch_map::iterator;
 
-  [[nodiscard]] std::optional<wire::Reply> check(const wire::SendBatch& sent);
+  [[nodiscard]] std::optional<wire::Reply> check(const wire::Call& call);
   [[nodiscard]] bool has_next(const batch& running) const;
   void go_on(position running);
   void serve_next_alone(position running);

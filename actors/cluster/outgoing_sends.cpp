@@ -113,7 +113,7 @@ void outgoing_sends::attempt(position open) {
   if (open->repeated > 0) return send_alone(open, current);
   if (current.unsettled == 0) {
     const provider* const receiver = batch_receiver_for(call);
-    if (receiver == nullptr) return send_alone(open, current);
+    if (receiver == nullptr || current.is_too_large) return send_alone(open, current);
     current.member = receiver->node->name();
     current.node_id = receiver->node->record.node_id();
     current.is_repeatable = receiver->offer->repeatable() && !can_be_watched(*receiver->offer);
@@ -177,8 +177,9 @@ void outgoing_sends::receive(position open, turn& current, std::size_t count,
   if (reply.has_batch() || !reply.not_run()) current.unsettled = std::max(current.unsettled, count);
   if (reply.has_batch() || !problem) return settle(open, current, reply.batch());
   const bool is_lost = !reply.not_run() && problem.code == errc::unavailable;
-  // The member may have a lower limit for messages than a batch needs.
-  const bool is_too_large = reply.not_run() && problem.code == errc::too_large && count > 1;
+  const bool is_too_large =
+      reply.not_run() && problem.code == errc::too_large && current.unsettled == 0;
+  current.is_too_large = is_too_large;
   if (!is_lost && !is_too_large && !comes_again(reply))
     return give_up(open, current.unsettled, problem);
   if (is_lost) {
@@ -197,15 +198,15 @@ void outgoing_sends::settle(position open, turn& current, const wire::BatchOutco
         {errc::internal, concat({current.member, " has confirmed other sends than it was given"})});
   }
   current.unsettled = 0;
-  const bool is_refused = outcome.has_failure() && comes_again(outcome.failure());
-  if (is_refused && tried == 1) return pause(open, current, error_in(outcome.failure()));
+  const bool is_rejected = outcome.has_failure() && comes_again(outcome.failure());
+  if (is_rejected && tried == 1) return pause(open, current, error_in(outcome.failure()));
   if (current.losses == 0) confirmed_[current.member].push_back(current.batch);
   if (current.member != parts_.members.self().name())
     parts_.context.count(event::call_sent, tried - 1);
   open->window = std::min(2 * tried, max_batch_sends);
   open->request.sends->end(outcome.succeeded(), {});
-  if (outcome.has_failure() && !is_refused) return give_up(open, 1, error_in(outcome.failure()));
-  end_turn(open, is_refused ? first_send_pause : duration{0});
+  if (outcome.has_failure() && !is_rejected) return give_up(open, 1, error_in(outcome.failure()));
+  end_turn(open, is_rejected ? first_send_pause : duration{0});
 }
 
 void outgoing_sends::pause(position open, turn& current, error reason) {

@@ -38,6 +38,7 @@ class outgoing_sends {
     std::uint64_t node_id = 0;
     std::size_t unsettled = 0;  // sends that this member may have begun. No other one may get them.
     bool is_repeatable = false;  // in another process
+    bool is_too_large = false;   // for a batch
     std::uint32_t losses = 0;
     std::uint32_t pauses = 0;
     error wait_reason = {};

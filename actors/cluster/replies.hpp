@@ -40,6 +40,11 @@ using reply_callback = std::function<void(wire::Reply&&)>;
   return reply.misrouted() || waits_for_receiver(error_in(reply));
 }
 
+/// Whether a handler is to get it.
+[[nodiscard]] inline bool is_message(const wire::Call& call) {
+  return !call.has_order() && call.handover_version() == 0 && call.handovers().empty();
+}
+
 /// The limit of a `SendBatch`.
 inline constexpr std::size_t max_batch_sends = 1024;
 /// The call with a batch has this much more time than its first send, so that it can report one that is late.

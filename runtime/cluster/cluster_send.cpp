@@ -98,8 +98,8 @@ error start_send(const std::shared_ptr<const cluster_hub>& hub, const send_addre
   // The sends to a service that several members run do not wait for each other.
   const bool has_order = !address.key.empty() || !address.member.empty() ||
                          hub->lone_services.get()->contains(address.service);
-  const bool may_share = has_order && !needs_state && !cancel.stop_possible();
-  if (may_share && admitted->group && admitted->group->try_add(address, request, send)) return {};
+  const bool may_join = has_order && !needs_state && !cancel.stop_possible();
+  if (may_join && admitted->group && admitted->group->try_add(address, request, send)) return {};
 
   const auto group =
       std::make_shared<open_send_group>(hub, address, receiver, request, std::move(send));
@@ -115,7 +115,7 @@ error start_send(const std::shared_ptr<const cluster_hub>& hub, const send_addre
              .done = [group](const wire::Reply& reply) { group->finish(error_in(reply)); },
              .cancel = cancel,
              .sends = group});
-  hub->messages.note_group(receiver, *admitted, may_share ? group : nullptr);
+  hub->messages.note_group(receiver, *admitted, may_join ? group : nullptr);
   return {};
 }
 

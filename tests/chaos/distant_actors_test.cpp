@@ -138,6 +138,35 @@ TEST_F(distant_keys, get_the_sends_and_calls_of_a_sender_in_their_order) {
   EXPECT_EQ(answered, 10);
 }
 
+TEST_F(distant_keys, keep_the_order_of_a_burst_of_calls_that_outgrows_the_mailbox) {
+  const std::string name = new_key_of("n2");
+  int answered = 0;
+  for (int step = 1; step <= 1000; ++step) {
+    world_.at(1s + step / 250 * 30ms, [&, step] {
+      const auto count = [&](const result<success>& response) { answered += response ? 1 : 0; };
+      if (step % 50 == 1) key(name).call(with_value<command>("slow"), 30s, count);
+      key(name).call(with_value<number>(step), 30s, count);
+    });
+  }
+  play(10s);
+  EXPECT_EQ(answered, 1020);
+}
+
+TEST_F(distant_keys, lose_only_the_send_whose_minute_has_passed_behind_others) {
+  const std::string name = new_key_of("n2");
+  world_.at(1s, [&] {
+    for (int sent = 0; sent < 1400; ++sent) key(name, "n2").send(with_value<command>("slow"));
+  });
+  world_.at(2s, [&] {
+    key(name).send(query());
+    for (int step = 1; step <= 10; ++step) key(name).send(with_value<number>(step));
+  });
+  int count = 0;
+  count_at(80s, name, count);
+  play(82s, [&] { EXPECT_EQ(lost("n1"), 1); });
+  EXPECT_EQ(count, 10);
+}
+
 TEST_F(distant_keys, take_each_send_once_across_a_short_partition) {
   world_.inject("partition", "how: alone, from: 2s, lasts: 2s");
   std::map<std::string, int> counts;

@@ -266,6 +266,32 @@ TEST_F(watches_in_a_cluster, can_be_cancelled_and_end_with_a_spawned_watcher) {
   });
 }
 
+TEST_F(watches_in_a_cluster, begin_again_after_a_cancellation_from_another_node) {
+  const actor_ref<room> watched = new_room("n1");
+  const actor_ref<room> watcher = new_room("n2");
+  for (int round = 0; round < 10; ++round) {
+    watched.unwatch(watcher);
+    EXPECT_FALSE(watched.monitor(watcher));
+  }
+  wait(1s);
+  command(watched, "erase");
+  wait(1s);
+  EXPECT_EQ(seen_, events{"finished"});
+}
+
+TEST_F(watches_in_a_cluster, give_a_new_key_a_minute_for_its_first_message) {
+  const actor_ref<room> watcher = new_room("n2");
+  const keyed_service<room> rooms = cluster_.handle("n1").keys_of<room>("rooms");
+  const actor_ref<room> used = rooms.new_key();
+  EXPECT_FALSE(used.monitor(watcher) || rooms.new_key().monitor(watcher));
+  wait(59s);
+  used.send(query());
+  wait(900ms);
+  EXPECT_EQ(seen_, events());
+  wait(200ms);
+  EXPECT_EQ(seen_, events{"absent"});
+}
+
 TEST_F(watches_in_a_cluster, an_address_in_a_saved_state_reaches_a_spawned_actor_after_a_move) {
   const actor_ref<room> place = new_room("n2");
   const actor_ref<session> member = new_session("n3");

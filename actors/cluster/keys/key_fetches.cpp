@@ -14,10 +14,10 @@ constexpr int fetch_intervals = 5;
 bool key_fetches::is_clear(const std::string& key) {
   if (clear_.contains(key)) return true;
   const service_placement& placement = *parts_.directory.find(service_);
-  const auto can_tell = [](const provider& candidate) {
+  const auto knows_fetches = [](const provider& candidate) {
     return !stores_keys(candidate) && candidate.offer->knows_send_batches();
   };
-  if (open_.size() < max_open_fetches && std::ranges::all_of(placement.unsettled, can_tell) &&
+  if (open_.size() < max_open_fetches && std::ranges::all_of(placement.unsettled, knows_fetches) &&
       open_.insert(key).second)
     ask(key, placement);
   return false;

@@ -46,6 +46,7 @@ void to_single_handover(wire::Call& call) {
 }  // namespace
 
 error memory_keys::check_serving(const key_entry& key) {
+  if (!lender_) return moving_key();
   const bool has_state = key.loan ? key.state.bytes.has_value() : lender_->has_state(key.name);
   const bool has_only_copy = has_state && !key.may_have_moved;
   return !has_seen_store_ && !is_suspended() && owns(key.name) &&
@@ -330,12 +331,6 @@ wire::Reply memory_keys::fetch(const std::string& name, std::uint64_t placement)
   return misrouted(moving_key().text);
 }
 
-// Calls that wait in the queue of the key may be earlier messages of the same sender.
-bool memory_keys::is_open_to(const std::string& name) const {
-  const entry_ptr key = entries().find(name);
-  return is_open_ && (!key || key->waiting.empty());
-}
-
 bool memory_keys::is_settled(const std::string& name, bool fetches) {
   if (!lender_ || has_seen_store_ || is_suspended() || !owns(name)) return false;
   const entry_ptr key = entries().find(name);
@@ -372,12 +367,12 @@ void memory_keys::apply_placement() {
       !placement.owners.empty() && std::ranges::all_of(placement.owners, stores_keys);
   const bool is_news = goes_to_store && !std::exchange(has_seen_store_, true);
   const bool has_changed = std::exchange(placement_hash_, placement.hash) != placement.hash;
-  const bool is_open = placement.others_have_settled && !has_seen_store_;
+  const bool opens = placement.others_have_settled && !has_seen_store_;
   const bool notes_begun = absences_.wants_keys_of(service());
   const bool has_other_notes = std::exchange(notes_begun_, notes_begun) != notes_begun;
-  if (std::exchange(is_open_, is_open) != is_open || has_changed || is_news || has_other_notes) {
+  if (std::exchange(is_open_, opens) != opens || has_changed || is_news || has_other_notes) {
     lender_->set_ownership(has_seen_store_ ? key_ownership() : key_ownership(placement.owners),
-                           is_open, notes_begun);
+                           opens, notes_begun);
     fetches_.reset();
   }
   if (has_changed || is_news) begin_search();
@@ -386,13 +381,17 @@ void memory_keys::apply_placement() {
 }
 
 // Keys that were to leave may stay now. Those that wait until the others have settled may have nothing but their entries.
+// A member that is absent may have a copy of a key whose handover it has not confirmed.
 void memory_keys::begin_search() {
   search_ = first_slice();
   std::set<std::string> names = std::exchange(leaving_, {});
   names.insert(unsettled_.begin(), unsettled_.end());
   for (const std::string& name : names) {
     if (!owns(name)) leaving_.insert(name);
-    if (const entry_ptr key = entries().find(name)) advance(key);
+    const entry_ptr key = entries().find(name);
+    if (!key) continue;
+    if (notes_begun_ && key->may_have_moved) absences_.note_begun(service(), name);
+    advance(key);
   }
 }
 

@@ -45,8 +45,8 @@ class memory_keys final : public key_table {
 
   /// Executes FETCH_KEY.
   [[nodiscard]] wire::Reply fetch(const std::string& name, std::uint64_t placement);
-  /// Whether a message from another node may enter the mailbox of the key.
-  [[nodiscard]] bool is_open_to(const std::string& name) const;
+  /// Whether messages may enter the mailboxes without the cluster's queue.
+  [[nodiscard]] bool is_open() const noexcept { return is_open_; }
   /// Whether the key is on this node if it lives at all. With `fetches`, it need not wait for all other keys.
   [[nodiscard]] bool is_settled(const std::string& name, bool fetches);
   /// Whether this node owns the key, and knows that it does not live.

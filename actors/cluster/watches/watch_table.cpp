@@ -42,26 +42,28 @@ watch_table::watch_id watch_table::id_of(const wire::Watch& record) {
 
 watch_table::position watch_table::insert(new_watch added) {
   const watch_id id = id_of(added.record);
-  if (added.record.cancels()) cancel(added.record);
-  return watches_.try_emplace(id, held_watch{std::move(added), parts_.context.now}).first;
+  const watch_id last{std::get<0>(id), std::get<1>(id), UINT64_MAX};
+  for (auto next = watches_.lower_bound(id);
+       added.record.cancels() && next != watches_.end() && next->first <= last;)
+    erase(next++);
+  const position watch =
+      watches_.try_emplace(id, held_watch{std::move(added), parts_.context.now}).first;
+  if (other_home(watch->second) != nullptr) leaving_.insert(id);
+  return watch;
 }
 
-void watch_table::cancel(const wire::Watch& record) {
-  const auto [watched, watcher, own] = id_of(record);
-  watches_.erase(watches_.lower_bound({watched, watcher, 0}),
-                 watches_.upper_bound({watched, watcher, UINT64_MAX}));
+void watch_table::erase(position watch) {
+  leaving_.erase(watch->first);
+  watches_.erase(watch);
 }
 
 void watch_table::add(new_watch added) {
-  added.record.set_id(parts_.context.random());
+  added.record.set_id(added.record.cancels() ? 0 : parts_.context.random() | 1U);
   const position watch = insert(std::move(added));
-  has_leaving_ = true;
-  pass_is_clean_ = false;
+  if (open_watches_ >= max_open_watches) return retry(watch);
   std::list<order_draft> drafts;
-  if (open_questions_ + open_adoptions_ < max_open_watches) visit(watch, drafts);
-  for (order_draft& draft : drafts) send(std::move(draft));
-  notices_.advance();
-  retry();
+  visit(watch, drafts);
+  send_all(drafts);
 }
 
 wire::Reply watch_table::adopt(const wire::Order& order) {
@@ -71,18 +73,14 @@ wire::Reply watch_table::adopt(const wire::Order& order) {
     return rejected({errc::overloaded, "this member has as many watches as it may"});
   if (parts_.members.self().has_left()) return misrouted("this member has left");
   for (const wire::Watch& record : order.watches()) {
-    if (!adopted_.insert(record.id()).second) continue;
-    adoption_order_.push_back(record.id());
+    if (!adopted_.insert(record.journey()).second) continue;
+    adoption_order_.push_back(record.journey());
     new_watch arrived{.record = record, .counted = count->add(SIZE_MAX)};
-    arrived.record.set_id(parts_.context.random());  // If it comes back, that is no repetition.
-    insert(std::move(arrived));
+    arrived.record.clear_journey();
+    retry(insert(std::move(arrived)));
   }
   for (; adoption_order_.size() > max_adopted_ids; adoption_order_.pop_front())
     adopted_.erase(adoption_order_.front());
-  has_leaving_ = true;
-  pass_is_clean_ = false;
-  next_pass_ = parts_.context.now;
-  due_ = std::min(due_, next_pass_);
   return {};
 }
 
@@ -102,43 +100,62 @@ void watch_table::receive(const wire::Ends& ends) {
 void watch_table::review() {
   ++round_;
   next_round_ = parts_.context.now + review_period;
+  if (parts_.members.self().has_left()) count_abandoned();
   if (watches_.empty()) return;
-  has_leaving_ = true;
-  pass_is_clean_ = false;
-  next_pass_ = parts_.context.now;
-  due_ = std::min(due_, next_pass_);
+  needs_pass_ = true;
+  due_ = parts_.context.now;
+}
+
+// Their watchers live on: on a member of an older release, or beyond the time that this node had to leave.
+void watch_table::count_abandoned() {
+  for (auto next = watches_.begin(); next != watches_.end();) {
+    const position watch = next++;
+    const wire::Call& watcher = watch->second.record.watcher();
+    const service_placement* const placement = parts_.directory.find(watcher.service());
+    if (watch->second.local) continue;
+    if (placement != nullptr && !placement->owners.empty() && !watch->second.record.cancels()) {
+      parts_.context.services.actors()->count_losses(
+          watcher.service(), {errc::stopping, "a watch has ended with the node that had it"}, 1);
+    }
+    erase(watch);
+  }
 }
 
 void watch_table::tick() {
   if (parts_.context.now >= next_round_) review();
 }
 
-void watch_table::retry() {
-  next_pass_ = std::min(next_pass_, parts_.context.now + parts_.context.interval / 2);
-  due_ = std::min(due_, next_pass_);
+void watch_table::retry(position watch) {
+  if (std::exchange(watch->second.awaits_retry, true)) return;
+  const time_point due = parts_.context.now + parts_.context.interval / 2;
+  retries_.emplace(due, watch->first);
+  due_ = std::min(due_, due);
 }
 
 void watch_table::wake() {
   const time_point now = parts_.context.now;
-  if (!cursor_ && now >= next_pass_) {
-    cursor_.emplace();
-    next_pass_ = time_point::max();
-    pass_is_clean_ = true;
-  }
-  due_ = cursor_ ? now + pause_between_watches : next_pass_;
-  if (!cursor_) return;
-  if (open_questions_ + open_adoptions_ >= 2 * max_open_watches) {
+  if (open_watches_ >= 2 * max_open_watches) {
     due_ = now + 10 * pause_between_watches;
     return;
   }
+  if (!cursor_ && std::exchange(needs_pass_, false)) cursor_.emplace();
   std::list<order_draft> drafts;
-  auto next = watches_.lower_bound(*cursor_);
-  for (std::size_t visits = 0; next != watches_.end() && visits < watches_in_slice; ++visits)
-    visit(next++, drafts);
-  cursor_ = next == watches_.end() ? std::nullopt : std::optional(next->first);
-  if (!cursor_ && pass_is_clean_) has_leaving_ = false;
-  for (order_draft& draft : drafts) send(std::move(draft));
-  notices_.advance();
+  std::size_t visits = 0;
+  if (cursor_) {
+    auto next = watches_.lower_bound(*cursor_);
+    for (; next != watches_.end() && visits < watches_in_slice; ++visits) visit(next++, drafts);
+    cursor_ = next == watches_.end() ? std::nullopt : std::optional(next->first);
+  }
+  for (; !retries_.empty() && retries_.begin()->first <= now && visits < watches_in_slice;
+       ++visits) {
+    const position watch = watches_.find(retries_.extract(retries_.begin()).value().second);
+    if (watch == watches_.end()) continue;
+    watch->second.awaits_retry = false;
+    visit(watch, drafts);
+  }
+  send_all(drafts);
+  const time_point next_retry = retries_.empty() ? time_point::max() : retries_.begin()->first;
+  due_ = std::max(now + pause_between_watches, cursor_ || needs_pass_ ? now : next_retry);
 }
 
 // Null if the watch is at home, or if its home is of an older release.
@@ -169,60 +186,71 @@ const provider* watch_table::owner_of_watched(const wire::Watch& record) const {
   return found == placement->providers.end() ? nullptr : &*found;
 }
 
-// A new watch asks before it leaves, and alone, so that it follows the sends of its node to the actor.
+wire::Order& watch_table::order_for(position watch, wire::Order::Kind kind, const provider& target,
+                                    std::list<order_draft>& drafts) {
+  const std::string& service = target.offer->service();
+  const std::size_t bytes =
+      kind == wire::Order::CHECK_LIVES ? 0 : watch->second.record.ByteSizeLong();
+  auto draft = std::ranges::find_if(drafts, [&](const order_draft& open) {
+    const wire::Call& call = open.call;
+    return call.order().kind() == kind && call.target() == target.node->name() &&
+           call.service() == service && call.key().empty() &&
+           std::ssize(open.ids) < watched_lives::max_lives_in_order &&
+           open.bytes + bytes <= max_watch_order_bytes;
+  });
+  if (draft == drafts.end()) {
+    draft = drafts.insert(drafts.end(), {order_call(kind, service)});
+    draft->call.set_target(target.node->name());
+  }
+  draft->ids.push_back(watch->first);
+  draft->bytes += bytes;
+  watch->second.is_asking = true;
+  return *draft->call.mutable_order();
+}
+
+// A new watch asks before it leaves. None leaves before an earlier cancellation, which would end it at its home.
 void watch_table::visit(position watch, std::list<order_draft>& drafts) {
   held_watch& held = watch->second;
-  const wire::Watch& record = held.record;
-  const bool is_new = record.watched().life() == 0 && !record.cancels();
-  const auto order_for = [&](wire::Order::Kind kind, const std::string& service,
-                             const provider& target) -> wire::Order& {
-    auto draft = std::ranges::find_if(drafts, [&](const order_draft& open) {
-      const wire::Call& call = open.call;
-      return call.order().kind() == kind && call.target() == target.node->name() &&
-             call.service() == service && call.key().empty() &&
-             std::ssize(open.ids) < watched_lives::max_lives_in_order &&
-             (kind == wire::Order::CHECK_LIVES ||
-              (open.ids.size() + 1) * record.ByteSizeLong() <= max_watch_order_bytes);
-    });
-    if (draft == drafts.end()) {
-      draft = drafts.insert(drafts.end(), {order_call(kind, service)});
-      draft->call.set_target(target.node->name());
-    }
-    draft->ids.push_back(watch->first);
-    held.is_asking = true;
-    return *draft->call.mutable_order();
-  };
+  wire::Watch& record = held.record;
   const provider* const home = other_home(held);
-  if (home != nullptr) pass_is_clean_ = false;
-  if (held.is_asking) return retry();
+  if (home != nullptr) leaving_.insert(watch->first);
+  if (held.is_asking) return retry(watch);
+  const bool is_new = record.watched().life() == 0 && !record.cancels();
   if (home != nullptr && (!is_new || parts_.members.self().record.draining())) {
-    held.is_leaving = true;
-    *order_for(wire::Order::ADOPT_WATCHES, record.watcher().service(), *home).add_watches() =
-        record;
+    const auto& [watched, watcher, own] = watch->first;
+    if (own != 0 && watches_.contains({watched, watcher, 0})) return retry(watch);
+    if (record.journey() == 0) record.set_journey(parts_.context.random() | 1U);
+    *order_for(watch, wire::Order::ADOPT_WATCHES, *home, drafts).add_watches() = record;
     return;
   }
-  held.is_leaving = false;
-  if (record.cancels() || has_lost_watcher(held)) return void(watches_.erase(watch));
-  if (held.reviewed == round_) return;
+  if (home == nullptr) leaving_.erase(watch->first);
+  record.clear_journey();
+  if (record.cancels() || has_lost_watcher(held)) return erase(watch);
+  if (held.reviewed != round_) check(watch, drafts);
+}
+
+// A new watch asks alone, so that it follows the sends of its node to the actor.
+void watch_table::check(position watch, std::list<order_draft>& drafts) {
+  const wire::Watch& record = watch->second.record;
   const provider* const owner = owner_of_watched(record);
   if (owner == nullptr || !can_be_watched(*owner->offer)) return miss_owner(watch);
   if (!owner->offer->knows_send_batches()) return;  // Its upgrade brings the next review.
-  if (!is_new) {
-    *order_for(wire::Order::CHECK_LIVES, record.service(), *owner).add_lives() = record.watched();
+  if (record.watched().life() != 0) {
+    *order_for(watch, wire::Order::CHECK_LIVES, *owner, drafts).add_lives() = record.watched();
     return;
   }
   wire::Call call = order_call(wire::Order::CHECK_LIVES, record.service(), record.watched().key());
   call.set_target(record.member());
   call.set_to_spawned(!record.member().empty());
   *call.mutable_order()->add_lives() = record.watched();
-  held.is_asking = true;
+  watch->second.is_asking = true;
   drafts.push_back({std::move(call), {watch->first}});
 }
 
 void watch_table::miss_owner(position watch) {
   const wire::Watch& record = watch->second.record;
   const cluster_context& context = parts_.context;
-  if (!parts_.members.self().is_up()) return retry();
+  if (!parts_.members.self().is_up()) return retry(watch);
   const service_placement* const placement = parts_.directory.find(record.service());
   if (placement != nullptr && record.member().empty() &&
       std::ranges::none_of(
@@ -233,81 +261,97 @@ void watch_table::miss_owner(position watch) {
         {errc::bad_input,
          concat({"'", record.service(), "' has no keys in memory, so a watch of it has ended"})},
         1);
-    return void(watches_.erase(watch));
+    return erase(watch);
   }
   const member* const former = parts_.members.table().find(record.member());
   if (record.watched().life() != 0 || (former != nullptr && former->is_gone()))
     return notify(watch, end_reason::node_gone);
-  if (context.now - watch->second.added < intervals_for_offer * context.interval) return retry();
+  if (context.now - watch->second.added < intervals_for_offer * context.interval)
+    return retry(watch);
   notify(
       watch, end_reason::absent,
       {errc::unavailable, concat({"no member runs the service '", record.service(), "' for it"})});
 }
 
-void watch_table::send(order_draft draft) {
-  const bool is_adoption = draft.call.order().kind() == wire::Order::ADOPT_WATCHES;
-  (is_adoption ? open_adoptions_ : open_questions_) += draft.ids.size();
-  const bool is_alone = !draft.call.key().empty();
-  auto done = [this, is_adoption, ids = std::move(draft.ids), round = round_](wire::Reply&& reply) {
-    if (is_adoption) return end_adoption(ids, reply);
-    open_questions_ -= ids.size();
-    for (std::size_t index = 0; index < ids.size(); ++index) {
-      const position watch = watches_.find(ids[index]);
-      if (watch == watches_.end()) continue;
-      watch->second.is_asking = false;
-      if (std::cmp_not_equal(reply.lives_size(), ids.size())) {
-        retry();
-        continue;
-      }
-      const wire::Life& answer = reply.lives(static_cast<int>(index));
-      if (answer.is_alive()) watch->second.reviewed = round;
-      receive_life(watch, answer);
-    }
-    notices_.advance();
-  };
-  start_({.call = std::move(draft.call),
-          .deadline = parts_.context.now + watch_order_time,
-          .done = std::move(done),
-          .has_one_attempt = !is_alone});
+void watch_table::send_all(std::list<order_draft>& drafts) {
+  for (order_draft& draft : drafts) {
+    open_watches_ += draft.ids.size();
+    auto done = [this, kind = draft.call.order().kind(), ids = std::move(draft.ids),
+                 round = round_](const wire::Reply& reply) {
+      open_watches_ -= ids.size();
+      if (kind == wire::Order::ADOPT_WATCHES) return end_adoption(ids, reply);
+      receive_lives(ids, round, reply);
+    };
+    const bool is_alone = !draft.call.key().empty();
+    start_({.call = std::move(draft.call),
+            .deadline = parts_.context.now + watch_order_time,
+            .done = std::move(done),
+            .has_one_attempt = !is_alone});
+  }
+  notices_.advance();
+}
+
+void watch_table::receive_lives(const std::vector<watch_id>& ids, std::uint64_t round,
+                                const wire::Reply& reply) {
+  const bool is_complete = std::cmp_equal(reply.lives_size(), ids.size());
+  for (std::size_t index = 0; index < ids.size(); ++index) {
+    const position watch = watches_.find(ids[index]);
+    if (watch == watches_.end()) continue;
+    watch->second.is_asking = false;
+    if (!is_complete || leaving_.contains(watch->first)) retry(watch);
+    if (!is_complete) continue;
+    const wire::Life& found = reply.lives(static_cast<int>(index));
+    if (found.is_alive()) watch->second.reviewed = round;
+    receive_life(watch, found);
+  }
+  notices_.advance();
 }
 
 // An end may still be on its way from the actor to the links of its node, so a life is missed twice.
-void watch_table::receive_life(position watch, const wire::Life& answer) {
+// A watch on a journey may be at its new home already.
+void watch_table::receive_life(position watch, const wire::Life& found) {
   held_watch& held = watch->second;
   const time_point now = parts_.context.now;
-  if (answer.is_alive()) {
+  if (found.is_alive()) {
     held.missed.reset();
-    held.record.mutable_watched()->set_life(answer.life());
+    held.record.mutable_watched()->set_life(found.life());
     held.record.mutable_watched()->set_may_begin(false);
     return;
   }
-  if (answer.is_unknown() || held.is_leaving) {
+  if (found.is_unknown() || held.record.journey() != 0) {
     held.reviewed = 0;
-    return retry();
+    return retry(watch);
   }
-  if (answer.has_end())
-    return notify(watch, reason_in(answer.end()), error_in(answer.end().problem()));
+  if (found.has_end())
+    return notify(watch, reason_in(found.end()), error_in(found.end().problem()));
   if (held.record.watched().life() == 0) return notify(watch, end_reason::absent);
   if (!held.missed) held.missed = now;
-  now - *held.missed < parts_.context.interval / 2 ? retry() : notify(watch, end_reason::node_gone);
+  if (now - *held.missed < parts_.context.interval / 2) return retry(watch);
+  notify(watch, end_reason::node_gone);
 }
 
 void watch_table::end_adoption(const std::vector<watch_id>& ids, const wire::Reply& reply) {
-  open_adoptions_ -= ids.size();
   for (const watch_id& id : ids) {
     const position watch = watches_.find(id);
     if (watch == watches_.end()) continue;
     watch->second.is_asking = false;
-    if (reply.error_code().empty()) watches_.erase(watch);
+    if (reply.error_code().empty()) {
+      erase(watch);
+    } else {
+      retry(watch);
+    }
   }
-  retry();
 }
 
 void watch_table::notify(position watch, end_reason reason, error problem) {
   held_watch& held = watch->second;
   const actor_down down{held.record.watched().key(), reason, std::move(problem)};
-  held.local ? held.local->notify(down) : notices_.add(held.record, down, std::move(held.counted));
-  watches_.erase(watch);
+  if (held.local) {
+    held.local->notify(down);
+  } else {
+    notices_.add(held.record, down, std::move(held.counted));
+  }
+  erase(watch);
 }
 
 }  // namespace troupe::cluster

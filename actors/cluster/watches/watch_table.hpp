@@ -65,7 +65,7 @@ class watch_table {
   [[nodiscard]] time_point next_due() const noexcept { return due_; }
   /// Whether no watch needs another home, and all notices have arrived.
   [[nodiscard]] bool has_handed_over() const noexcept {
-    return notices_.empty() && (watches_.empty() || (!has_leaving_ && open_adoptions_ == 0));
+    return notices_.empty() && leaving_.empty() && !cursor_ && !needs_pass_;
   }
 
   std::shared_ptr<watch_count> count = std::make_shared<watch_count>();
@@ -75,45 +75,52 @@ class watch_table {
   struct held_watch : new_watch {
     time_point added;
     std::uint64_t reviewed = 0;  // in this round
+    bool awaits_retry = false;
     bool is_asking = false;
-    bool is_leaving = false;                // Another home may have it.
     std::optional<time_point> missed = {};  // since when the owner has lacked it without a reason
   };
   using position = std::map<watch_id, held_watch>::iterator;
   struct order_draft {
     wire::Call call;
     std::vector<watch_id> ids = {};
+    std::size_t bytes = 0;
   };
 
   [[nodiscard]] static watch_id id_of(const wire::Watch& record);
   position insert(new_watch added);
-  void cancel(const wire::Watch& record);
   [[nodiscard]] const provider* other_home(const held_watch& watch) const;
   [[nodiscard]] bool has_lost_watcher(const held_watch& watch) const;
   [[nodiscard]] const provider* owner_of_watched(const wire::Watch& record) const;
   void visit(position watch, std::list<order_draft>& drafts);
+  void check(position watch, std::list<order_draft>& drafts);
+  [[nodiscard]] static wire::Order& order_for(position watch, wire::Order::Kind kind,
+                                              const provider& target,
+                                              std::list<order_draft>& drafts);
   void miss_owner(position watch);
-  void send(order_draft draft);
-  void receive_life(position watch, const wire::Life& answer);
+  void receive_lives(const std::vector<watch_id>& ids, std::uint64_t round,
+                     const wire::Reply& reply);
+  void receive_life(position watch, const wire::Life& found);
   void end_adoption(const std::vector<watch_id>& ids, const wire::Reply& reply);
   void notify(position watch, end_reason reason, error problem = {});
-  void retry();
+  void retry(position watch);
+  void erase(position watch);
+  void send_all(std::list<order_draft>& drafts);
+  void count_abandoned();
 
   cluster_parts parts_;
   incoming_calls& incoming_;
   notice_queue::starter start_;
   notice_queue notices_;
   std::map<watch_id, held_watch> watches_;
+  std::set<watch_id> leaving_;                         // They have another home.
+  std::set<std::pair<time_point, watch_id>> retries_;  // They may have ended since.
   std::uint64_t round_ = 1;
   std::optional<watch_id> cursor_;  // of the pass over all watches that is under way
+  bool needs_pass_ = false;         // after that one
   time_point due_ = time_point::max();
-  time_point next_pass_ = time_point::max();
   time_point next_round_;
-  std::size_t open_questions_ = 0;
-  std::size_t open_adoptions_ = 0;
-  bool has_leaving_ = false;    // It is false only after a whole pass has found none.
-  bool pass_is_clean_ = false;  // So far, the present one has found none.
-  // The ids of the watches that were adopted last, in case their orders come again.
+  std::size_t open_watches_ = 0;  // in orders that are under way
+  // The journeys of the watches that were adopted last, in case their orders come again.
   std::set<std::uint64_t> adopted_;
   std::deque<std::uint64_t> adoption_order_;
 };

@@ -53,7 +53,7 @@ error add_notices(wire::Watch& record, const detail::codec& type, const detail::
   return {errc::too_large, "the notices of a watch across nodes have at most 64 KiB together"};
 }
 
-/// If the cluster's actor ends with it, the watcher must assume the worst.
+/// If the cluster's actor ends with it, a key gets `node_gone`, and a service nothing.
 class watcher_on_node final : public local_watcher {
  public:
   /// For a key.
@@ -104,6 +104,15 @@ void set_watcher(wire::Watch& record, const shared_client& watcher) {
   call.set_signature(portable->called().codecs.signature());
   call.set_target(portable->called().calls.member);
   call.set_to_spawned(portable->called().is_spawned);
+}
+
+// Nobody else would end a new key that never gets a message.
+void await_first_message(detail::key_cell& cell) {
+  detail::local_keys& keys = cell.keys();
+  const time_point due = keys.now() + std::chrono::minutes(1);
+  detail::key_effects effects;
+  keys.lifecycle().set_alarm(cell, due, effects);
+  keys.ring_by(due);
 }
 
 void post_watch(const shared_hub& hub, new_watch added) {
@@ -214,6 +223,7 @@ void cancel_watch(const shared_hub& hub, wire::Watch record, const shared_client
 std::uint64_t mark_life(const shared_hub& hub, detail::key_cell& cell, std::uint64_t new_life) {
   if (const detail::life_mark* const known = detail::key_watches::mark_of(cell)) return known->life;
   if (new_life == 0) return 0;
+  if (!cell.is_alive && !cell.is_busy()) await_first_message(cell);
   detail::life_mark& mark = detail::key_watches::add_mark(cell);
   mark.life = new_life;
   mark.report_end = [weak = std::weak_ptr(hub)](const detail::key_cell& actor, std::uint64_t life,

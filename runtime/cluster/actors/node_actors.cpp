@@ -14,13 +14,14 @@ class arrived_call final : public detail::remote_request,
                            public std::enable_shared_from_this<arrived_call> {
  public:
   arrived_call(std::shared_ptr<const local_service> service, caf::actor_addr actor,
-               wire::Call&& call, local_actors::call_callback done)
+               arriving_call&& arriving, local_actors::call_callback done)
       : service_(std::move(service)),
         actor_(std::move(actor)),
-        ending_(std::make_shared<ending>(ending{std::move(call), std::move(done)})) {}
+        ending_(std::make_shared<ending>(std::move(arriving), std::move(done))) {}
 
-  void begin(time_point deadline, const std::stop_token& cancel) {
-    const wire::Call& call = ending_->call;
+  void begin() {
+    const auto& [call, deadline, cancel, queued, needs_queue] = ending_->arrived;
+    if (needs_queue || (queued && *queued > 0)) return finish(std::nullopt);
     detail::any_result content = decode(service_->codecs.request, call.payload());
     if (!content) return finish(rejected(content.error()));
     content_ = *std::move(content);
@@ -52,9 +53,12 @@ class arrived_call final : public detail::remote_request,
  private:
   /// What returns to the actor. It has nothing of the program.
   struct ending {
-    wire::Call call;
+    ending(arriving_call&& its_call, local_actors::call_callback&& its_done)
+        : arrived(std::move(its_call)), done(std::move(its_done)) {}
+
+    arriving_call arrived;
     local_actors::call_callback done;
-    std::optional<wire::Reply> reply = {};
+    std::optional<wire::Reply> reply;
   };
 
   void end(const detail::any_result& response) {
@@ -68,9 +72,10 @@ class arrived_call final : public detail::remote_request,
   }
 
   void finish(std::optional<wire::Reply> reply) {
+    if (!reply && ending_->arrived.queued) ++*ending_->arrived.queued;
     ending_->reply = std::move(reply);
     post_to(actor_, {[ended = std::move(ending_)](cluster_state&) {
-              ended->done(std::move(ended->reply), std::move(ended->call));
+              ended->done(std::move(ended->reply), std::move(ended->arrived.call));
             }});
   }
 
@@ -85,12 +90,12 @@ class arrived_call final : public detail::remote_request,
 }  // namespace
 
 // To decode the request is code of the program.
-void node_actors::call(wire::Call&& call, time_point deadline, std::stop_token cancel,
-                       call_callback done) {
-  const std::shared_ptr<const local_service>& service = desired_->services.at(call.service());
+void node_actors::call(arriving_call&& arriving, call_callback done) {
+  const std::shared_ptr<const local_service>& service =
+      desired_->services.at(arriving.call.service());
   service->arrivals->run(
-      [arrived = std::make_shared<arrived_call>(service, actor_, std::move(call), std::move(done)),
-       deadline, cancel = std::move(cancel)] { arrived->begin(deadline, cancel); });
+      [arrived = std::make_shared<arrived_call>(service, actor_, std::move(arriving),
+                                                std::move(done))] { arrived->begin(); });
 }
 
 void node_actors::run_sends(send_series series, series_callback done) {

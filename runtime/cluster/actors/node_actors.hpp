@@ -12,8 +12,7 @@ class node_actors final : public local_actors {
               const published<desired_state>::version& desired)
       : actor_(std::move(actor)), hub_(std::move(hub)), desired_(desired) {}
 
-  void call(wire::Call&& call, time_point deadline, std::stop_token cancel,
-            call_callback done) override;
+  void call(arriving_call&& arriving, call_callback done) override;
   void run_sends(send_series series, series_callback done) override;
   [[nodiscard]] wire::Life find_life(const std::string& service, const wire::Life& question,
                                      std::uint64_t new_life) override;

@@ -343,7 +343,7 @@ bool key_requests::claim(key_request& request) noexcept {
   release(request);
 }
 
-// The callback of a nested call only posts to its worker. The others are promised to run one at a time.
+// The callback of a nested call only posts to its worker, and that of a remote one is the runtime's. The others are promised to run one at a time.
 [[gnu::noinline]] void key_requests::succeed_otherwise(key_request& request, any_value&& response,
                                                        time_point now, bool routes) {
   key_effects effects;
@@ -351,7 +351,8 @@ bool key_requests::claim(key_request& request) noexcept {
   const bool responds = !request.took_key || give_back_key(request, outcome, now, effects);
   key_cell& cell = *request.cell;
   keys_.turns().notify(effects);
-  if (!outcome || !request.is_call() || request.origin.is_nested) {
+  if (!outcome || !request.is_call() || request.origin.is_nested ||
+      envelope_of<remote_request>(request.request) != nullptr) {
     if (responds) respond(request, std::move(outcome));
     keys_.turns().schedule(cell, effects.destination);
     release(request);

@@ -143,7 +143,8 @@ time_point local_keys::tick() {
     cell_lock hold(cell->lock);
     if (cell->alarm) cell->alarm->due = time_point::max();
     if (cell->phase == key_phase::parked) key_supervisor::park(*cell, effects);
-    if ((!cell->is_busy() && cell->is_alive) || lifecycle_.ends_late_borrow(*cell, time, effects))
+    const bool may_expire = cell->is_alive || key_watches::mark_of(*cell) != nullptr;
+    if ((!cell->is_busy() && may_expire) || lifecycle_.ends_late_borrow(*cell, time, effects))
       turns_.advance(*cell, effects);
     hold.unlock();
     turns_.apply(*cell, effects);

@@ -105,6 +105,23 @@ TEST_F(moving_keys, a_node_keeps_them_over_several_pauses_and_pages_of_names) {
   EXPECT_EQ(view(2).keys, 2500U);
 }
 
+TEST_F(moving_keys, a_node_brings_back_no_key_whose_handover_it_could_not_confirm) {
+  start_with(3);
+  const std::string name = key_of(2, "memory");
+  on(2, [](cluster_state& state) { state.set_draining(true); });
+  wait(1s);
+  EXPECT_EQ(next_count(name), "1");
+  on(2, [](cluster_state& state) { state.set_draining(false); });
+  ASSERT_TRUE(nodes.run_until([&] { return view(2).keys == 1; }, 1s, 10us));
+  nodes[2].pause();
+  nodes.isolate({2});
+  wait(6s);
+  reset(name);
+  nodes[2].resume();
+  heal();
+  EXPECT_EQ(next_count(name), "1");
+}
+
 TEST_F(moving_keys, two_nodes_that_return_together_keep_theirs) {
   start_with(5);
   const std::string first = begin_keys(3, 1).front();

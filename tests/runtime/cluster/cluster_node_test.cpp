@@ -124,6 +124,37 @@ class two_nodes : public testing::Test {
   cluster_node beta{settings_of("beta", alpha.view().address)};
 };
 
+TEST_F(two_nodes, a_key_gets_bursts_of_calls_and_sends_in_the_order_of_each_thread) {
+  struct ladder {
+    result<word> operator()(const word& step) {
+      if (step.text != std::to_string(count + 1)) return error{errc::bad_input, "out of order"};
+      ++count;
+      return step;
+    }
+    [[nodiscard]] word save() const { return {std::to_string(count)}; }
+    void restore(const word& saved) { count = std::stoi(saved.text); }
+    int count = 0;
+  };
+  alpha.add_keyed<ladder>("ladders");
+  wait_for_providers(beta, "ladders", 1);
+  const auto climb = [&](const std::string& name, int sends_between_calls) {
+    constexpr int steps = 3000;
+    const service<word, word> key = beta.service<word, word>("ladders").for_key(name);
+    ASSERT_EQ(ask(key, "1"), "1");
+    for (int step = 2; step < steps; ++step) {
+      if (step % (sends_between_calls + 1) != 0) {
+        EXPECT_FALSE(key.send({std::to_string(step)}));
+      } else {
+        key.call({std::to_string(step)}, patience, [](const result<word>& /*response*/) {});
+      }
+    }
+    EXPECT_EQ(ask(key, std::to_string(steps)), std::to_string(steps)) << name;
+  };
+  const std::jthread calls(climb, "calls", 0);
+  const std::jthread mixed(climb, "mixed", 7);
+  climb("sends", 1000);
+}
+
 TEST_F(two_nodes, callbacks_and_destructors_of_keys_run_on_the_pool_and_not_with_the_links) {
   struct brief {
     std::shared_ptr<void> on_end;
