@@ -90,6 +90,8 @@ std::optional<wire::Reply> incoming_calls::check(const wire::Call& call) {
       (offer->kind() == wire::Offer::SINGLETON && !singletons_.at(call.service()).is_active())) {
     return misrouted(concat({"the service no longer runs on ", self.name()}));
   }
+  if (call.to_spawned() && offer->kind() != wire::Offer::SPAWNED)
+    return rejected({errc::bad_input, concat({"'", call.service(), "' has no spawned actors"})});
   if (call.has_order() && !can_execute(call.order(), *offer)) {
     return rejected({errc::bad_input,
                      concat({"'", call.service(), "' is not the kind of service for this order"})});

@@ -123,7 +123,7 @@ void incoming_sends::finish(position running, std::optional<wire::Reply> failure
 // The queue of a key that stays busy reports no deadline. The sender would take all sends of the batch for lost.
 void incoming_sends::tick() {
   for (auto next = batches_.begin(); next != batches_.end();) {
-    const position running = next++;
+    const auto running = next++;
     std::shared_ptr<time_point>& deadline = running->second.deadline_alone;
     if (!deadline || *deadline >= parts_.context.now) continue;
     deadline.reset();

@@ -65,6 +65,15 @@ result<std::vector<provider>> member_choice::candidates_for(const open_call& ope
   return candidates;
 }
 
+namespace {
+
+std::string lack_of_candidates(const open_call& open) {
+  return open.frame.call().to_spawned() ? concat({"does not run on ", open.fixed_target})
+                                        : "runs nowhere at the moment";
+}
+
+}  // namespace
+
 result<member_choice::route> member_choice::choose(const open_call& open) {
   const auto& call = open.frame.call();
   auto found = candidates_for(open);
@@ -88,7 +97,7 @@ result<member_choice::route> member_choice::choose(const open_call& open) {
     return candidate.offer->standby() || is_in_use(*candidate.node) ||
            std::ranges::count(open.rejected_by, candidate.node->name()) > 0;
   });
-  if (candidates.empty()) return no_route(open, errc::unavailable, "runs nowhere at the moment");
+  if (candidates.empty()) return no_route(open, errc::unavailable, lack_of_candidates(open));
   prefer(candidates, [](const provider& candidate) { return candidate.node->is_reachable(); });
   prefer(candidates, [](const provider& candidate) { return !candidate.node->record.draining(); });
   prefer(candidates, [](const provider& candidate) { return !candidate.node->record.leaving(); });

@@ -55,8 +55,8 @@ struct call_request {
   error local_rejection = {};
   std::stop_token cancel = {};  // It may be stopped only within `cluster_state::run`.
   std::shared_ptr<attempt_observer> observer = {};
-  chunk_callback on_chunk = {};  // Its `taken` may be called only within `cluster_state::run`.
-  std::uint64_t after_send = 0;  // Unless it is 0, the call waits for `resume` with this number.
+  chunk_callback on_chunk = {};    // Its `taken` may be called only within `cluster_state::run`.
+  std::uint64_t after_send = 0;    // Unless it is 0, the call waits for `resume` with this number.
   std::size_t earlier_losses = 0;  // members that were lost with it in a batch
   std::shared_ptr<send_group> sends =
       {};  // for `outgoing_sends`; `call` has what they have in common

@@ -95,6 +95,10 @@ void outgoing_sends::attempt(position open) {
     open_.erase(open);
     return done({});
   }
+  if (parts_.members.self().has_left()) {
+    return give_up(open, open->sends.size(),
+                   {errc::unavailable, "the sender's node has left the cluster"});
+  }
   const wire::Call& call = open->request.call;
   const time_point now = parts_.context.now;
   turn& current =

@@ -240,10 +240,15 @@ void print_bytes_of_ended_actors(const keyed_service<mayfly>& all, int hops) {
   std::printf("%zu\n", std::max(allocated_bytes(), before) - before);
 }
 
-void run(std::string_view name, int count) {
+options settings_for(std::string_view name) {
   options settings;
   settings.log.level = "off";
   if (name == "send_all_traced") settings.of<tracing_settings>().sampler = "all";
+  return settings;
+}
+
+void run(std::string_view name, int count) {
+  options settings = settings_for(name);
   if (name == "send_traced" || name == "send_all_traced") count_traced_sends(settings, count);
   node host(settings);
   if (name == "send") count_sends(rings_of_services(host), count);
@@ -258,9 +263,10 @@ void run(std::string_view name, int count) {
   if (name == "key_to_key") count_calls_between_keys(host, count);
   if (name == "local_key") count_key_calls(host, 1000, 0, count);
   if (name == "large_key") count_key_calls(host, 10, 10'000, count);
-  if (name == "spawn" || name == "ended_actor") {
+  if (name == "ended_actor")
+    return print_bytes_of_ended_actors(host.add_spawned<mayfly>("mayflies"), count);
+  if (name == "spawn") {
     const keyed_service<mayfly> all = host.add_spawned<mayfly>("mayflies");
-    if (name == "ended_actor") return print_bytes_of_ended_actors(all, count);
     count_calls([&](int hops) { pass_to_new_actors(all, hops); }, count);
   }
   if (name != "idle_key") fail("there is no such workload");

@@ -61,7 +61,7 @@ std::shared_ptr<detail::key_cell> lasting_client::key_in_memory() {
 
 std::shared_ptr<detail::service_client> lasting_client::spawn(detail::spawn_order& order) {
   if (!host_->exists) return detail::missing_service();
-  const std::shared_ptr<service_client> actor = find_()->spawn(order);
+  std::shared_ptr<service_client> actor = find_()->spawn(order);
   if (!actor) return nullptr;
   return std::make_shared<lasting_client>(*this, std::string(actor->key_name()),
                                           [actor] { return actor; });

@@ -238,9 +238,7 @@ void drawn_families::stop_all() {
   }
 }
 
-void drawn_families::settle() {
-  book_.settle();
-  if (!is_calm_) return;
+std::uint64_t drawn_families::counted_losses() const {
   double counted = 0;
   const auto is_of_family = [](const prometheus::ClientMetric::Label& label) {
     return label.name == "receiver" && label.value.find("/family") != std::string::npos;
@@ -253,10 +251,16 @@ void drawn_families::settle() {
         counted += std::ranges::any_of(series.label, is_of_family) ? series.counter.value : 0;
     }
   }
+  return static_cast<std::uint64_t>(counted);
+}
+
+void drawn_families::settle() {
+  book_.settle();
+  if (!is_calm_) return;
   // With default options nothing but a send is lost.
   const std::uint64_t max_lost =
       unfinished_ + (plan_.service.options.empty() ? 0 : other_messages_);
-  const auto lost = static_cast<std::uint64_t>(counted);
+  const std::uint64_t lost = counted_losses();
   if (lost < unfinished_ || lost > max_lost) {
     book_.violate(fmt::format("conservation: families have lost {} to {} messages, and {} counted",
                               unfinished_, max_lost, lost));

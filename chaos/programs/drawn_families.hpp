@@ -37,6 +37,7 @@ class drawn_families {
     keyed_service<guardian> guardians = {};
   };
 
+  [[nodiscard]] std::uint64_t counted_losses() const;
   template <class Member>
   void add_members(group& node, node_start& start);
   void add_drawn_members(group& node, node_start& start);

@@ -42,20 +42,24 @@ class program_run {
           end, trouble.from + trouble.lasts + restarts + general_rule_options().recovery_time);
     }
     world_->require("each request has exactly one response", [this] {
-      for (const std::string& letter : find_pending_work(detail::world_of(*world_)).dead_letters)
-        run_.book.add_dead_letter(letter);
-      run_.book.settle(std::bind_front(&program_run::read_state, this),
-                       detail::world_of(*world_).surroundings().lost_periods());
-      if (!run_.book.early_timer().empty())
-        world_->violate("conservation: " + run_.book.early_timer());
-      if (actors_) actors_->settle();
-      if (families_) families_->settle();
+      settle();
       return callers_.has_one_response_each();
     });
     return world_->run(end + measured_time);
   }
 
  private:
+  void settle() {
+    for (const std::string& letter : find_pending_work(detail::world_of(*world_)).dead_letters)
+      run_.book.add_dead_letter(letter);
+    run_.book.settle(std::bind_front(&program_run::read_state, this),
+                     detail::world_of(*world_).surroundings().lost_periods());
+    if (!run_.book.early_timer().empty())
+      world_->violate("conservation: " + run_.book.early_timer());
+    if (actors_) actors_->settle();
+    if (families_) families_->settle();
+  }
+
   [[nodiscard]] cluster_simulation::installer release(const trouble_plan* lacking) {
     return [this, lacking](group& node, cluster_handle& cluster) {
       install_program(run_, starts_.emplace_back(run_, cluster.view().self, lacking), node,

@@ -122,6 +122,17 @@ void await_handovers(const cluster_hub& hub, time_point until) {
   }
 }
 
+// Waits for as long as the number of open sends changes. It was `earlier` when the drain began.
+void await_sends(const cluster_hub& hub, std::size_t earlier, time_point until) {
+  constexpr duration max_standstill = 2s;
+  const auto is_done = [&](const cluster_view& /*view*/) { return hub.messages.sends() == 0; };
+  while (hub.host->now() < until) {
+    const std::size_t sends = hub.messages.sends();
+    if (sends == 0 || std::exchange(earlier, sends) == sends) return;
+    hub.wait_for_view(std::min(until, hub.host->now() + max_standstill), is_done);
+  }
+}
+
 // Periodic tasks and versions do not count, nor do the services with which a node runs itself.
 bool serves_only_shared_state(const desired_state& desired, const detail::service_roster& roster) {
   bool has_any = false;
@@ -330,6 +341,7 @@ void cluster_module::prepare_stop(time_point until) {
   hub_->change_desired([](desired_state& desired) { desired.draining = true; });
   // The node accepts requests meanwhile, and those need the other half of the time.
   const auto now = stop_begun_ = hub_->host->now();
+  sends_at_stop_ = hub_->messages.sends();
   hub_->wait_for_view(now + (until - now) / 2,
                       [](const cluster_view& view) { return view.drained; });
 }
@@ -340,7 +352,9 @@ void cluster_module::close(time_point until) {
   const auto is_drained = [this] { return open_requests() == 0; };
   hub_->open_calls->wait_for_none(hub_->host->prepare_wait(is_drained, until));
   if (!hub_->simulated && detail::call_drain::is_extended(parts_.settings.node)) {
-    await_handovers(*hub_, stop_begun_ + detail::call_drain::max_extended_time - goodbye_time);
+    const time_point latest = stop_begun_ + detail::call_drain::max_extended_time - goodbye_time;
+    await_sends(*hub_, sends_at_stop_, latest);
+    await_handovers(*hub_, latest);
     until = std::max(until, hub_->host->now() + goodbye_time);
   }
   hub_->change_desired([&](desired_state& desired) { desired.leave_deadline = until; });

@@ -236,6 +236,22 @@ TEST_F(watches_in_a_cluster, give_one_notice_for_each_actor_of_a_node_that_is_de
   });
 }
 
+TEST_F(watches_in_a_cluster, reach_the_keys_that_a_returning_node_has_kept) {
+  const actor_ref<room> watcher = new_room("n3");
+  const actor_ref<session> distant = new_session("n2");
+  command(watcher, "+" + distant.address());
+  command(watcher, "+" + new_session("n3").address());
+  const actor_ref<room> peer = new_room("n1");
+  command(watcher, "?" + peer.address());
+  world_.inject("pause", "target: 'n3/*', from: 2s, lasts: 8s");
+  world_.at(9s, [&] { distant.send(saying("erase")); });
+  world_.at(20s, [&] { peer.send(saying("erase")); });
+  play(30s, [&] {
+    EXPECT_EQ(seen_.size(), 3U);
+    EXPECT_EQ(watcher.call(query(), 1s)->value(), "2");
+  });
+}
+
 TEST_F(watches_in_a_cluster, notice_an_end_during_a_partition_although_the_key_has_begun_again) {
   const actor_ref<room> watcher = new_room("n1");
   const std::string name = new_room("n2").key();
@@ -328,6 +344,18 @@ TEST_F(watches_in_a_cluster, an_address_has_any_key_and_a_wrong_one_gets_an_erro
   EXPECT_FALSE(unknown.monitor(new_room("n1")));
   wait(5s);
   EXPECT_EQ(seen_, events{"absent: no member runs the service 'halls' for it"});
+}
+
+TEST_F(watches_in_a_cluster, an_address_with_a_member_is_only_for_spawned_actors_of_that_member) {
+  const cluster_handle& node = cluster_.handle("n1");
+  const actor_ref<room> named = *node.actor_at<room>("actor1:rooms:n2:a");
+  EXPECT_PRED2(contains, named.call(query(), 1s).error().text, "has no spawned actors");
+  EXPECT_PRED2(contains,
+               node.actor_at<session>("actor1:sessions:n9:a")->call(query(), 50ms).error().text,
+               "does not run on n9");
+  EXPECT_FALSE(named.monitor(new_room("n1")));
+  wait(5s);
+  EXPECT_EQ(seen_, events{"absent: no member runs the service 'rooms' for it"});
 }
 
 TEST(the_watches_of_a_node, have_a_limit) {

@@ -46,20 +46,22 @@ void absences::note_phase(const wire::Member& before, const wire::Member& next) 
   if (next.state() == wire::Member::DOWN) add(next);
 }
 
+bool absences::add_owners(const std::string& service, service_record& record) const {
+  const service_placement* const placement = parts_.directory.find(service);
+  if (placement == nullptr) return true;
+  for (const provider& candidate : placement->providers) {
+    if (!notes_absences(*candidate.offer)) return false;
+    if (candidate.node->is_up()) record.owners.insert(candidate.node->record.node_id());
+  }
+  return true;
+}
+
 void absences::note_owners() {
   std::erase_if(all_,
                 [this](const auto& named) { return named.second.expiry <= parts_.context.now; });
   for (auto& [id, open] : all_) {
-    for (auto next = open.services.begin(); next != open.services.end();) {
-      bool is_known = true;
-      if (const service_placement* const placement = parts_.directory.find(next->first)) {
-        for (const provider& candidate : placement->providers) {
-          is_known &= notes_absences(*candidate.offer);
-          if (candidate.node->is_up()) next->second.owners.insert(candidate.node->record.node_id());
-        }
-      }
-      next = is_known ? std::next(next) : open.services.erase(next);
-    }
+    for (auto next = open.services.begin(); next != open.services.end();)
+      next = add_owners(next->first, next->second) ? std::next(next) : open.services.erase(next);
   }
 }
 

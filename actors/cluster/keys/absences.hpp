@@ -44,6 +44,8 @@ class absences {
 
   void note_phase(const wire::Member& before, const wire::Member& next);
   void add(const wire::Member& absent);
+  /// Returns false if one of them does not note the keys that it begins.
+  [[nodiscard]] bool add_owners(const std::string& service, service_record& record) const;
 
   cluster_parts parts_;
   outgoing_calls::sender send_;

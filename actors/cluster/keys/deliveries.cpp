@@ -137,8 +137,8 @@ void deliveries::forget(const std::string& name) {
     schedule_.set(name, time_point::max());
 }
 
-void deliveries::tick() {
-  const time_point now = last_tick_ = parts_.context.now;
+void deliveries::review_lanes() {
+  const time_point now = parts_.context.now;
   const bool is_next_second = now >= next_second_;
   if (is_next_second) next_second_ = now + lane_period;
   for (auto& [id, queue] : lanes_) {
@@ -150,6 +150,11 @@ void deliveries::tick() {
   std::erase_if(lanes_, [](const auto& named) {
     return named.second.waiting.size() + named.second.open + named.second.failed == 0;
   });
+}
+
+void deliveries::tick() {
+  const time_point now = last_tick_ = parts_.context.now;
+  review_lanes();
   for (std::size_t count = 0; keys_.is_stored() || count < max_keys_of_tick; ++count) {
     const std::optional<std::string> name = schedule_.next(now - duration(1));
     if (!name) break;

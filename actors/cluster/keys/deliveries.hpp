@@ -38,6 +38,7 @@ class deliveries {
   /// The key leaves the memory.
   void forget(const std::string& name);
 
+  void review_lanes();
   void begin_waiting();
   void tick();
   /// When the next timer of a key in memory needs a `tick`. Stored keys wait for that of the cluster.

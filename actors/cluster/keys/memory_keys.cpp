@@ -171,24 +171,26 @@ void memory_keys::list_troubled_timers(std::vector<pending_entry>& entries,
   }
 }
 
+void memory_keys::borrow_for_turn(const entry_ptr& key) {
+  give_back(*key);
+  const error problem = borrow(key, false);
+  if (!problem) return;
+  const bool is_full = problem.code == errc::overloaded;
+  if (is_full) limits().count_rejection();
+  key->waiting.take(key->waiting.begin())
+      .done(is_full ? rejected(problem) : misrouted(problem.text));
+}
+
 void memory_keys::begin_turn(const entry_ptr& key) {
   std::optional<key_loan>& loan = key->loan;
-  if (!loan || loan->turns_left == 0) {
-    give_back(*key);
-    if (const error problem = borrow(key, false)) {
-      const bool is_full = problem.code == errc::overloaded;
-      if (is_full) limits().count_rejection();
-      key->waiting.take(key->waiting.begin())
-          .done(is_full ? rejected(problem) : misrouted(problem.text));
-    }
-    return;
-  }
+  if (!loan || loan->turns_left == 0) return borrow_for_turn(key);
   loan = {.turns_left = loan->turns_left - 1, .was_used = true};
   waiting_request request = key->waiting.take(key->waiting.begin());
   turn current{std::move(request.done)};
   key->is_busy = true;
   key->may_have_moved = false;
-  if (notes_begun_ && !key->state.bytes) absences_.note_begun(service(), key->name);
+  if (notes_begun_ && !key->state.bytes && !request.call.needs_state())
+    absences_.note_begun(service(), key->name);
   if (!request.call.has_order()) return execute(key, std::move(request), std::move(current));
   const wire::Order& order = request.call.order();
   if (order.kind() == wire::Order::RESET_KEY) {

@@ -91,6 +91,7 @@ class memory_keys final : public key_table {
   void review(key_entry& key);
   /// Afterwards the key has a loan or is busy, unless this returns an error.
   [[nodiscard]] error borrow(const entry_ptr& key, bool ignores_limit);
+  void borrow_for_turn(const entry_ptr& key);
   void give_back(key_entry& key);
   void close_lender();
   void read_begun_keys();

@@ -25,11 +25,7 @@ void return_check::ask(const member& peer) {
 }
 
 // A witness that is down may be about to return as well.
-return_check::verdict return_check::advance() {
-  if (has_failed_) return verdict::failed;
-  if (!parts_.members.self().is_up()) return verdict::open;
-  const time_point now = parts_.context.now;
-  if (!deadline_) deadline_ = now + max_intervals * parts_.context.interval;
+std::set<std::uint64_t> return_check::ask_all() {
   std::set<std::uint64_t> present;
   for (const auto& [name, peer] : parts_.members.table().all()) {
     if (peer.is_self || peer.has_left()) continue;
@@ -37,6 +33,15 @@ return_check::verdict return_check::advance() {
     if (peer.is_reachable() && (peer.is_up() || witnesses_.contains(peer.record.node_id())))
       ask(peer);
   }
+  return present;
+}
+
+return_check::verdict return_check::advance() {
+  if (has_failed_) return verdict::failed;
+  if (!parts_.members.self().is_up()) return verdict::open;
+  const time_point now = parts_.context.now;
+  if (!deadline_) deadline_ = now + max_intervals * parts_.context.interval;
+  const std::set<std::uint64_t> present = ask_all();
   bool has_all = !witnesses_.empty();
   for (const auto& [id, known] : witnesses_) {
     if (!known.has_finished && !present.contains(id)) return verdict::failed;

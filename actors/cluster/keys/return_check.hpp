@@ -32,6 +32,8 @@ class return_check {
   };
 
   void ask(const member& peer);
+  /// Returns the ids of the members that have not left.
+  [[nodiscard]] std::set<std::uint64_t> ask_all();
 
   cluster_parts parts_;
   const absences& absences_;

@@ -42,8 +42,13 @@ void notice_queue::add(const wire::Watch& watch, const actor_down& down,
                       std::move(counted)});
 }
 
+bool notice_queue::is_held() const {
+  const wire::Member& self = members_.self().record;
+  return self.state() == wire::Member::DOWN && !self.leaving();
+}
+
 void notice_queue::advance() {
-  while (!waiting_.empty() && open_ < max_open_notices) {
+  while (!waiting_.empty() && open_ < max_open_notices && !is_held()) {
     wire::Call call = waiting_.front().watcher;
     const auto group = std::make_shared<notice_group>(*context_.services.actors(), call.service());
     std::vector<std::shared_ptr<void>> counted;

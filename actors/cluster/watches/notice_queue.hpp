@@ -12,13 +12,15 @@ class notice_queue {
   /// Like `outgoing_sends::start`, in the order of this node's sends.
   using starter = std::function<void(call_request&&)>;
 
-  notice_queue(cluster_context& context, starter start)
-      : context_(context), start_(std::move(start)) {}
+  notice_queue(cluster_parts parts, starter start)
+      : context_(parts.context), members_(parts.members), start_(std::move(start)) {}
 
   /// `counted` is kept until the notice has ended.
   void add(const wire::Watch& watch, const actor_down& down, std::shared_ptr<void> counted);
   /// Sends the next ones, if there is room.
   void advance();
+  /// While this node is down, its keys have other owners, who lack their states. Notices wait for its return.
+  [[nodiscard]] bool is_held() const;
   [[nodiscard]] bool empty() const noexcept { return waiting_.empty() && open_ == 0; }
 
  private:
@@ -29,6 +31,7 @@ class notice_queue {
   };
 
   cluster_context& context_;
+  const membership& members_;
   starter start_;
   std::deque<notice> waiting_;
   std::size_t open_ = 0;

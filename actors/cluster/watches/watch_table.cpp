@@ -9,7 +9,8 @@ namespace troupe::cluster {
 namespace {
 
 constexpr std::size_t watches_in_slice = 1024;
-constexpr std::size_t max_open_watches = 2048;  // in orders that are under way
+constexpr std::size_t max_open_watches = 2048;   // in orders that are under way
+constexpr std::size_t max_local_notices = 1024;  // Each is a job for the threads of all actors.
 constexpr std::size_t max_watch_order_bytes = 128U << 10U;
 constexpr std::size_t max_adopted_ids = 65'536;
 constexpr duration pause_between_watches = std::chrono::microseconds(200);
@@ -46,7 +47,7 @@ watch_table::position watch_table::insert(new_watch added) {
   for (auto next = watches_.lower_bound(id);
        added.record.cancels() && next != watches_.end() && next->first <= last;)
     erase(next++);
-  const position watch =
+  const auto watch =
       watches_.try_emplace(id, held_watch{std::move(added), parts_.context.now}).first;
   if (other_home(watch->second) != nullptr) leaving_.insert(id);
   return watch;
@@ -59,7 +60,7 @@ void watch_table::erase(position watch) {
 
 void watch_table::add(new_watch added) {
   added.record.set_id(added.record.cancels() ? 0 : parts_.context.random() | 1U);
-  const position watch = insert(std::move(added));
+  const auto watch = insert(std::move(added));
   if (open_watches_ >= max_open_watches) return retry(watch);
   std::list<order_draft> drafts;
   visit(watch, drafts);
@@ -89,7 +90,7 @@ void watch_table::receive(const wire::Ends& ends) {
     const std::uint64_t watched = actor_hash(ends.service(), ended.key());
     for (auto next = watches_.lower_bound({watched, 0, 0});
          next != watches_.end() && std::get<0>(next->first) == watched;) {
-      const position watch = next++;
+      const auto watch = next++;
       if (ended.life() != 0 && watch->second.record.watched().life() == ended.life())
         receive_life(watch, ended);
     }
@@ -109,7 +110,7 @@ void watch_table::review() {
 // Their watchers live on: on a member of an older release, or beyond the time that this node had to leave.
 void watch_table::count_abandoned() {
   for (auto next = watches_.begin(); next != watches_.end();) {
-    const position watch = next++;
+    const auto watch = next++;
     const wire::Call& watcher = watch->second.record.watcher();
     const service_placement* const placement = parts_.directory.find(watcher.service());
     if (watch->second.local) continue;
@@ -123,6 +124,7 @@ void watch_table::count_abandoned() {
 
 void watch_table::tick() {
   if (parts_.context.now >= next_round_) review();
+  notices_.advance();
 }
 
 void watch_table::retry(position watch) {
@@ -132,23 +134,31 @@ void watch_table::retry(position watch) {
   due_ = std::min(due_, due);
 }
 
+std::size_t watch_table::continue_pass(std::list<order_draft>& drafts) {
+  if (!cursor_ && std::exchange(needs_pass_, false)) cursor_.emplace();
+  if (!cursor_) return 0;
+  std::size_t visits = 0;
+  auto next = watches_.lower_bound(*cursor_);
+  for (; next != watches_.end() && visits < watches_in_slice; ++visits) visit(next++, drafts);
+  cursor_ = next == watches_.end() ? std::nullopt : std::optional(next->first);
+  return visits;
+}
+
 void watch_table::wake() {
   const time_point now = parts_.context.now;
-  if (open_watches_ >= 2 * max_open_watches) {
+  if (notices_.is_held()) {
+    due_ = now + parts_.context.interval / 2;
+    return;
+  }
+  if (open_watches_ >= 2 * max_open_watches || local_notices_->value() >= max_local_notices) {
     due_ = now + 10 * pause_between_watches;
     return;
   }
-  if (!cursor_ && std::exchange(needs_pass_, false)) cursor_.emplace();
   std::list<order_draft> drafts;
-  std::size_t visits = 0;
-  if (cursor_) {
-    auto next = watches_.lower_bound(*cursor_);
-    for (; next != watches_.end() && visits < watches_in_slice; ++visits) visit(next++, drafts);
-    cursor_ = next == watches_.end() ? std::nullopt : std::optional(next->first);
-  }
+  std::size_t visits = continue_pass(drafts);
   for (; !retries_.empty() && retries_.begin()->first <= now && visits < watches_in_slice;
        ++visits) {
-    const position watch = watches_.find(retries_.extract(retries_.begin()).value().second);
+    const auto watch = watches_.find(retries_.extract(retries_.begin()).value().second);
     if (watch == watches_.end()) continue;
     watch->second.awaits_retry = false;
     visit(watch, drafts);
@@ -183,7 +193,9 @@ const provider* watch_table::owner_of_watched(const wire::Watch& record) const {
   if (record.member().empty()) return owner_of(record.watched().key(), placement->owners);
   const auto found = std::ranges::find(placement->providers, record.member(),
                                        [](const provider& each) { return each.node->name(); });
-  return found == placement->providers.end() ? nullptr : &*found;
+  const bool has_spawned =
+      found != placement->providers.end() && found->offer->kind() == wire::Offer::SPAWNED;
+  return has_spawned ? &*found : nullptr;
 }
 
 wire::Order& watch_table::order_for(position watch, wire::Order::Kind kind, const provider& target,
@@ -295,7 +307,7 @@ void watch_table::receive_lives(const std::vector<watch_id>& ids, std::uint64_t 
                                 const wire::Reply& reply) {
   const bool is_complete = std::cmp_equal(reply.lives_size(), ids.size());
   for (std::size_t index = 0; index < ids.size(); ++index) {
-    const position watch = watches_.find(ids[index]);
+    const auto watch = watches_.find(ids[index]);
     if (watch == watches_.end()) continue;
     watch->second.is_asking = false;
     if (!is_complete || leaving_.contains(watch->first)) retry(watch);
@@ -332,7 +344,7 @@ void watch_table::receive_life(position watch, const wire::Life& found) {
 
 void watch_table::end_adoption(const std::vector<watch_id>& ids, const wire::Reply& reply) {
   for (const watch_id& id : ids) {
-    const position watch = watches_.find(id);
+    const auto watch = watches_.find(id);
     if (watch == watches_.end()) continue;
     watch->second.is_asking = false;
     if (reply.error_code().empty()) {
@@ -347,7 +359,7 @@ void watch_table::notify(position watch, end_reason reason, error problem) {
   held_watch& held = watch->second;
   const actor_down down{held.record.watched().key(), reason, std::move(problem)};
   if (held.local) {
-    held.local->notify(down);
+    held.local->notify(down, local_notices_->add(SIZE_MAX));
   } else {
     notices_.add(held.record, down, std::move(held.counted));
   }

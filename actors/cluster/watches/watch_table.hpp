@@ -15,7 +15,8 @@ namespace troupe::cluster {
 class local_watcher : public interface {
  public:
   [[nodiscard]] virtual bool has_cancelled() const = 0;
-  virtual void notify(const actor_down& down) = 0;
+  /// It keeps `under_way` until the watcher has been given the notice.
+  virtual void notify(const actor_down& down, std::shared_ptr<void> under_way) = 0;
 };
 
 struct new_watch {
@@ -46,10 +47,7 @@ class watch_count : public std::enable_shared_from_this<watch_count> {
 class watch_table {
  public:
   watch_table(cluster_parts parts, incoming_calls& incoming, notice_queue::starter start)
-      : parts_(parts),
-        incoming_(incoming),
-        start_(start),
-        notices_(parts.context, std::move(start)) {}
+      : parts_(parts), incoming_(incoming), start_(start), notices_(parts, std::move(start)) {}
 
   /// A record that `cancels` ends the watches between its two actors, also at their home.
   void add(new_watch added);
@@ -91,6 +89,8 @@ class watch_table {
   [[nodiscard]] const provider* other_home(const held_watch& watch) const;
   [[nodiscard]] bool has_lost_watcher(const held_watch& watch) const;
   [[nodiscard]] const provider* owner_of_watched(const wire::Watch& record) const;
+  /// Returns how many it has visited.
+  std::size_t continue_pass(std::list<order_draft>& drafts);
   void visit(position watch, std::list<order_draft>& drafts);
   void check(position watch, std::list<order_draft>& drafts);
   [[nodiscard]] static wire::Order& order_for(position watch, wire::Order::Kind kind,
@@ -111,6 +111,7 @@ class watch_table {
   incoming_calls& incoming_;
   notice_queue::starter start_;
   notice_queue notices_;
+  std::shared_ptr<watch_count> local_notices_ = std::make_shared<watch_count>();  // under way
   std::map<watch_id, held_watch> watches_;
   std::set<watch_id> leaving_;                         // They have another home.
   std::set<std::pair<time_point, watch_id>> retries_;  // They may have ended since.

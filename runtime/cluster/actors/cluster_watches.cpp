@@ -63,7 +63,7 @@ class watcher_on_node final : public local_watcher {
   watcher_on_node(shared_client watcher, detail::any_value notice)
       : watcher_(std::move(watcher)), notice_(std::move(notice)) {}
   ~watcher_on_node() override {
-    if (!stand_in_.expired()) end({{}, end_reason::node_gone});
+    if (!stand_in_.expired()) end({{}, end_reason::node_gone}, {});
     if (watcher_)
       detail::run_off_links([kept = std::pair(std::move(watcher_), std::move(notice_))] {});
   }
@@ -71,12 +71,15 @@ class watcher_on_node final : public local_watcher {
   watcher_on_node& operator=(const watcher_on_node&) = delete;
 
   [[nodiscard]] bool has_cancelled() const override { return !watcher_ && stand_in_.expired(); }
-  void notify(const actor_down& down) override { end(down); }
+  void notify(const actor_down& down, std::shared_ptr<void> under_way) override {
+    end(down, std::move(under_way));
+  }
 
  private:
-  void end(const actor_down& down) {
-    detail::run_off_links([down, stand_in = std::exchange(stand_in_, {}),
-                           watcher = std::move(watcher_), notice = std::move(notice_)] {
+  void end(const actor_down& down, std::shared_ptr<void> under_way) {
+    detail::run_off_links([down, under_way = std::move(under_way),
+                           stand_in = std::exchange(stand_in_, {}), watcher = std::move(watcher_),
+                           notice = std::move(notice_)] {
       if (const std::shared_ptr<detail::key_cell> cell = stand_in.lock())
         return detail::end_stand_in(*cell, detail::key_end::by(down.reason, down.problem));
       if (!watcher) return;

@@ -176,13 +176,26 @@ bool key_permits::give_back(key_request& request) {
   return true;
 }
 
+namespace {
+
+bool may_wait_after(const error& problem, bool is_repeated) {
+  const failure_verdict verdict = verdict_on(problem);
+  return !verdict.is_final && problem.code != errc::stopping &&
+         (is_repeated || (!problem.may_have_run && !verdict.uses_attempt));
+}
+
+// The send becomes work that the service has accepted. Returns false if it was that already.
+bool pass_breaker(key_request& request, std::uint32_t service) {
+  const bool was_answer = std::exchange(request.is_answer, false);
+  return std::exchange(request.origin.waiting.front(), service) != service || was_answer;
+}
+
+}  // namespace
+
 [[gnu::noinline]] bool key_permits::pause(key_request& request, const error& problem) {
   using namespace std::chrono_literals;
-  const failure_verdict verdict = verdict_on(problem);
   const bool is_repeated = may_repeat_own_message(request, problem);
-  if (!request.is_send() || verdict.is_final || problem.code == errc::stopping ||
-      ((problem.may_have_run || verdict.uses_attempt) && !is_repeated))
-    return false;
+  if (!request.is_send() || !may_wait_after(problem, is_repeated)) return false;
   key_cell& cell = *request.cell;
   const time_point now = keys_.now();
   const bool is_held_by_breaker = is_caused_by(failure_cause::breaker, problem);
@@ -195,16 +208,11 @@ bool key_permits::give_back(key_request& request) {
   const duration backoff = resilience::exponential_backoff(1ms, 1s, ++request.rejections);
   time_point due = now + std::clamp<duration>(problem.retry_after, backoff, 1s);
   const bool moves = is_foreign && !keys_.gate().admits(cell);
-  if (const time_point last = moves ? deadline_of_move(cell, now) : time_point::max();
-      last != time_point::max()) {
-    request.deadline = std::min(request.deadline, last);
-    // There is no time to wait for the breaker, so the send passes as work that the service has accepted.
-    if (is_held_by_breaker) {
-      const bool was_answer = std::exchange(request.is_answer, false);
-      if (std::exchange(request.origin.waiting.front(), keys_.id()) != keys_.id() || was_answer)
-        due = now;
-    }
-  }
+  const time_point last = moves ? deadline_of_move(cell, now) : time_point::max();
+  request.deadline = std::min(request.deadline, last);
+  // A move has no time to wait for the breaker.
+  if (last != time_point::max() && is_held_by_breaker && pass_breaker(request, keys_.id()))
+    due = now;
   std::unique_lock hold(lock_);
   if (due >= request.deadline || request.window == nullptr) return false;
   // Other keys go on. Further ones stay active, so that a service which rejects everything gets few attempts.

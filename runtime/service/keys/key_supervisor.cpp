@@ -56,10 +56,14 @@ inline bool key_supervisor::adopt(std::shared_ptr<key_cell>&& parent, key_cell& 
   return true;
 }
 
-// No other thread knows the cell until its parent or the directory lists it.
-[[gnu::hot, gnu::flatten]] std::shared_ptr<key_cell> key_supervisor::spawn(spawn_order& order) {
+inline void key_supervisor::check_class(const spawn_order& order) const {
   if (class_.type == nullptr || *order.type != *class_.type)
     throw std::logic_error("spawn needs the class with which the service was added");
+}
+
+// No other thread knows the cell until its parent or the directory lists it.
+[[gnu::hot, gnu::flatten]] std::shared_ptr<key_cell> key_supervisor::spawn(spawn_order& order) {
+  check_class(order);
   std::shared_ptr<key_cell> parent = order.parent != nullptr ? parent_of(*order.parent) : nullptr;
   if (!has_spawned_.load(std::memory_order_relaxed)) has_spawned_ = true;
   std::string name = new_key_name(*keys_.host, spawned_mark);
@@ -145,17 +149,19 @@ inline bool key_supervisor::decides_restart(key_cell& cell, const key_end& reaso
   return life.restarts->intensity.record(keys_.now());
 }
 
+inline void key_supervisor::end_paused(key_cell& cell, const key_end& reason,
+                                       key_effects& effects) {
+  if (reason.reason == end_reason::finished) cell.life->end.runs_hook &= reason.runs_hook;
+  if (!cell.life->will_start || reason.reason == end_reason::failed) return;
+  cell.life->end = reason;
+  cell.life->will_start = false;
+  if (cell.is_spawned) close(cell, effects);
+  if (cell.phase == key_phase::parked) park(cell, effects);
+}
+
 [[gnu::hot, gnu::flatten]] void key_supervisor::end(key_cell& cell, const key_end& reason,
                                                     key_effects& effects) {
-  if (cell.is_paused) {
-    if (reason.reason == end_reason::finished) cell.life->end.runs_hook &= reason.runs_hook;
-    if (!cell.life->will_start || reason.reason == end_reason::failed) return;
-    cell.life->end = reason;
-    cell.life->will_start = false;
-    if (cell.is_spawned) close(cell, effects);
-    if (cell.phase == key_phase::parked) park(cell, effects);
-    return;
-  }
+  if (cell.is_paused) return end_paused(cell, reason, effects);
   if (cell.is_closed) return;
   const bool has_object = cell.worker || cell.has_bytes();
   const bool will_start = cell.is_alive && decides_restart(cell, reason);

@@ -55,6 +55,8 @@ class key_supervisor {
   [[nodiscard]] static error closure_of(const key_cell& cell);
 
  private:
+  void check_class(const spawn_order& order) const;
+  void end_paused(key_cell& cell, const key_end& reason, key_effects& effects);
   [[nodiscard]] std::optional<key_end> reason_not_to_spawn(bool has_ids) const;
   [[nodiscard]] static bool adopt(std::shared_ptr<key_cell>&& parent, key_cell& child);
   void finish_spawn(key_cell& cell, const std::optional<key_end>& end);

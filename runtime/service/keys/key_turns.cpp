@@ -123,6 +123,19 @@ bool key_turns::try_accept(key_cell& cell, key_message& message, message_kind ki
   return true;
 }
 
+namespace {
+
+// `problem` is the closure of the service, if there is one.
+void explain_closure(const key_cell& cell, const key_message& message, error& problem) {
+  if (message.kind == message_kind::notice) {
+    problem = unwanted_notice();
+  } else if (!problem) {
+    problem = key_supervisor::closure_of(cell);
+  }
+}
+
+}  // namespace
+
 [[gnu::noinline]] delivery key_turns::accept(key_cell& cell, owned_message& message,
                                              bool sender_waits, error& problem) {
   cell_lock hold(cell.lock);
@@ -136,8 +149,7 @@ bool key_turns::try_accept(key_cell& cell, key_message& message, message_kind ki
   const bool goes_first =
       is_idle && may_go_first(message->kind, keys_.scheduler().slot_near(keys_.thread()));
   problem = keys_.closure();
-  if (!problem && cell.is_closed) problem = key_supervisor::closure_of(cell);
-  if (problem && message->kind == message_kind::notice) problem = unwanted_notice();
+  if (problem || cell.is_closed) explain_closure(cell, *message, problem);
   if (!problem && is_idle && !cell.is_alive && !lifecycle.may_begin(cell, message->kind))
     problem = lifecycle.reason_not_to_begin(message->kind);
   if (!problem && !goes_first) problem = find_room(cell, *message, sender_waits, effects);

@@ -87,6 +87,26 @@ error key_watches::link(key_cell& first, key_cell& second) {
   return problem;
 }
 
+bool key_watches::try_add(const shared_watch& watch, bool may_begin, bool is_dormant) {
+  key_cell& cell = *watch->watched;
+  cell_lock hold(cell.lock);
+  if (watch->is_cancelled) return true;
+  if (keys_.closure() || !(cell.exists() || cell.is_new || may_begin)) {
+    key_end end{keys_.closure() ? end_reason::node_gone : end_reason::absent};
+    if (cell.is_closed) end = cell.life->end;
+    hold.unlock();
+    notify(watch, end);
+    return true;
+  }
+  const std::size_t own = cell.extras ? cell.extras->watches.size() : 0;
+  if (!count_.is_below(max_watches_) || own >= max_watches_ / 2) return false;
+  watch->at_watched = cell.more().watches.insert(cell.more().watches.end(), watch);
+  cell.pin();
+  count_.add(keys_.thread(), 1);
+  if (is_dormant) set_dormant(watch, true);
+  return true;
+}
+
 error key_watches::add(const shared_watch& watch, bool may_begin) {
   key_cell& cell = *watch->watched;
   bool has_watcher = true;
@@ -100,22 +120,7 @@ error key_watches::add(const shared_watch& watch, bool may_begin) {
     has_watcher = watcher->exists();
   }
   do {
-    cell_lock hold(cell.lock);
-    if (watch->is_cancelled) return {};
-    if (keys_.closure() || !(cell.exists() || cell.is_new || may_begin)) {
-      key_end end{keys_.closure() ? end_reason::node_gone : end_reason::absent};
-      if (cell.is_closed) end = cell.life->end;
-      hold.unlock();
-      notify(watch, end);
-      return {};
-    }
-    const std::size_t own = cell.extras ? cell.extras->watches.size() : 0;
-    if (!count_.is_below(max_watches_) || own >= max_watches_ / 2) continue;
-    watch->at_watched = cell.more().watches.insert(cell.more().watches.end(), watch);
-    cell.pin();
-    count_.add(keys_.thread(), 1);
-    if (!has_watcher) set_dormant(watch, true);
-    return {};
+    if (try_add(watch, may_begin, !has_watcher)) return {};
   } while (drop_dormant_watch());
   cancel(watch);
   return caused_by(failure_cause::limit,

@@ -45,7 +45,7 @@ struct key_watch {
 class key_watches {
  public:
   key_watches(local_keys& keys, std::size_t threads, std::size_t max_watches)
-      : keys_(keys), max_watches_(max_watches), count_(threads, max_watches) {}
+      : count_(threads, max_watches), keys_(keys), max_watches_(max_watches) {}
 
   /// A key that does not exist has ended, unless it is new or `may_begin`.
   [[nodiscard]] error add(key_cell& cell, std::shared_ptr<service_client> watcher, any_value notice,
@@ -72,14 +72,17 @@ class key_watches {
 
  private:
   [[nodiscard]] error add(const std::shared_ptr<key_watch>& watch, bool may_begin);
+  /// Returns false if there is no room for it.
+  [[nodiscard]] bool try_add(const std::shared_ptr<key_watch>& watch, bool may_begin,
+                             bool is_dormant);
   void set_dormant(const std::shared_ptr<key_watch>& watch, bool is_dormant);
   /// Returns false if no watch is dormant.
   [[nodiscard]] bool drop_dormant_watch();
   static void notify(const std::shared_ptr<key_watch>& watch, const key_end& end);
 
+  split_count count_;
   local_keys& keys_;
   const std::size_t max_watches_;
-  split_count count_;
   spin_lock lock_;  // is taken after that of a cell
   watch_list dormant_;
 };

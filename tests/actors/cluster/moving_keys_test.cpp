@@ -173,8 +173,7 @@ TEST_F(moving_keys, are_listed_in_slices) {
 
 // The majority calls some keys while a node is away. From then on, each call must continue the count of the last.
 TEST_F(moving_keys, no_drawn_absence_brings_back_a_stale_state_or_loses_an_untouched_one) {
-  const std::uint64_t seed =
-      static_cast<std::uint64_t>(testing::UnitTest::GetInstance()->random_seed());
+  const auto seed = static_cast<std::uint64_t>(testing::UnitTest::GetInstance()->random_seed());
   SCOPED_TRACE(seed);
   rng random(seed);
   start_with(4);

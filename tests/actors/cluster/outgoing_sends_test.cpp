@@ -18,10 +18,12 @@ class numbered_sends final : public send_group {
   [[nodiscard]] std::deque<queued_send>& close() override { return sends_; }
   void end(std::size_t count, const error& problem) override {
     if (count > 0) outcomes[problem.code] += count;
+    ++ends;
     sends_.erase(sends_.begin(), sends_.begin() + static_cast<std::ptrdiff_t>(count));
   }
 
   std::map<errc, std::size_t> outcomes;
+  int ends = 0;
 
  private:
   std::deque<queued_send> sends_;
@@ -178,6 +180,15 @@ TEST_F(send_batches, go_one_by_one_to_an_older_member) {
   EXPECT_LT(executed.size(), 10U);
   wait(550ms);
   EXPECT_TRUE(has_each_once_in_order());
+}
+
+TEST_F(send_batches, fail_together_when_their_node_has_left) {
+  on(0, [](cluster_state& state) { state.leave(state.context().now); });
+  wait(10ms);
+  const auto group = send(1000);
+  wait(1ms);
+  EXPECT_EQ(group->outcomes, (outcomes{{errc::unavailable, 1000}}));
+  EXPECT_EQ(group->ends, 1);
 }
 
 TEST_F(send_batches, count_as_lost_if_the_member_confirms_what_it_never_got) {

@@ -15,7 +15,8 @@ ROOT = Path(__file__).resolve().parents[3]
 WRAPPERS = [
     (r"^double operator\(\)", None),  # a list of alternatives
     (r"\.on_write = \[&", "void scope() { CODE }"),
-    (r"^(int main|struct session {|void chat|TEST|  TROUPE_BINDS|troupe::(module|workload)_definition )", "namespace scope { CODE }"),
+    (r"^(int main|struct session {|void chat|TEST|  TROUPE_BINDS|troupe::(module|workload)_definition )",
+     "namespace scope { CODE }"),
     (r"\[prices\]\(troupe::http", "void scope(troupe::service<order, double> prices) { CODE }"),
     (r"^troupe::keeper<delivery", "struct scope { void add_services() { CODE } };"),
     (r"^(troupe::task<[\w:]+> operator|void tick)", "struct scope { CODE };"),

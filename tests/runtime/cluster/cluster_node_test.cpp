@@ -155,6 +155,28 @@ TEST_F(two_nodes, a_key_gets_bursts_of_calls_and_sends_in_the_order_of_each_thre
   climb("sends", 1000);
 }
 
+TEST_F(two_nodes, a_stop_waits_beyond_the_default_drain_time_for_sends_that_make_progress) {
+  struct slow_counter {
+    word operator()(const word& request) {
+      if (request.text == "slow") std::this_thread::sleep_for(50ms);
+      return {std::to_string(count++)};
+    }
+    [[nodiscard]] word save() const { return {std::to_string(count)}; }
+    void restore(const word& saved) { count = std::stoi(saved.text); }
+    int count = 0;
+  };
+  const auto counters = alpha.add_keyed<slow_counter>("counters");
+  {
+    options settings = settings_of("gamma", alpha.view().address);
+    settings.node.drain_time = options().node.drain_time;
+    cluster_node gamma(settings);
+    wait_for_providers(gamma, "counters", 1);
+    const service<word, word> key = gamma.service<word, word>("counters").for_key("a");
+    for (int sent = 0; sent < 70; ++sent) EXPECT_FALSE(key.send({"slow"}));
+  }
+  EXPECT_EQ(ask(counters.for_key("a"), ""), "70");
+}
+
 TEST_F(two_nodes, callbacks_and_destructors_of_keys_run_on_the_pool_and_not_with_the_links) {
   struct brief {
     std::shared_ptr<void> on_end;
