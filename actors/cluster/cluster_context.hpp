@@ -10,7 +10,6 @@
 
 #include <algorithm>
 #include <array>
-#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -32,11 +31,23 @@ namespace troupe::cluster {
 
 using connection_id = std::uint64_t;
 
+struct link_traffic {
+  std::uint64_t sent_bytes = 0;
+  std::uint64_t received_bytes = 0;
+  std::uint64_t backlog_bytes = 0;
+  bool has_unsent_pieces = false;
+  time_point last_input = {};
+};
+
+/// Connections that carry frames, each by a `link_stream`.
 class network : public interface {
  public:
   /// Begins to connect to "host:port". If that fails, the connection is reported as closed.
   [[nodiscard]] virtual connection_id connect(const std::string& address) = 0;
-  virtual void send(connection_id connection, std::string_view bytes) = 0;
+  /// See `link_stream` for these three.
+  virtual void establish(connection_id connection, const wire::Hello& hello) = 0;
+  [[nodiscard]] virtual error send(connection_id connection, const wire::Frame& frame) = 0;
+  [[nodiscard]] virtual link_traffic traffic(connection_id connection) const = 0;
   /// Nothing more is reported about the connection. Only a few last bytes still reach the peer.
   virtual void close(connection_id connection) = 0;
   /// Whether the peer may use this name: its certificate says so, or the node does not use TLS.
@@ -45,7 +56,8 @@ class network : public interface {
 };
 
 using detail::key_state;
-class key_lender;
+class key_memory;
+class call_slots;
 
 /// Gets the chunks of a streamed response in their order, and calls `taken` once for each.
 using chunk_callback = std::function<void(std::string payload, std::function<void()> taken)>;
@@ -63,16 +75,10 @@ struct received_sends {
   wire::SendBatch batch;
 };
 
-/// The unfinished calls of one key that were left to the cluster's queue. While there is one, no later message from another
-/// node enters the mailbox. See `key_entrance`.
-using queued_calls = std::shared_ptr<std::atomic<std::uint32_t>>;
-
 struct arriving_call {
   wire::Call call;
   time_point deadline;
   std::stop_token cancel = {};
-  queued_calls queued = {};  // null for a spawned actor
-  bool needs_queue = false;  // It only takes its turn behind the earlier ones.
 };
 
 /// The sends of a batch from `first` on.
@@ -81,7 +87,6 @@ struct send_series {
   int first = 0;
   duration time{0};            // of each
   time_point last_start = {};  // of all but the first
-  queued_calls queued = {};    // may be null
 };
 /// Gets how many have succeeded, and the failure of the next one, if that was tried.
 using series_callback = std::function<void(int succeeded, std::optional<wire::Reply> failure)>;
@@ -89,21 +94,23 @@ using series_callback = std::function<void(int succeeded, std::optional<wire::Re
 /// The actors in the memory of this node, which take messages from other nodes like local ones.
 class local_actors : public interface {
  public:
-  /// Gets `nullopt` and the call if that is left to the cluster, and so counts as queued.
-  using call_callback = std::function<void(std::optional<wire::Reply>, wire::Call&&)>;
-
-  /// These two keep their order for one service. `done` comes later.
-  virtual void call(arriving_call&& arriving, call_callback done) = 0;
+  /// For a spawned actor. These two keep their order for one service, and `done` comes later.
+  virtual void call(arriving_call&& arriving, std::function<void(wire::Reply&&)> done) = 0;
   /// Each send begins when the last has ended or released its key. It also takes a stateless service.
   virtual void run_sends(send_series series, series_callback done) = 0;
 
   /// Answers a question about an actor that is on this node if it lives. One without a life gets `new_life`, unless that is 0.
   [[nodiscard]] virtual wire::Life find_life(const std::string& service, const wire::Life& question,
                                              std::uint64_t new_life) = 0;
-  /// For a key that has arrived.
-  virtual void set_life(const std::string& service, const std::string& key, std::uint64_t life) = 0;
   /// This node was declared down.
   virtual void end_spawned() = 0;
+
+  /// A watch counts for this node, and a notice to one of its actors is under way, for as long as the result exists.
+  [[nodiscard]] virtual std::shared_ptr<void> count_watch() = 0;
+  [[nodiscard]] virtual std::shared_ptr<void> count_notice() = 0;
+  /// With those on their way to the `watch_table`.
+  [[nodiscard]] virtual std::size_t watches() const = 0;
+  [[nodiscard]] virtual std::size_t notices() const = 0;
 
   /// The payload of a notice.
   [[nodiscard]] virtual std::string encode(const actor_down& down, bool names_its_type) const = 0;
@@ -117,10 +124,10 @@ class local_services : public interface {
   /// Calls `done` exactly once. After a success of a keyed service it gets the new state.
   virtual void execute(wire::Call&& call, time_point deadline, key_state state,
                        call_control control, callback done) = 0;
-  /// Null if all messages take the way of `execute`, and nothing can be watched.
+  /// Null if sends are executed one by one, and nothing can be spawned or watched.
   [[nodiscard]] virtual local_actors* actors() { return nullptr; }
   /// For a service with keys in memory.
-  [[nodiscard]] virtual std::unique_ptr<key_lender> lender_of(const std::string& service) = 0;
+  [[nodiscard]] virtual std::unique_ptr<key_memory> memory_of(const std::string& service) = 0;
   /// The singleton may run until this time. The fencing number 0 stops it.
   virtual void set_lease(const std::string& service, std::uint64_t fencing,
                          time_point valid_until) = 0;
@@ -284,6 +291,9 @@ struct cluster_context {
   std::uint64_t store_generation = 0;
   time_point generation_seen = {};
   time_point keys_due = time_point::max();  // when `incoming_calls::wake` has work
+  // For the calls of this node, and for those that it serves. Null if nobody else takes slots.
+  std::shared_ptr<call_slots> sent_slots = {};
+  std::shared_ptr<call_slots> served_slots = {};
 
   void count(event kind, std::uint64_t times = 1) {
     counters.events[static_cast<std::size_t>(kind)] += times;

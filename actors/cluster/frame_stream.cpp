@@ -19,19 +19,28 @@ error foreign_bytes() { return {errc::bad_input, "it does not speak the protocol
 
 }  // namespace
 
-void frame_stream::write(segment kind, std::string_view content) {
-  output_.reserve(output_.size() + header_bytes + content.size());
-  const auto size_byte = [&](unsigned shift) { return static_cast<char>(content.size() >> shift); };
+void frame_stream::write_header(segment kind, std::size_t size) {
+  const auto size_byte = [&](unsigned shift) { return static_cast<char>(size >> shift); };
   output_.append(
       {size_byte(24), size_byte(16), size_byte(8), size_byte(0), static_cast<char>(kind)});
+}
+
+void frame_stream::write(segment kind, std::string_view content) {
+  write_header(kind, content.size());
   output_ += content;
 }
 
+char* frame_stream::send_in_place(std::size_t size, bool keeps_order) {
+  if (size > piece_bytes || (keeps_order && !waiting_.empty())) return nullptr;
+  unconfirmed_bytes_ += size;
+  write_header(segment::message, size);
+  output_.append(size, '\0');
+  return output_.data() + (output_.size() - size);
+}
+
 void frame_stream::send(std::string message, bool keeps_order) {
-  if (message.size() <= piece_bytes && (!keeps_order || waiting_.empty())) {
-    unconfirmed_bytes_ += message.size();
-    return write(segment::message, message);
-  }
+  if (char* const target = send_in_place(message.size(), keeps_order))
+    return void(message.copy(target, message.size()));
   waiting_bytes_ += message.size();
   waiting_.push_back(std::move(message));
   send_pieces();
@@ -56,7 +65,8 @@ void frame_stream::receive(std::string_view bytes) {
   input_ += bytes;
 }
 
-result<std::optional<std::string>> frame_stream::next(std::size_t max_bytes) {
+result<std::optional<std::string_view>> frame_stream::next(std::size_t max_bytes) {
+  if (!last_large_.empty()) std::string().swap(last_large_);
   while (input_.size() - input_offset_ >= header_bytes) {
     const auto unread = std::string_view(input_).substr(input_offset_);
     const auto size = size_in(unread);
@@ -77,19 +87,20 @@ result<std::optional<std::string>> frame_stream::next(std::size_t max_bytes) {
   return std::nullopt;
 }
 
-result<std::optional<std::string>> frame_stream::handle(segment kind, std::string_view content) {
+result<std::optional<std::string_view>> frame_stream::handle(segment kind, std::string_view content) {
   switch (kind) {
     case segment::message:
       bytes_to_confirm_ += content.size();
       for (; bytes_to_confirm_ >= piece_bytes; bytes_to_confirm_ -= piece_bytes)
         write(segment::messages_read);
-      return std::string(content);
+      return content;
     case segment::piece:
     case segment::last_piece:
       assembled_ += content;
       write(segment::piece_read);
-      if (kind == segment::last_piece) return std::exchange(assembled_, {});
-      break;
+      if (kind == segment::piece) break;
+      last_large_.swap(assembled_);
+      return std::string_view(last_large_);
     case segment::piece_read:
       if (pieces_.open() == 0) return foreign_bytes();
       pieces_.record_confirmation(now_, !waiting_.empty());

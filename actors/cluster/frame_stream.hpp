@@ -29,8 +29,14 @@ class frame_stream {
   void set_time(time_point now) noexcept { now_ = now; }
   /// A message that `keeps_order` overtakes no earlier one.
   void send(std::string message, bool keeps_order = false);
-  /// The bytes that are ready for the socket.
-  [[nodiscard]] std::string take_output() { return std::exchange(output_, {}); }
+  /// Returns the place for a message of this size, or null if that must go by `send`. The caller fills it at once.
+  [[nodiscard]] char* send_in_place(std::size_t size, bool keeps_order);
+  /// The bytes that are ready for the socket. `spare` is a buffer to use next.
+  [[nodiscard]] std::string take_output(std::string spare = {}) {
+    spare.clear();
+    return std::exchange(output_, std::move(spare));
+  }
+  [[nodiscard]] bool has_output() const noexcept { return !output_.empty(); }
   /// The size of the messages that the peer has not read yet, without the first `window` of open pieces.
   [[nodiscard]] std::size_t backlog_bytes() const noexcept {
     return waiting_bytes_ + unconfirmed_bytes_ +
@@ -44,7 +50,8 @@ class frame_stream {
   void receive(std::string_view bytes);
   /// Returns the next message, or `nullopt` if it has not arrived completely. After `bad_input` or
   /// `too_large` the stream is useless. Memory is used only for bytes that have arrived.
-  [[nodiscard]] result<std::optional<std::string>> next(std::size_t max_bytes);
+  /// The message is valid until the next call of this function or of `receive`.
+  [[nodiscard]] result<std::optional<std::string_view>> next(std::size_t max_bytes);
 
  private:
   enum class segment : std::uint8_t {
@@ -55,9 +62,10 @@ class frame_stream {
     messages_read  // confirms `piece_bytes` of small messages
   };
 
+  void write_header(segment kind, std::size_t size);
   void write(segment kind, std::string_view content = {});
   void send_pieces();
-  [[nodiscard]] result<std::optional<std::string>> handle(segment kind, std::string_view content);
+  [[nodiscard]] result<std::optional<std::string_view>> handle(segment kind, std::string_view content);
 
   std::string output_;
   std::list<std::string> waiting_;  // large messages
@@ -70,6 +78,7 @@ class frame_stream {
   std::string input_;
   std::size_t input_offset_ = 0;
   std::string assembled_;
+  std::string last_large_;  // that `next` has returned
   std::size_t bytes_to_confirm_ = 0;
 };
 

@@ -45,10 +45,9 @@ void incoming_calls::offer(wire::Offer added, const key_limits& limits) {
   added.set_knows_send_batches(true);
   if (is_keyed(added)) {
     keyed_service& keys = keyed_.try_emplace(name, parts_, name, slots_, absences_).first->second;
-    keys.in_memory.configure(limits);
-    keys.in_memory.set_lender(added.kind() == wire::Offer::KEYED_IN_MEMORY
-                                  ? parts_.context.services.lender_of(name)
-                                  : nullptr);
+    const bool is_in_memory = added.kind() == wire::Offer::KEYED_IN_MEMORY;
+    keys.in_memory.set_memory(is_in_memory ? parts_.context.services.memory_of(name) : nullptr,
+                              limits.max_timers > 0);
     keys.stored.configure(limits);
   }
   if (is_singleton) singletons_.try_emplace(name, parts_, name);
@@ -119,8 +118,7 @@ std::optional<wire::Reply> incoming_calls::check(const wire::Call& call) {
 void incoming_calls::serve(wire::Call&& call, const std::stop_token& cancel, reply_callback done,
                            chunk_callback on_chunk) {
   auto& context = parts_.context;
-  const auto deadline =
-      context.now + std::clamp<duration>(duration(call.remaining_ns()), {}, std::chrono::years(1));
+  const time_point deadline = deadline_of(call, context.now);
   if (call.target() != parts_.members.self().name()) {
     context.count(event::call_relayed);
     return parts_.calls.start({.call = std::move(call),
@@ -134,24 +132,15 @@ void incoming_calls::serve(wire::Call&& call, const std::stop_token& cancel, rep
   execute(std::move(call), deadline, cancel, std::move(done), std::move(on_chunk));
 }
 
-// For a key in memory. The cluster searches cycles of keys among the calls that wait in its own queue.
-bool incoming_calls::needs_queue(const wire::Call& call) {
-  return call.key().empty() || call.has_awaited_by() || call.needs_state() ||
-         !call.identity().outbox().empty() || !keyed_.at(call.service()).in_memory.is_open();
-}
-
-// The queue confirms a single send when that releases its key.
-void incoming_calls::call_actor(const wire::Offer& offer, arriving_call&& arriving,
-                                reply_callback done) {
-  if (offer.kind() == wire::Offer::KEYED_IN_MEMORY) {
-    arriving.needs_queue = arriving.call.one_way() || needs_queue(arriving.call);
-    return keyed_.at(offer.service()).entrance.submit(std::move(arriving), std::move(done));
-  }
-  parts_.context.services.actors()->call(
-      std::move(arriving),
-      [done = std::move(done)](std::optional<wire::Reply> reply, const wire::Call& /*left*/) {
-        done(reply ? *std::move(reply) : misrouted("the actors of this member are not ready"));
-      });
+void incoming_calls::submit_to_key(arriving_call&& arriving, reply_callback done) {
+  const wire::Call& call = arriving.call;
+  key_set& keys = keys_of(call.service());
+  if (call.order().kind() == wire::Order::LIST_KEYS)
+    return list_keys_of(keys, call, std::move(done));
+  if (call.order().kind() != wire::Order::FIND_CIRCLE)
+    return keys.submit(std::move(arriving), std::move(done));
+  keys.troubles().find_circle(keys, call.order());
+  done({});
 }
 
 bool incoming_calls::run_sends(send_series series, series_callback done) {
@@ -159,12 +148,7 @@ bool incoming_calls::run_sends(send_series series, series_callback done) {
   local_actors* const actors = parts_.context.services.actors();
   if (actors == nullptr || check(call)) return false;
   const wire::Offer& offer = *parts_.directory.own_offer(call.service());
-  if (offer.kind() == wire::Offer::KEYED_IN_MEMORY) {
-    if (needs_queue(call)) return false;
-    series.queued = keyed_.at(call.service()).entrance.queued_at(call.key());
-  } else if (offer.kind() != wire::Offer::STATELESS && offer.kind() != wire::Offer::SPAWNED) {
-    return false;
-  }
+  if (offer.kind() != wire::Offer::STATELESS && !can_be_watched(offer)) return false;
   const call_slots::slot slot{.bytes = series.sends->batch.ByteSizeLong()};
   if (slots_.acquire(slot, call.priority())) return false;
   auto finish = [this, slot, done = std::move(done)](int succeeded,
@@ -201,18 +185,12 @@ void incoming_calls::execute(wire::Call&& call, time_point deadline, const std::
   if (const auto order = call.order().kind();
       order == wire::Order::CHECK_LIVES || order == wire::Order::ADOPT_WATCHES)
     return respond(on_watch_order(call));
-  if (can_be_watched(offer) && is_message(call) && context.services.actors() != nullptr)
-    return call_actor(offer, {std::move(call), deadline, cancel}, std::move(respond));
-  if (!is_keyed(offer)) {
-    return context.services.execute(std::move(call), deadline, {},
-                                    {.cancel = cancel, .on_chunk = std::move(on_chunk)},
-                                    std::move(respond));
-  }
-  if (call.order().kind() == wire::Order::FETCH_KEY) {
-    return respond(keyed_.at(call.service()).in_memory.fetch(call.key(), call.order().placement()));
-  }
-  key_table& table = keys_of(call.service());
-  table.submit(std::move(call), deadline, cancel, std::move(respond));
+  if (is_keyed(offer)) return submit_to_key({std::move(call), deadline, cancel}, std::move(respond));
+  if (offer.kind() == wire::Offer::SPAWNED && is_message(call) &&
+      context.services.actors() != nullptr)
+    return context.services.actors()->call({std::move(call), deadline, cancel}, std::move(respond));
+  context.services.execute(std::move(call), deadline, {},
+                           {.cancel = cancel, .on_chunk = std::move(on_chunk)}, std::move(respond));
 }
 
 bool incoming_calls::is_stored(const std::string& service) const {
@@ -220,17 +198,20 @@ bool incoming_calls::is_stored(const std::string& service) const {
   return offer != nullptr && offer->kind() == wire::Offer::KEYED_IN_STORE;
 }
 
-key_table& incoming_calls::keys_of(const std::string& service) {
+key_set& incoming_calls::keys_of(const std::string& service) {
   keyed_service& keys = keyed_.at(service);
   if (is_stored(service)) return keys.stored;
   return keys.in_memory;
 }
 
-void incoming_calls::forget_work(const std::function<bool(const pending_entry&, bool)>& is_chosen) {
-  for (auto& [name, keys] : keyed_) {
-    keys.in_memory.read_news();
-    keys_of(name).forget_work(is_chosen);
-  }
+void incoming_calls::forget_work(const key_set::work_filter& is_chosen,
+                                 std::function<void()> done) {
+  const auto finish = [open = std::make_shared<std::size_t>(keyed_.size() + 1),
+                       done = std::move(done)] {
+    if (--*open == 0) done();
+  };
+  for (const auto& named : keyed_) keys_of(named.first).forget_work(is_chosen, finish);
+  finish();
 }
 
 void incoming_calls::apply_placement() {
@@ -306,7 +287,7 @@ void incoming_calls::find_worst_keys(std::size_t count,
   const auto found = std::make_shared<key_reports>();
   for (auto& named : keyed_) {
     named.second.in_memory.read_news();
-    key_table& table = keys_of(named.first);
+    key_set& table = keys_of(named.first);
     table.troubles().find_worst(
         table, count,
         [found, done, name = named.first, services = keyed_.size()](std::vector<key_report> worst) {
@@ -323,9 +304,12 @@ memory_keys* incoming_calls::keys_in_memory(const std::string& service) {
              : nullptr;
 }
 
-std::vector<pending_entry> incoming_calls::troubled_timers(std::size_t limit) const {
+std::vector<pending_entry> incoming_calls::troubled_timers(std::size_t limit) {
   std::vector<pending_entry> entries;
-  for (const auto& named : keyed_) named.second.in_memory.list_troubled_timers(entries, limit);
+  for (auto& [name, keys] : keyed_) {
+    keys.in_memory.read_news();
+    keys.in_memory.list_troubled_timers(entries, limit);
+  }
   return entries;
 }
 

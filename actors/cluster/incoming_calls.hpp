@@ -4,7 +4,6 @@
 #include <string>
 
 #include "actors/cluster/incoming_sends.hpp"
-#include "actors/cluster/keys/key_entrance.hpp"
 #include "actors/cluster/keys/key_janitor.hpp"
 #include "actors/cluster/keys/memory_keys.hpp"
 #include "actors/cluster/keys/stored_keys.hpp"
@@ -18,7 +17,7 @@ class incoming_calls final : private incoming_sends::receivers {
   static constexpr std::size_t max_key_bytes = 512;
 
   incoming_calls(cluster_parts parts, outgoing_calls::sender send)
-      : parts_(parts), slots_(parts.context.settings), absences_(parts, std::move(send)) {}
+      : parts_(parts), slots_(*parts.context.served_slots), absences_(parts, std::move(send)) {}
 
   void offer(wire::Offer added, const key_limits& limits = {});
   void withdraw(const std::string& service);
@@ -28,8 +27,12 @@ class incoming_calls final : private incoming_sends::receivers {
   /// May call `done` before it returns.
   void serve(wire::Call&& call, const std::stop_token& cancel, reply_callback done,
              chunk_callback on_chunk = {});
-  /// See `key_table::forget_work`.
-  void forget_work(const std::function<bool(const pending_entry&, bool is_stored)>& is_chosen);
+  /// Of calls that links have served, for the budget of retries.
+  void count_first_attempts(std::uint64_t count) {
+    for (; count > 0; --count) budget_.first_attempt(parts_.context.now);
+  }
+  /// See `key_set::forget_work`.
+  void forget_work(const key_set::work_filter& is_chosen, std::function<void()> done);
   /// To be called after records have changed.
   void apply_placement();
   void tick();
@@ -41,7 +44,7 @@ class incoming_calls final : private incoming_sends::receivers {
   void forget_stored_keys();
   void apply_clock();
 
-  [[nodiscard]] std::size_t size() const noexcept { return slots_.size(); }
+  [[nodiscard]] std::size_t size() const { return slots_.size(); }
   [[nodiscard]] std::size_t keys() const;
   using key_reports = std::map<std::string, std::vector<key_report>>;  // by service
   /// May call `done` before it returns.
@@ -49,7 +52,7 @@ class incoming_calls final : private incoming_sends::receivers {
   /// Null unless this node runs the service with keys in memory.
   [[nodiscard]] memory_keys* keys_in_memory(const std::string& service);
   /// Those of keys in memory that have failed, or are dead letters.
-  [[nodiscard]] std::vector<pending_entry> troubled_timers(std::size_t limit) const;
+  [[nodiscard]] std::vector<pending_entry> troubled_timers(std::size_t limit);
   /// Whether the node has no lease and no key that another node can take.
   [[nodiscard]] bool has_handed_over() const;
 
@@ -61,22 +64,19 @@ class incoming_calls final : private incoming_sends::receivers {
   struct keyed_service {
     keyed_service(cluster_parts parts, const std::string& name, const call_slots& slots,
                   absences& witnesses)
-        : in_memory(parts, name, slots, witnesses),
-          entrance(parts.context, in_memory),
+        : in_memory(parts, name, witnesses),
           stored(parts, name, slots) {}
 
     memory_keys in_memory;
-    key_entrance entrance;
     stored_keys stored;
   };
 
   [[nodiscard]] bool is_stored(const std::string& service) const;
-  [[nodiscard]] key_table& keys_of(const std::string& service);
+  [[nodiscard]] key_set& keys_of(const std::string& service);
   [[nodiscard]] std::optional<wire::Reply> check(const wire::Call& call);
   void execute(wire::Call&& call, time_point deadline, const std::stop_token& cancel,
                reply_callback done, chunk_callback on_chunk);
-  [[nodiscard]] bool needs_queue(const wire::Call& call);
-  void call_actor(const wire::Offer& offer, arriving_call&& arriving, reply_callback done);
+  void submit_to_key(arriving_call&& arriving, reply_callback done);
   [[nodiscard]] bool run_sends(send_series series, series_callback done) override;
   void serve_alone(wire::Call&& call, time_point deadline, const std::stop_token& cancel,
                    reply_callback done) override {
@@ -85,7 +85,7 @@ class incoming_calls final : private incoming_sends::receivers {
   void identify_store();
 
   cluster_parts parts_;
-  call_slots slots_;
+  call_slots& slots_;
   call_retry_budget budget_;
   absences absences_;
   incoming_sends sends_{parts_, *this};

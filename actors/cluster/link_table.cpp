@@ -8,8 +8,6 @@
 namespace troupe::cluster {
 namespace {
 
-constexpr std::size_t max_hello_bytes = max_record_bytes + 1024;
-constexpr std::size_t max_backlog_messages = 4;  // of the largest size
 constexpr resilience::token_rate rejection_log_rate{
     .tokens = 1, .period = std::chrono::seconds(5), .burst = 10};
 
@@ -48,34 +46,10 @@ void link_table::accepted(connection_id id, std::string address) {
   write(added, make_hello(context_, members_.self()));
 }
 
-void link_table::received(connection_id id, std::string_view bytes) {
-  auto* source = find(id);
-  if (source == nullptr) return;
-  source->traffic.received_bytes += bytes.size();
-  source->stream.set_time(context_.now);
-  source->stream.receive(bytes);
-  // Each frame may end the connection.
-  for (; source != nullptr; source = find(id)) {
-    const bool is_linked = source->state == phase::linked;
-    if (is_linked) source->last_input = context_.now;
-    const auto message =
-        source->stream.next(is_linked ? context_.settings.message_limit_bytes : max_hello_bytes);
-    if (!message) {
-      const auto& problem = message.error();
-      return reject(id,
-                    {problem.code == errc::too_large ? rejection::too_large : rejection::malformed,
-                     problem.text});
-    }
-    if (!*message) return flush(*source);
-    wire::Frame frame;
-    if (!frame.ParseFromString(**message))
-      return reject(id, {rejection::malformed, "it sent a frame that is no Protobuf"});
-    handle(*source, std::move(frame));
-  }
-}
-
-void link_table::handle(connection& source, wire::Frame&& frame) {
-  source.clock.receive(frame, context_.now);
+void link_table::received(connection_id id, wire::Frame&& frame) {
+  connection* const found = find(id);
+  if (found == nullptr) return;
+  connection& source = *found;
   if (frame.has_rejection()) {
     return reject(source.id, {rejection::by_peer, frame.rejection().reason().substr(0, 1000)});
   }
@@ -126,53 +100,29 @@ void link_table::handle_hello(connection& source) {
 
 void link_table::establish(connection& link) {
   link.state = phase::linked;
+  link.last_input = context_.now;
+  context_.peers.establish(link.id, link.hello);
   unidentified_.erase(link.id);
   if (link.is_outgoing) schedule_.ended(link.address);
   compare_clocks(link.hello, context_);
   listener_.link_up(link.hello);
 }
 
-error link_table::send(const std::string& name, const wire::Frame& frame) {
+std::optional<connection_id> link_table::link_to(const std::string& name) const {
   const auto found = by_name_.find(name);
-  if (found == by_name_.end() || found->second->state != phase::linked) {
-    return {errc::unavailable, concat({"there is no link to ", name})};
-  }
-  auto& link = *found->second;
-  const std::size_t limit =
-      std::min(context_.settings.message_limit_bytes, link.hello.message_limit_bytes());
-  const auto size = frame.ByteSizeLong();
-  if (size > limit) {
-    return {errc::too_large,
-            concat({"the message for ", name, " has ", std::to_string(size),
-                    " bytes, and cluster.message_limit_bytes allows ", std::to_string(limit)})};
-  }
-  const bool may_wait = size > frame_stream::piece_bytes ||
-                        (frame.has_call() && link.stream.small_backlog_bytes() > limit);
-  if (may_wait && link.stream.backlog_bytes() > max_backlog_messages * limit)
-    return {errc::overloaded, concat({"too much waits for the link to ", name})};
-  link.stream.set_time(context_.now);
-  if (frame.has_heartbeat()) {
-    write(link, link.clock.stamp_heartbeat(frame, context_.now));
-  } else {
-    std::string bytes(size, '\0');
-    // NOLINTNEXTLINE(cppcoreguidelines-pro-type-reinterpret-cast): Protobuf takes unsigned bytes
-    frame.SerializeWithCachedSizesToArray(reinterpret_cast<std::uint8_t*>(bytes.data()));
-    link.stream.send(std::move(bytes), frame.has_chunk() || frame.reply().follows_chunks());
-    flush(link);
-  }
-  return {};
+  if (found == by_name_.end() || found->second->state != phase::linked) return std::nullopt;
+  return found->second->id;
 }
 
-void link_table::write(connection& target, const wire::Frame& frame) {
-  target.stream.set_time(context_.now);
-  target.stream.send(frame.SerializeAsString());
-  flush(target);
+error link_table::send(const std::string& name, const wire::Frame& frame) {
+  const std::optional<connection_id> id = link_to(name);
+  if (!id) return {errc::unavailable, concat({"there is no link to ", name})};
+  return context_.peers.send(*id, frame);
 }
 
-void link_table::flush(connection& target) {
-  const auto bytes = target.stream.take_output();
-  target.traffic.sent_bytes += bytes.size();
-  if (!bytes.empty()) context_.peers.send(target.id, bytes);
+// It is a small frame of the handshake or a rejection, so only the end of the connection can stop it.
+void link_table::write(const connection& target, const wire::Frame& frame) {
+  static_cast<void>(context_.peers.send(target.id, frame));
 }
 
 void link_table::reject(connection_id id, const objection& reason) {
@@ -227,6 +177,8 @@ void link_table::closed(connection_id id, const std::string& reason) {
 void link_table::tick(duration stall) {
   std::vector<std::pair<connection_id, phase>> expired;
   for (auto& [id, open] : connections_) {
+    if (open.state == phase::linked)
+      open.last_input = std::max(open.last_input, context_.peers.traffic(id).last_input);
     open.last_input = std::min(context_.now, open.last_input + stall);
     // The side that has dialed gives up first.
     const int intervals = open.state == phase::linked
@@ -251,17 +203,14 @@ void link_table::tick(duration stall) {
 }
 
 bool link_table::is_quiet() const {
-  return std::ranges::all_of(by_name_, [](const auto& named) {
-    return named.second->state == phase::linked && !named.second->stream.has_unsent_pieces();
+  return std::ranges::all_of(by_name_, [this](const auto& named) {
+    return named.second->state == phase::linked && !context_.peers.traffic(named.second->id).has_unsent_pieces;
   });
 }
 
 link_traffic link_table::traffic(const std::string& name) const {
   const auto found = by_name_.find(name);
-  if (found == by_name_.end()) return {};
-  auto out = found->second->traffic;
-  out.backlog_bytes = found->second->stream.backlog_bytes();
-  return out;
+  return found == by_name_.end() ? link_traffic() : context_.peers.traffic(found->second->id);
 }
 
 }  // namespace troupe::cluster

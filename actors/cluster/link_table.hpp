@@ -8,9 +8,7 @@
 #include <unordered_map>
 
 #include "actors/cluster/dial_schedule.hpp"
-#include "actors/cluster/frame_stream.hpp"
 #include "actors/cluster/handshake.hpp"
-#include "actors/cluster/peer_clock.hpp"
 
 namespace troupe::cluster {
 
@@ -20,12 +18,6 @@ class link_listener : public interface {
   /// Frames that were sent to the member may have been lost.
   virtual void link_down(const std::string& name) = 0;
   virtual void receive(const std::string& name, wire::Frame&& frame) = 0;
-};
-
-struct link_traffic {
-  std::uint64_t sent_bytes = 0;
-  std::uint64_t received_bytes = 0;
-  std::uint64_t backlog_bytes = 0;
 };
 
 /// The connections of a node. After its handshake, a connection is the only link to its member.
@@ -43,7 +35,7 @@ class link_table {
   link_table(cluster_context& context, member_table& members, link_listener& listener);
 
   void accepted(connection_id id, std::string address);
-  void received(connection_id id, std::string_view bytes);
+  void received(connection_id id, wire::Frame&& frame);
   void closed(connection_id id, const std::string& reason);
   /// Counts and logs the objection, sends it to the peer, and closes the connection.
   void reject(connection_id id, const objection& reason);
@@ -52,8 +44,7 @@ class link_table {
   void connect();
   void disconnect(const std::string& name);
 
-  /// Returns `unavailable` without a link, `too_large` beyond the limit of either side, and `overloaded`
-  /// if too much waits for the peer. Large frames shut out no small call, and nothing shuts out other small frames.
+  /// Returns `unavailable` without a link, and else what `link_stream::send` does.
   error send(const std::string& name, const wire::Frame& frame);
 
   [[nodiscard]] dial_schedule& schedule() noexcept { return schedule_; }
@@ -61,6 +52,8 @@ class link_table {
   /// Whether all that was sent is on its way, and no peer has a link of which this node does not know yet.
   [[nodiscard]] bool is_quiet() const;
   [[nodiscard]] link_traffic traffic(const std::string& name) const;
+  /// `nullopt` without a link.
+  [[nodiscard]] std::optional<connection_id> link_to(const std::string& name) const;
 
  private:
   enum class phase : std::uint8_t { dialed, accepted, awaiting_welcome, linked };
@@ -72,16 +65,11 @@ class link_table {
     time_point opened;
     time_point last_input = opened;  // Input counts only after the handshake.
     wire::Hello hello = {};          // that of the peer
-    frame_stream stream = {};
-    link_traffic traffic = {};
-    peer_clock clock = {};
   };
 
-  void handle(connection& source, wire::Frame&& frame);
   void handle_hello(connection& source);
   void establish(connection& link);
-  void write(connection& target, const wire::Frame& frame);
-  void flush(connection& target);
+  void write(const connection& target, const wire::Frame& frame);
   void end(connection_id id, const std::string& reason);
   [[nodiscard]] connection* find(connection_id id);
 

@@ -58,6 +58,8 @@ struct call_request {
   chunk_callback on_chunk = {};    // Its `taken` may be called only within `cluster_state::run`.
   std::uint64_t after_send = 0;    // Unless it is 0, the call waits for `resume` with this number.
   std::size_t earlier_losses = 0;  // members that were lost with it in a batch
+  // Later messages of this node to its receiver follow it through the actor, until it has left the node or has ended.
+  std::shared_ptr<void> order_mark = {};
   std::shared_ptr<send_group> sends =
       {};  // for `outgoing_sends`; `call` has what they have in common
 };
@@ -71,6 +73,19 @@ struct call_attempt {
   bool is_balanced = false;
   time_point start = {};
 };
+
+/// The first attempt at a call, which a link has made. The call has its id, its target and its slot.
+struct begun_attempt {
+  time_point start;
+  std::uint64_t span = 0;
+  std::size_t max_attempts = 1;
+  bool has_fixed_target = false;
+};
+
+[[nodiscard]] inline std::size_t max_attempts_of(const wire::Offer& offer, bool has_sequence) {
+  return offer.repeatable() && (has_sequence || !is_keyed(offer)) ? std::max(offer.attempts(), 2U)
+                                                                  : 1;
+}
 
 /// A call of this node that has no reply yet.
 struct open_call {

@@ -13,11 +13,6 @@ using extra = resilience::retry_budget::extra;
 
 constexpr duration first_pause = std::chrono::milliseconds(2);
 
-std::size_t max_attempts_of(const wire::Offer& offer, bool has_sequence) {
-  return offer.repeatable() && (has_sequence || !is_keyed(offer)) ? std::max(offer.attempts(), 2U)
-                                                                  : 1;
-}
-
 // This node has accepted such a send, within the bounds of sends. So it takes no slot, and callers cannot shut it out.
 bool is_own_send(const call_request& request, const wire::Call& call) {
   return call.one_way() && request.may_be_relayed;
@@ -32,9 +27,39 @@ outgoing_calls::outgoing_calls(cluster_context& context, membership& members,
       members_(members),
       directory_(directory),
       send_(std::move(send)),
-      slots_(context.settings),
+      slots_(*context.sent_slots),
       choice_(context, members, directory, ranking),
       last_id_(context.random() / 2) {}
+
+open_call& outgoing_calls::insert(std::uint64_t id, call_request&& request) {
+  open_call& open = calls_.try_emplace(calls_.end(), id, std::move(request))->second;
+  wire::Call& call = *open.frame.mutable_call() = std::move(open.request.call);
+  call.set_id(id);
+  call.set_cancellable(open.request.cancel.stop_possible());
+  if (call.cancellable()) {
+    open.on_cancel = std::make_unique<std::stop_callback<std::function<void()>>>(
+        open.request.cancel,
+        [this, id] { cancel(calls_.at(id), {errc::cancelled, "the call was cancelled"}); });
+  }
+  open.fixed_target = call.target();
+  if (is_own_send(open.request, call)) ++own_sends_;
+  return open;
+}
+
+void outgoing_calls::adopt(call_request&& request, const begun_attempt& first) {
+  const std::uint64_t id = request.call.id();
+  open_call& open = insert(id, std::move(request));
+  const std::string& target = open.frame.call().target();
+  if (!first.has_fixed_target) open.fixed_target.clear();
+  open.max_attempts = first.max_attempts;
+  open.attempts.push_back({.hop = target, .target = target, .span = first.span, .start = first.start});
+  choice_.record_start(open, open.attempts.back());
+  set_due(open, open.request.deadline);
+}
+
+void outgoing_calls::count_first_attempts(std::uint64_t count) {
+  for (; count > 0; --count) budget_.first_attempt(context_.now);
+}
 
 void outgoing_calls::start(call_request&& request) {
   if (request.cancel.stop_requested())
@@ -44,17 +69,8 @@ void outgoing_calls::start(call_request&& request) {
     context_.count(event::call_failed);
     return request.done(rejected(problem));
   }
-  auto& open = calls_.try_emplace(calls_.end(), ++last_id_, std::move(request))->second;
-  auto& call = *open.frame.mutable_call() = std::move(open.request.call);
-  call.set_id(last_id_);
-  call.set_cancellable(open.request.cancel.stop_possible());
-  if (call.cancellable()) {
-    open.on_cancel = std::make_unique<std::stop_callback<std::function<void()>>>(
-        open.request.cancel, [this, id = last_id_] {
-          cancel(calls_.at(id), {errc::cancelled, "the call was cancelled"});
-        });
-  }
-  open.fixed_target = call.target();
+  open_call& open = insert(++last_id_, std::move(request));
+  const wire::Call& call = open.frame.call();
   open.losses = open.request.earlier_losses;
   budget_.first_attempt(context_.now);
   if (open.request.local_rejection) {
@@ -153,7 +169,10 @@ error outgoing_calls::send(open_call& open, const member_choice::route& chosen) 
     if (observer) observer->end(span, problem.code, false, context_.now);
     return on_the_way(std::move(problem));
   }
-  if (!chosen.hop->is_self) context_.count(event::call_sent);
+  if (!chosen.hop->is_self) {
+    context_.count(event::call_sent);
+    open.request.order_mark.reset();
+  }
   open.max_attempts = open.request.has_one_attempt
                           ? 1
                           : max_attempts_of(*chosen.target.offer, open.sequence.has_value());
@@ -342,8 +361,11 @@ void outgoing_calls::finish(open_call& open, wire::Reply&& reply) {
     context_.count(event::call_failed);
   const auto id = open.frame.call().id();
   const auto done = std::move(open.request.done);
-  if (!is_own_send(open.request, open.frame.call()))
+  if (is_own_send(open.request, open.frame.call())) {
+    --own_sends_;
+  } else {
     slots_.release(call_slots::slot_of(open.frame.call()));
+  }
   due_.erase({open.due, id});
   held_.erase({open.request.after_send, id});
   calls_.erase(id);

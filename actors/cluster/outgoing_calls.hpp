@@ -28,6 +28,10 @@ class outgoing_calls {
   /// May call `done` before it returns.
   void start(call_request&& request);
   void start(const call_request& request) { start(call_request(request)); }
+  /// Goes on with a call as if it had made the first attempt. The token of the request is not stopped yet.
+  void adopt(call_request&& request, const begun_attempt& first);
+  /// Of calls that links have begun, for the budget of retries.
+  void count_first_attempts(std::uint64_t count);
   void resume(std::uint64_t after_send);
   void receive(const std::string& name, wire::Reply&& reply);
   void receive(const std::string& name, wire::Chunk&& chunk);
@@ -40,11 +44,13 @@ class outgoing_calls {
   [[nodiscard]] time_point next_due() const {
     return due_.empty() ? time_point::max() : due_.begin()->first;
   }
-  [[nodiscard]] std::size_t size() const noexcept { return calls_.size(); }
+  /// With those of the links.
+  [[nodiscard]] std::size_t size() const { return slots_.size() + own_sends_; }
   [[nodiscard]] member_choice& choice() noexcept { return choice_; }
   [[nodiscard]] call_invalidations& invalidations() noexcept { return invalidations_; }
 
  private:
+  open_call& insert(std::uint64_t id, call_request&& request);
   void cancel(open_call& open, const error& reason);
   void send_cancel(const open_call& open, const std::string& hop);
   [[nodiscard]] error resolve_key(open_call& open);
@@ -70,10 +76,11 @@ class outgoing_calls {
   membership& members_;
   service_directory& directory_;
   sender send_;
-  call_slots slots_;
+  call_slots& slots_;
   member_choice choice_;
   call_retry_budget budget_;
   std::uint64_t last_id_;
+  std::size_t own_sends_ = 0;  // They take no slots.
   call_sequences sequences_{context_, members_};
   std::map<std::uint64_t, open_call> calls_;
   std::set<std::pair<time_point, std::uint64_t>> due_;

@@ -45,6 +45,11 @@ using reply_callback = std::function<void(wire::Reply&&)>;
   return !call.has_order() && call.handover_version() == 0 && call.handovers().empty();
 }
 
+/// Of a call that arrives now.
+[[nodiscard]] inline time_point deadline_of(const wire::Call& call, time_point now) {
+  return now + std::clamp<duration>(duration(call.remaining_ns()), {}, std::chrono::years(1));
+}
+
 /// The limit of a `SendBatch`.
 inline constexpr std::size_t max_batch_sends = 1024;
 /// The call with a batch has this much more time than its first send, so that it can report one that is late.
@@ -65,7 +70,7 @@ inline constexpr std::size_t max_untaken_chunks = 16;
 /// ones nine tenths, so that there is always room for urgent ones.
 ///
 /// The holder of a slot may wait for nested calls. These have a pool of their own, which new requests cannot fill.
-class call_slots {
+class call_slots : public interface {
  public:
   static constexpr std::uint64_t awaited_calls_per_slot = 4;
 
@@ -87,15 +92,15 @@ class call_slots {
   [[nodiscard]] error acquire(const wire::Call& call) {
     return acquire(slot_of(call), call.priority());
   }
-  [[nodiscard]] error acquire(slot wanted, wire::Call::Priority priority);
-  void release(slot taken);
+  [[nodiscard]] virtual error acquire(slot wanted, wire::Call::Priority priority);
+  virtual void release(slot taken);
   /// Whether a queue of this size leaves as much to normal calls as it has taken itself (Choudhury and Hahne,
   /// "Dynamic Queue Length Thresholds for Shared-Memory Packet Switches", 1998).
-  [[nodiscard]] bool is_fair(std::uint64_t calls, std::uint64_t bytes) const noexcept {
+  [[nodiscard]] virtual bool is_fair(std::uint64_t calls, std::uint64_t bytes) const {
     return 10 * (calls + new_.calls) <= 9 * max_calls_ &&
            10 * (bytes + new_.bytes) <= 9 * max_bytes_;
   }
-  [[nodiscard]] std::uint64_t size() const noexcept { return new_.calls + awaited_.calls; }
+  [[nodiscard]] virtual std::uint64_t size() const { return new_.calls + awaited_.calls; }
 
  private:
   struct pool {

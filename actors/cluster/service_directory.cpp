@@ -56,9 +56,13 @@ void service_directory::rebuild() {
   for (auto& [name, placement] : services_) choose_owners(placement);
 }
 
-const service_placement* service_directory::find(const std::string& service) {
+const std::map<std::string, service_placement>& service_directory::all() {
   if (version_ != members_.table().version() || store_id_ != members_.store_id()) rebuild();
-  const auto found = services_.find(service);
+  return services_;
+}
+
+const service_placement* service_directory::find(const std::string& service) {
+  const auto found = all().find(service);
   return found == services_.end() ? nullptr : &found->second;
 }
 

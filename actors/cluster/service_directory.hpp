@@ -57,6 +57,8 @@ class service_directory {
 
   /// Returns null if no member offers the service. The result is valid until a record changes.
   [[nodiscard]] const service_placement* find(const std::string& service);
+  /// Likewise valid.
+  [[nodiscard]] const std::map<std::string, service_placement>& all();
   /// The offer of this node, or null.
   [[nodiscard]] const wire::Offer* own_offer(const std::string& service) const;
   void update_own_offer(const std::string& service,

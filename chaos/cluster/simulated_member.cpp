@@ -5,6 +5,7 @@
 
 #include <utility>
 
+#include "chaos/cluster/simulated_memory.hpp"
 #include "runtime/cluster/keys/store_requests.hpp"
 #include "runtime/store/migrations.hpp"
 #include "runtime/store/sqlite.hpp"
@@ -119,16 +120,56 @@ void simulated_member::resume() {
   for (auto& work : std::exchange(postponed_, {})) run(std::move(work));
 }
 
+cluster::connection_id simulated_member::connect(const std::string& address) {
+  const std::uint64_t socket = world_.network.connect(host_, address);
+  streams_.try_emplace(socket, true, state_.context().settings.message_limit_bytes);
+  return socket;
+}
+
+error simulated_member::send(cluster::connection_id socket, const cluster::wire::Frame& frame) {
+  error problem = streams_.at(socket).send(frame, world_.events.now());
+  flush(socket);
+  return problem;
+}
+
+void simulated_member::flush(std::uint64_t socket) {
+  if (const std::string bytes = streams_.at(socket).take_output(); !bytes.empty())
+    world_.network.send(socket, bytes);
+}
+
+void simulated_member::close(cluster::connection_id socket) {
+  streams_.erase(socket);
+  world_.network.close(socket);
+}
+
 void simulated_member::accepted(std::uint64_t socket, const std::string& address) {
-  run([this, socket, address] { state_.links().accepted(socket, address); });
+  run([this, socket, address] {
+    streams_.try_emplace(socket, false, state_.context().settings.message_limit_bytes);
+    state_.links().accepted(socket, address);
+  });
 }
 
 void simulated_member::received(std::uint64_t socket, std::string bytes) {
-  run([this, socket, bytes = std::move(bytes)] { state_.links().received(socket, bytes); });
+  run([this, socket, bytes = std::move(bytes)] { read(socket, bytes); });
+}
+
+// Each frame may end the connection.
+void simulated_member::read(std::uint64_t socket, std::string_view bytes) {
+  if (streams_.contains(socket)) streams_.at(socket).receive(bytes, world_.events.now());
+  while (streams_.contains(socket)) {
+    cluster::wire::Frame frame;
+    const auto size = streams_.at(socket).next(frame);
+    if (!size) return state_.links().reject(socket, cluster::objection_to(size.error()));
+    if (!*size) return flush(socket);
+    state_.links().received(socket, std::move(frame));
+  }
 }
 
 void simulated_member::closed(std::uint64_t socket) {
-  run([this, socket] { state_.links().closed(socket, "the connection was closed"); });
+  run([this, socket] {
+    streams_.erase(socket);
+    state_.links().closed(socket, "the connection was closed");
+  });
 }
 
 void simulated_member::execute(cluster::wire::Call&& call, time_point deadline,
@@ -158,6 +199,13 @@ void simulated_member::execute(cluster::wire::Call&& call, time_point deadline,
               --open_requests_;
               done(std::move(reply), std::move(key));
             });
+}
+
+std::unique_ptr<cluster::key_memory> simulated_member::memory_of(const std::string& /*service*/) {
+  return std::make_unique<simulated_memory>(simulated_memory::dependencies{
+      .services = *this,
+      .context = state_.context(),
+      .post = [this](std::function<void()> work) { run_after({}, std::move(work)); }});
 }
 
 void simulated_member::set_lease(const std::string& service, std::uint64_t fencing,

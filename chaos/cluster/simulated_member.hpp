@@ -6,7 +6,6 @@
 #include <string>
 #include <vector>
 
-#include "chaos/cluster/simulated_lender.hpp"
 #include "chaos/engine/network/simulated_network.hpp"
 #include "runtime/cluster/cluster_state.hpp"
 #include "runtime/store/database.hpp"
@@ -78,31 +77,35 @@ class simulated_member final : public std::enable_shared_from_this<simulated_mem
 
   duration max_cost = std::chrono::milliseconds(5);  // of a request
   std::uint32_t extra_load = 0;
+  cluster::local_actors* own_actors = nullptr;  // for watches
   std::uint64_t store_writes = 0;               // that it has begun
   std::map<std::string, std::uint64_t> logged;  // lines, by event
 
  private:
-  [[nodiscard]] cluster::connection_id connect(const std::string& address) override {
-    return world_.network.connect(host_, address);
+  [[nodiscard]] cluster::connection_id connect(const std::string& address) override;
+  void establish(cluster::connection_id socket, const cluster::wire::Hello& hello) override {
+    streams_.at(socket).establish(hello);
   }
-  void send(cluster::connection_id socket, std::string_view bytes) override {
-    world_.network.send(socket, bytes);
+  [[nodiscard]] error send(cluster::connection_id socket,
+                           const cluster::wire::Frame& frame) override;
+  [[nodiscard]] cluster::link_traffic traffic(cluster::connection_id socket) const override {
+    return streams_.at(socket).traffic();
   }
-  void close(cluster::connection_id socket) override { world_.network.close(socket); }
+  void close(cluster::connection_id socket) override;
   [[nodiscard]] bool may_use_name(cluster::connection_id, const std::string&) const override {
     return true;
   }
   void execute(cluster::wire::Call&& call, time_point deadline, cluster::key_state key,
                cluster::call_control control, local_services::callback done) override;
-  [[nodiscard]] std::unique_ptr<cluster::key_lender> lender_of(
-      const std::string& /*service*/) override {
-    return std::make_unique<simulated_lender>();
-  }
+  [[nodiscard]] cluster::local_actors* actors() override { return own_actors; }
+  [[nodiscard]] std::unique_ptr<cluster::key_memory> memory_of(const std::string& service) override;
   void set_lease(const std::string& service, std::uint64_t fencing,
                  time_point valid_until) override;
   [[nodiscard]] std::uint32_t load() const override { return open_requests_ + extra_load; }
   void execute(cluster::store_request request, lease_store::callback done) override;
 
+  void read(std::uint64_t socket, std::string_view bytes);
+  void flush(std::uint64_t socket);
   void run_after(duration delay, event_queue::action work);
   void check_lease(const std::string& service);
   void write_as_singleton(const std::string& service, std::uint64_t fencing);
@@ -118,6 +121,7 @@ class simulated_member final : public std::enable_shared_from_this<simulated_mem
   std::uint32_t open_requests_ = 0;
   std::uint64_t fencing_ = 0;
   time_point valid_until_;
+  std::map<std::uint64_t, cluster::link_stream> streams_;
   cluster::cluster_state state_;
 };
 

@@ -8,25 +8,22 @@
 #include <caf/io/network/default_multiplexer.hpp>
 
 #include <random>
-#include <thread>
 
 #include "runtime/cluster/cluster_driver.hpp"
 #include "runtime/cluster/last_words.hpp"
-#include "runtime/cluster/socket_network.hpp"
+#include "runtime/cluster/links/socket_network.hpp"
 #include "runtime/node/scheduler.hpp"
 
 namespace troupe::cluster {
-
-using poll_atom = caf::atom_constant<caf::atom("poll")>;
 
 /// The state of the cluster's actor in a real node.
 class broker_state {
  public:
   broker_state(caf::io::broker& self, const std::shared_ptr<cluster_hub>& hub,
-               std::shared_ptr<telemetry::metrics> metrics, std::uint64_t seed)
+               std::shared_ptr<telemetry::metrics> metrics, std::uint64_t seed, int listener)
       : self_(self),
         hub_(hub),
-        sockets_(self, *hub),
+        sockets_(self.system(), self.address(), hub, listener),
         driver_({.actor = self.address(),
                  .hub = hub,
                  .metrics = std::move(metrics),
@@ -40,30 +37,11 @@ class broker_state {
     run([](cluster_state&) {});
     return {
         [this](const cluster_task& task) { run(task.run); },
-        [this](const new_data_msg& data) {
-          if (last_words_ && data.handle == last_words_->handle())
-            return announce_crash({data.buf.data(), data.buf.size()});
-          run([&](cluster_state& state) {
-            sockets_.received(data.handle, {data.buf.data(), data.buf.size()}, state.links());
-          });
-        },
-        [this](const new_connection_msg& added) {
-          run([&](cluster_state& state) { sockets_.accepted(added.handle, state.links()); });
-        },
-        [this](const connection_closed_msg& ended) {
-          run([&](cluster_state& state) { sockets_.closed(ended.handle, state.links()); });
-        },
-        [this](const data_transferred_msg& progress) {
-          sockets_.written(progress.handle, progress.written);
-        },
-        [this](poll_atom) { keep_polling(); },
-        [this](const acceptor_closed_msg&) {
-          self_.quit(make_error(errc::unavailable, "the cluster port was closed"));
-        },
+        [this](const new_data_msg& blame) { announce_crash({blame.buf.data(), blame.buf.size()}); },
         [this](tick_atom) {
-          run([&](cluster_state& state) {
+          run([&](cluster_state&) {
             driver_.timer_rang();
-            sockets_.close_expired(state.links());
+            sockets_.tick();
           });
         },
     };
@@ -74,34 +52,20 @@ class broker_state {
 
   void announce_crash(const std::string& blame) {
     if (const auto entry = hub_->quarantine->read_blame(blame)) driver_.announce(*entry);
-    sockets_.flush();
     last_words_->end_process();
   }
 
   // CAF does not catch the exceptions of all handlers of a broker.
   template <class Action>
   void run(const Action& action) try {
-    const auto time = now();
-    const auto delay = driver_.run(time, action);
+    const auto delay = driver_.run(now(), action);
     // Under load, the frames of several messages share one system call.
     constexpr unsigned max_batch = 16;
     if (++runs_ % max_batch == 0 || self_.mailbox().blocked() || self_.mailbox().empty())
       sockets_.flush();
     if (delay) self_.delayed_send(&self_, *delay, tick_atom::value);
-    const auto poll_time = hub_->settings.busy_poll;
-    if (poll_time > duration{0} && !std::exchange(polls_until_, time + poll_time))
-      self_.send(&self_, poll_atom::value);
   } catch (...) {
     self_.quit(crash_error(std::current_exception(), {}, false));
-  }
-
-  // CAF looks at its sockets without waiting for as long as a broker has messages. By default it does so
-  // after every five, and that often the threads that this one waits for get the core.
-  void keep_polling() {
-    sockets_.flush();
-    if (now() >= *polls_until_) return polls_until_.reset();
-    if (++polls_ % 5 == 0) std::this_thread::yield();
-    self_.send(&self_, poll_atom::value);
   }
 
   caf::io::broker& self_;
@@ -109,8 +73,6 @@ class broker_state {
   socket_network sockets_;
   cluster_driver driver_;
   std::optional<last_words> last_words_;
-  std::optional<time_point> polls_until_;
-  unsigned polls_ = 0;
   unsigned runs_ = 0;
 };
 
@@ -118,11 +80,11 @@ class cluster_broker final : public caf::io::broker {
  public:
   cluster_broker(caf::actor_config& config, std::shared_ptr<cluster_hub> hub,
                  std::shared_ptr<telemetry::metrics> metrics, int listener)
-      : broker(config), listener_(listener) {
+      : broker(config) {
     // Nodes with the same `node.seed` must still have different ids.
     std::random_device entropy;
     driver_.emplace(*this, std::move(hub), std::move(metrics),
-                    std::uniform_int_distribution<std::uint64_t>()(entropy));
+                    std::uniform_int_distribution<std::uint64_t>()(entropy), listener);
     hand_over(this);
   }
 
@@ -150,11 +112,9 @@ class cluster_broker final : public caf::io::broker {
   caf::behavior make_behavior() override {
     take_over(this);
     detail::mark_thread_as_links(system());
-    if (listener_ >= 0) add_doorman(listener_);
     return driver_->make_behavior();
   }
 
-  int listener_;
   std::optional<broker_state> driver_;
 };
 
@@ -162,8 +122,6 @@ void load_io_module(caf::actor_system_config& config) {
   config.load<caf::io::middleman>();
   config.set("middleman.workers", 0);
   config.set("middleman.attach-utility-actors", true);
-  // One busy link must not hold up writes and other links.
-  config.set("middleman.max-consecutive-reads", 1);
 }
 
 listening_socket::listening_socket(endpoint address) : address_(std::move(address)) {

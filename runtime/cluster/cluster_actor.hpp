@@ -27,7 +27,7 @@ class listening_socket {
 };
 
 /// Spawns the actor that drives a `cluster_state`. It is a broker on CAF's I/O thread, so no load on the
-/// pool delays a heartbeat, and it is the only actor that other nodes can reach. To them, its restart looks
+/// pool delays a heartbeat. Its links end with it. To other nodes, its restart looks
 /// like that of the whole node. `socket` is null for a cluster of one.
 [[nodiscard]] caf::actor spawn_cluster_actor(caf::actor_system& system,
                                              std::shared_ptr<cluster_hub> hub,

@@ -157,7 +157,10 @@ void cluster_handle::add_keyed_service(const std::string& name, const keyed_opti
   constexpr std::uint32_t default_max_timers = 100;  // as on a plain node
   const std::uint32_t max_timers =
       declares_requests && settings.max_timers == 0 ? default_max_timers : settings.max_timers;
-  const auto shared = std::make_shared<cluster::clustered_keys>(hub.settings);
+  const auto shared = std::make_shared<cluster::clustered_keys>(hub.settings, codecs.request,
+      settings.give_up_after);
+  // About as many as may wait for a key from other nodes, and some more, which take no slots.
+  const std::size_t max_ahead = std::size_t{hub.settings.max_calls} * 15 / 32;
   auto added = add_runners(
       module_,
       detail::define_keys(name, codecs,
@@ -169,7 +172,7 @@ void cluster_handle::add_keyed_service(const std::string& name, const keyed_opti
                            .suspends = suspends,
                            .uses_all_threads = declares_requests,
                            .cluster = shared,
-                           .max_ahead = hub.settings.max_calls / 64}),
+                           .max_ahead = max_ahead}),
       codecs,
       settings.recovery == key_recovery::store ? Offer::KEYED_IN_STORE : Offer::KEYED_IN_MEMORY);
   if (added.keys) added.keys_in_cluster = shared;

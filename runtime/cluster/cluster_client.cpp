@@ -7,7 +7,7 @@
 #include "runtime/cluster/hop_spans.hpp"
 #include "runtime/cluster/keys/clustered_keys.hpp"
 #include "runtime/service/calls/dispatcher.hpp"
-#include "runtime/service/keys/key_checkout.hpp"
+#include "runtime/service/keys/key_commands.hpp"
 #include "runtime/service/keys/key_client.hpp"
 #include "runtime/service/worker/chunk_sink.hpp"
 
@@ -264,14 +264,7 @@ error call_key_in_memory(const std::shared_ptr<const cluster_client::target>& ta
   if (!has_open_messages(*target, key)) {
     if (std::optional<error> outcome = keys.call(key, request, done)) return *std::move(outcome);
   }
-  const std::uint64_t receiver = open_messages::receiver_hash(target->service, key);
-  target->hub->messages.add_call(receiver);
-  send_to_owner(
-      target, key, request,
-      [hub = target->hub, receiver, caller = std::move(done)](detail::any_result response) {
-        hub->messages.remove_call(receiver);
-        if (caller) caller(std::move(response));
-      });
+  send_to_owner(target, key, request, std::move(done));
   return {};
 }
 

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "runtime/cluster/hop_spans.hpp"
-#include "runtime/cluster/keys/clustered_keys.hpp"
+#include "runtime/cluster/keys/node_memory.hpp"
 #include "runtime/cluster/keys/store_requests.hpp"
 #include "runtime/node/scheduler.hpp"
 #include "runtime/store/shared_state.hpp"
@@ -31,6 +31,7 @@ std::set<std::string> lone_services_in(const cluster_view& view) {
 cluster_driver::cluster_driver(dependencies deps)
     : actor_(std::move(deps.actor)),
       hub_(std::move(deps.hub)),
+      links_(deps.peers),
       metrics_(std::move(deps.metrics)),
       key_writes_({.commit = std::bind_front(&cluster_driver::commit_group, this),
                    .now = [this] { return state_.context().now; }}),
@@ -43,11 +44,13 @@ cluster_driver::cluster_driver(dependencies deps)
               .log = hub_->log,
               .random = rng(deps.seed),
               .now = deps.now,
-              .clock = wall_clock(hub_->system_clock_offset())},
+              .clock = wall_clock(hub_->system_clock_offset()),
+              .sent_slots = links_.home()->sent_slots,
+              .served_slots = links_.home()->served_slots},
              hub_->identity),
       owner_(concat(
           {hub_->identity.name, "#", hex_number(state_.members().self().record.node_id())})) {
-  state_.watches().count = hub_->watches;
+  links_.attach(state_);
 }
 
 cluster_driver::~cluster_driver() {
@@ -190,8 +193,8 @@ void cluster_driver::execute(wire::Call&& call, time_point deadline, key_state s
   });
 }
 
-std::unique_ptr<key_lender> cluster_driver::lender_of(const std::string& name) {
-  return make_key_lender(*desired_->services.at(name), actor_);
+std::unique_ptr<key_memory> cluster_driver::memory_of(const std::string& name) {
+  return make_node_memory(*desired_->services.at(name), hub_, actor_, actors_);
 }
 
 void cluster_driver::set_lease(const std::string& name, std::uint64_t fencing,
@@ -213,13 +216,8 @@ wire::ServiceLoad cluster_driver::load_of(const std::string& name) const {
   wire::ServiceLoad report;
   const local_service* service = desired_->find(name);
   if (service == nullptr || !service->client) return report;
-  const service_workers workers = desired_->workers_of(name);
-  report.set_workers(workers.count);
-  const auto ejection = ejection_of(name);
-  report.set_failing(ejection ? ejection->reports_failure() : service->is_resting());
-  std::uint64_t calls = service->client->open_requests();
-  if (is_keyed(service->offer)) calls -= std::min(calls, workers.suspended);
-  report.set_calls(static_cast<std::uint32_t>(calls));
+  desired_->write_load(*service, report);
+  if (const auto ejection = ejection_of(name)) report.set_failing(ejection->reports_failure());
   return report;
 }
 

@@ -9,6 +9,7 @@
 #include "runtime/cluster/cluster_hub.hpp"
 #include "runtime/cluster/cluster_metrics.hpp"
 #include "runtime/cluster/keys/group_commit.hpp"
+#include "runtime/cluster/links/link_set.hpp"
 #include "runtime/cluster/self_ejection.hpp"
 
 namespace troupe::cluster {
@@ -21,7 +22,7 @@ class cluster_driver final : private local_services, private lease_store {
     caf::actor_addr actor;  // It runs each `cluster_task` that it gets.
     std::shared_ptr<cluster_hub> hub;
     std::shared_ptr<telemetry::metrics> metrics;
-    network& peers;
+    link_set& peers;
     std::uint64_t seed = 0;  // It must differ between nodes, and between their starts.
     time_point now;
   };
@@ -33,17 +34,22 @@ class cluster_driver final : private local_services, private lease_store {
   template <class Action>
   [[nodiscard]] std::optional<duration> run(time_point now, const Action& action) {
     state_.run(now, [&] {
+      links_.begin_run();
       apply_desired_state();
       action(state_);
       if (now >= next_publication_) review_ejections();
     });
+    links_.end_run();
     publish(now);
-    return alarm_.set(state_.next_due(), now, std::chrono::microseconds(200));
+    return alarm_.set(std::min(state_.next_due(), links_.next_due()), now, std::chrono::microseconds(200));
   }
   /// To be called in the `run` for each such timer.
   void timer_rang() { alarm_.rang(state_.context().now); }
   /// Needs no `run`, so that a process that dies does nothing else.
-  void announce(const quarantine_entry& entry) { state_.announce(entry); }
+  void announce(const quarantine_entry& entry) {
+    state_.announce(entry);
+    links_.flush();
+  }
 
  private:
   void apply_desired_state();
@@ -58,7 +64,7 @@ class cluster_driver final : private local_services, private lease_store {
   void execute(wire::Call&& call, time_point deadline, key_state state, call_control control,
                local_services::callback done) override;
   [[nodiscard]] local_actors* actors() override { return &actors_; }
-  [[nodiscard]] std::unique_ptr<key_lender> lender_of(const std::string& name) override;
+  [[nodiscard]] std::unique_ptr<key_memory> memory_of(const std::string& name) override;
   void set_lease(const std::string& name, std::uint64_t fencing, time_point valid_until) override;
   [[nodiscard]] std::uint32_t load() const override;
   [[nodiscard]] wire::ServiceLoad load_of(const std::string& name) const override;
@@ -78,7 +84,8 @@ class cluster_driver final : private local_services, private lease_store {
   const caf::actor_addr actor_;
   const std::shared_ptr<cluster_hub> hub_;
   published<desired_state>::version desired_ = std::make_shared<desired_state>();
-  node_actors actors_{actor_, hub_, desired_};
+  link_set& links_;
+  node_actors actors_{actor_, hub_, desired_, links_.home()->served_slots};
   cluster_metrics metrics_;
   group_commit key_writes_;
   group_commit key_claims_;

@@ -2,66 +2,38 @@
 
 #include <troupe/support/text.hpp>
 
+#include "runtime/cluster/links/link.hpp"
 #include "runtime/store/shared_state.hpp"
-#include "runtime/node/scheduler.hpp"
 #include "runtime/service/calls/dispatcher.hpp"
 
 namespace troupe::cluster {
 namespace {
 
-/// Gives a call its reply even if the actor ends with it, or with the message that brings it.
-class pending_reply {
- public:
-  pending_reply(call_request&& started, std::shared_ptr<detail::open_request_count> open)
-      : request(std::move(started)), done_(std::move(request.done)), open_(std::move(open)) {
-    open_->add();
-  }
-  pending_reply(const pending_reply&) = delete;
-  pending_reply& operator=(const pending_reply&) = delete;
-  ~pending_reply() {
-    if (done_)
-      deliver(failure(
-          on_the_way({errc::unavailable, "the links of this node were stopped or restarted"})));
-  }
+/// Whether nothing but its route decides where its first attempt goes.
+bool is_plain(const call_request& request) {
+  return is_message(request.call) && request.hedge_after <= duration{0} && !request.on_chunk &&
+         !request.cancels_if_local;
+}
 
-  void deliver(wire::Reply&& reply) {
-    auto job = [done = std::exchange(done_, {}),
-                reply = std::make_shared<wire::Reply>(std::move(reply)), open = open_]() mutable {
-      std::exchange(done, {})(std::move(*reply));
-      open->remove();
-    };
-    chunks_ ? chunks_->run(std::move(job)) : detail::run_off_links(std::move(job));
-  }
-
-  /// Takes the chunks off the actor, before the reply, and brings each `taken` back to it.
-  void forward_chunks(const caf::actor_addr& actor) {
-    chunks_ = std::make_shared<ordered_jobs>();
-    request.on_chunk = [actor, jobs = chunks_, read = std::move(request.on_chunk)](
-                           std::string payload, std::function<void()> taken) {
-      const cluster_task confirm{[taken = std::move(taken)](cluster_state&) { taken(); }};
-      jobs->run([actor, read, confirm, payload = std::move(payload)]() mutable {
-        read(std::move(payload), [actor, confirm] { post_to(actor, confirm); });
-      });
-    };
-  }
-
-  /// Returns a token that is stopped on the actor after `cancel` was stopped on any thread.
-  [[nodiscard]] std::stop_token forward(const std::stop_token& cancel, caf::actor_addr actor) {
-    const std::stop_source on_actor;
-    on_cancel_.emplace(cancel, [on_actor, actor = std::move(actor)] {
-      post_to(actor, {[on_actor](cluster_state&) { std::stop_source(on_actor).request_stop(); }});
-    });
-    return on_actor.get_token();
-  }
-
-  call_request request;  // until the actor takes it
-
- private:
-  reply_callback done_;
-  std::shared_ptr<ordered_jobs> chunks_;  // null without a reader
-  std::shared_ptr<detail::open_request_count> open_;
-  std::optional<std::stop_callback<std::function<void()>>> on_cancel_;
-};
+/// Returns false if the call is left to the actor.
+bool start_on_link(const cluster_hub& hub, const std::shared_ptr<pending_call>& pending) {
+  call_request& request = pending->request;
+  wire::Call& call = request.call;
+  if (request.sends || request.runs_locally) return false;
+  const auto routes = hub.routes.get();
+  const service_routes* const found = routes->find(call.service());
+  if (found != nullptr && !found->has_one_receiver(call)) return false;
+  if (found != nullptr && found->is_keyed && request.uses_routing_key && call.key().empty())
+    call.set_key(call.routing_key());
+  const route* const target = found != nullptr && is_plain(request) ? found->find(call) : nullptr;
+  const bool follows_others =
+      !hub.messages.empty() &&
+      hub.messages.has_any(open_messages::receiver_hash(call.service(), call.key()));
+  if (target != nullptr && !follows_others && target->way->calls().start(pending, *target))
+    return true;
+  request.order_mark = hub.order_mark(call.service(), call.key());
+  return false;
+}
 
 }  // namespace
 
@@ -93,6 +65,15 @@ service_workers desired_state::workers_of(const std::string& name) const {
   }
   add(*first->second, in_versions);
   return all;
+}
+
+void desired_state::write_load(const local_service& service, wire::ServiceLoad& report) const {
+  const service_workers workers = workers_of(service.offer.service());
+  report.set_workers(workers.count);
+  report.set_failing(service.is_resting());
+  std::uint64_t calls = service.client->open_requests();
+  if (is_keyed(service.offer)) calls -= std::min(calls, workers.suspended);
+  report.set_calls(static_cast<std::uint32_t>(calls));
 }
 
 cluster_hub::cluster_hub(const detail::tree_parts& parts,
@@ -134,19 +115,23 @@ void cluster_hub::call(call_request&& request) const {
   if (!request.call.one_way() &&
       open_calls->value() >= factor * settings.max_calls + messages.sends())
     return request.done(rejected(call_slots::full_error()));
-  auto pending = std::make_shared<pending_reply>(std::move(request), open_calls);
+  auto pending = std::make_shared<pending_call>(std::move(request), open_calls);
   const auto permit = host->enter_nested();
-  const auto receiver = permit ? actor.get() : nullptr;
-  if (!receiver) return;
-  std::stop_token& cancel = pending->request.cancel;
-  if (cancel.stop_possible()) cancel = pending->forward(cancel, receiver.address());
-  if (pending->request.on_chunk) pending->forward_chunks(receiver.address());
-  caf::anon_send(receiver, cluster_task{[pending](cluster_state& state) {
-                   pending->request.done = std::bind_front(&pending_reply::deliver, pending);
-                   state.sends().start(std::move(pending->request));
-                   pending->request.done =
-                       nullptr;  // A call that is rejected at once leaves it here.
-                 }});
+  if (!permit || start_on_link(*this, pending)) return;
+  if (const caf::actor receiver = actor.get()) {
+    caf::anon_send(receiver, cluster_task{[pending = std::move(pending), counted = posts->add(),
+                                           address = receiver.address()](cluster_state& state) {
+                     state.sends().start(pending->take_for(address));
+                   }});
+  }
+}
+
+std::shared_ptr<void> cluster_hub::order_mark(std::string_view service, std::string_view key) const {
+  const std::uint64_t receiver = open_messages::receiver_hash(service, key);
+  messages.add_call(receiver);
+  return {&messages, [self = shared_from_this(), receiver](void* /*messages*/) {
+            self->messages.remove_call(receiver);
+          }};
 }
 
 std::shared_ptr<detail::lost_messages> cluster_hub::losses_of(const std::string& service) const {

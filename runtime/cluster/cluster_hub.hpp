@@ -6,6 +6,8 @@
 #include <map>
 #include <set>
 
+#include "runtime/cluster/actors/shared_count.hpp"
+#include "runtime/cluster/links/route_table.hpp"
 #include "runtime/cluster/local_service.hpp"
 #include "runtime/cluster/node_addresses.hpp"
 #include "runtime/cluster/open_messages.hpp"
@@ -47,11 +49,13 @@ struct desired_state {
   }
   /// Of a service with all its versions, of which the one with the most workers counts.
   [[nodiscard]] service_workers workers_of(const std::string& name) const;
+  /// For a service that has a client.
+  void write_load(const local_service& service, wire::ServiceLoad& report) const;
 };
 
 /// Where the cluster's actor and the other threads of its node meet. Clients may keep it after the node
 /// has ended. Thread-safe once the actor runs.
-struct cluster_hub {
+struct cluster_hub : std::enable_shared_from_this<cluster_hub> {
   cluster_hub(const detail::tree_parts& parts, std::shared_ptr<detail::service_host> node,
               durable_store node_store);
 
@@ -64,6 +68,8 @@ struct cluster_hub {
   /// Calls `request.done` exactly once, and never on the thread of the links. Any thread may stop
   /// `request.cancel`, and take a chunk.
   void call(call_request&& request) const;
+  /// Later messages to this receiver go through the actor for as long as the result exists.
+  [[nodiscard]] std::shared_ptr<void> order_mark(std::string_view service, std::string_view key) const;
   /// Counts the sends of this node to that service which have failed.
   [[nodiscard]] std::shared_ptr<detail::lost_messages> losses_of(const std::string& service) const;
   /// Since 1970, by `clock`.
@@ -94,6 +100,7 @@ struct cluster_hub {
   blocking_pool dns_threads;
   detail::actor_slot actor;
   published<desired_state> desired;
+  mutable published<route_table> routes;
   std::atomic<serving_ability> ability = serving_ability::full;
   std::atomic<bool> has_used_keys = false;  // in the store, since `store_monitor` has last looked
   std::atomic<bool> has_cleared_losses = false;   // the same
@@ -107,7 +114,9 @@ struct cluster_hub {
   mutable open_messages messages{8 * std::size_t{settings.message_limit_bytes}};
   published<std::set<std::string>> lone_services;  // Only one member takes their sends.
   mutable paced_tasks watch_tasks;
-  const std::shared_ptr<watch_count> watches = std::make_shared<watch_count>();
+  // The messages and watches of this node that the actor has yet to see. No reply overtakes them.
+  const std::shared_ptr<shared_count> posts = std::make_shared<shared_count>();
+  const std::shared_ptr<shared_count> watches = std::make_shared<shared_count>();
   // for services that this node does not run
   mutable published<std::map<std::string, std::shared_ptr<detail::lost_messages>>> losses;
 };

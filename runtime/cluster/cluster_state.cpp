@@ -36,7 +36,10 @@ wire::Member first_record(cluster_context& context, const node_identity& identit
 // The binding does not compile if it lacks a member.
 cluster_context with_watched_store(cluster_context context, store_watch& watch) {
   auto& [settings, peers, services, store, log, random, now, clock, protocol, interval, counters,
-         system_clock_offset, store_generation, generation_seen, keys_due] = context;
+         system_clock_offset, store_generation, generation_seen, keys_due, sent_slots,
+         served_slots] = context;
+  if (!sent_slots) sent_slots = std::make_shared<call_slots>(settings);
+  if (!served_slots) served_slots = std::make_shared<call_slots>(settings);
   return {.settings = std::move(settings),
           .peers = peers,
           .services = services,
@@ -51,7 +54,9 @@ cluster_context with_watched_store(cluster_context context, store_watch& watch) 
           .system_clock_offset = system_clock_offset,
           .store_generation = store_generation,
           .generation_seen = generation_seen,
-          .keys_due = keys_due};
+          .keys_due = keys_due,
+          .sent_slots = std::move(sent_slots),
+          .served_slots = std::move(served_slots)};
 }
 
 wire::Frame quarantine_frame(const wire::Quarantine::Entry& entry) {

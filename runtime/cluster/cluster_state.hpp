@@ -8,6 +8,7 @@
 #include "actors/cluster/clock_vote.hpp"
 #include "actors/cluster/cluster_readiness.hpp"
 #include "actors/cluster/incoming_calls.hpp"
+#include "actors/cluster/link_stream.hpp"
 #include "actors/cluster/link_table.hpp"
 #include "actors/cluster/watches/watch_table.hpp"
 #include "runtime/cluster/member_outliers.hpp"
@@ -25,7 +26,7 @@ struct node_identity {
 /// Joins all decisions of one node about its cluster. It has no socket, thread or clock: the actor of a real
 /// node and the simulator drive it in the same way.
 ///
-///   state.run(now, [&] { state.links().received(connection, bytes); });
+///   state.run(now, [&] { state.links().received(connection, std::move(frame)); });
 ///   wake_up_at(state.next_due());
 class cluster_state final : private link_listener {
  public:
@@ -54,6 +55,9 @@ class cluster_state final : private link_listener {
     return members_.self().has_left() && links_.connections() == 0;
   }
 
+  /// Lets the keys follow the records. Each frame and each `run` do that, too.
+  void apply_records();
+
   /// Sends it to all members with a link. A new link gets the whole quarantine.
   void announce(const wire::Quarantine::Entry& entry);
 
@@ -66,6 +70,8 @@ class cluster_state final : private link_listener {
   [[nodiscard]] cluster_context& context() noexcept { return context_; }
   [[nodiscard]] membership& members() noexcept { return members_; }
   [[nodiscard]] cluster_readiness& readiness() noexcept { return readiness_; }
+  [[nodiscard]] service_directory& directory() noexcept { return directory_; }
+  [[nodiscard]] served_calls& served() noexcept { return served_; }
   [[nodiscard]] link_table& links() noexcept { return links_; }
   [[nodiscard]] outgoing_calls& outgoing() noexcept { return outgoing_; }
   [[nodiscard]] send_order& sends() noexcept { return sends_; }
@@ -81,7 +87,6 @@ class cluster_state final : private link_listener {
   error send(const std::string& name, const wire::Frame& frame);
   void observe_peer_clock(const wire::Member& peer, const wire::Clock& clock);
   void review_clock();
-  void apply_records();
   void announce_drain(bool is_draining, bool is_leaving);
   void finish_run();
   void tick();

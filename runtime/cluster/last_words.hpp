@@ -12,7 +12,7 @@
 
 namespace troupe::cluster {
 
-/// The socket by which the handler of a fatal signal reaches the links, which alone can write to a TLS session.
+/// The socket by which the handler of a fatal signal reaches the cluster's actor, since a handler cannot write to a TLS session.
 /// Its line arrives at the broker as the data of a connection.
 class last_words {
  public:

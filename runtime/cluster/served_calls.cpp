@@ -16,8 +16,7 @@ error unsent_after_execution(error problem) {
 
 void served_calls::serve(const std::string& caller, wire::Call&& call) {
   call_key key(caller, call.id());
-  const time_point deadline =
-      context_.now + std::clamp<duration>(duration(call.remaining_ns()), {}, std::chrono::years(1));
+  const time_point deadline = deadline_of(call, context_.now);
   if (call.remaining_ns() <= 0) {  // The link has subtracted the time for which it has waited.
     return send_reply(
         key, deadline,

@@ -18,6 +18,8 @@ class served_calls {
   /// Replies of this many times `cluster.message_limit_bytes` may wait. From half of that on, their callers' next calls do.
   static constexpr std::size_t max_waiting_messages = 64;
 
+  using call_key = std::pair<std::string, std::uint64_t>;  // the caller and the id
+
   served_calls(const cluster_context& context, incoming_calls& incoming,
                outgoing_calls::sender send)
       : context_(context), incoming_(incoming), send_(std::move(send)) {}
@@ -27,21 +29,20 @@ class served_calls {
   void confirm_chunk(const std::string& caller, std::uint64_t id);
   /// Ends the streams of this caller without a reply, which it could take for that of its next attempt.
   void link_down(const std::string& caller);
+  /// Also for a call that its link has served, and whose reply it could not send.
+  void send_reply(const call_key& key, time_point deadline, wire::Reply&& reply);
   void send_waiting_replies();
   void tick();
 
   [[nodiscard]] bool is_idle() const noexcept { return streams_.empty() && waiting_.empty(); }
 
  private:
-  using call_key = std::pair<std::string, std::uint64_t>;  // the caller and the id
-
   struct waiting_reply {
     wire::Frame frame;
     time_point deadline;
   };
 
   void serve_stream(const call_key& key, time_point deadline, wire::Call&& call);
-  void send_reply(const call_key& key, time_point deadline, wire::Reply&& reply);
   void send_failure(const std::string& caller, std::uint64_t id, const error& problem);
   [[nodiscard]] std::size_t max_waiting_bytes() const noexcept {
     return max_waiting_messages * context_.settings.message_limit_bytes;

@@ -10,7 +10,7 @@ troupe_actor_library(troupe_calls
 troupe_actor_library(troupe_keys
   SOURCES keys/key_cell.cpp keys/key_turns.cpp keys/key_scheduler.cpp keys/key_lane.cpp keys/in_place_run.cpp
           keys/key_requests.cpp keys/key_permits.cpp keys/key_lifecycle.cpp keys/key_directory.cpp keys/local_keys.cpp
-          keys/mailbox.cpp keys/shedding_rule.cpp keys/key_cycles.cpp keys/key_checkout.cpp keys/key_client.cpp
+          keys/mailbox.cpp keys/shedding_rule.cpp keys/key_cycles.cpp keys/key_commands.cpp keys/key_client.cpp
           keys/key_runner.cpp keys/key_names.cpp keys/message_memory.cpp keys/key_supervisor.cpp keys/key_watches.cpp
           keys/life_steps.cpp keys/key_hooks.cpp keys/actors_api.cpp keys/actor_address.cpp keys/distant_watches.cpp
   LIBRARIES troupe_calls)

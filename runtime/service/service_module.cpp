@@ -133,7 +133,7 @@ result<background_work> service_module::inspect_work() const {
   for (const service_roster::branch& listed : root_->environment().processes->roster.branches()) {
     const std::shared_ptr<const local_keys> keys = listed.keys.lock();
     if (!keys) continue;
-    if (keys->setup().cluster) continue;  // The cluster has their timers.
+    if (keys->setup().cluster) continue;  // The cluster reports their work.
     keys->inspect([&](const key_cell& cell) {
       if (cell.has_timers() && cell.alarm) work.next_timer = std::min(work.next_timer, cell.alarm->due);
       if (const char* const defect = defect_of_lifetime(cell))

@@ -7,7 +7,7 @@
 #include <google/protobuf/wrappers.pb.h>
 #include <gtest/gtest.h>
 
-#include "actors/cluster/watches/watch_table.hpp"
+#include "runtime/cluster/actors/shared_count.hpp"
 #include "tests/support/contains.hpp"
 
 namespace troupe::distant_watches {
@@ -359,7 +359,7 @@ TEST_F(watches_in_a_cluster, an_address_with_a_member_is_only_for_spawned_actors
 }
 
 TEST(the_watches_of_a_node, have_a_limit) {
-  const auto count = std::make_shared<cluster::watch_count>();
+  const auto count = std::make_shared<cluster::shared_count>();
   const std::shared_ptr<void> first = count->add(2);
   std::shared_ptr<void> second = count->add(2);
   EXPECT_TRUE(first && second && !count->add(2));

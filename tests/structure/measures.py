@@ -24,7 +24,7 @@ PRODUCT = ("messages", "actors", "runtime", "chaos")
 PARTS = {"runtime/grpc/server": "runtime/http",
          **{f"actors/cluster/{part}": "actors/cluster" for part in ("keys", "watches")},
          **{f"runtime/service/{part}": "runtime/service" for part in ("calls", "keys", "policies", "process", "worker")},
-         **{f"runtime/cluster/{part}": "runtime/cluster" for part in ("actors", "keys", "topics", "quarantine")}}
+         **{f"runtime/cluster/{part}": "runtime/cluster" for part in ("actors", "keys", "links", "topics", "quarantine")}}
 SHORT_LINES = 3
 CLOSING = {"(": ")", "[": "]", "{": "}"}
 NOT_CODE = re.compile(r"""//[^\n]*|/\*.*?\*/|R"(\w*)\(.*?\)\1"|"(?:\\.|[^"\\\n])*"|(?<!\w)'(?:\\.|[^'\\\n])+'""", re.DOTALL)

@@ -1,6 +1,5 @@
 #include "actors/cluster/keys/deliveries.hpp"
 
-#include <troupe/resilience/retry_backoff.hpp>
 #include <troupe/time_limit.hpp>
 
 #include <algorithm>
@@ -8,6 +7,7 @@
 #include <utility>
 
 #include "actors/cluster/keys/key_table.hpp"
+#include "actors/cluster/keys/timer_rules.hpp"
 #include "actors/cluster/store_watch.hpp"
 
 namespace troupe::cluster {
@@ -19,20 +19,9 @@ constexpr duration max_send_wait = std::chrono::milliseconds(100);
 constexpr std::size_t slots_for_turns = 32;  // They leave half of a group commit to calls.
 constexpr std::size_t max_waiting_names =
     100'000;  // in a lane; in the schedule, beyond the keys in memory
-constexpr duration min_tick_gap = std::chrono::milliseconds(1);  // as on a plain node
-constexpr std::size_t max_keys_of_tick = 4096;                   // in memory
 constexpr std::size_t max_lanes = 1024;
 constexpr duration lane_period = std::chrono::seconds(1);
-constexpr duration first_work_pause = std::chrono::milliseconds(100);
-constexpr duration max_work_pause = std::chrono::seconds(10);
-constexpr std::uint32_t lasting_failures = 4;  // From then on the store has their reason.
 constexpr std::uint32_t quiet_failures = 7;    // They take about as long as a change of the owners.
-
-std::string reason_to_keep(const error& problem) {
-  constexpr std::size_t max_bytes = 256;
-  return problem.text.empty() ? std::string(to_string(problem.code))
-                              : problem.text.substr(0, max_bytes);
-}
 
 void report_failed_send(key_troubles& troubles, key_entry& key, key_outbox::receiver& target,
                         const error& problem, const std::function<void(std::string_view)>& warn) {
@@ -99,16 +88,9 @@ time_point deliveries::review_outbox(const key_entry& key) {
 }
 
 void deliveries::review(key_entry& key) {
-  if (key.is_dropped || (keys_.is_stored() && !key.claim)) return;
+  if (key.is_dropped || !key.claim) return;
   const time_point next = review_timers(key);
-  schedule_.set(key.name, key.claim ? std::min(next, review_outbox(key)) : next);
-  parts_.context.wake_keys_by(next_due());
-}
-
-time_point deliveries::next_due() const {
-  const time_point first = schedule_.next_due();
-  if (keys_.is_stored() || first == time_point::max()) return time_point::max();
-  return std::max(first + std::chrono::microseconds(1), last_tick_ + min_tick_gap);
+  schedule_.set(key.name, std::min(next, review_outbox(key)));
 }
 
 void deliveries::review_later(const std::string& name) {
@@ -131,8 +113,7 @@ void deliveries::add(const std::string& name, const due_key& found) {
 }
 
 void deliveries::forget(const std::string& name) {
-  const bool precedes_search =
-      keys_.is_stored() && schedule_.due_of(name) < parts_.context.now + 2 * search_period;
+  const bool precedes_search = schedule_.due_of(name) < parts_.context.now + 2 * search_period;
   if (!precedes_search || schedule_.size() >= keys_.size() + max_waiting_names)
     schedule_.set(name, time_point::max());
 }
@@ -155,20 +136,15 @@ void deliveries::review_lanes() {
 void deliveries::tick() {
   const time_point now = last_tick_ = parts_.context.now;
   review_lanes();
-  for (std::size_t count = 0; keys_.is_stored() || count < max_keys_of_tick; ++count) {
-    const std::optional<std::string> name = schedule_.next(now - duration(1));
-    if (!name) break;
+  while (const std::optional<std::string> name = schedule_.next(now - duration(1))) {
     const auto key = keys_.entries().find(*name);
-    const bool is_claimed = key && key->claim;
-    if (keys_.is_stored() && !is_claimed) {
+    if (!key || !key->claim) {
       std::ignore = enqueue({turn_kind::timer}, *name);  // Its claim shows what is due.
-    } else if (key) {
-      review(*key);
+      continue;
     }
-    if (is_claimed && key->claim->outbox.has_changes())
-      std::ignore = enqueue({turn_kind::upkeep}, *name);
+    review(*key);
+    if (key->claim->outbox.has_changes()) std::ignore = enqueue({turn_kind::upkeep}, *name);
   }
-  parts_.context.wake_keys_by(next_due());
   begin_waiting();
 }
 
@@ -229,7 +205,7 @@ void deliveries::pace(const lane_id& id, const wire::ServiceLoad& receiver, dura
 
 void deliveries::begin(const lane_id& id, const std::string& name) {
   if (!keys_.entries().find(name)) {
-    if (!keys_.is_stored() || !keys_.owns(name)) return;
+    if (!keys_.owns(name)) return;
     // Keys that push each other out of the memory would never finish.
     if (keys_.size() >= keys_.limits().max_keys && keys_.entries().by_use.front()->is_delivering())
       return review_later(name);
@@ -263,24 +239,13 @@ void deliveries::begin_turn(const lane_id& id, const std::shared_ptr<key_entry>&
   keys_.submit_own(key, is_timer ? turn_kind::timer : turn_kind::upkeep, std::move(done));
 }
 
-bool deliveries::gives_up(std::uint32_t failures, duration age) const {
-  const std::optional<duration>& max_age = keys_.limits().give_up_after;
-  return max_age && failures >= lasting_failures && age >= *max_age;
-}
-
-time_point deliveries::next_attempt(std::uint32_t failures, const error& problem) const {
-  const duration pause =
-      resilience::exponential_backoff(first_work_pause, max_work_pause, failures);
-  return parts_.context.now + std::clamp(problem.retry_after, pause, max_work_pause);
-}
-
 std::optional<std::string> deliveries::prepare_timer(const key_entry& key,
                                                      waiting_request& request) const {
   const time_point now = parts_.context.now;
   const auto first = std::ranges::min_element(
       key.state.timers, {}, [](const auto& named) { return next_run_of(named.second); });
   if (first == key.state.timers.end() || next_run_of(first->second) > now) return std::nullopt;
-  request.deadline = now + std::max(attempt_time, time_limit(keys_.limits().deadline).value);
+  request.deadline = now + std::max(work_attempt_time, time_limit(keys_.limits().deadline).value);
   request.call.set_service(keys_.service());
   request.call.set_key(key.name);
   request.call.set_payload(first->second.request);
@@ -291,43 +256,18 @@ std::optional<std::string> deliveries::prepare_timer(const key_entry& key,
 
 void deliveries::fail_timer(key_entry& key, const std::string& name, const error& problem) {
   const cluster_context& context = parts_.context;
-  const auto warn = [&](std::string_view event_name) {
-    context.log.warn(event_name, {{"service", keys_.service()}, {"reason", problem.text}});
-  };
   detail::key_timer& timer = key.state.timers.at(name);
-  timer.reason = reason_to_keep(problem);
-  timer.retry = next_attempt(++timer.attempts, problem);
-  const bool ends =
-      verdict_on(problem).is_final || gives_up(timer.attempts, context.now - timer.due);
-  if (key.claim && (ends || timer.attempts == lasting_failures))
+  const timer_fate fate = note_failure(timer, problem, context.now, keys_.limits().give_up_after);
+  if (const std::string_view event_name = log_event_for(timer, fate); !event_name.empty())
+    context.log.warn(event_name, {{"service", keys_.service()}, {"reason", problem.text}});
+  if (!key.claim) return;
+  if (fate != timer_fate::comes_again || timer.attempts == lasting_failures)
     key.claim->outbox.mark_as_changed();
-  if (!ends) {
-    if (std::has_single_bit(timer.attempts)) warn("key_timer_failed");
-    return;
-  }
-  if (!is_caused_by(failure_cause::quarantine, problem)) {
-    warn("key_timer_refused");
-    if (!key.claim) {
-      timer.due = context.now;
-      timer.retry = time_point::max();
-      return;
-    }
+  if (fate == timer_fate::dead_letter) {
     key.claim->outbox.add_dead_letter(encode_parked(timer_to_wire(name, timer, context)),
                                       context.wall_clock_ms());
   }
-  key.state.timers.erase(name);
-}
-
-bool deliveries::steer_timer(key_entry& key, wire::Order::Kind order, const std::string& id) const {
-  const auto found = std::ranges::find(key.state.timers, id,
-                                       [](const auto& named) { return id_of_timer(named.first); });
-  if (found == key.state.timers.end()) return false;
-  if (order == wire::Order::DROP_WORK) {
-    key.state.timers.erase(found);
-  } else {
-    found->second = {parts_.context.now, std::move(found->second.request)};
-  }
-  return true;
+  if (fate != timer_fate::comes_again) key.state.timers.erase(name);
 }
 
 // The one that has waited longest for its attempt.
@@ -365,7 +305,7 @@ void deliveries::begin_send(const lane_id& id, const std::shared_ptr<key_entry>&
   set_origin(prepared.call, {.source = detail::call_origin::kind::outbox,
                              .is_repeated = id.history != record::untried});
   parts_.calls.start({.call = std::move(prepared.call),
-                      .deadline = parts_.context.now + std::max(attempt_time, prepared.deadline),
+                      .deadline = parts_.context.now + std::max(work_attempt_time, prepared.deadline),
                       .done = std::move(done),
                       .has_one_attempt = true});
 }
@@ -393,12 +333,12 @@ void deliveries::end_send(const open_send& sent, const wire::Reply& reply, bool 
   if (!problem || (reply.has_cause() && is_caused_by(failure_cause::quarantine, problem))) {
     outbox.remove_first(sent.target);
   } else if (is_refusal || (is_jammed && failures > quiet_failures) ||
-             gives_up(failures, context.now - sent_time)) {
+             gives_up(failures, context.now - sent_time, keys_.limits().give_up_after)) {
     warn("outbox_request_refused");
     outbox.give_up_first(sent.target, reason_to_keep(problem), context.wall_clock_ms());
   } else {
     target->is_open = false;
-    target->retry = next_attempt(failures, problem);
+    target->retry = context.now + pause_after(failures, problem);
     report_failed_send(keys_.troubles(), key, *target, problem, warn);
   }
   review(key);

@@ -14,7 +14,7 @@ namespace troupe::cluster {
 
 class key_table;
 
-/// Runs the pending work of the keys of one service: their timers, their sends, and the upkeep of their outboxes.
+/// Runs the pending work of the stored keys of one service: their timers, their sends, and the upkeep of their outboxes.
 ///
 ///   schedule, or index of the store --> lane --> open --> done
 ///      ^                                           |----> dead letter
@@ -22,10 +22,9 @@ class key_table;
 ///
 /// Keys take turns in a lane. Work has lanes of its own for each receiving service, and again once it has failed,
 /// so that failures hold up nothing that works. The work itself stays with its key: this class has only names, and
-/// may forget those of stored keys, which the next search finds again.
+/// may forget those, which the next search finds again.
 class deliveries {
  public:
-  static constexpr duration attempt_time = std::chrono::seconds(10);
   static constexpr duration search_period = std::chrono::seconds(30);
 
   deliveries(cluster_parts parts, key_table& keys) : parts_(parts), keys_(keys) {}
@@ -41,15 +40,11 @@ class deliveries {
   void review_lanes();
   void begin_waiting();
   void tick();
-  /// When the next timer of a key in memory needs a `tick`. Stored keys wait for that of the cluster.
-  [[nodiscard]] time_point next_due() const;
 
   /// Makes the request that of the next timer, and returns its name. Earlier requests may have left none that is due.
   [[nodiscard]] std::optional<std::string> prepare_timer(const key_entry& key,
                                                          waiting_request& request) const;
   void fail_timer(key_entry& key, const std::string& name, const error& problem);
-  /// Executes RETRY_WORK or DROP_WORK. Returns false if the key has no such timer.
-  bool steer_timer(key_entry& key, wire::Order::Kind order, const std::string& id) const;
 
  private:
   enum class record : std::uint8_t { untried, failed, keeps_failing };
@@ -95,8 +90,6 @@ class deliveries {
   [[nodiscard]] key_outbox::receiver* next_receiver(const lane_id& id, const key_entry& key) const;
   void begin_send(const lane_id& id, const std::shared_ptr<key_entry>& key);
   void end_send(const open_send& sent, const wire::Reply& reply, bool is_refusal);
-  [[nodiscard]] bool gives_up(std::uint32_t failures, duration age) const;
-  [[nodiscard]] time_point next_attempt(std::uint32_t failures, const error& problem) const;
 
   cluster_parts parts_;
   key_table& keys_;

@@ -8,9 +8,9 @@
 
 #include "actors/cluster/keys/inherited_timers.hpp"
 #include "actors/cluster/keys/kept_requests.hpp"
-#include "actors/cluster/keys/key_lender.hpp"
 #include "actors/cluster/keys/key_outbox.hpp"
 #include "actors/cluster/keys/key_queue.hpp"
+#include "actors/cluster/keys/key_set.hpp"
 
 namespace troupe::cluster {
 
@@ -26,25 +26,21 @@ struct key_claim {
   std::size_t counted_bytes = 0;         // of `requests` and `outbox`
 };
 
-/// What a key in memory has while the cluster has borrowed it.
-struct key_loan {
-  std::size_t turns_left = 0;  // one for each request that waited when it began
-  bool was_used = false;
+/// The request that has a key.
+struct key_holder {
+  std::uint64_t hold = 0;  // see `KeyHold.serial`; 0 if no request runs
+  std::shared_ptr<const wire::KeyHold> awaited_by = {};
 };
 
-/// What the cluster's actor knows of a key. Without a loan, a key in memory has only a copy of its timers here.
+/// A stored key in the memory of this node.
 struct key_entry {
   std::string name;
   key_state state = {};
-  std::uint64_t version = 0;  // counts the changes of the state
   std::unique_ptr<key_claim> claim = {};
-  std::optional<key_loan> loan = {};
   key_queue waiting = {};
   key_holder holder = {};
   duration busy_time{0};
-  bool is_busy = false;         // with a request, the store, the lender or a handover
-  bool may_have_moved = false;  // A handover has begun, so another node may have a newer state.
-  bool was_erased = false;
+  bool is_busy = false;  // with a request or the store
   bool is_dropped = false;
   bool awaits_timer = false;  // The request of a timer waits or runs.
   bool awaits_upkeep = false;

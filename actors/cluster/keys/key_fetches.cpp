@@ -6,24 +6,18 @@ namespace troupe::cluster {
 namespace {
 
 constexpr std::size_t max_open_fetches = 1024;
-constexpr std::size_t max_clear_keys = 16'384;
 constexpr int fetch_intervals = 5;
 
 }  // namespace
 
-bool key_fetches::is_clear(const std::string& key) {
-  if (clear_.contains(key)) return true;
+void key_fetches::ask(const std::string& key) {
   const service_placement& placement = *parts_.directory.find(service_);
   const auto knows_fetches = [](const provider& candidate) {
     return !stores_keys(candidate) && candidate.offer->knows_send_batches();
   };
-  if (open_.size() < max_open_fetches && std::ranges::all_of(placement.unsettled, knows_fetches) &&
-      open_.insert(key).second)
-    ask(key, placement);
-  return false;
-}
-
-void key_fetches::ask(const std::string& key, const service_placement& placement) {
+  if (open_.size() >= max_open_fetches || placement.unsettled.empty() ||
+      !std::ranges::all_of(placement.unsettled, knows_fetches) || !open_.insert(key).second)
+    return;
   struct progress {
     std::size_t open = 0;
     bool is_clear = true;
@@ -33,8 +27,7 @@ void key_fetches::ask(const std::string& key, const service_placement& placement
     replies->is_clear &= reply.error_code().empty();
     if (--replies->open > 0 || resets != resets_) return;
     open_.erase(key);
-    if (clear_.size() >= max_clear_keys) clear_.clear();
-    if (replies->is_clear) clear_.insert(key);
+    if (replies->is_clear) on_clear_(key);
   };
   for (const provider& candidate : placement.unsettled) {
     wire::Call call = order_call(wire::Order::FETCH_KEY, service_, key);
@@ -49,7 +42,6 @@ void key_fetches::ask(const std::string& key, const service_placement& placement
 
 void key_fetches::reset() {
   open_.clear();
-  clear_.clear();
   ++resets_;
 }
 

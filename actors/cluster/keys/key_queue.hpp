@@ -51,7 +51,6 @@ class key_queue {
 
   /// A request has had the key for this time, with its commit.
   void record_turn(duration elapsed) noexcept { turn_time_.record(elapsed); }
-  void set_turn_time(duration usual) noexcept { turn_time_.set(usual); }
   void record_shedding(time_point now) noexcept {
     overloaded_until_ = now + std::chrono::seconds(1);
   }

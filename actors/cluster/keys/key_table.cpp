@@ -3,22 +3,10 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
 namespace troupe::cluster {
 namespace {
-
-// Older releases send one key in a call.
-wire::KeyHandover from_single_handover(const wire::Call& call) {
-  wire::KeyHandover moved;
-  moved.set_key(call.key());
-  moved.set_state(call.payload());
-  moved.set_timers(call.handover_timers());
-  moved.set_version(call.handover_version());
-  moved.set_repeated(call.handover_repeated());
-  return moved;
-}
 
 error overloaded_key(const char* text = "the key has more requests than it can serve in time") {
   return caused_by(failure_cause::limit, {errc::overloaded, text, std::chrono::milliseconds(100)});
@@ -35,25 +23,6 @@ std::vector<pending_entry> work_in_memory_of(const std::string& service, const k
       entries.push_back(entry_of(service, key.name, each.request));
   }
   return entries;
-}
-
-void list_keys_of(key_table& keys, const std::string& after, std::size_t limit,
-                  reply_callback done) {
-  limit = std::clamp<std::size_t>(limit, 1, 1000);
-  const auto names = std::make_shared<std::set<std::string>>();
-  keys.scan(
-      [names, after, limit](const key_summary& key) {
-        if (!key.has_state || key.name <= after ||
-            (names->size() == limit && key.name > *names->rbegin()))
-          return;
-        names->insert(key.name);
-        if (names->size() > limit) names->erase(std::prev(names->end()));
-      },
-      [names, done = std::move(done)] {
-        wire::Reply reply;
-        for (const std::string& name : *names) reply.add_keys(name);
-        done(std::move(reply));
-      });
 }
 
 // The next send of its node waits for the reply, so a send gets that when it releases its key.
@@ -83,7 +52,6 @@ key_table::~key_table() {
   for (const entry_ptr& key : entries_.by_use) key->waiting = {};
 }
 
-// NOLINTNEXTLINE(performance-unnecessary-value-param): keys in memory keep them
 void key_table::scan(key_visitor visit, std::function<void()> done) {
   for (const entry_ptr& key : entries_.by_use)
     visit({.name = key->name,
@@ -93,9 +61,30 @@ void key_table::scan(key_visitor visit, std::function<void()> done) {
   done();
 }
 
-key_holder key_table::holder_of(const std::string& name) const {
+key_waits key_table::waits_at(const std::string& name) {
   const entry_ptr key = entries_.find(name);
-  return key ? key->holder : key_holder{};
+  if (!key) return {};
+  key_waits waits{.hold = key->holder.hold};
+  if (key->holder.awaited_by) waits.waiters.push_back(*key->holder.awaited_by);
+  for (const waiting_request& each : key->waiting) {
+    if (each.call.has_awaited_by() && !each.cancel.stop_requested() &&
+        each.deadline > parts_.context.now)
+      waits.waiters.push_back(each.call.awaited_by());
+  }
+  return waits;
+}
+
+bool key_table::reject_waiter(const std::string& name, const wire::KeyHold& waiter,
+                              const error& reason) {
+  const entry_ptr key = entries_.find(name);
+  if (!key) return false;
+  key_queue& queue = key->waiting;
+  const auto found = std::ranges::find_if(queue, [&](const waiting_request& each) {
+    return is_same_hold(each.call.awaited_by(), waiter);
+  });
+  if (found == queue.end()) return false;
+  queue.take(found).done(rejected(reason));
+  return true;
 }
 
 void key_table::configure(key_limits limits) {
@@ -110,16 +99,12 @@ const provider* key_table::owner(const std::string& key) {
 
 bool key_table::owns(const std::string& key) {
   const provider* found = owner(key);
-  return found != nullptr && found->node->is_self && stores_keys(*found) == is_stored();
+  return found != nullptr && found->node->is_self && stores_keys(*found);
 }
 
 bool key_table::others_have_settled() {
   const auto* placement = parts_.directory.find(service_);
   return placement != nullptr && placement->others_have_settled;
-}
-
-error key_table::moving_key() {
-  return {errc::unavailable, "the key is on its way to another node"};
 }
 
 wire::Reply key_table::uncommitted(const std::string& reason) const {
@@ -132,7 +117,7 @@ wire::Reply key_table::uncommitted(const std::string& reason) const {
 key_table::entry_ptr key_table::use(const std::string& name, bool ignores_limit) {
   entry_ptr key = entries_.find(name);
   if (!key) {
-    const bool is_full = is_stored() && size() >= limits_.max_keys;
+    const bool is_full = size() >= limits_.max_keys;
     if (is_full && !entries_.by_use.front()->is_busy) {
       drop(entries_.by_use.front());
     } else if (is_full && !ignores_limit) {
@@ -144,14 +129,8 @@ key_table::entry_ptr key_table::use(const std::string& name, bool ignores_limit)
   return key;
 }
 
-void key_table::submit(wire::Call&& call, time_point deadline, std::stop_token cancel,
-                       reply_callback done) {
-  if (call.order().kind() == wire::Order::FIND_CIRCLE) {
-    troubles_.find_circle(*this, call.order());
-    return done({});
-  }
-  if (call.order().kind() == wire::Order::LIST_KEYS)
-    return list_keys_of(*this, call.key(), call.order().limit(), std::move(done));
+void key_table::submit(arriving_call&& arriving, reply_callback done) {
+  auto& [call, deadline, cancel] = arriving;
   if (call.handover_version() != 0 || call.handovers_size() > 0)
     return adopt_all(std::move(call), deadline, std::move(done));
   const entry_ptr key = use(call.key());
@@ -170,19 +149,16 @@ void key_table::submit(wire::Call&& call, time_point deadline, std::stop_token c
   advance(key);
 }
 
-void key_table::forget_work(const std::function<bool(const pending_entry&, bool)>& is_chosen) {
-  const auto forget_at = [&](const entry_ptr& key) {
-    wire::Call call = order_call(wire::Order::DROP_WORK, service_, key->name);
-    for (const pending_entry& entry : work_in_memory_of(service_, *key, parts_.context)) {
-      if (is_chosen(entry, is_stored())) call.mutable_order()->add_ids(entry.id);
-    }
-    if (call.order().ids().empty()) return;
-    if (!is_stored())
-      return submit(std::move(call), time_point::max(), {}, [](const wire::Reply&) {});
+void key_table::forget_work(const work_filter& is_chosen, std::function<void()> done) {
+  for (const entry_ptr& key : entries_.copy()) {
+    bool has_chosen = false;
+    for (const pending_entry& entry : work_in_memory_of(service_, *key, parts_.context))
+      has_chosen |= is_chosen(entry, true);
+    if (!has_chosen) continue;
     drop(key);
     deliveries_.review_later(key->name);
-  };
-  std::ranges::for_each(entries_.copy(), forget_at);
+  }
+  done();
 }
 
 // An upkeep goes first, because sends wait for it.
@@ -207,7 +183,7 @@ void key_table::adopt_all(wire::Call&& call, time_point deadline, reply_callback
     adopt(key, std::move(moved), deadline, std::move(adopted));
     advance(key);
   };
-  if (call.handovers().empty()) return adopt_one(from_single_handover(call), std::move(done));
+  if (call.handovers().empty()) return adopt_one(std::move(take_handovers(call).front()), std::move(done));
   struct progress {
     int open;
     reply_callback done;

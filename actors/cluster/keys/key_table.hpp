@@ -26,11 +26,11 @@ struct key_limits {
   std::function<void(const error&)> count_loss = [](const error&) {};
 };
 
-/// Gives the requests of each key of one service their turns, one at a time. Only a success changes the state.
-/// Where that state is kept is the matter of `memory_keys` and `stored_keys`.
+/// Gives the requests of each stored key of one service their turns, one at a time. Only a success changes the state.
+/// How that state gets into the store is the matter of `stored_keys`.
 ///
 /// A table lives as long as its node's cluster, because callbacks refer to it.
-class key_table : public interface {
+class key_table : public key_set {
  public:
   using entry_ptr = std::shared_ptr<key_entry>;
 
@@ -40,29 +40,27 @@ class key_table : public interface {
   /// Drops all keys.
   void configure(key_limits limits);
   void drop_all();
-  void submit(wire::Call&& call, time_point deadline, std::stop_token cancel, reply_callback done);
-  /// For an erasure. A key in memory drops the chosen timers, and a stored key with chosen work is read anew.
-  void forget_work(const std::function<bool(const pending_entry&, bool is_stored)>& is_chosen);
+  void submit(arriving_call&& arriving, reply_callback done) final;
+  void forget_work(const work_filter& is_chosen, std::function<void()> done) final;
   /// Queues a turn for `deliveries`.
   void submit_own(const entry_ptr& key, turn_kind kind, reply_callback done);
 
   [[nodiscard]] bool owns(const std::string& key);
   /// Returns null if there is no room for a new stored key.
   [[nodiscard]] entry_ptr use(const std::string& name, bool ignores_limit = false);
-  [[nodiscard]] virtual bool is_stored() const noexcept = 0;
   /// What an outbox may have in memory.
-  [[nodiscard]] virtual key_outbox::window_size outbox_window() const { return {}; }
+  [[nodiscard]] virtual key_outbox::window_size outbox_window() const = 0;
 
-  // These three are about all keys in the memory of this node, also those without an entry.
-  [[nodiscard]] virtual std::size_t size() const { return entries_.by_name.size(); }
-  /// Calls `done` when it has visited each key that is there all the time. That may be at once.
-  virtual void scan(key_visitor visit, std::function<void()> done);
-  [[nodiscard]] virtual key_holder holder_of(const std::string& name) const;
+  [[nodiscard]] std::size_t size() const { return entries_.by_name.size(); }
+  void scan(key_visitor visit, std::function<void()> done) final;
+  [[nodiscard]] key_waits waits_at(const std::string& name) final;
+  bool reject_waiter(const std::string& name, const wire::KeyHold& waiter,
+                     const error& reason) final;
 
   [[nodiscard]] const std::string& service() const noexcept { return service_; }
   [[nodiscard]] const key_limits& limits() const noexcept { return limits_; }
   [[nodiscard]] const key_entries& entries() const noexcept { return entries_; }
-  [[nodiscard]] key_troubles& troubles() noexcept { return troubles_; }
+  [[nodiscard]] key_troubles& troubles() final { return troubles_; }
   [[nodiscard]] deliveries& work() noexcept { return deliveries_; }
 
  protected:
@@ -89,7 +87,6 @@ class key_table : public interface {
   [[nodiscard]] const cluster_parts& parts() const noexcept { return parts_; }
   [[nodiscard]] const provider* owner(const std::string& key);
   [[nodiscard]] bool others_have_settled();
-  [[nodiscard]] static error moving_key();
   /// The request was executed, but has certainly not changed the state.
   [[nodiscard]] wire::Reply uncommitted(const std::string& reason) const;
   void advance(const entry_ptr& key);

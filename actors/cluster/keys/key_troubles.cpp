@@ -5,8 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "actors/cluster/keys/key_table.hpp"
-
 namespace troupe::cluster {
 namespace {
 
@@ -14,10 +12,6 @@ constexpr std::size_t max_failing_keys = 100;
 constexpr duration failure_memory = std::chrono::minutes(10);
 constexpr int max_circle_keys = 16;
 constexpr int max_search_branches = 8;
-
-bool is_same_hold(const wire::KeyHold& a, const wire::KeyHold& b) {
-  return a.serial() == b.serial() && a.key() == b.key() && a.service() == b.service();
-}
 
 error circle_error(const wire::Order& search) {
   std::string names;
@@ -30,9 +24,9 @@ error circle_error(const wire::Order& search) {
 
 }  // namespace
 
-void key_troubles::begin_search(const key_table& keys, const std::string& key,
+void key_troubles::begin_search(key_set& keys, const std::string& key,
                                 const wire::KeyHold& waiter) {
-  const std::uint64_t hold = keys.holder_of(key).hold;
+  const std::uint64_t hold = keys.waits_at(key).hold;
   if (hold == 0) return;
   wire::Order search;
   wire::KeyHold& own = *search.add_path();
@@ -54,36 +48,23 @@ void key_troubles::send_search(wire::Order search, const wire::KeyHold& next) {
 }
 
 // Edge chasing, from a key to those that wait for it (Chandy, Misra, Haas, "Distributed Deadlock Detection", 1983).
-void key_troubles::find_circle(const key_table& keys, const wire::Order& search) {
+void key_troubles::find_circle(key_set& keys, const wire::Order& search) {
   const wire::KeyHold& last = *search.path().rbegin();
-  const key_holder holder = keys.holder_of(last.key());
-  if (holder.hold != last.serial()) return;
-  const auto found = keys.entries().find(last.key());
-  key_entry without_requests;
-  key_entry& key = found ? *found : without_requests;
-  if (is_same_hold(last, search.path(0))) return break_circle(key, search);
+  const key_waits waits = keys.waits_at(last.key());
+  if (waits.hold != last.serial()) return;
+  if (is_same_hold(last, search.path(0))) {
+    // The call with which the search began fails.
+    if (keys.reject_waiter(last.key(), search.path(1),
+                           caused_by(failure_cause::circle, circle_error(search))))
+      parts_.context.log.warn("keys_wait_in_circle", {{"service", service_}});
+    return;
+  }
   int branches = search.path_size() < max_circle_keys ? max_search_branches : 0;
-  const auto follow = [&](const wire::KeyHold& waiter) {
+  for (const wire::KeyHold& waiter : waits.waiters) {
     const auto seen = std::ranges::find_if(search.path(), std::bind_front(is_same_hold, waiter));
     if (seen == search.path().begin() || (seen == search.path().end() && --branches >= 0))
       send_search(search, waiter);
-  };
-  if (holder.awaited_by) follow(*holder.awaited_by);
-  for (const waiting_request& each : key.waiting) {
-    if (each.call.has_awaited_by() && !each.cancel.stop_requested() &&
-        each.deadline > parts_.context.now)
-      follow(each.call.awaited_by());
   }
-}
-
-// Fails the call with which the search began.
-void key_troubles::break_circle(key_entry& key, const wire::Order& search) {
-  const auto found = std::ranges::find_if(key.waiting, [&](const waiting_request& each) {
-    return is_same_hold(each.call.awaited_by(), search.path(1));
-  });
-  if (found == key.waiting.end()) return;
-  parts_.context.log.warn("keys_wait_in_circle", {{"service", service_}});
-  key.waiting.take(found).done(rejected(caused_by(failure_cause::circle, circle_error(search))));
 }
 
 void key_troubles::count_failure(const std::string& key, errc code, std::uint32_t count) {
@@ -102,7 +83,7 @@ void key_troubles::forget_old_failures() {
   });
 }
 
-void key_troubles::find_worst(key_table& keys, std::size_t count,
+void key_troubles::find_worst(key_set& keys, std::size_t count,
                               std::function<void(std::vector<key_report>)> done) const {
   struct ranking {
     std::size_t count = 0;

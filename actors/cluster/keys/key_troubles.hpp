@@ -5,11 +5,9 @@
 #include <vector>
 
 #include "actors/cluster/cluster_parts.hpp"
-#include "actors/cluster/keys/key_entries.hpp"
+#include "actors/cluster/keys/key_set.hpp"
 
 namespace troupe::cluster {
-
-class key_table;
 
 struct key_report {
   std::string key;
@@ -30,16 +28,15 @@ class key_troubles {
   void forget(const std::string& key) { failing_.erase(key); }
   void forget_old_failures();
   /// By their failures and waiting requests, and then by their busy time.
-  void find_worst(key_table& keys, std::size_t count,
+  void find_worst(key_set& keys, std::size_t count,
                   std::function<void(std::vector<key_report>)> done) const;
 
   /// For a call that waits for the key, while the request `waiter` waits for that call.
-  void begin_search(const key_table& keys, const std::string& key, const wire::KeyHold& waiter);
-  void find_circle(const key_table& keys, const wire::Order& search);
+  void begin_search(key_set& keys, const std::string& key, const wire::KeyHold& waiter);
+  void find_circle(key_set& keys, const wire::Order& search);
 
  private:
   void send_search(wire::Order search, const wire::KeyHold& next);
-  void break_circle(key_entry& key, const wire::Order& search);
 
   cluster_parts parts_;
   std::string service_;

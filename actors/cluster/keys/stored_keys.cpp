@@ -1,5 +1,7 @@
 #include "actors/cluster/keys/stored_keys.hpp"
 
+#include "actors/cluster/keys/timer_rules.hpp"
+
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
@@ -338,7 +340,7 @@ bool stored_keys::steer(key_entry& key, wire::Order::Kind order, const std::stri
   if (!id.starts_with(dead_letter_prefix)) {
     const key_outbox::send* send =
         parked && id.starts_with(backlog_prefix) ? &parked->send() : nullptr;
-    return work().steer_timer(key, order, id) ||
+    return steer_timer(key.state.timers, order, id, parts().context.now) ||
            (drops ? outbox.drop(id, send) : outbox.retry(id, send));
   }
   if (!parked) return false;

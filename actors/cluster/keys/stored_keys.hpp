@@ -27,7 +27,6 @@ class stored_keys final : public key_table {
   /// Drops idle keys, and finds and runs pending work.
   void tick();
 
-  [[nodiscard]] bool is_stored() const noexcept override { return true; }
   [[nodiscard]] key_outbox::window_size outbox_window() const override;
 
  private:

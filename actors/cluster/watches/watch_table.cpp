@@ -30,12 +30,6 @@ end_reason reason_in(const wire::Life::End& end) {
 
 }  // namespace
 
-std::shared_ptr<void> watch_count::add(std::size_t limit) {
-  if (value_ >= limit) return nullptr;
-  ++value_;
-  return {this, [self = shared_from_this()](void* /*own*/) { --self->value_; }};
-}
-
 watch_table::watch_id watch_table::id_of(const wire::Watch& record) {
   return {actor_hash(record.service(), record.watched().key()),
           actor_hash(record.watcher().service(), record.watcher().key()), record.id()};
@@ -60,23 +54,24 @@ void watch_table::erase(position watch) {
 
 void watch_table::add(new_watch added) {
   added.record.set_id(added.record.cancels() ? 0 : parts_.context.random() | 1U);
+  const std::shared_ptr<void> order_mark = std::move(added.order_mark);
   const auto watch = insert(std::move(added));
   if (open_watches_ >= max_open_watches) return retry(watch);
   std::list<order_draft> drafts;
   visit(watch, drafts);
-  send_all(drafts);
+  send_all(drafts, order_mark);
 }
 
 wire::Reply watch_table::adopt(const wire::Order& order) {
   const auto arriving = static_cast<std::size_t>(order.watches_size());
   if (parts_.context.services.actors() == nullptr ||
-      count->value() + arriving > 2 * watch_count::max_watches)
+      actors().watches() + arriving > 2 * max_watches)
     return rejected({errc::overloaded, "this member has as many watches as it may"});
   if (parts_.members.self().has_left()) return misrouted("this member has left");
   for (const wire::Watch& record : order.watches()) {
     if (!adopted_.insert(record.journey()).second) continue;
     adoption_order_.push_back(record.journey());
-    new_watch arrived{.record = record, .counted = count->add(SIZE_MAX)};
+    new_watch arrived{.record = record, .counted = actors().count_watch()};
     arrived.record.clear_journey();
     retry(insert(std::move(arrived)));
   }
@@ -115,7 +110,7 @@ void watch_table::count_abandoned() {
     const service_placement* const placement = parts_.directory.find(watcher.service());
     if (watch->second.local) continue;
     if (placement != nullptr && !placement->owners.empty() && !watch->second.record.cancels()) {
-      parts_.context.services.actors()->count_losses(
+      actors().count_losses(
           watcher.service(), {errc::stopping, "a watch has ended with the node that had it"}, 1);
     }
     erase(watch);
@@ -150,7 +145,7 @@ void watch_table::wake() {
     due_ = now + parts_.context.interval / 2;
     return;
   }
-  if (open_watches_ >= 2 * max_open_watches || local_notices_->value() >= max_local_notices) {
+  if (open_watches_ >= 2 * max_open_watches || actors().notices() >= max_local_notices) {
     due_ = now + 10 * pause_between_watches;
     return;
   }
@@ -182,7 +177,7 @@ const provider* watch_table::other_home(const held_watch& watch) const {
 // A named key may begin again, so its watches stay until their room is needed.
 bool watch_table::has_lost_watcher(const held_watch& watch) const {
   if (watch.local) return watch.local->has_cancelled();
-  if (count->value() < watch_count::max_watches / 2) return false;
+  if (actors().watches() < max_watches / 2) return false;
   memory_keys* const keys = incoming_.keys_in_memory(watch.record.watcher().service());
   return keys != nullptr && keys->lacks(watch.record.watcher().key());
 }
@@ -268,7 +263,7 @@ void watch_table::miss_owner(position watch) {
       std::ranges::none_of(
           placement->providers, can_be_watched,
           [](const provider& each) -> auto& { return *each.offer; })) {
-    context.services.actors()->count_losses(
+    actors().count_losses(
         record.watcher().service(),
         {errc::bad_input,
          concat({"'", record.service(), "' has no keys in memory, so a watch of it has ended"})},
@@ -285,7 +280,7 @@ void watch_table::miss_owner(position watch) {
       {errc::unavailable, concat({"no member runs the service '", record.service(), "' for it"})});
 }
 
-void watch_table::send_all(std::list<order_draft>& drafts) {
+void watch_table::send_all(std::list<order_draft>& drafts, const std::shared_ptr<void>& order_mark) {
   for (order_draft& draft : drafts) {
     open_watches_ += draft.ids.size();
     auto done = [this, kind = draft.call.order().kind(), ids = std::move(draft.ids),
@@ -298,7 +293,8 @@ void watch_table::send_all(std::list<order_draft>& drafts) {
     start_({.call = std::move(draft.call),
             .deadline = parts_.context.now + watch_order_time,
             .done = std::move(done),
-            .has_one_attempt = !is_alone});
+            .has_one_attempt = !is_alone,
+            .order_mark = order_mark});
   }
   notices_.advance();
 }
@@ -359,7 +355,7 @@ void watch_table::notify(position watch, end_reason reason, error problem) {
   held_watch& held = watch->second;
   const actor_down down{held.record.watched().key(), reason, std::move(problem)};
   if (held.local) {
-    held.local->notify(down, local_notices_->add(SIZE_MAX));
+    held.local->notify(down, actors().count_notice());
   } else {
     notices_.add(held.record, down, std::move(held.counted));
   }

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <atomic>
 #include <list>
 #include <map>
 #include <set>
@@ -22,21 +21,11 @@ class local_watcher : public interface {
 struct new_watch {
   wire::Watch record;
   std::shared_ptr<local_watcher> local = {};  // null if `record` has the notice
-  std::shared_ptr<void> counted = {};         // see `watch_count`
+  std::shared_ptr<void> counted = {};         // see `local_actors::count_watch`
+  std::shared_ptr<void> order_mark = {};      // for its first question; see `call_request`
 };
 
-/// The number of watches that a node has, with those on their way to its table. Thread-safe.
-class watch_count : public std::enable_shared_from_this<watch_count> {
- public:
-  static constexpr std::size_t max_watches = 1U << 20U;
-
-  /// One watch counts for as long as the result exists. It is null beyond the limit.
-  [[nodiscard]] std::shared_ptr<void> add(std::size_t limit = max_watches);
-  [[nodiscard]] std::size_t value() const noexcept { return value_; }
-
- private:
-  std::atomic<std::size_t> value_ = 0;
-};
+inline constexpr std::size_t max_watches = 1U << 20U;  // of one node
 
 /// The watches that cross nodes, or may come to. Each is on one node, its *home*, which alone sends its notice: the owner
 /// of the watcher if that is a key of the cluster, and else the node on which the watch began.
@@ -66,8 +55,6 @@ class watch_table {
     return notices_.empty() && leaving_.empty() && !cursor_ && !needs_pass_;
   }
 
-  std::shared_ptr<watch_count> count = std::make_shared<watch_count>();
-
  private:
   using watch_id = std::tuple<std::uint64_t, std::uint64_t, std::uint64_t>;  // actor, watcher, own
   struct held_watch : new_watch {
@@ -85,6 +72,7 @@ class watch_table {
   };
 
   [[nodiscard]] static watch_id id_of(const wire::Watch& record);
+  [[nodiscard]] local_actors& actors() const { return *parts_.context.services.actors(); }
   position insert(new_watch added);
   [[nodiscard]] const provider* other_home(const held_watch& watch) const;
   [[nodiscard]] bool has_lost_watcher(const held_watch& watch) const;
@@ -104,14 +92,13 @@ class watch_table {
   void notify(position watch, end_reason reason, error problem = {});
   void retry(position watch);
   void erase(position watch);
-  void send_all(std::list<order_draft>& drafts);
+  void send_all(std::list<order_draft>& drafts, const std::shared_ptr<void>& order_mark = {});
   void count_abandoned();
 
   cluster_parts parts_;
   incoming_calls& incoming_;
   notice_queue::starter start_;
   notice_queue notices_;
-  std::shared_ptr<watch_count> local_notices_ = std::make_shared<watch_count>();  // under way
   std::map<watch_id, held_watch> watches_;
   std::set<watch_id> leaving_;                         // They have another home.
   std::set<std::pair<time_point, watch_id>> retries_;  // They may have ended since.

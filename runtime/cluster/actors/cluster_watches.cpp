@@ -119,7 +119,7 @@ void await_first_message(detail::key_cell& cell) {
 }
 
 void post_watch(const shared_hub& hub, new_watch added) {
-  hub->watch_tasks.post(hub, [kept = std::make_shared<new_watch>(std::move(added))](
+  hub->watch_tasks.post(hub, [kept = std::make_shared<new_watch>(std::move(added)), counted = hub->posts->add()](
                                  cluster_state& state) { state.watches().add(std::move(*kept)); });
 }
 
@@ -193,7 +193,7 @@ error start_watch(const shared_hub& hub, wire::Watch record, const shared_client
                   const detail::any_value& notice) {
   const shared_client present = present_client(watcher);
   set_watcher(record, present);
-  new_watch added{.record = std::move(record), .counted = hub->watches->add()};
+  new_watch added{.record = std::move(record), .counted = hub->watches->add(max_watches)};
   if (!added.counted) {
     return caused_by(failure_cause::limit,
                      {errc::overloaded, "a node has at most 1,048,576 watches across the cluster"});
@@ -209,6 +209,9 @@ error start_watch(const shared_hub& hub, wire::Watch record, const shared_client
   } else {
     added.local = std::make_shared<watcher_on_node>(present, notice);
   }
+  // No later message may end the actor before it has its life.
+  if (const wire::Life& watched = added.record.watched(); watched.life() == 0)
+    added.order_mark = hub->order_mark(added.record.service(), watched.key());
   post_watch(hub, std::move(added));
   return {};
 }
@@ -219,7 +222,7 @@ void cancel_watch(const shared_hub& hub, wire::Watch record, const shared_client
     return detail::unwatch_stand_ins(*cell, record.service(), record.watched().key());
   set_watcher(record, present);
   record.set_cancels(true);
-  post_watch(hub, {.record = std::move(record), .counted = hub->watches->add(SIZE_MAX)});
+  post_watch(hub, {.record = std::move(record), .counted = hub->watches->add()});
 }
 
 // For a key of the cluster, `node_gone` may be a move. A review finds out.

@@ -7,17 +7,21 @@ namespace troupe::cluster {
 /// Connects one incarnation of the cluster's actor with the mailboxes of its node. Only that actor calls it.
 class node_actors final : public local_actors {
  public:
-  /// `desired` is what the actor has applied.
+  /// `desired` is what the actor has applied, and `slots` are those of the calls that it serves.
   node_actors(caf::actor_addr actor, std::shared_ptr<const cluster_hub> hub,
-              const published<desired_state>::version& desired)
-      : actor_(std::move(actor)), hub_(std::move(hub)), desired_(desired) {}
+              const published<desired_state>::version& desired,
+              std::shared_ptr<const call_slots> slots)
+      : actor_(std::move(actor)), hub_(std::move(hub)), desired_(desired), slots_(std::move(slots)) {}
 
-  void call(arriving_call&& arriving, call_callback done) override;
+  void call(arriving_call&& arriving, reply_callback done) override;
   void run_sends(send_series series, series_callback done) override;
   [[nodiscard]] wire::Life find_life(const std::string& service, const wire::Life& question,
                                      std::uint64_t new_life) override;
-  void set_life(const std::string& service, const std::string& key, std::uint64_t life) override;
   void end_spawned() override;
+  [[nodiscard]] std::shared_ptr<void> count_watch() override { return hub_->watches->add(); }
+  [[nodiscard]] std::shared_ptr<void> count_notice() override { return notices_->add(); }
+  [[nodiscard]] std::size_t watches() const override { return hub_->watches->value(); }
+  [[nodiscard]] std::size_t notices() const override { return notices_->value(); }
   [[nodiscard]] std::string encode(const actor_down& down, bool names_its_type) const override;
   void count_losses(const std::string& service, const error& reason, std::size_t count) override {
     hub_->losses_of(service)->count(reason, count);
@@ -27,6 +31,8 @@ class node_actors final : public local_actors {
   const caf::actor_addr actor_;
   const std::shared_ptr<const cluster_hub> hub_;
   const published<desired_state>::version& desired_;
+  const std::shared_ptr<const call_slots> slots_;
+  const std::shared_ptr<shared_count> notices_ = std::make_shared<shared_count>();
 };
 
 }  // namespace troupe::cluster

@@ -1,5 +1,6 @@
 #include "runtime/cluster/actors/send_run.hpp"
 
+#include "runtime/cluster/actors/arrived_call.hpp"
 #include "runtime/cluster/hop_spans.hpp"
 #include "runtime/service/keys/local_keys.hpp"
 
@@ -43,7 +44,6 @@ class send_run final : public std::enable_shared_from_this<send_run> {
     const int index = series_.first + succeeded_;
     if (index == series_.sends->batch.sends_size() || (succeeded_ > 0 && now > series_.last_start))
       return finish(std::nullopt);
-    if (succeeded_ == 0 && series_.queued && *series_.queued > 0) return finish(std::nullopt);
     const wire::SendBatch::Send& send = series_.sends->batch.sends(index);
     detail::any_result content = decode(service_->codecs.request, send.payload());
     if (!content) return finish(rejected(content.error()));

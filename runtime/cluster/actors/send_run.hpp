@@ -9,10 +9,4 @@ namespace troupe::cluster {
 void run_sends_of(std::shared_ptr<const local_service> service, send_series series,
                   series_callback done);
 
-/// Whether a message has found that its node has lost the key or the service. The cluster knows where it belongs then.
-[[nodiscard]] inline bool has_lost_receiver(const error& problem) noexcept {
-  return !problem.may_have_run && problem.cause == failure_cause::unknown &&
-         (problem.code == errc::unavailable || problem.code == errc::stopping);
-}
-
 }  // namespace troupe::cluster

@@ -1,42 +1,52 @@
 #pragma once
 
+#include "actors/cluster/keys/key_memory.hpp"
 #include "runtime/cluster/cluster_hub.hpp"
 #include "runtime/service/keys/key_setup.hpp"
 
 namespace troupe::cluster {
 
 /// Where the keys of a service in the memory of this node meet the cluster's actor, over all its incarnations.
-/// Thread-safe. It has a mutex because the end of a turn cannot wait for a message.
+/// Thread-safe. It has a mutex because a turn cannot wait for a message. That is taken after the locks of keys.
 class clustered_keys final : public detail::key_cluster {
  public:
-  explicit clustered_keys(cluster_section settings) : settings_(std::move(settings)) {}
+  clustered_keys(cluster_section settings, const detail::codec& request_type,
+                 std::optional<duration> give_up_after)
+      : settings_(std::move(settings)), request_type_(request_type), give_up_after_(give_up_after) {}
 
   [[nodiscard]] error check(const key_state& changed) override;
   void report(const std::string& key, const error& problem) override;
-  void report_timers(const std::string& key, duration first_delay) override;
-  /// They have no timers yet.
-  [[nodiscard]] std::map<std::string, key_news> take_news();
-  /// `wake` is called on any thread, and once between two calls of `take_news`. See `key_lender::call_at_urgent_news`.
-  void call_at_urgent_news(std::function<void()> wake);
-  void note_begun(const std::string& key);
-  [[nodiscard]] std::vector<std::string> take_begun();
-
-  void set_ownership(const key_ownership& own);
+  void report_wait(const detail::key_cell& cell, const detail::keyed_request& waiter) override;
+  void report_wait(const detail::key_cell& cell, const wire::KeyHold& waiter);
   [[nodiscard]] bool is_own(std::string_view key) const override;
+  [[nodiscard]] detail::any_result decode_timer(const std::string& bytes) const override;
+  [[nodiscard]] duration time_of_timer(duration service_deadline) const override;
+  [[nodiscard]] bool fail_timer(const std::string& key, detail::key_timer& timer,
+                                const error& problem, time_point now) override;
+  void note_end(const std::string& key, std::uint64_t version) override;
+
+  /// The rule of the `key_gate`.
+  [[nodiscard]] bool admit(const detail::key_cell& cell, bool may_begin);
+  void set_rules(key_admission::rules next);
+  void with_admission(const std::function<void(key_admission&)>& use);
+  [[nodiscard]] std::map<std::string, key_news> take_news();
+  /// `wake` is called on any thread, and once between two calls of `take_news`. See `key_memory::call_at_urgent_news`.
+  void call_at_urgent_news(std::function<void()> wake);
 
  private:
+  /// Needs the lock.
+  void wake();
+
   const cluster_section settings_;
+  const detail::codec request_type_;
+  const std::optional<duration> give_up_after_;
   mutable std::mutex lock_;
+  key_admission admission_;
+  bool knows_owners_ = false;
   std::map<std::string, key_news> news_;
   std::function<void()> wake_;
   bool has_woken_ = false;
-  std::vector<std::string> begun_;
-  std::optional<key_ownership> own_;
 };
-
-/// For one incarnation of the cluster's actor.
-[[nodiscard]] std::unique_ptr<key_lender> make_key_lender(const local_service& service,
-                                                          caf::actor_addr actor);
 
 /// Null unless the request holds a key of the cluster.
 [[nodiscard]] std::unique_ptr<wire::KeyHold> key_hold_of(const detail::keyed_request& request);

@@ -128,8 +128,7 @@ class work_in_memory final : public personal_data_holder {
   [[nodiscard]] error forget(std::function<bool(const pending_entry&, bool)> is_chosen) const {
     const auto is_done = std::make_shared<awaited_value<bool>>();
     const cluster_task task{[is_done, is_chosen = std::move(is_chosen)](cluster_state& state) {
-      state.incoming().forget_work(is_chosen);
-      is_done->set(true);
+      state.incoming().forget_work(is_chosen, [is_done] { is_done->set(true); });
     }};
     if (hub_->run_simulated) hub_->run_simulated(task);
     if (hub_->simulated || !hub_->post(task)) return {};  // Without the actor there are no keys.

@@ -24,6 +24,8 @@ struct key_extras {
       nullptr;  // the lane that holds the key without a request; see `in_place_run`
   key_timers timers;
   watch_list watches;
+  // See `key_permits::pause`. It is `time_point::max()` from the moment at which the key is to move until its first pause.
+  time_point deadline_of_move = {};
   std::uint32_t deferred_calls = 0;  // whose replies it keeps
 };
 
@@ -37,14 +39,12 @@ struct key_alarm : scheduled_item {
 ///
 ///   idle -> ready -> running -> idle or ready again
 ///                       +-> held -> likewise
-///   whenever it is free and a checkout is its next message: checked_out -> likewise
 ///   whenever it is free and paused: parked -> running -> likewise, or parked again
 enum class key_phase : std::uint8_t {
   idle,     // Its mailbox is empty.
   ready,    // It is listed in a `ready_keys`.
   running,  // One thread has claimed it, and alone may use its `worker` without the lock.
   held,     // `holder` has its state, or a lane has borrowed it.
-  checked_out,
   parked  // see `key_supervisor`
 };
 

@@ -4,18 +4,11 @@
 
 namespace troupe::detail {
 
-/// A key while the cluster has checked it out.
-struct key_contents {
-  key_state state = {};
-  std::uint64_t version = 0;  // counts the changes of the state
-  duration busy_time{0};
-  duration turn_time{0};
-};
+struct key_effects;
 
-/// The content of a message of the kind `checkout`.
-struct key_checkout {
-  std::function<void(key_contents)> receive;
-  mutable time_point deadline_of_move = {};  // see `key_permits::pause`; under the lock of the key
+/// The content of a message of the kind `command`. It runs in its turn, under the lock of its key.
+struct key_command {
+  std::function<void(key_cell&, key_effects&)> run;
 };
 
 /// Where a key goes that has a message, once its lock is released.
@@ -42,8 +35,7 @@ struct key_effects {
   struct rare_effects {
     std::shared_ptr<key_cell> cell;  // of the rejections
     std::vector<rejection> rejections;
-    owned_message checkout;
-    key_contents contents;
+    std::vector<owned_message> commands;  // that have run
     std::vector<std::unique_ptr<key_extras>> ended;  // Their timers have messages of the program.
     watch_changes watches;
     std::shared_ptr<key_cell> parked;  // It may take its next step.

@@ -7,13 +7,13 @@
 
 namespace troupe::detail {
 
-/// Says which keys of a cluster local senders may reach without it. A cell remembers that it has passed, until the gate changes.
+/// Says which keys of a cluster take messages and run timers. A cell remembers that it has passed, until the gate changes.
 ///
 /// Thread-safe. A sender asks under the lock of its cell. So whoever locks a cell after `set` sees each message that the
 /// earlier rule has admitted.
 class key_gate {
  public:
-  using rule = std::function<bool(const key_cell&)>;
+  using rule = std::function<bool(const key_cell&, bool may_begin)>;
 
   /// An empty rule admits no key, as at the start. The rule is called under locks.
   void set(rule admits_key) {
@@ -21,11 +21,13 @@ class key_gate {
     rule_.swap(admits_key);
     if (++generation_ == 0) ++generation_;
   }
-  [[nodiscard]] bool admits(key_cell& cell) const {
+  /// `may_begin` is false for a message that begins no key.
+  [[nodiscard]] bool admits(key_cell& cell, bool may_begin = true) const {
     if (cell.open_gate == generation_) return true;
     const std::lock_guard hold(lock_);
-    if (!rule_ || !rule_(cell)) return false;
-    cell.open_gate = generation_;
+    if (!rule_ || !rule_(cell, may_begin)) return false;
+    if (may_begin) cell.open_gate = generation_;
+    if (cell.extras) cell.extras->deadline_of_move = {};
     return true;
   }
 

@@ -377,7 +377,8 @@ inline key_lane::key_fate key_lane::run_message(key_cell& cell, owned_message me
                                                                  owned_message message) {
   now_ = keys_->now();
   const time_point start = now_;
-  const bool suspends = keys_->setup().suspends(content_of(*message));
+  const void* const content = content_of(*message);  // null for a timer that is not decoded yet
+  const bool suspends = content == nullptr || keys_->setup().suspends(content);
   has_suspended_ |= suspends;
   is_sample_ =
       samples_ && message->kind == message_kind::send && !suspends && timing_.takes_sample();

@@ -9,6 +9,9 @@
 namespace troupe::detail {
 namespace {
 
+// A key that its cluster does not admit runs no timer and does not expire, since it may be on its way to another node.
+constexpr duration pause_at_gate = std::chrono::milliseconds(250);
+
 time_point next_run(const key_timers::value_type& named) {
   return std::max(named.second.due, named.second.retry);
 }
@@ -102,18 +105,18 @@ void key_lifecycle::forget_object(key_cell& cell, const key_end& reason, key_eff
   cell.alarm.reset();
   if (!cell.extras) return;
   cell.keys().watches().take_all(cell, reason, effects);
-  const std::uint64_t version = cell.extras->version;
+  if (setup_.cluster && cell.has_bytes() && reason.reason != end_reason::node_gone)
+    setup_.cluster->note_end(cell.name, cell.extras->version);
   const std::uint32_t deferred_calls = cell.extras->deferred_calls;
   effects.more().ended.push_back(std::move(cell.extras));
   if (deferred_calls > 0) cell.more().deferred_calls = deferred_calls;
-  // The cluster compares the versions of a key for as long as it is busy.
-  if (setup_.cluster && cell.mailbox.first() != nullptr) cell.more().version = version;
 }
 
 [[gnu::noinline]] void key_lifecycle::rest(key_cell& cell, key_effects& effects) {
   if (cell.has_timers()) {
-    if (!setup_.cluster) set_alarm(cell, next_run(*first_timer(cell)), effects);
-    return;
+    const time_point due = next_run(*first_timer(cell));
+    return set_alarm(
+        cell, cell.keys().admits(cell) ? due : std::max(due, host_.now() + pause_at_gate), effects);
   }
   if (cell.is_alive) {
     const duration idle_time = setup_.options.idle_time;
@@ -121,6 +124,7 @@ void key_lifecycle::forget_object(key_cell& cell, const key_end& reason, key_eff
     const time_point now = host_.now();
     if (const duration left = idle_time - (now - cell.used); left > duration{0})
       return set_alarm(cell, deadline_after(now, left), effects);
+    if (!cell.keys().admits(cell)) return set_alarm(cell, now + pause_at_gate, effects);
   }
   if (!cell.is_closed)
     end(cell, {cell.is_alive ? end_reason::expired : end_reason::absent}, effects);
@@ -130,7 +134,7 @@ void key_lifecycle::forget_object(key_cell& cell, const key_end& reason, key_eff
 }
 
 [[gnu::noinline]] key_timers::value_type* key_lifecycle::due_timer(key_cell& cell) const {
-  if (!cell.has_timers() || setup_.cluster) return nullptr;
+  if (!cell.has_timers()) return nullptr;
   const auto first = first_timer(cell);
   return next_run(*first) <= host_.now() ? &*first : nullptr;
 }
@@ -139,6 +143,10 @@ bool key_lifecycle::retry_timer(key_cell& cell, const error& problem, time_point
   using namespace std::chrono_literals;
   const auto first = first_timer(cell);
   key_timer& timer = first->second;
+  if (setup_.cluster) {
+    if (!setup_.cluster->fail_timer(cell.name, timer, problem, now)) cell.extras->timers.erase(first);
+    return true;
+  }
   timer.retry = now + resilience::exponential_backoff(100ms, 10s, ++timer.attempts);
   if (!verdict_on(problem).is_final &&
       now - timer.due < setup_.options.give_up_after.value_or(duration::max()))

@@ -49,7 +49,7 @@ class key_lifecycle {
 
   /// The earliest timer of the key if it is due, and else null.
   [[nodiscard]] key_timers::value_type* due_timer(key_cell& cell) const;
-  /// Returns whether that timer will come again.
+  /// After a failure of that timer. Returns false if it is a lost message.
   [[nodiscard]] bool retry_timer(key_cell& cell, const error& problem, time_point now) const;
   void set_alarm(key_cell& cell, time_point due, key_effects& effects);
   /// Takes a bounded number of keys whose alarms are due out of the schedule, the earliest first.

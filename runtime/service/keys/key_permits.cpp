@@ -12,15 +12,12 @@ namespace {
 // NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): each thread has its own
 thread_local const key_permits* permits_of_thread = nullptr;
 
-// The other members wait for a key that moves, so its waiting messages get only this long. The checkout keeps the time.
+// The other members wait for a key that moves, so its waiting messages get only this long.
 time_point deadline_of_move(const key_cell& cell, time_point now) {
   constexpr duration max_delay = std::chrono::seconds(5);
-  key_message* message = cell.mailbox.last();
-  while (message != nullptr && message->kind != message_kind::checkout)
-    message = cell.mailbox.before(*message);
-  if (message == nullptr) return time_point::max();
-  time_point& deadline = static_cast<const key_checkout*>(content_of(*message))->deadline_of_move;
-  if (deadline == time_point()) deadline = now + max_delay;
+  if (!cell.extras || cell.extras->deadline_of_move == time_point()) return time_point::max();
+  time_point& deadline = cell.extras->deadline_of_move;
+  if (deadline == time_point::max()) deadline = now + max_delay;
   return deadline;
 }
 
@@ -43,7 +40,7 @@ key_permits::key_permits(local_keys& keys, const service_options& options)
 
 permit_window* key_permits::window_for(const key_cell& cell) {
   const key_message* const first = cell.mailbox.first();
-  if (first == nullptr || first->kind == message_kind::checkout) return nullptr;
+  if (first == nullptr || first->kind == message_kind::command) return nullptr;
   const waiting_calls* const calls = cell.mailbox.calls();
   if (first->kind == message_kind::admitted_call || (calls != nullptr && calls->admitted > 0))
     return &of_awaited_;
@@ -200,6 +197,7 @@ bool pass_breaker(key_request& request, std::uint32_t service) {
   const time_point now = keys_.now();
   const bool is_held_by_breaker = is_caused_by(failure_cause::breaker, problem);
   const key_cluster* const cluster = keys_.setup().cluster.get();
+  if (cluster != nullptr && request.is_timer) return false;  // It has pauses of its own.
   const bool is_foreign = cluster != nullptr && !cluster->is_own(cell.name);
   cell_lock cell_hold(cell.lock);
   if (cell.holder != &request || cell.is_ending()) return false;

@@ -108,7 +108,7 @@ struct awaited_request : key_request {
   std::uint64_t open_request_key = 0;
 };
 
-/// Null for a request that the cluster has made.
+/// Null for a request to a stored key.
 [[nodiscard]] inline key_request* request_in_memory(const keyed_request& request) noexcept {
   // Only its envelope is constant.
   return request.is_in_memory ? const_cast<key_request*>(static_cast<const key_request*>(&request))

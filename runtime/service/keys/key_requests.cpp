@@ -28,19 +28,6 @@ bool draws_sample() noexcept {
   return state < UINT32_MAX / lane_timing::mean_gap;
 }
 
-bool have_same_times(const key_timers& a, const key_timers& b) {
-  const auto times = [](const auto& named) {
-    return std::tie(named.second.due, named.second.retry);
-  };
-  return std::ranges::equal(a, b, {}, times, times);
-}
-
-duration first_delay_of(const key_timers& timers, time_point now) {
-  duration delay = duration::max();
-  for (const auto& [name, timer] : timers) delay = std::min(delay, timer.due - now);
-  return delay;
-}
-
 /// Sets `outcome` unless it returns an error.
 error read_saved_response(const any_result& response, const key_request& request,
                           key_cluster* cluster, keyed_response& outcome) {
@@ -112,8 +99,9 @@ inline bool key_requests::submit(key_request& call,
   if (!waiter || call.reached != stage::waiting) return;
   if (const error cycle = check_cycle(waiter, *call.cell)) {
     keys_.log.warn("keys_wait_in_circle", {{"service", keys_.name()}});
-    interrupt_waiting(call, cycle);
+    return interrupt_waiting(call, cycle);
   }
+  if (keys_.setup().cluster) keys_.setup().cluster->report_wait(*call.cell, *waiter);
 }
 
 [[gnu::hot]] delivery key_requests::call(key_cell& cell, outgoing_request& request,
@@ -209,7 +197,7 @@ inline std::shared_ptr<key_request> key_requests::release(key_request& request) 
 
 [[gnu::noinline]] void key_requests::reject(const key_cell& cell, owned_message message,
                                             const error& reason) {
-  if (message->kind == message_kind::checkout) return;
+  if (message->kind == message_kind::command) return;
   if (message->is_send()) {
     note_rejection(cell, nullptr, origin_of_send(message->kind), reason);
     return cell.losses()->count(reason);
@@ -231,7 +219,9 @@ std::shared_ptr<key_request> key_requests::record_of(key_cell& cell, owned_messa
   request->origin = origin_of_send(message->kind);
   request->is_timer = message->kind == message_kind::timer;
   request->sent = request->start = now;
-  request->deadline = now + cell.send_time();
+  const key_cluster* const cluster = request->is_timer ? keys_.setup().cluster.get() : nullptr;
+  request->deadline =
+      now + (cluster != nullptr ? cluster->time_of_timer(cell.deadline()) : cell.send_time());
   return request;
 }
 
@@ -266,8 +256,17 @@ bool key_requests::take_key(key_request& request) {
   request.has_state = request.state.worker || request.state.bytes;
   if (cell.extras && cell.extras->deferred_calls > 0) admit_answer(request);
   if (timer == nullptr) return true;
-  request.origin.is_repeated = timer->second.attempts > 0;
+  request.origin.is_repeated = timer->second.attempts > 0 || !timer->second.reason.empty();
   pass_timer(request.state.timers, std::string(timer->first), keys_.now());
+  if (!setup.cluster) return true;
+  const std::string bytes = timer->second.request;
+  hold.unlock();
+  any_result content = setup.cluster->decode_timer(bytes);
+  if (!content) {
+    finish(request, not_run(content.error()));
+    return false;
+  }
+  request.request = *std::move(content);
   return true;
 }
 
@@ -414,17 +413,15 @@ bool key_requests::give_back_saved_key(key_request& request, any_result& respons
   keyed_response outcome;
   error problem = read_saved_response(response, request, cluster, outcome);
   key_state& state = outcome.state;
-  const bool has_new_times =
-      cluster != nullptr && state.bytes && !have_same_times(state.timers, request.state.timers);
-  const duration first_delay = has_new_times ? first_delay_of(state.timers, now) : duration{0};
   cell_lock hold(cell.lock);
   const bool has_key = cell.holder == &request;
+  // The timer of a key that the cluster has cleared is no lost message.
   const bool comes_again =
-      problem && request.is_timer && has_key && keys_.lifecycle().retry_timer(cell, problem, now);
+      problem && request.is_timer &&
+      (has_key ? keys_.lifecycle().retry_timer(cell, problem, now) : cluster != nullptr);
   if (state.bytes && !has_key && !request.is_released) problem = lost_key();
   free_key(request, state.bytes ? &state : nullptr, now, effects);
   hold.unlock();
-  if (has_new_times) cluster->report_timers(cell.name, first_delay);
   response = problem ? any_result(std::move(problem)) : std::move(outcome.response);
   return !comes_again;
 }

@@ -31,7 +31,8 @@ class key_requests {
   /// The record of a message that has left its mailbox. The time of a send begins at `now`.
   [[nodiscard]] std::shared_ptr<key_request> record_of(key_cell& cell, owned_message message,
                                                        time_point now);
-  /// Gives the request the running key and its state. Returns false, and ends it, if that key was cleared.
+  /// Gives the request the running key and its state. Returns false, and ends it, if that key was cleared, or if it is a timer
+  /// that cannot be decoded.
   [[nodiscard]] bool take_key(key_request& request);
   /// Asks the router for a worker.
   void route(key_request& request);
@@ -50,6 +51,8 @@ class key_requests {
   /// Likewise for a call whose reply the key keeps, before `end_handler`.
   void defer(key_request& call);
 
+  /// Has no effect unless the call waits in its mailbox.
+  void interrupt_waiting(key_request& request, const error& reason);
   /// Ends the requests whose deadline is not after `latest_deadline`. Returns the earliest deadline of the others.
   /// A reason without a text gets the one that fits each request.
   time_point end_overdue(time_point latest_deadline, const error& reason);
@@ -71,7 +74,6 @@ class key_requests {
   void watch_deadline(key_request& request);
   void count_as_open(key_request& request) noexcept;
   void interrupt(key_request& request, const error& reason);
-  void interrupt_waiting(key_request& request, const error& reason);
   /// Returns false if the request is a timer that will come again.
   [[nodiscard]] bool give_back_key(key_request& request, any_result& response, time_point now,
                                    key_effects& effects);
@@ -91,7 +93,7 @@ class key_requests {
   local_keys& keys_;
   request_deadlines deadlines_;
   alignas(cache_line_bytes) std::atomic<std::uint64_t> last_hold_ =
-      1ULL << 63U;  // The cluster counts its own from 0.
+      1ULL << 63U;  // Stored keys count their own from 0.
 };
 
 /// What the router gets for it.

@@ -6,17 +6,30 @@
 
 namespace troupe::detail {
 
-/// What a cluster adds to the keys in the memory of one node. It runs their timers itself. Thread-safe.
+struct key_cell;
+
+/// What a cluster adds to the keys in the memory of one node. Thread-safe.
 class key_cluster : public interface {
  public:
   /// Whether a key may have this state.
   [[nodiscard]] virtual error check(const key_state& changed) = 0;
   /// A message has failed.
   virtual void report(const std::string& key, const error& problem) = 0;
-  /// A message has changed the timers. Without any, the delay is `duration::max()`.
-  virtual void report_timers(const std::string& key, duration first_delay) = 0;
+  /// A call for which the request of another key waits has entered the mailbox.
+  virtual void report_wait(const key_cell& cell, const keyed_request& waiter) = 0;
   /// Whether the key belongs on this node. It is true for all keys until the owners are known.
   [[nodiscard]] virtual bool is_own(std::string_view key) const = 0;
+
+  /// Timers are serialized, because they move with their keys. It runs code of the program.
+  [[nodiscard]] virtual any_result decode_timer(const std::string& bytes) const = 0;
+  [[nodiscard]] virtual duration time_of_timer(duration service_deadline) const = 0;
+
+  // These two are called under the lock of the key.
+  /// Sets the next attempt of the timer, which may be never. Returns false if it is to be dropped.
+  [[nodiscard]] virtual bool fail_timer(const std::string& key, key_timer& timer,
+                                        const error& problem, time_point now) = 0;
+  /// A state has ended on this node.
+  virtual void note_end(const std::string& key, std::uint64_t version) = 0;
 };
 
 /// The envelope of a request from another node.
@@ -24,6 +37,8 @@ class remote_request : public interface {
  public:
   /// Its handler has called `release`.
   virtual void on_release() const {}
+  /// Whether it leaves enough to other callers if it waits behind this many calls. It is called under the lock of its key.
+  [[nodiscard]] virtual bool may_wait_behind(std::size_t /*calls*/) const { return true; }
   /// For a key with `save`. After an error, the request changes nothing.
   [[nodiscard]] virtual error take_response(const any_value& /*response*/) const { return {}; }
 };
@@ -34,7 +49,7 @@ struct key_setup {
   suspension_test suspends = nullptr;
   bool uses_all_threads = false;
   std::shared_ptr<key_cluster> cluster = {};
-  // A call that finds this many messages at its key is left to the cluster.
+  // In a cluster, a call of this node is rejected if it finds this many calls at its key.
   std::size_t max_ahead = SIZE_MAX;
 
   [[nodiscard]] bool saves() const noexcept { return runners.saves; }

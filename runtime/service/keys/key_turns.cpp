@@ -7,13 +7,12 @@ namespace {
 
 constexpr std::size_t active_messages_per_worker = 24;
 
-// The cluster finds cycles across nodes, and shares a hot key among the callers of all nodes.
-bool is_for_cluster(const key_cell& cell, key_message& message, std::size_t max_ahead) {
-  if (!message.is_call() || !cell.is_busy()) return false;
-  const key_request& call = call_of(message);
-  const std::size_t ahead = cell.mailbox.waiting();
-  const duration wait = cell.turn_time.mean() * static_cast<duration::rep>(ahead);
-  return !call.awaiting.expired() || ahead >= max_ahead || wait > (call.deadline - call.sent) / 8;
+// The callers of all nodes share the slots of the cluster, so a hot key must leave some.
+bool has_room_in_cluster(const key_cell& cell, const key_request& call, const key_setup& setup) {
+  const waiting_calls* const calls = cell.mailbox.calls();
+  if (!setup.cluster || calls == nullptr || !call.may_be_shed()) return true;
+  const auto* const remote = envelope_of<remote_request>(call.request);
+  return remote != nullptr ? remote->may_wait_behind(calls->all) : calls->all < setup.max_ahead;
 }
 
 key_destination list_in(key_cell& cell, ready_queue queue) noexcept {
@@ -139,9 +138,7 @@ void explain_closure(const key_cell& cell, const key_message& message, error& pr
 [[gnu::noinline]] delivery key_turns::accept(key_cell& cell, owned_message& message,
                                              bool sender_waits, error& problem) {
   cell_lock hold(cell.lock);
-  const key_setup& setup = keys_.setup();
-  if (setup.cluster &&
-      (!keys_.gate().admits(cell) || is_for_cluster(cell, *message, setup.max_ahead)))
+  if (keys_.setup().cluster && !keys_.gate().admits(cell, message->kind != message_kind::notice))
     return delivery::left_to_cluster;
   key_effects effects;
   key_lifecycle& lifecycle = keys_.lifecycle();
@@ -196,6 +193,8 @@ error key_turns::find_room(key_cell& cell, key_message& message, bool sender_wai
     if (is_outside && !bounds_.has_room_for_outside(cell.mailbox, call)) {
       problem =
           overloaded_key("as many calls wait for the key or its service as may (waiting_limit)");
+    } else if (!has_room_in_cluster(cell, call, keys_.setup())) {
+      problem = overloaded_key("as many requests wait for this key as may (cluster.max_calls)");
     } else if (would_wait_too_long(cell.mailbox, call, cell.turn_time.mean(), call.sent)) {
       problem = overloaded_key();
     }
@@ -312,7 +311,7 @@ error key_turns::check_turn(const key_cell& cell, key_message& first, time_point
   key_lifecycle& lifecycle = keys_.lifecycle();
   for (key_message* first = cell.mailbox.first();
        first != nullptr && !cell.is_cleared && !cell.is_paused;) {
-    if (first->kind == message_kind::checkout) break;
+    if (first->kind == message_kind::command) break;
     if (first->kind == message_kind::timer) return take_timer(cell);
     error problem = check_turn(cell, *first, now);
     owned_message taken = remove(cell, *first);
@@ -374,21 +373,27 @@ void key_turns::leave(key_cell& cell) {
   if (!cell.is_paused && (cell.is_cleared || (!cell.is_alive && cell.worker)))
     lifecycle.end(cell, {end_reason::node_gone, false}, effects);
   cell.is_cleared = false;
+  if (const key_message* const first = cell.mailbox.first();
+      first != nullptr && first->kind == message_kind::command) [[unlikely]]
+    run_commands(cell, effects);
   if (cell.is_paused) return key_supervisor::park(cell, effects);
-  if (cell.has_timers() && !cell.awaits_timer && lifecycle.due_timer(cell) != nullptr) {
+  if (cell.has_timers() && !cell.awaits_timer && lifecycle.due_timer(cell) != nullptr &&
+      keys_.admits(cell)) {
     cell.awaits_timer = true;
     bounds_.push(cell.mailbox, *make_message(message_kind::timer, nullptr).release(),
                  keys_.thread());
   }
-  const key_message* const first = cell.mailbox.first();
-  if (first == nullptr) return lifecycle.rest(cell, effects);
-  if (first->kind == message_kind::checkout) return check_out(cell, effects);
+  if (cell.mailbox.first() == nullptr) return lifecycle.rest(cell, effects);
   effects.destination = make_ready(cell);
 }
 
-void key_turns::check_out(key_cell& cell, key_effects& effects) {
-  effects.more().checkout = remove(cell, *cell.mailbox.first());
-  effects.more().contents = check_out_contents(cell);
+[[gnu::noinline]] void key_turns::run_commands(key_cell& cell, key_effects& effects) {
+  for (key_message* first = cell.mailbox.first();
+       first != nullptr && first->kind == message_kind::command && !cell.is_paused;
+       first = cell.mailbox.first()) {
+    effects.more().commands.push_back(remove(cell, *first));
+    static_cast<const key_command*>(content_of(*first))->run(cell, effects);
+  }
 }
 
 // A timer that is due ends like those that are not, and so does a notice.
@@ -427,9 +432,6 @@ void key_turns::notify(key_effects& effects) {
 [[gnu::noinline]] void key_turns::notify_rarely(key_effects::rare_effects& effects) {
   for (auto& [message, reason] : effects.rejections)
     keys_.requests().reject(*effects.cell, std::move(message), not_run(std::move(reason)));
-  if (effects.checkout)
-    static_cast<const key_checkout*>(content_of(*effects.checkout))
-        ->receive(std::move(effects.contents));
   key_watches::apply(effects.watches);
   key_supervisor::apply(effects);
   keys_.ring_by(effects.alarm);

@@ -75,7 +75,7 @@ class key_turns {
   [[nodiscard]] key_destination list_for_calls(key_cell& cell) const;
   void list(key_cell& cell, key_destination destination, lane_slot* near);
   [[nodiscard]] owned_message take_timer(key_cell& cell);
-  void check_out(key_cell& cell, key_effects& effects);
+  void run_commands(key_cell& cell, key_effects& effects);
   void notify_rarely(key_effects::rare_effects& effects);
 
   local_keys& keys_;

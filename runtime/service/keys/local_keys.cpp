@@ -203,14 +203,4 @@ void local_keys::close() {
   offer_ready_keys(false, false);
 }
 
-key_contents check_out_contents(key_cell& cell) {
-  const key_extras& extras = cell.more();
-  key_contents contents{
-      .version = extras.version, .busy_time = extras.busy_time, .turn_time = cell.turn_time.mean()};
-  cell.keys().lifecycle().lend(cell, contents.state);
-  cell.pin();
-  cell.phase = key_phase::checked_out;
-  return contents;
-}
-
 }  // namespace troupe::detail

@@ -106,6 +106,8 @@ class local_keys final : public client_home,
   [[nodiscard]] bool is_restricted() const noexcept {
     return is_restricted_.load(std::memory_order_relaxed);
   }
+  /// Whether the key runs on this node. Needs the lock of the cell.
+  [[nodiscard]] bool admits(key_cell& cell) const { return !setup().cluster || gate_.admits(cell); }
   [[nodiscard]] std::size_t thread() const noexcept { return pool_thread_index(system_); }
   [[nodiscard]] time_point now() const { return host->now(); }
 
@@ -163,8 +165,5 @@ class local_keys final : public client_home,
   key_watches watches_{*this, threads_, setup().max_messages()};
   life_steps steps_{*this, deps_.worker_paths.size()};
 };
-
-/// Needs the lock of the cell, which is free. The cluster has the key from then on.
-[[nodiscard]] key_contents check_out_contents(key_cell& cell);
 
 }  // namespace troupe::detail

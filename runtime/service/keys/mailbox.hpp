@@ -14,7 +14,7 @@ enum class message_kind : std::uint8_t {
   send,
   notice,    // a send that begins no key
   timer,     // It gets its content when its turn begins.
-  checkout,  // The cluster takes the key for a turn of its own.
+  command,   // The cluster changes the key; see `key_command`.
   outside_call,
   nested_call,
   admitted_call  // A request of the same service waits for it.

@@ -24,7 +24,7 @@ result<std::vector<std::string>> transfer(frame_stream& sender, std::size_t limi
     receiver.receive(std::string_view(bytes).substr(0, size));
     bytes.erase(0, size);
     auto message = receiver.next(limit);
-    for (; message && *message; message = receiver.next(limit)) messages.push_back(**message);
+    for (; message && *message; message = receiver.next(limit)) messages.emplace_back(**message);
     if (!message) return message.error();
     sender.receive(receiver.take_output());
     EXPECT_EQ(*sender.next(limit), std::nullopt);

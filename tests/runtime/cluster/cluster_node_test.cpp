@@ -157,9 +157,9 @@ TEST_F(two_nodes, a_key_gets_bursts_of_calls_and_sends_in_the_order_of_each_thre
 
 TEST_F(two_nodes, a_stop_waits_beyond_the_default_drain_time_for_sends_that_make_progress) {
   struct slow_counter {
-    word operator()(const word& request) {
-      if (request.text == "slow") std::this_thread::sleep_for(50ms);
-      return {std::to_string(count++)};
+    task<word> operator()(const word& request, call_context& context) {
+      if (request.text == "slow") co_await context.sleep(50ms);
+      co_return word{std::to_string(count++)};
     }
     [[nodiscard]] word save() const { return {std::to_string(count)}; }
     void restore(const word& saved) { count = std::stoi(saved.text); }

@@ -7,13 +7,13 @@
 
 namespace troupe::detail {
 
-/// Takes the key for a turn of the cluster's own. Returns `nullopt` if it is busy: `later` then gets it on any thread,
-/// after the messages that wait now. Returns `overloaded` for a new key beyond `max_keys`.
-[[nodiscard]] result<std::optional<key_contents>> check_out_key(
-    local_keys& keys, const std::string& key, bool ignores_limit,
-    std::function<void(key_contents)> later);
-/// Without bytes, the key ends. Has no effect on a key that is not checked out.
-void check_in_key(local_keys& keys, const std::string& key, key_contents contents, bool was_used);
+/// Runs the command at once, and returns true, if the key is idle. Otherwise a key of another node is
+/// about to move; see `key_permits::pause`.
+[[nodiscard]] bool run_if_idle(local_keys& keys, const std::string& key,
+                               const key_command& command);
+/// Runs it behind the messages that wait now. It is destroyed without a call if the gate does not admit the key, or if the
+/// key is cleared first.
+void run_in_turn(local_keys& keys, const std::string& key, key_command command);
 
 /// From now on only keys that the rule accepts take messages, but those that wait still get their turns.
 void set_key_gate(local_keys& keys, key_gate::rule admits_key);
@@ -25,7 +25,7 @@ void end_key_unless_begun(local_keys& keys, const std::string& key);
 void inspect_key(local_keys& keys, const std::string& key,
                  const std::function<void(const key_cell&)>& read);
 
-/// All keys end. Checkouts are void, also those that wait, and the messages that wait or run get `unavailable`.
+/// All keys end. The messages that wait or run get `unavailable`.
 void clear_keys(local_keys& keys);
 /// The same for one key.
 void clear_key(local_keys& keys, const std::string& key);

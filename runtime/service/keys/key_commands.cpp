@@ -1,4 +1,4 @@
-#include "runtime/service/keys/key_checkout.hpp"
+#include "runtime/service/keys/key_commands.hpp"
 
 #include "runtime/node/scheduler.hpp"
 
@@ -25,38 +25,28 @@ void change_off_links(std::shared_ptr<key_cell> cell, const Change& change) {
 
 }  // namespace
 
-result<std::optional<key_contents>> check_out_key(local_keys& keys, const std::string& key,
-                                                  bool ignores_limit,
-                                                  std::function<void(key_contents)> later) {
-  error problem;
-  std::optional<key_contents> contents;
+bool run_if_idle(local_keys& keys, const std::string& key, const key_command& command) {
+  bool is_idle = false;
   const std::shared_ptr<key_cell> cell = keys.directory().find_or_add(std::string(key));
   change_off_links(cell, [&](key_effects& effects) {
-    problem = keys.closure();
-    if (!problem && !ignores_limit && !cell->exists() && !keys.lifecycle().has_room())
-      problem = keys.lifecycle().no_room();
-    if (problem) return;
-    if (!cell->is_busy()) return void(contents = check_out_contents(*cell));
-    keys.turns().push(*cell,
-                      make_message(message_kind::checkout, to_any(key_checkout{std::move(later)})),
-                      effects);
+    is_idle = !cell->is_busy() && !keys.closure();
+    if (is_idle) {
+      cell->pin();
+      command.run(*cell, effects);
+      return keys.turns().advance(*cell, effects);
+    }
+    if (cell->is_busy() && !keys.setup().cluster->is_own(key) &&
+        cell->more().deadline_of_move == time_point())
+      cell->extras->deadline_of_move = time_point::max();
   });
-  if (problem) return problem;
-  return contents;
+  return is_idle;
 }
 
-void check_in_key(local_keys& keys, const std::string& key, key_contents contents, bool was_used) {
-  const std::shared_ptr<key_cell> cell = keys.directory().find(key);
-  if (!cell) return;
-  const time_point now = keys.now();
+void run_in_turn(local_keys& keys, const std::string& key, key_command command) {
+  owned_message message = make_message(message_kind::command, to_any(std::move(command)));
+  const std::shared_ptr<key_cell> cell = keys.directory().find_or_add(std::string(key));
   change_off_links(cell, [&](key_effects& effects) {
-    if (cell->phase != key_phase::checked_out) return;
-    if (was_used || !cell->has_bytes()) cell->used = now;
-    cell->more().version = contents.version;
-    cell->extras->busy_time = contents.busy_time;
-    cell->turn_time = usual_turn_time(contents.turn_time);
-    keys.lifecycle().store(*cell, contents.state, {end_reason::node_gone, false}, effects);
-    keys.turns().advance(*cell, effects);
+    if (keys.gate().admits(*cell)) keys.turns().push(*cell, std::move(message), effects);
   });
 }
 

@@ -1,0 +1,125 @@
+#include "actors/cluster/link_stream.hpp"
+
+#include <troupe/support/text.hpp>
+
+#include <google/protobuf/io/coded_stream.h>
+
+namespace troupe::cluster {
+namespace {
+
+using google::protobuf::io::CodedOutputStream;
+
+constexpr std::size_t max_hello_bytes = max_record_bytes + 1024;
+constexpr std::size_t max_backlog_messages = 4;  // of the largest size
+
+std::uint32_t tag_of(int field) {
+  constexpr std::uint32_t length_delimited = 2;
+  return static_cast<std::uint32_t>(field) << 3U | length_delimited;
+}
+
+// The message has its cached size.
+void serialize_to(char* target, const google::protobuf::MessageLite& message, int field,
+                  std::size_t size) {
+  // NOLINTNEXTLINE(cppcoreguidelines-pro-type-reinterpret-cast): Protobuf takes unsigned bytes
+  auto* next = reinterpret_cast<std::uint8_t*>(target);
+  if (field != 0) {
+    next = CodedOutputStream::WriteTagToArray(tag_of(field), next);
+    next = CodedOutputStream::WriteVarint64ToArray(size, next);
+  }
+  message.SerializeWithCachedSizesToArray(next);
+}
+
+}  // namespace
+
+objection objection_to(const error& problem) {
+  return {problem.code == errc::too_large ? rejection::too_large : rejection::malformed,
+          problem.text};
+}
+
+void link_stream::establish(const wire::Hello& hello) {
+  peer_ = hello.member().name();
+  shared_limit_ = std::min<std::size_t>(own_limit_, hello.message_limit_bytes());
+}
+
+error link_stream::send(const wire::Frame& frame, time_point now) {
+  if (frame.has_heartbeat()) return write({clock_.stamp_heartbeat(frame, now)}, now);
+  return write({.message = frame,
+                .is_call = frame.has_call(),
+                .keeps_order = frame.has_chunk() || frame.reply().follows_chunks()},
+               now);
+}
+
+error link_stream::send(const wire::Call& call, time_point now) {
+  return write({.message = call, .field = wire::Frame::kCallFieldNumber, .is_call = true}, now);
+}
+
+error link_stream::send(const wire::Reply& reply, time_point now) {
+  return write({.message = reply,
+                .field = wire::Frame::kReplyFieldNumber,
+                .keeps_order = reply.follows_chunks()},
+               now);
+}
+
+error link_stream::write(const content& sent, time_point now) {
+  const std::size_t own_size = sent.message.ByteSizeLong();
+  const std::size_t size =
+      own_size + (sent.field == 0 ? 0
+                                  : CodedOutputStream::VarintSize32(tag_of(sent.field)) +
+                                        CodedOutputStream::VarintSize64(own_size));
+  if (size > shared_limit_) {
+    return {errc::too_large, concat({"the message for ", peer_, " has ", std::to_string(size),
+                                     " bytes, and cluster.message_limit_bytes allows ",
+                                     std::to_string(shared_limit_)})};
+  }
+  const bool may_wait = size > frame_stream::piece_bytes ||
+                        (sent.is_call && stream_.small_backlog_bytes() > shared_limit_);
+  if (may_wait && is_full())
+    return {errc::overloaded, concat({"too much waits for the link to ", peer_})};
+  if (char* const target = stream_.send_in_place(size, sent.keeps_order)) {
+    serialize_to(target, sent.message, sent.field, own_size);
+    return {};
+  }
+  std::string bytes(size, '\0');
+  serialize_to(bytes.data(), sent.message, sent.field, own_size);
+  stream_.set_time(now);
+  stream_.send(std::move(bytes), sent.keeps_order);
+  return {};
+}
+
+std::string link_stream::take_output(std::string spare) {
+  std::string bytes = stream_.take_output(std::move(spare));
+  traffic_.sent_bytes += bytes.size();
+  return bytes;
+}
+
+bool link_stream::is_full() const noexcept {
+  return stream_.backlog_bytes() > max_backlog_messages * shared_limit_;
+}
+
+void link_stream::receive(std::string_view bytes, time_point now) {
+  traffic_.received_bytes += bytes.size();
+  traffic_.last_input = now;
+  stream_.receive(bytes);
+}
+
+result<std::optional<std::size_t>> link_stream::next(wire::Frame& frame) {
+  stream_.set_time(traffic_.last_input);
+  const auto message = stream_.next(has_greeted_ ? own_limit_ : max_hello_bytes);
+  if (!message) return message.error();
+  const std::optional<std::string_view>& bytes = *message;
+  if (!bytes) return std::nullopt;
+  if (!frame.ParseFromArray(bytes->data(), static_cast<int>(bytes->size())))
+    return error{errc::bad_input, "it sent a frame that is no Protobuf"};
+  has_greeted_ |= is_outgoing_ ? frame.has_welcome() : frame.has_hello();
+  clock_.receive(frame, traffic_.last_input);
+  return bytes->size();
+}
+
+link_traffic link_stream::traffic() const {
+  link_traffic out = traffic_;
+  out.backlog_bytes = stream_.backlog_bytes();
+  out.has_unsent_pieces = stream_.has_unsent_pieces();
+  return out;
+}
+
+}  // namespace troupe::cluster

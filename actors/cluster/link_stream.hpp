@@ -1,0 +1,60 @@
+#pragma once
+
+#include "actors/cluster/frame_stream.hpp"
+#include "actors/cluster/handshake.hpp"
+#include "actors/cluster/peer_clock.hpp"
+
+namespace troupe::cluster {
+
+/// Turns the frames of one connection into bytes and back, within the limits of both sides.
+class link_stream {
+ public:
+  link_stream(bool is_outgoing, std::size_t message_limit_bytes)
+      : is_outgoing_(is_outgoing), own_limit_(message_limit_bytes) {}
+
+  /// The handshake has succeeded, and has brought this from the peer.
+  void establish(const wire::Hello& hello);
+
+  /// Return `too_large` beyond the limit of either side, and `overloaded` if too much waits for the peer. Large frames
+  /// shut out no small call, and nothing shuts out other small frames.
+  [[nodiscard]] error send(const wire::Frame& frame, time_point now);
+  /// For a frame that has only this.
+  [[nodiscard]] error send(const wire::Call& call, time_point now);
+  [[nodiscard]] error send(const wire::Reply& reply, time_point now);
+  /// See `frame_stream::take_output`.
+  [[nodiscard]] std::string take_output(std::string spare = {});
+  [[nodiscard]] bool has_output() const noexcept { return stream_.has_output(); }
+  /// Whether a large frame would get `overloaded`.
+  [[nodiscard]] bool is_full() const noexcept;
+
+  void receive(std::string_view bytes, time_point now);
+  /// Reads the next frame, and returns its size, or `nullopt` if it has not arrived completely. After an error the stream
+  /// is useless.
+  [[nodiscard]] result<std::optional<std::size_t>> next(wire::Frame& frame);
+
+  [[nodiscard]] link_traffic traffic() const;
+
+ private:
+  struct content {
+    const google::protobuf::MessageLite& message;
+    int field = 0;  // of the frame; 0 if the message is the frame
+    bool is_call = false;
+    bool keeps_order = false;
+  };
+
+  [[nodiscard]] error write(const content& sent, time_point now);
+
+  bool is_outgoing_;
+  std::size_t own_limit_;
+  std::size_t shared_limit_ = SIZE_MAX / 8;
+  bool has_greeted_ = false;  // The peer has sent its last frame of the handshake.
+  std::string peer_;
+  frame_stream stream_;
+  peer_clock clock_;
+  link_traffic traffic_;
+};
+
+/// For an error of `link_stream::next`.
+[[nodiscard]] objection objection_to(const error& problem);
+
+}  // namespace troupe::cluster

@@ -1,0 +1,26 @@
+#pragma once
+
+#include "runtime/cluster/local_service.hpp"
+
+namespace troupe::detail {
+struct keyed_request;
+}  // namespace troupe::detail
+
+namespace troupe::cluster {
+
+/// Puts a call or a single send from another node into the mailbox of its key or spawned actor, behind those that the service
+/// has got before. `done` is called on a thread of the pool. `slots` are those of which the call has one.
+void call_mailbox(std::shared_ptr<const local_service> service,
+                  std::shared_ptr<const call_slots> slots, arriving_call&& arriving,
+                  reply_callback done);
+
+/// Null unless it is such a call, and the request of another key waits for it.
+[[nodiscard]] const wire::KeyHold* remote_waiter_of(const detail::keyed_request& request);
+
+/// Whether a message has found that its node has lost the key or the service. Its sender must look for that again.
+[[nodiscard]] inline bool has_lost_receiver(const error& problem) noexcept {
+  return !problem.may_have_run && problem.cause == failure_cause::unknown &&
+         (problem.code == errc::unavailable || problem.code == errc::stopping);
+}
+
+}  // namespace troupe::cluster

@@ -1,0 +1,215 @@
+#include "runtime/cluster/keys/node_memory.hpp"
+
+#include "runtime/cluster/actors/arrived_call.hpp"
+#include "runtime/cluster/actors/cluster_watches.hpp"
+#include "runtime/cluster/keys/clustered_keys.hpp"
+#include "runtime/node/scheduler.hpp"
+#include "runtime/service/keys/key_commands.hpp"
+
+namespace troupe::cluster {
+namespace {
+
+using detail::key_cell;
+using detail::key_effects;
+using detail::key_request;
+
+void replace_state(key_cell& cell, const key_record& record, key_effects& effects,
+                   const std::shared_ptr<const cluster_hub>& hub) {
+  cell.keys().lifecycle().begin(cell);
+  effects.worker = std::move(cell.worker);
+  cell.extras->version = record.version;
+  cell.open_gate = 0;  // The key may be doubtful now.
+  cell.is_new = false;
+  cell.used = cell.keys().now();
+  if (record.life != 0 && mark_life(hub, cell, record.life) != record.life)
+    detail::key_watches::mark_of(cell)->life = record.life;
+}
+
+void apply_editor(const key_editor& edit, key_cell& cell, key_effects& effects,
+                  const std::shared_ptr<const cluster_hub>& hub) {
+  const detail::life_mark* const mark = detail::key_watches::mark_of(cell);
+  detail::key_extras& extras = cell.more();
+  key_record record{.bytes = std::move(extras.bytes),
+                    .timers = std::move(extras.timers),
+                    .version = extras.version,
+                    .life = mark != nullptr ? mark->life.load() : 0};
+  const key_edit change = edit(record);
+  extras.bytes = std::move(record.bytes);
+  extras.timers = std::move(record.timers);
+  if (change == key_edit::change_timers) ++extras.version;
+  if (change == key_edit::replace) replace_state(cell, record, effects, hub);
+  if (change != key_edit::erase && change != key_edit::remove) return;
+  const end_reason reason = change == key_edit::erase ? end_reason::finished : end_reason::node_gone;
+  cell.keys().lifecycle().end(cell, {reason, false}, effects);
+}
+
+/// Tells the actor whether a command has run, when that is destroyed.
+class command_outcome {
+ public:
+  command_outcome(caf::actor_addr actor, std::function<void(bool)> done)
+      : actor_(std::move(actor)), done_(std::move(done)) {}
+  ~command_outcome() {
+    post_to(actor_, {[done = std::move(done_), outcome = has_run](cluster_state&) { done(outcome); }});
+  }
+  command_outcome(const command_outcome&) = delete;
+  command_outcome& operator=(const command_outcome&) = delete;
+
+  bool has_run = false;
+
+ private:
+  const caf::actor_addr actor_;
+  std::function<void(bool)> done_;
+};
+
+/// Null unless the request of another key waits for the call.
+std::unique_ptr<wire::KeyHold> waiter_of(const key_request& call) {
+  if (const auto request = call.awaiting.lock()) return key_hold_of(*request);
+  const wire::KeyHold* const remote = remote_waiter_of(call);
+  return remote != nullptr ? std::make_unique<wire::KeyHold>(*remote) : nullptr;
+}
+
+class node_memory final : public key_memory {
+ public:
+  node_memory(const local_service& service, std::shared_ptr<const cluster_hub> hub,
+              caf::actor_addr actor, local_actors& actors)
+      : keys_(service.keys),
+        shared_(service.keys_in_cluster),
+        hub_(std::move(hub)),
+        actor_(std::move(actor)),
+        actors_(actors) {}
+
+  void call(arriving_call&& arriving, reply_callback done) override {
+    actors_.call(std::move(arriving), std::move(done));
+  }
+  void edit_in_turn(const std::string& key, key_editor edit,
+                    std::function<void(bool)> done) override {
+    detail::run_in_turn(*keys_, key,
+                        {[edit = std::move(edit), hub = hub_,
+                          outcome = std::make_shared<command_outcome>(actor_, std::move(done))](
+                             key_cell& cell, key_effects& effects) {
+                          apply_editor(edit, cell, effects, hub);
+                          outcome->has_run = true;
+                        }});
+  }
+  bool edit_now(const std::string& key, const key_editor& edit) override {
+    return detail::run_if_idle(*keys_, key, {[&](key_cell& cell, key_effects& effects) {
+      apply_editor(edit, cell, effects, hub_);
+    }});
+  }
+  void with_admission(const std::function<void(key_admission&)>& use) override {
+    shared_->with_admission(use);
+  }
+  void set_rules(key_admission::rules next) override {
+    shared_->set_rules(std::move(next));
+    detail::set_key_gate(*keys_, std::bind_front(&clustered_keys::admit, shared_));
+  }
+
+  void clear() override { detail::clear_keys(*keys_); }
+  void clear(const std::string& key) override { detail::clear_key(*keys_, key); }
+  [[nodiscard]] bool exists(const std::string& key) override {
+    bool is_found = false;
+    detail::inspect_key(*keys_, key, [&](const key_cell& /*cell*/) { is_found = true; });
+    return is_found;
+  }
+  [[nodiscard]] std::optional<std::uint64_t> version_of(const std::string& key) override {
+    std::optional<std::uint64_t> version;
+    detail::inspect_key(*keys_, key, [&](const key_cell& cell) {
+      if (cell.has_bytes()) version = cell.extras->version;
+    });
+    return version;
+  }
+  [[nodiscard]] detail::key_timers timers_of(const std::string& key) override {
+    detail::key_timers timers;
+    detail::inspect_key(*keys_, key, [&](const key_cell& cell) {
+      if (cell.has_timers()) timers = cell.extras->timers;
+    });
+    return timers;
+  }
+  [[nodiscard]] std::size_t size() override { return keys_->lifecycle().alive(); }
+
+  void for_each(key_slice slice, const key_visitor& visit) override {
+    keys_->directory().for_each(slice.index, slice.count, [&](const key_cell& cell) {
+      const std::lock_guard hold(cell.lock);
+      if (!cell.exists()) return;
+      visit({.name = cell.name,
+             .has_state = cell.has_bytes(),
+             .waiting = cell.mailbox.waiting(),
+             .busy_time = cell.extras ? cell.extras->busy_time : duration{0},
+             .timers = cell.has_timers() ? &cell.extras->timers : nullptr});
+    });
+  }
+
+  [[nodiscard]] key_waits waits_at(const std::string& key) override {
+    key_waits waits;
+    const auto calls = std::make_shared<call_list>(calls_at(key, waits.hold));
+    for (const std::shared_ptr<key_request>& each : *calls) {
+      if (const auto waiter = waiter_of(*each)) waits.waiters.push_back(*waiter);
+    }
+    if (!calls->empty()) detail::run_off_links([calls] { calls->clear(); });
+    return waits;
+  }
+
+  bool reject_waiter(const std::string& key, const wire::KeyHold& waiter,
+                     const error& reason) override {
+    std::uint64_t hold = 0;
+    const auto calls = std::make_shared<call_list>(calls_at(key, hold));
+    const auto found = std::ranges::find_if(*calls, [&](const std::shared_ptr<key_request>& each) {
+      const auto its_waiter = waiter_of(*each);
+      return each->reached == key_request::stage::waiting && its_waiter &&
+             is_same_hold(*its_waiter, waiter);
+    });
+    key_request* const chosen = found == calls->end() ? nullptr : found->get();
+    detail::run_off_links([keys = keys_, calls, chosen, reason] {
+      if (chosen != nullptr) keys->requests().interrupt_waiting(*chosen, reason);
+      calls->clear();
+    });
+    return chosen != nullptr;
+  }
+
+  [[nodiscard]] std::map<std::string, key_news> take_news() override {
+    return shared_->take_news();
+  }
+  void call_at_urgent_news(std::function<void()> read) override {
+    shared_->call_at_urgent_news([actor = actor_, read = std::move(read)] {
+      post_to(actor, {[read](cluster_state&) { read(); }});
+    });
+  }
+
+ private:
+  // They have messages of the program, and so must end off the links.
+  using call_list = std::vector<std::shared_ptr<key_request>>;
+
+  /// The call that has the key, and those in its mailbox, if other keys may wait for them.
+  [[nodiscard]] call_list calls_at(const std::string& key, std::uint64_t& hold) const {
+    call_list calls;
+    const auto add = [&](key_request& call) {
+      if (!call.awaiting.expired() || remote_waiter_of(call) != nullptr) calls.push_back(call.self);
+    };
+    detail::inspect_key(*keys_, key, [&](const key_cell& cell) {
+      if (cell.holder == nullptr) return;
+      hold = cell.holder->hold;
+      if (cell.holder->is_call()) add(*cell.holder);
+      const detail::waiting_calls* const waiting = cell.mailbox.calls();
+      for (detail::mailbox_call* each = waiting != nullptr ? waiting->list.first() : nullptr;
+           each != nullptr; each = each->next_call)
+        add(detail::call_of(*each));
+    });
+    return calls;
+  }
+
+  const std::shared_ptr<detail::local_keys> keys_;
+  const std::shared_ptr<clustered_keys> shared_;
+  const std::shared_ptr<const cluster_hub> hub_;
+  const caf::actor_addr actor_;
+  local_actors& actors_;
+};
+
+}  // namespace
+
+std::unique_ptr<key_memory> make_node_memory(const local_service& service,
+                                             std::shared_ptr<const cluster_hub> hub,
+                                             caf::actor_addr actor, local_actors& actors) {
+  return std::make_unique<node_memory>(service, std::move(hub), std::move(actor), actors);
+}
+
+}  // namespace troupe::cluster

@@ -1,0 +1,131 @@
+#include "runtime/cluster/links/link.hpp"
+
+#include "runtime/node/scheduler.hpp"
+
+namespace troupe::cluster {
+namespace {
+
+constexpr std::size_t max_bytes_at_actor = 128U << 10U;
+constexpr std::size_t bytes_of_any_frame = 64;
+
+}  // namespace
+
+void link_work::run() {
+  if (steps_.empty()) return;
+  detail::run_off_links([steps = std::exchange(steps_, {})]() mutable {
+    for (std::function<void()>& step : steps) std::exchange(step, {})();
+  });
+}
+
+link::link(connection_id id, bool is_outgoing, std::shared_ptr<link_home> home)
+    : id_(id),
+      home_(std::move(home)),
+      stream_(is_outgoing, home_->hub->settings.message_limit_bytes) {}
+
+void link::flush_soon(bool is_alone) {
+  if (is_alone) return flush();
+  if (!is_flush_due_.exchange(true)) request_flush();
+}
+
+std::string link::take_output(std::string spare) {
+  is_flush_due_ = false;
+  const std::lock_guard hold(lock_);
+  return stream_.take_output(std::move(spare));
+}
+
+void link::establish(const wire::Hello& hello, std::uint64_t seed) {
+  peer_ = hello.member().name();
+  calls_.set_seed(seed);
+  const std::lock_guard hold(lock_);
+  stream_.establish(hello);
+  is_established_ = true;
+}
+
+bool link::receive(std::string_view bytes) {
+  link_work work(*home_->hub, home_->hub->host->now());
+  {
+    const std::lock_guard hold(lock_);
+    if (is_closed_ || has_ended_) return false;
+    stream_.receive(bytes, work.now);
+  }
+  while (read_frame(work)) {
+  }
+  work.run();
+  const std::lock_guard hold(lock_);
+  // The actor sends what has waited for room.
+  const bool has_new_room = is_full_ && !stream_.is_full() && is_full_.exchange(false);
+  return (has_new_room || !input_.frames.empty() || input_.end) &&
+         !std::exchange(is_actor_told_, true);
+}
+
+bool link::read_frame(link_work& work) {
+  wire::Frame frame;
+  std::unique_lock hold(lock_);
+  if (is_closed_) return false;
+  const result<std::optional<std::size_t>> read = stream_.next(frame);
+  if (!read) {
+    has_ended_ = true;
+    input_.end = {objection_to(read.error()).kind, read.error().text};
+    return false;
+  }
+  const std::optional<std::size_t>& size = *read;
+  if (!size) return false;
+  if (bytes_at_actor_ == 0) {
+    hold.unlock();
+    if (dispatch(frame, work)) return true;
+    hold.lock();
+  }
+  input_.frames.push_back(std::move(frame));
+  input_.bytes += *size + bytes_of_any_frame;
+  bytes_at_actor_ += *size + bytes_of_any_frame;
+  return true;
+}
+
+bool link::receive(ending end) {
+  const std::lock_guard hold(lock_);
+  if (is_closed_ || std::exchange(has_ended_, true)) return false;
+  input_.end = std::move(end);
+  return !std::exchange(is_actor_told_, true);
+}
+
+bool link::dispatch(wire::Frame& frame, link_work& work) {
+  if (!is_established_) return false;
+  switch (frame.content_case()) {
+    case wire::Frame::kCall: return server_.serve(frame, work);
+    case wire::Frame::kReply: return calls_.receive(frame, work);
+    case wire::Frame::kCancel: return server_.cancel(frame.cancel().id());
+    default: return false;
+  }
+}
+
+bool link::wants_input() const {
+  const std::lock_guard hold(lock_);
+  return !has_ended_ && bytes_at_actor_ < max_bytes_at_actor;
+}
+
+link::actor_input link::take_input() {
+  const std::lock_guard hold(lock_);
+  return std::exchange(input_, {});
+}
+
+bool link::end_input(const actor_input& handled) {
+  std::unique_lock hold(lock_);
+  const bool was_behind = bytes_at_actor_ >= max_bytes_at_actor;
+  bytes_at_actor_ -= handled.bytes;
+  const bool has_more = is_actor_told_ = !input_.frames.empty() || input_.end;
+  hold.unlock();
+  if (was_behind) resume_input();
+  return has_more;
+}
+
+void link::close() {
+  const std::lock_guard hold(lock_);
+  is_closed_ = true;
+}
+
+link_traffic link::traffic() const {
+  const std::lock_guard hold(lock_);
+  return stream_.traffic();
+}
+
+}  // namespace troupe::cluster

@@ -1,0 +1,62 @@
+#pragma once
+
+#include "runtime/cluster/cluster_hub.hpp"
+#include "runtime/cluster/shared_slots.hpp"
+
+namespace troupe::cluster {
+
+class link_set;
+
+/// What the links of one incarnation of the cluster's actor share with it. Thread-safe.
+struct link_home {
+  link_home(caf::actor_addr its_actor, std::shared_ptr<const cluster_hub> its_hub, link_set& links)
+      : actor(std::move(its_actor)), hub(std::move(its_hub)), links_(&links) {}
+
+  /// Runs the task on the actor, if that still runs.
+  void post(std::function<void(link_set&)> task) const {
+    post_to(actor, {[links = links_, task = std::move(task)](cluster_state&) { task(*links); }});
+  }
+  /// Returns whether the actor has yet to learn that a call has this deadline.
+  [[nodiscard]] bool lower_next_due(time_point deadline) noexcept {
+    for (time_point next = next_due; deadline < next;) {
+      if (next_due.compare_exchange_weak(next, deadline)) return true;
+    }
+    return false;
+  }
+
+  const caf::actor_addr actor;
+  const std::shared_ptr<const cluster_hub> hub;
+  const std::shared_ptr<shared_slots> sent_slots = std::make_shared<shared_slots>(hub->settings);
+  const std::shared_ptr<shared_slots> served_slots = std::make_shared<shared_slots>(hub->settings);
+  std::atomic<time_point> next_due = time_point::max();  // No open call of a link ends earlier.
+  // Since the actor has last looked.
+  std::atomic<std::uint64_t> sent_calls = 0;
+  std::atomic<std::uint64_t> served_calls = 0;
+
+ private:
+  link_set* const links_;  // It ends with the actor.
+};
+
+/// What one read of a link leaves for the pool, where it becomes one job.
+class link_work {
+ public:
+  link_work(const cluster_hub& hub, time_point time) : now(time), hub_(hub) {}
+
+  /// Both are as of their first use.
+  [[nodiscard]] const route_table& routes() { return *(routes_ ? routes_ : routes_ = hub_.routes.get()); }
+  [[nodiscard]] const desired_state& desired() {
+    return *(desired_ ? desired_ : desired_ = hub_.desired.get());
+  }
+  void add(std::function<void()> step) { steps_.push_back(std::move(step)); }
+  void run();
+
+  const time_point now;
+
+ private:
+  const cluster_hub& hub_;
+  published<route_table>::version routes_;
+  published<desired_state>::version desired_;
+  std::vector<std::function<void()>> steps_;
+};
+
+}  // namespace troupe::cluster

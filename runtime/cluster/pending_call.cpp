@@ -1,0 +1,63 @@
+#include "runtime/cluster/pending_call.hpp"
+
+#include "runtime/cluster/cluster_hub.hpp"
+#include "runtime/node/scheduler.hpp"
+
+namespace troupe::cluster {
+
+pending_call::pending_call(call_request&& started, std::shared_ptr<detail::open_request_count> open)
+    : request(std::move(started)), done_(std::move(request.done)), open_(std::move(open)) {
+  open_->add();
+}
+
+pending_call::~pending_call() {
+  if (!done_) return;
+  request.order_mark.reset();
+  complete_off_links(
+      failure(on_the_way({errc::unavailable, "the links of this node were stopped or restarted"})));
+}
+
+void pending_call::complete(wire::Reply&& reply) {
+  std::exchange(done_, {})(std::move(reply));
+  open_->remove();
+}
+
+void pending_call::complete_off_links(wire::Reply&& reply) {
+  auto job = [done = std::exchange(done_, {}),
+              reply = std::make_shared<wire::Reply>(std::move(reply)), open = open_]() mutable {
+    std::exchange(done, {})(std::move(*reply));
+    open->remove();
+  };
+  chunks_ ? chunks_->run(std::move(job)) : detail::run_off_links(std::move(job));
+}
+
+call_request pending_call::take_for(const caf::actor_addr& actor) {
+  if (request.cancel.stop_possible()) forward_cancellation(actor);
+  if (request.on_chunk) forward_chunks(actor);
+  request.done = std::bind_front(&pending_call::complete_off_links, shared_from_this());
+  return std::move(request);
+}
+
+// The new token is stopped in a later task, after the former was stopped on any thread.
+void pending_call::forward_cancellation(const caf::actor_addr& actor) {
+  const std::stop_source on_actor;
+  on_cancel_ = std::make_unique<std::stop_callback<std::function<void()>>>(
+      request.cancel, [on_actor, actor] {
+        post_to(actor, {[on_actor](cluster_state&) { std::stop_source(on_actor).request_stop(); }});
+      });
+  request.cancel = on_actor.get_token();
+}
+
+// The chunks leave the actor before the reply, and each `taken` returns to it.
+void pending_call::forward_chunks(const caf::actor_addr& actor) {
+  chunks_ = std::make_shared<ordered_jobs>();
+  request.on_chunk = [actor, jobs = chunks_, read = std::move(request.on_chunk)](
+                         std::string payload, std::function<void()> taken) {
+    const cluster_task confirm{[taken = std::move(taken)](cluster_state&) { taken(); }};
+    jobs->run([actor, read, confirm, payload = std::move(payload)]() mutable {
+      read(std::move(payload), [actor, confirm] { post_to(actor, confirm); });
+    });
+  };
+}
+
+}  // namespace troupe::cluster

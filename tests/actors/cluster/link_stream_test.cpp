@@ -1,0 +1,59 @@
+#include "actors/cluster/link_stream.hpp"
+
+#include <gtest/gtest.h>
+
+namespace troupe::cluster {
+namespace {
+
+class the_stream_of_a_link : public testing::Test {
+ protected:
+  static constexpr std::size_t limit = 1U << 20U;
+
+  void SetUp() override {
+    wire::Hello hello;
+    hello.set_message_limit_bytes(limit);
+    sender_.establish(hello);
+  }
+  static wire::Frame call_of(std::size_t payload_bytes) {
+    wire::Frame frame;
+    frame.mutable_call()->set_payload(std::string(payload_bytes, 'x'));
+    return frame;
+  }
+
+  link_stream sender_{true, 2 * limit};
+};
+
+TEST_F(the_stream_of_a_link, encodes_a_call_or_a_reply_like_the_frame_that_has_it) {
+  for (const std::size_t bytes : {0U, 125U, 126U, 20'000U}) {
+    wire::Frame answer;
+    answer.mutable_reply()->set_payload(std::string(bytes, 'x'));
+    ASSERT_FALSE(sender_.send(call_of(bytes), {}) || sender_.send(answer, {}));
+    const std::string expected = sender_.take_output();
+    ASSERT_FALSE(sender_.send(call_of(bytes).call(), {}) || sender_.send(answer.reply(), {}));
+    EXPECT_EQ(sender_.take_output(), expected) << bytes;
+  }
+}
+
+TEST_F(the_stream_of_a_link, has_the_lower_limit_of_its_two_sides) {
+  const std::size_t largest = 2 * limit - call_of(limit).ByteSizeLong();
+  EXPECT_FALSE(sender_.send(call_of(largest).call(), {}));
+  EXPECT_EQ(sender_.send(call_of(largest + 1).call(), {}).code, errc::too_large);
+}
+
+TEST_F(the_stream_of_a_link, takes_small_calls_when_it_is_full_of_large_ones) {
+  for (int sent = 0; sent < 100 && !sender_.is_full(); ++sent)
+    ASSERT_FALSE(sender_.send(call_of(limit / 2), {}));
+  EXPECT_EQ(sender_.send(call_of(limit / 2), {}).code, errc::overloaded);
+  EXPECT_FALSE(sender_.send(call_of(100), {}));
+}
+
+TEST_F(the_stream_of_a_link, reads_no_large_frame_before_the_greeting) {
+  ASSERT_FALSE(sender_.send(call_of(limit / 2), {}));
+  link_stream receiver(false, limit);
+  receiver.receive(sender_.take_output(), {});
+  wire::Frame frame;
+  EXPECT_EQ(receiver.next(frame).error().code, errc::too_large);
+}
+
+}  // namespace
+}  // namespace troupe::cluster
