@@ -7,5 +7,5 @@ troupe_core_library(cluster
           keys/due_key_search.cpp keys/key_janitor.cpp keys/kept_requests.cpp
           keys/absences.cpp keys/return_check.cpp keys/key_fetches.cpp keys/key_handovers.cpp keys/key_set.cpp keys/timer_rules.cpp
           call_sequences.cpp call_invalidations.cpp call_retry_budget.cpp
-          piece_window.cpp outgoing_sends.cpp incoming_sends.cpp watches/watch_table.cpp watches/watched_lives.cpp watches/notice_queue.cpp
+          piece_window.cpp outgoing_sends.cpp incoming_sends.cpp batch_ledger.cpp watches/watch_table.cpp watches/watched_lives.cpp watches/notice_queue.cpp
   LIBRARIES troupe_core_resilience troupe_cluster_proto troupe_xxhash)

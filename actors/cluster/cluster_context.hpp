@@ -57,6 +57,7 @@ class network : public interface {
 
 using detail::key_state;
 class key_memory;
+class batch_ledger;
 class call_slots;
 
 /// Gets the chunks of a streamed response in their order, and calls `taken` once for each.
@@ -294,6 +295,7 @@ struct cluster_context {
   // For the calls of this node, and for those that it serves. Null if nobody else takes slots.
   std::shared_ptr<call_slots> sent_slots = {};
   std::shared_ptr<call_slots> served_slots = {};
+  std::shared_ptr<batch_ledger> batches = {};  // likewise
 
   void count(event kind, std::uint64_t times = 1) {
     counters.events[static_cast<std::size_t>(kind)] += times;

@@ -1,17 +1,16 @@
 #pragma once
 
-#include <map>
+#include <list>
 #include <memory>
 #include <optional>
 
+#include "actors/cluster/batch_ledger.hpp"
 #include "actors/cluster/cluster_parts.hpp"
 
 namespace troupe::cluster {
 
-/// Executes each `SendBatch` once, however often it comes. A send begins when the one before it has ended or has released
+/// Executes each `SendBatch` that the `batch_ledger` lets begin. A send begins when the one before it has ended or has released
 /// its key, so other senders get their turns between the two. A batch ends at its first failure, or after `max_batch_time`.
-///
-/// It keeps an outcome until the sender confirms it, or until no attempt can arrive any more.
 class incoming_sends {
  public:
   /// No send of a batch begins later than this after the first.
@@ -27,36 +26,39 @@ class incoming_sends {
                              reply_callback done) = 0;
   };
 
-  incoming_sends(cluster_parts parts, receivers& keys) : parts_(parts), keys_(keys) {}
+  incoming_sends(cluster_parts parts, receivers& keys)
+      : parts_(parts), keys_(keys), ledger_(*parts.context.batches) {}
+
+  [[nodiscard]] static bool is_valid(const wire::Call& call);
+  /// For a valid one that begins now.
+  [[nodiscard]] static send_series series_of(wire::Call&& call, time_point deadline,
+                                             time_point now);
+  [[nodiscard]] static bool has_next(const send_series& rest, time_point now);
 
   /// May call `done` before it returns.
   void serve(wire::Call&& call, time_point deadline, const std::stop_token& cancel,
              reply_callback done);
+  /// For a batch that a link has begun, and whose next send could not enter its mailbox.
+  void take_over(send_series rest, reply_callback done);
   void tick();
 
  private:
-  /// It runs while it has `done`, and has ended if it has an outcome otherwise.
   struct batch {
-    time_point expiry = {};
-    std::uint32_t losses = 0;  // of its latest attempt
-    wire::BatchOutcome outcome = {};
-    send_series rest = {};
-    std::stop_token cancel = {};
-    reply_callback done = {};
+    send_series rest;
+    std::stop_token cancel;
+    reply_callback done;
     std::shared_ptr<time_point> deadline_alone = {};  // while a send is served alone
   };
-  using batch_map = std::map<std::pair<std::uint64_t, std::uint64_t>, batch>;  // by sender and id
-  using position = batch_map::iterator;
+  using position = std::list<batch>::iterator;
 
-  [[nodiscard]] std::optional<wire::Reply> check(const wire::Call& call);
-  [[nodiscard]] bool has_next(const batch& running) const;
   void go_on(position running);
   void serve_next_alone(position running);
   void finish(position running, std::optional<wire::Reply> failure);
 
   cluster_parts parts_;
   receivers& keys_;
-  batch_map batches_;
+  batch_ledger& ledger_;
+  std::list<batch> running_;
 };
 
 }  // namespace troupe::cluster

@@ -8,6 +8,11 @@ namespace troupe::cluster {
 namespace {
 
 using google::protobuf::io::CodedOutputStream;
+#if GOOGLE_PROTOBUF_VERSION < 4'022'000
+using parsed_bytes = google::protobuf::StringPiece;
+#else
+using parsed_bytes = absl::string_view;
+#endif
 
 constexpr std::size_t max_hello_bytes = max_record_bytes + 1024;
 constexpr std::size_t max_backlog_messages = 4;  // of the largest size
@@ -102,17 +107,21 @@ void link_stream::receive(std::string_view bytes, time_point now) {
   stream_.receive(bytes);
 }
 
-result<std::optional<std::size_t>> link_stream::next(wire::Frame& frame) {
+result<std::optional<std::string_view>> link_stream::next() {
   stream_.set_time(traffic_.last_input);
-  const auto message = stream_.next(has_greeted_ ? own_limit_ : max_hello_bytes);
-  if (!message) return message.error();
-  const std::optional<std::string_view>& bytes = *message;
-  if (!bytes) return std::nullopt;
-  if (!frame.ParseFromArray(bytes->data(), static_cast<int>(bytes->size())))
-    return error{errc::bad_input, "it sent a frame that is no Protobuf"};
+  return stream_.next(has_greeted_ ? own_limit_ : max_hello_bytes);
+}
+
+bool link_stream::has_field(std::string_view bytes, int field) {
+  return !bytes.empty() && static_cast<std::uint8_t>(bytes.front()) == tag_of(field);
+}
+
+error link_stream::parse(std::string_view bytes, wire::Frame& frame) {
+  if (!frame.ParseFrom<wire::Frame::kMergePartial>(parsed_bytes(bytes.data(), bytes.size())))
+    return {errc::bad_input, "it sent a frame that is no Protobuf"};
   has_greeted_ |= is_outgoing_ ? frame.has_welcome() : frame.has_hello();
   clock_.receive(frame, traffic_.last_input);
-  return bytes->size();
+  return {};
 }
 
 link_traffic link_stream::traffic() const {

@@ -28,9 +28,13 @@ class link_stream {
   [[nodiscard]] bool is_full() const noexcept;
 
   void receive(std::string_view bytes, time_point now);
-  /// Reads the next frame, and returns its size, or `nullopt` if it has not arrived completely. After an error the stream
-  /// is useless.
-  [[nodiscard]] result<std::optional<std::size_t>> next(wire::Frame& frame);
+  /// The bytes of the next frame, or `nullopt` if it has not arrived completely. `parse` must follow. After an error of either,
+  /// the stream is useless.
+  [[nodiscard]] result<std::optional<std::string_view>> next();
+  /// The frame may have an empty message, whose memory it uses.
+  [[nodiscard]] error parse(std::string_view bytes, wire::Frame& frame);
+  /// Whether the bytes of a frame begin with this field.
+  [[nodiscard]] static bool has_field(std::string_view bytes, int field);
 
   [[nodiscard]] link_traffic traffic() const;
 
@@ -54,7 +58,7 @@ class link_stream {
   link_traffic traffic_;
 };
 
-/// For an error of `link_stream::next`.
+/// For an error of `link_stream::next` or `parse`.
 [[nodiscard]] objection objection_to(const error& problem);
 
 }  // namespace troupe::cluster

@@ -36,6 +36,22 @@ class send_group : public interface {
   virtual void end(std::size_t count, const error& problem) = 0;
 };
 
+/// The process that gets a batch.
+struct batch_receiver {
+  std::string member = {};
+  std::uint64_t node_id = 0;
+  bool is_repeatable = false;  // Another process may get it after a loss.
+};
+
+/// The first attempt at a batch, which a link has made.
+struct begun_batch {
+  std::uint64_t id = 0;
+  time_point deadline;
+  batch_receiver receiver;
+  std::size_t count = 0;  // of its sends
+  wire::Reply reply = {};
+};
+
 struct call_request {
   wire::Call call;  // If it has a target, no other member is chosen.
   time_point deadline;
@@ -62,7 +78,29 @@ struct call_request {
   std::shared_ptr<void> order_mark = {};
   std::shared_ptr<send_group> sends =
       {};  // for `outgoing_sends`; `call` has what they have in common
+  std::shared_ptr<begun_batch> begun = {};  // of those sends
+
+  /// Like that of a Protobuf message: `call` keeps its memory.
+  void Clear();  // NOLINT(readability-identifier-naming)
 };
+
+inline void call_request::Clear() {
+  call.Clear();
+  done = nullptr;
+  hedge_after = {};
+  hedge_budget = resilience::retry_budget::extra::hedge;
+  cancels_if_local = has_one_attempt = runs_locally = prefers_local = spills = false;
+  uses_routing_key = false;
+  may_be_relayed = true;
+  if (local_rejection) local_rejection = {};
+  cancel = {};
+  observer.reset();
+  on_chunk = nullptr;
+  after_send = earlier_losses = 0;
+  order_mark.reset();
+  sends.reset();
+  begun.reset();
+}
 
 using sequence_set = std::set<std::pair<std::uint64_t, std::uint64_t>>;  // by the hashes of keys
 

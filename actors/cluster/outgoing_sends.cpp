@@ -26,21 +26,6 @@ const provider* only_receiver(const wire::Call& call, const service_placement& p
   return found;
 }
 
-void add_sends(wire::SendBatch& batch, std::deque<queued_send>& sends, std::size_t max_count,
-               const std::string& member, time_point now) {
-  constexpr std::size_t bytes_of_ids = 64;
-  std::size_t bytes = 0;
-  for (std::size_t index = 0; index < std::min(max_count, sends.size()); ++index) {
-    queued_send& send = sends[index];
-    bytes += send.bytes + bytes_of_ids;
-    if (index > 0 && bytes > max_bytes_of_sends) return;
-    wire::SendBatch::Send& added = *batch.add_sends() = send.content;
-    if (!send.observer) continue;
-    send.span = send.observer->begin(member, now);
-    added.mutable_position()->set_span(send.span);
-  }
-}
-
 errc code_of_send(std::size_t index, const wire::Reply& reply) {
   const std::size_t succeeded = reply.batch().succeeded();
   if (index < succeeded) return errc::none;
@@ -55,9 +40,56 @@ std::size_t sends_in(const wire::BatchOutcome& outcome) {
 
 }  // namespace
 
+std::optional<batch_receiver> batch_receiver_of(const provider& target) {
+  if (!target.offer->knows_send_batches() || stores_keys(target)) return std::nullopt;
+  return batch_receiver{target.node->name(), target.node->record.node_id(),
+                        target.offer->repeatable() && !can_be_watched(*target.offer)};
+}
+
+wire::SendBatch& make_batch(wire::Call& call, const batch_receiver& receiver,
+                            std::deque<queued_send>& sends, std::size_t max_count, time_point now) {
+  constexpr std::size_t bytes_of_ids = 64;
+  call.set_target(receiver.member);
+  wire::SendBatch& batch = *call.mutable_batch();
+  batch.set_signature(call.signature());
+  call.set_signature("sends");
+  batch.set_receiver(receiver.node_id);
+  std::size_t bytes = 0;
+  for (std::size_t index = 0; index < std::min(max_count, sends.size()); ++index) {
+    queued_send& send = sends[index];
+    bytes += send.bytes + bytes_of_ids;
+    if (index > 0 && bytes > max_bytes_of_sends) break;
+    wire::SendBatch::Send& added = *batch.add_sends();
+    added.MergeFrom(send.content);
+    if (!send.observer) continue;
+    send.span = send.observer->begin(receiver.member, now);
+    added.mutable_position()->set_span(send.span);
+  }
+  return batch;
+}
+
+void add_confirmations(wire::SendBatch& batch, std::vector<std::uint64_t>& confirmed) {
+  for (; !confirmed.empty() && std::cmp_less(batch.confirmed_size(), max_batch_sends);
+       confirmed.pop_back())
+    batch.add_confirmed(confirmed.back());
+}
+
+void end_spans(const std::deque<queued_send>& sends, std::size_t count, const wire::Reply& reply,
+               time_point now) {
+  for (std::size_t index = 0; index < count; ++index) {
+    if (const queued_send& send = sends[index]; send.observer)
+      send.observer->end(send.span, code_of_send(index, reply), reply.has_batch(), now);
+  }
+}
+
 void outgoing_sends::start(call_request&& request) {
   std::deque<queued_send>& sends = request.sends->close();
-  attempt(open_.insert(open_.end(), {.request = std::move(request), .sends = sends}));
+  const std::shared_ptr<const begun_batch> begun = std::move(request.begun);
+  const auto open = open_.insert(open_.end(), {.request = std::move(request), .sends = sends});
+  if (!begun) return attempt(open);
+  turn& current = open->current.emplace(
+      turn{.batch = begun->id, .deadline = begun->deadline, .receiver = begun->receiver});
+  receive(open, current, begun->count, begun->reply);
 }
 
 bool outgoing_sends::advance() {
@@ -72,20 +104,19 @@ void outgoing_sends::forget_gone_members() {
   });
 }
 
-const provider* outgoing_sends::batch_receiver_for(const wire::Call& call) const {
+std::optional<batch_receiver> outgoing_sends::batch_receiver_for(const wire::Call& call) const {
   const service_placement* const placement = parts_.directory.find(call.service());
   if (placement == nullptr || parts_.members.self().record.state() == wire::Member::JOINING)
-    return nullptr;
+    return std::nullopt;
   const provider* const found = only_receiver(call, *placement);
-  return found != nullptr && found->offer->knows_send_batches() && !stores_keys(*found) ? found
-                                                                                        : nullptr;
+  return found == nullptr ? std::nullopt : batch_receiver_of(*found);
 }
 
 bool outgoing_sends::is_still_served(const turn& current, const std::string& service) const {
   const service_placement* const placement = parts_.directory.find(service);
   return placement != nullptr &&
          std::ranges::any_of(placement->providers, [&](const provider& candidate) {
-           return candidate.node->record.node_id() == current.node_id;
+           return candidate.node->record.node_id() == current.receiver.node_id;
          });
 }
 
@@ -103,7 +134,7 @@ void outgoing_sends::attempt(position open) {
   const time_point now = parts_.context.now;
   turn& current =
       open->current ? *open->current
-                    : open->current.emplace(turn{.batch = ++last_batch_,
+                    : open->current.emplace(turn{.batch = last_batch_ += 2,
                                                  .deadline = now + duration(call.remaining_ns())});
   if (now >= current.deadline) {
     const error& reason = current.wait_reason;
@@ -111,16 +142,15 @@ void outgoing_sends::attempt(position open) {
                    caused_by(reason.cause, {errc::unavailable, reason.text}));
   }
   if (current.unsettled > 0 && !is_still_served(current, call.service())) {
-    if (!current.is_repeatable) return give_up(open, current.unsettled, lost_link(current.member));
+    if (!current.receiver.is_repeatable)
+      return give_up(open, current.unsettled, lost_link(current.receiver.member));
     open->repeated = current.unsettled;
   }
   if (open->repeated > 0) return send_alone(open, current);
   if (current.unsettled == 0) {
-    const provider* const receiver = batch_receiver_for(call);
-    if (receiver == nullptr || current.is_too_large) return send_alone(open, current);
-    current.member = receiver->node->name();
-    current.node_id = receiver->node->record.node_id();
-    current.is_repeatable = receiver->offer->repeatable() && !can_be_watched(*receiver->offer);
+    std::optional<batch_receiver> receiver = batch_receiver_for(call);
+    if (!receiver || current.is_too_large) return send_alone(open, current);
+    current.receiver = *std::move(receiver);
   }
   send_batch(open, current);
 }
@@ -147,19 +177,12 @@ void outgoing_sends::send_alone(position open, turn& current) {
 // A further attempt brings only the first send. That is enough to learn the outcome of all.
 void outgoing_sends::send_batch(position open, turn& current) {
   wire::Call call = open->request.call;
-  call.set_target(current.member);
-  wire::SendBatch& batch = *call.mutable_batch();
-  batch.set_signature(std::exchange(*call.mutable_signature(), "sends"));
+  wire::SendBatch& batch = make_batch(call, current.receiver, open->sends,
+                                      current.pauses > 0 ? 1 : open->window, parts_.context.now);
   batch.set_sender(parts_.members.self().record.node_id());
-  batch.set_receiver(current.node_id);
   batch.set_id(current.batch);
   batch.set_losses(current.losses);
-  std::vector<std::uint64_t>& confirmed = confirmed_[current.member];
-  for (; !confirmed.empty() && std::cmp_less(batch.confirmed_size(), max_batch_sends);
-       confirmed.pop_back())
-    batch.add_confirmed(confirmed.back());
-  add_sends(batch, open->sends, current.pauses > 0 ? 1 : open->window, current.member,
-            parts_.context.now);
+  add_confirmations(batch, confirmed_[current.receiver.member]);
   const auto count = static_cast<std::size_t>(batch.sends_size());
   parts_.calls.start(
       {.call = std::move(call),
@@ -172,11 +195,7 @@ void outgoing_sends::send_batch(position open, turn& current) {
 
 void outgoing_sends::receive(position open, turn& current, std::size_t count,
                              const wire::Reply& reply) {
-  for (std::size_t index = 0; index < count; ++index) {
-    if (const queued_send& send = open->sends[index]; send.observer)
-      send.observer->end(send.span, code_of_send(index, reply), reply.has_batch(),
-                         parts_.context.now);
-  }
+  end_spans(open->sends, count, reply, parts_.context.now);
   error problem = error_in(reply);
   if (reply.has_batch() || !reply.not_run()) current.unsettled = std::max(current.unsettled, count);
   if (reply.has_batch() || !problem) return settle(open, current, reply.batch());
@@ -197,15 +216,15 @@ void outgoing_sends::receive(position open, turn& current, std::size_t count,
 void outgoing_sends::settle(position open, turn& current, const wire::BatchOutcome& outcome) {
   const std::size_t tried = sends_in(outcome);
   if (tried == 0 || tried > current.unsettled) {
-    return give_up(
-        open, current.unsettled,
-        {errc::internal, concat({current.member, " has confirmed other sends than it was given"})});
+    return give_up(open, current.unsettled,
+                   {errc::internal, concat({current.receiver.member,
+                                            " has confirmed other sends than it was given"})});
   }
   current.unsettled = 0;
   const bool is_rejected = outcome.has_failure() && comes_again(outcome.failure());
   if (is_rejected && tried == 1) return pause(open, current, error_in(outcome.failure()));
-  if (current.losses == 0) confirmed_[current.member].push_back(current.batch);
-  if (current.member != parts_.members.self().name())
+  if (current.losses == 0) confirmed_[current.receiver.member].push_back(current.batch);
+  if (current.receiver.member != parts_.members.self().name())
     parts_.context.count(event::call_sent, tried - 1);
   open->window = std::min(2 * tried, max_batch_sends);
   open->request.sends->end(outcome.succeeded(), {});

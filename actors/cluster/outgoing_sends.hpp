@@ -9,6 +9,17 @@
 
 namespace troupe::cluster {
 
+/// `nullopt` if it takes each send alone.
+[[nodiscard]] std::optional<batch_receiver> batch_receiver_of(const provider& target);
+/// Turns a copy of the call of a group into one that brings its first sends. Returns the batch, which still lacks its ids.
+wire::SendBatch& make_batch(wire::Call& call, const batch_receiver& receiver,
+                            std::deque<queued_send>& sends, std::size_t max_count, time_point now);
+/// Takes as many as a batch may have.
+void add_confirmations(wire::SendBatch& batch, std::vector<std::uint64_t>& confirmed);
+/// For the first `count` sends, whose batch has got this reply.
+void end_spans(const std::deque<queued_send>& sends, std::size_t count, const wire::Reply& reply,
+               time_point now);
+
 /// Delivers the sends of a `send_group` in their order. They travel in batches, of which one is under way.
 /// A stored key, a service that several members run, and an older member get one call for each.
 ///
@@ -34,11 +45,9 @@ class outgoing_sends {
   struct turn {
     std::uint64_t batch = 0;
     time_point deadline;
-    std::string member = {};  // that got the latest attempt, with its node id
-    std::uint64_t node_id = 0;
+    batch_receiver receiver = {};  // of the latest attempt
     std::size_t unsettled = 0;  // sends that this member may have begun. No other one may get them.
-    bool is_repeatable = false;  // in another process
-    bool is_too_large = false;   // for a batch
+    bool is_too_large = false;  // for a batch
     std::uint32_t losses = 0;
     std::uint32_t pauses = 0;
     error wait_reason = {};
@@ -52,7 +61,7 @@ class outgoing_sends {
   };
   using position = std::list<delivery>::iterator;
 
-  [[nodiscard]] const provider* batch_receiver_for(const wire::Call& call) const;
+  [[nodiscard]] std::optional<batch_receiver> batch_receiver_for(const wire::Call& call) const;
   [[nodiscard]] bool is_still_served(const turn& current, const std::string& service) const;
   void attempt(position open);
   void send_alone(position open, turn& current);
@@ -69,7 +78,7 @@ class outgoing_sends {
   std::list<delivery> open_;
   std::multimap<time_point, position> due_;
   std::map<std::string, std::vector<std::uint64_t>> confirmed_;  // by member, for its next batch
-  std::uint64_t last_batch_ = 0;
+  std::uint64_t last_batch_ = 0;                                 // The odd numbers are for links.
 };
 
 }  // namespace troupe::cluster

@@ -12,9 +12,11 @@ from systems import NAMES, prepare
 
 # The most that Troupe may take, as a multiple of plain CAF.
 LIMITS = {
-    "calls": 1.3,
-    "calls_keys": 1.3,
-    "sends_key": 1.1,
+    "calls": 0.6,
+    "calls_keys": 0.6,
+    "sends": 0.8,
+    "sends_key": 0.8,
+    "sends_keys": 3,
 }
 WARM_UP_MESSAGES, MESSAGES, ROUNDS = 1000, 4000, 3
 SLOWDOWN = 30  # of the clock; the nodes still need their timers to join

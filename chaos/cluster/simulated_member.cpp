@@ -158,9 +158,10 @@ void simulated_member::read(std::uint64_t socket, std::string_view bytes) {
   if (streams_.contains(socket)) streams_.at(socket).receive(bytes, world_.events.now());
   while (streams_.contains(socket)) {
     cluster::wire::Frame frame;
-    const auto size = streams_.at(socket).next(frame);
-    if (!size) return state_.links().reject(socket, cluster::objection_to(size.error()));
-    if (!*size) return flush(socket);
+    const auto next = streams_.at(socket).next();
+    if (next && !*next) return flush(socket);
+    if (const error problem = next ? streams_.at(socket).parse(**next, frame) : next.error())
+      return state_.links().reject(socket, cluster::objection_to(problem));
     state_.links().received(socket, std::move(frame));
   }
 }

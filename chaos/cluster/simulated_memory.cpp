@@ -6,7 +6,8 @@ using cluster::key_edit;
 using cluster::wire::Reply;
 
 void simulated_memory::reply_later(cluster::reply_callback done, Reply reply) const {
-  deps_.post([done = std::move(done), reply = std::move(reply)]() mutable { done(std::move(reply)); });
+  deps_.post(
+      [done = std::move(done), reply = std::move(reply)]() mutable { done(std::move(reply)); });
 }
 
 simulated_memory::cell_ptr simulated_memory::find_or_add(const std::string& key) {
@@ -51,15 +52,14 @@ void simulated_memory::run_first(const cell_ptr& key) {
     return end_first(key, cluster::rejected({errc::deadline_exceeded, "the key was busy"}));
   if (call.needs_state() && !key->record.bytes)
     return end_first(key, cluster::rejected(unwanted_notice()));
-  deps_.services.execute(
-      std::move(call), deadline, {.bytes = key->record.bytes}, {},
-      [this, key, start](Reply&& reply, cluster::key_state&& changed) {
-        if (key->is_cleared) return;
-        key->busy_time += deps_.context.now - start;
-        key->record.version += changed.bytes ? 1U : 0U;
-        if (changed.bytes) key->record.bytes = std::move(changed.bytes);
-        end_first(key, std::move(reply));
-      });
+  deps_.services.execute(std::move(call), deadline, {.bytes = key->record.bytes}, {},
+                         [this, key, start](Reply&& reply, cluster::key_state&& changed) {
+                           if (key->is_cleared) return;
+                           key->busy_time += deps_.context.now - start;
+                           key->record.version += changed.bytes ? 1U : 0U;
+                           if (changed.bytes) key->record.bytes = std::move(changed.bytes);
+                           end_first(key, std::move(reply));
+                         });
 }
 
 void simulated_memory::end_first(const cell_ptr& key, Reply reply) {

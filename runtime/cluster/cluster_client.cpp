@@ -44,19 +44,21 @@ destination destination_for(const local_service& local, const desired_state& des
              : destination::this_node;
 }
 
-/// Returns a call with everything but its key and its payload.
-wire::Call make_call(const std::string& service, const detail::service_codecs& codecs,
-                     const detail::outgoing_request& request) {
+/// Gives an empty call everything but its payload.
+void fill_call(wire::Call& call, const cluster_client::target& target, const std::string& key,
+               const detail::outgoing_request& request) {
   const auto& attributes = detail::or_defaults(request.attributes);
   const auto priority = attributes.priority;
-  wire::Call call;
-  call.set_service(service);
-  call.set_signature(codecs.signature());
+  call.set_service(target.service);
+  call.set_signature(target.signature);
+  if (!key.empty()) call.set_key(key);
+  if (!target.calls.member.empty()) call.set_target(target.calls.member);
+  call.set_to_spawned(target.is_spawned);
   call.set_request_id(request.id.value);
   call.set_trace_high(request.trace.high);
   call.set_trace_low(request.trace.low);
   set_origin(call, request.origin);
-  if (!request.attributes) return call;  // Protobuf allocates for an empty text, too.
+  if (!request.attributes) return;  // Protobuf allocates for an empty text, too.
   call.set_caller(attributes.caller);
   call.set_routing_key(attributes.routing_key);
   call.set_version(attributes.version);
@@ -68,7 +70,6 @@ wire::Call make_call(const std::string& service, const detail::service_codecs& c
   }
   if (priority == call_priority::background) call.set_priority(wire::Call::BACKGROUND);
   if (priority == call_priority::urgent) call.set_priority(wire::Call::URGENT);
-  return call;
 }
 
 /// Whether the way to another node is to blame, and not the service there.
@@ -105,10 +106,9 @@ bool is_streamed(const detail::outgoing_request& request) {
   return request.attributes && request.attributes->stream;
 }
 
-/// Is empty unless the call has a reader for the chunks of this service.
+/// For a streamed call. It is empty unless the reader is for the chunks of this service.
 chunk_callback decoding_writer(const std::shared_ptr<const cluster_client::target>& target,
                                const detail::outgoing_request& request) {
-  if (!is_streamed(request)) return {};
   const std::shared_ptr<detail::chunk_sink>& sink = request.attributes->stream;
   const std::type_info* const type = target->codecs.response.type;
   const std::uint32_t attempt = sink->attempt();
@@ -158,24 +158,22 @@ void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target
     return deliver_reply(*target, {}, detail::not_run(payload.error()), spilled.get(),
                          std::move(done));
   using extra = resilience::retry_budget::extra;
-  call_request sent{.call = make_call(target->service, target->codecs, request),
-                    .deadline = request.deadline,
-                    .done = {},
-                    .hedge_after = is_streamed(request) ? duration{0} : target->calls.hedge_after,
-                    .hedge_budget = target->calls.hedges_as_retries ? extra::retry : extra::hedge,
-                    .cancels_if_local = target->calls.cancels_if_local,
-                    .runs_locally = chosen != destination::decided_by_cluster,
-                    .prefers_local = chosen == destination::this_node,
-                    .spills = chosen == destination::member_with_room,
-                    .uses_routing_key = target->uses_routing_key,
-                    .local_rejection = std::move(local_rejection),
-                    .cancel = detail::or_defaults(request.attributes).cancel,
-                    .on_chunk = decoding_writer(target, request)};
+  recycled<call_request> owned = make_recycled<call_request>(payload->size() + key.size());
+  call_request& sent = *owned;
+  sent.deadline = request.deadline;
+  if (!is_streamed(request)) sent.hedge_after = target->calls.hedge_after;
+  if (target->calls.hedges_as_retries) sent.hedge_budget = extra::retry;
+  sent.cancels_if_local = target->calls.cancels_if_local;
+  sent.runs_locally = chosen != destination::decided_by_cluster;
+  sent.prefers_local = chosen == destination::this_node;
+  sent.spills = chosen == destination::member_with_room;
+  sent.uses_routing_key = target->uses_routing_key;
+  if (local_rejection) sent.local_rejection = std::move(local_rejection);
+  if (request.attributes) sent.cancel = request.attributes->cancel;
+  if (is_streamed(request)) sent.on_chunk = decoding_writer(target, request);
   wire::Call& call = sent.call;
-  if (!key.empty()) call.set_key(key);
+  fill_call(call, *target, key, request);
   const auto awaiting = link_to_awaiting_key(call);
-  call.set_target(target->calls.member);
-  call.set_to_spawned(target->is_spawned);
   call.set_payload(*std::move(payload));
   auto spans = hop_spans::start(target->hub->traces, request.trace, call);
   // The attributes may hold what forwards a cancellation.
@@ -192,7 +190,7 @@ void send_to_cluster(const std::shared_ptr<const cluster_client::target>& target
     deliver_reply(*target, reply, std::move(problem), spilled.get(), std::move(callback));
   };
   sent.observer = std::move(spans);
-  target->hub->call(std::move(sent));
+  target->hub->call(std::move(owned));
   if (open_messages& messages = target->hub->messages; messages.sends() > 0)
     messages.note_call(open_messages::receiver_hash(target->service, key));
 }
@@ -277,19 +275,13 @@ error post_to_cluster(const cluster_client::target& target, const std::string& k
   if (!target.codecs.is_serializable()) return removed_service(target.service);
   result<std::string> payload = encode(target.codecs.request, request.content);
   if (!payload) return payload.error();
-  const auto make = [&] {
-    wire::Call call = make_call(target.service, target.codecs, request);
-    call.set_key(key);
-    call.set_target(target.calls.member);
-    call.set_to_spawned(target.is_spawned);
-    return call;
-  };
+  const auto fill = [&](wire::Call& call) { fill_call(call, target, key, request); };
   return start_send(target.hub,
                     {.service = target.service,
                      .key = key,
                      .member = target.calls.member,
                      .codecs = target.codecs},
-                    *std::move(payload), request, mode, std::cref(make));
+                    *std::move(payload), request, mode, std::cref(fill));
 }
 
 /// Returns `nullopt` if the send must go through the cluster. Otherwise its receiver has counted an error.

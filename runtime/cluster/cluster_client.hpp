@@ -16,6 +16,7 @@ class cluster_client final : public detail::standalone_client, public detail::dr
     call_options calls;
     bool uses_routing_key = false;  // see `by_routing_key`
     bool is_spawned = false;        // Its keys are actors that stay on `calls.member`.
+    std::string signature = codecs.signature();
   };
 
   explicit cluster_client(std::shared_ptr<const target> called, std::string key = {})

@@ -46,7 +46,8 @@ cluster_driver::cluster_driver(dependencies deps)
               .now = deps.now,
               .clock = wall_clock(hub_->system_clock_offset()),
               .sent_slots = links_.home()->sent_slots,
-              .served_slots = links_.home()->served_slots},
+              .served_slots = links_.home()->served_slots,
+              .batches = links_.home()->batches},
              hub_->identity),
       owner_(concat(
           {hub_->identity.name, "#", hex_number(state_.members().self().record.node_id())})) {

@@ -41,7 +41,8 @@ class cluster_driver final : private local_services, private lease_store {
     });
     links_.end_run();
     publish(now);
-    return alarm_.set(std::min(state_.next_due(), links_.next_due()), now, std::chrono::microseconds(200));
+    return alarm_.set(std::min(state_.next_due(), links_.next_due()), now,
+                      std::chrono::microseconds(200));
   }
   /// To be called in the `run` for each such timer.
   void timer_rang() { alarm_.rang(state_.context().now); }

@@ -16,10 +16,22 @@ bool is_plain(const call_request& request) {
 }
 
 /// Returns false if the call is left to the actor.
+bool start_sends_on_link(const cluster_hub& hub, const std::shared_ptr<pending_call>& pending) {
+  call_request& request = pending->request;
+  const auto routes = hub.routes.get();
+  const route* const target = routes->find_for_batch(request.call);
+  if (target != nullptr && !request.cancel.stop_possible() && !request.call.needs_state() &&
+      target->way->home().sends.start(pending))
+    return true;
+  request.order_mark = hub.order_mark(request.call.service(), request.call.key());
+  return false;
+}
+
+/// The same for a call.
 bool start_on_link(const cluster_hub& hub, const std::shared_ptr<pending_call>& pending) {
   call_request& request = pending->request;
   wire::Call& call = request.call;
-  if (request.sends || request.runs_locally) return false;
+  if (request.runs_locally) return false;
   const auto routes = hub.routes.get();
   const service_routes* const found = routes->find(call.service());
   if (found != nullptr && !found->has_one_receiver(call)) return false;
@@ -108,6 +120,11 @@ void cluster_hub::offer(local_service service) {
 }
 
 void cluster_hub::call(call_request&& request) const {
+  call(recycled<call_request>(std::make_unique<call_request>(std::move(request)).release()));
+}
+
+void cluster_hub::call(recycled<call_request> owned) const {
+  call_request& request = *owned;
   // This bounds the actor's mailbox. Sends have a bound of their own.
   const bool has_reserve =
       call_slots::slot_of(request.call).is_awaited || request.call.priority() == wire::Call::URGENT;
@@ -115,9 +132,9 @@ void cluster_hub::call(call_request&& request) const {
   if (!request.call.one_way() &&
       open_calls->value() >= factor * settings.max_calls + messages.sends())
     return request.done(rejected(call_slots::full_error()));
-  auto pending = std::make_shared<pending_call>(std::move(request), open_calls);
+  auto pending = std::make_shared<pending_call>(std::move(owned), open_calls);
   const auto permit = host->enter_nested();
-  if (!permit || start_on_link(*this, pending)) return;
+  if (!permit || (request.sends ? start_sends_on_link : start_on_link)(*this, pending)) return;
   if (const caf::actor receiver = actor.get()) {
     caf::anon_send(receiver, cluster_task{[pending = std::move(pending), counted = posts->add(),
                                            address = receiver.address()](cluster_state& state) {
@@ -128,9 +145,9 @@ void cluster_hub::call(call_request&& request) const {
 
 std::shared_ptr<void> cluster_hub::order_mark(std::string_view service, std::string_view key) const {
   const std::uint64_t receiver = open_messages::receiver_hash(service, key);
-  messages.add_call(receiver);
+  messages.add_mark(receiver);
   return {&messages, [self = shared_from_this(), receiver](void* /*messages*/) {
-            self->messages.remove_call(receiver);
+            self->messages.remove_mark(receiver);
           }};
 }
 

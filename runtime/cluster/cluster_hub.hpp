@@ -13,6 +13,7 @@
 #include "runtime/cluster/open_messages.hpp"
 #include "runtime/cluster/paced_tasks.hpp"
 #include "runtime/cluster/quarantine/node_quarantine.hpp"
+#include "runtime/cluster/recycled.hpp"
 #include "runtime/cluster/tls.hpp"
 #include "runtime/node/simulated_process.hpp"
 
@@ -68,6 +69,7 @@ struct cluster_hub : std::enable_shared_from_this<cluster_hub> {
   /// Calls `request.done` exactly once, and never on the thread of the links. Any thread may stop
   /// `request.cancel`, and take a chunk.
   void call(call_request&& request) const;
+  void call(recycled<call_request> request) const;
   /// Later messages to this receiver go through the actor for as long as the result exists.
   [[nodiscard]] std::shared_ptr<void> order_mark(std::string_view service, std::string_view key) const;
   /// Counts the sends of this node to that service which have failed.

@@ -79,7 +79,7 @@ class open_send_group final : public send_group {
 
 error start_send(const std::shared_ptr<const cluster_hub>& hub, const send_address& address,
                  std::string payload, const detail::outgoing_request& request,
-                 detail::send_mode mode, const std::function<wire::Call()>& make_call) {
+                 detail::send_mode mode, const std::function<void(wire::Call&)>& fill_call) {
   if (address.key.size() > incoming_calls::max_key_bytes)
     return {errc::too_large, "a key has at most 512 bytes"};
   if (payload.size() > hub->settings.message_limit_bytes)
@@ -103,18 +103,20 @@ error start_send(const std::shared_ptr<const cluster_hub>& hub, const send_addre
 
   const auto group =
       std::make_shared<open_send_group>(hub, address, receiver, request, std::move(send));
-  wire::Call call = make_call();
+  recycled<call_request> sent = make_recycled<call_request>(address.key.size());
+  wire::Call& call = sent->call;
+  fill_call(call);
   call.clear_request_id();
   call.clear_trace_high();
   call.clear_trace_low();
   call.set_one_way(true);
   call.set_needs_state(needs_state);
   call.set_remaining_ns((request.deadline - request.sent).count());
-  hub->call({.call = std::move(call),
-             .deadline = request.deadline,
-             .done = [group](const wire::Reply& reply) { group->finish(error_in(reply)); },
-             .cancel = cancel,
-             .sends = group});
+  sent->deadline = request.deadline;
+  sent->done = [group](const wire::Reply& reply) { group->finish(error_in(reply)); };
+  sent->cancel = cancel;
+  sent->sends = group;
+  hub->call(std::move(sent));
   hub->messages.note_group(receiver, *admitted, may_join ? group : nullptr);
   return {};
 }

@@ -11,11 +11,11 @@ struct send_address {
   const detail::service_codecs& codecs;
 };
 
-/// Gives a send to the cluster's actor, and counts its failure from then on. It calls `make_call` unless the send can join
+/// Gives a send to the cluster, and counts its failure from then on. It calls `fill_call` unless the send can join
 /// those before it. That call is complete but for its payload, and for what makes it a send.
 [[nodiscard]] error start_send(const std::shared_ptr<const cluster_hub>& hub,
                                const send_address& address, std::string payload,
                                const detail::outgoing_request& request, detail::send_mode mode,
-                               const std::function<wire::Call()>& make_call);
+                               const std::function<void(wire::Call&)>& fill_call);
 
 }  // namespace troupe::cluster

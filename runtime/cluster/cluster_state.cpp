@@ -37,9 +37,10 @@ wire::Member first_record(cluster_context& context, const node_identity& identit
 cluster_context with_watched_store(cluster_context context, store_watch& watch) {
   auto& [settings, peers, services, store, log, random, now, clock, protocol, interval, counters,
          system_clock_offset, store_generation, generation_seen, keys_due, sent_slots,
-         served_slots] = context;
+         served_slots, batches] = context;
   if (!sent_slots) sent_slots = std::make_shared<call_slots>(settings);
   if (!served_slots) served_slots = std::make_shared<call_slots>(settings);
+  if (!batches) batches = std::make_shared<batch_ledger>(settings);
   return {.settings = std::move(settings),
           .peers = peers,
           .services = services,
@@ -56,7 +57,8 @@ cluster_context with_watched_store(cluster_context context, store_watch& watch) 
           .generation_seen = generation_seen,
           .keys_due = keys_due,
           .sent_slots = std::move(sent_slots),
-          .served_slots = std::move(served_slots)};
+          .served_slots = std::move(served_slots),
+          .batches = std::move(batches)};
 }
 
 wire::Frame quarantine_frame(const wire::Quarantine::Entry& entry) {

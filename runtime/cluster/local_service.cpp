@@ -99,6 +99,10 @@ class singleton_runner final : public detail::any_worker {
 }  // namespace
 
 detail::shared_attributes attributes_of(const wire::Call& call, const std::stop_token& cancel) {
+  if (call.caller().empty() && call.routing_key().empty() && !cancel.stop_possible() &&
+      call.version().empty() && call.trace_state().empty() && !call.has_identity() &&
+      !call.wants_version() && call.priority() == wire::Call::NORMAL)
+    return nullptr;
   call_attributes out{.caller = call.caller(),
                       .routing_key = call.routing_key(),
                       .cancel = cancel,

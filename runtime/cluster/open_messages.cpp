@@ -16,6 +16,12 @@ bool open_messages::has_any(std::uint64_t receiver) const {
   return by_receiver_.contains(receiver);
 }
 
+bool open_messages::has_marks(std::uint64_t receiver) const {
+  const std::lock_guard hold(lock_);
+  const auto found = by_receiver_.find(receiver);
+  return found != by_receiver_.end() && found->second.marks > 0;
+}
+
 void open_messages::after_last(std::uint64_t receiver, std::function<void()> action) {
   std::unique_lock hold(lock_);
   if (by_receiver_.contains(receiver)) return after_last_[receiver].swap(action);
@@ -23,9 +29,9 @@ void open_messages::after_last(std::uint64_t receiver, std::function<void()> act
   action();
 }
 
-void open_messages::add_call(std::uint64_t receiver) {
+void open_messages::add_mark(std::uint64_t receiver) {
   const std::lock_guard hold(lock_);
-  ++by_receiver_[receiver].messages;
+  ++by_receiver_[receiver].marks;
   ++total_;
 }
 
@@ -37,15 +43,15 @@ result<open_messages::admitted_send> open_messages::add_send(std::uint64_t recei
   amount& own = position->second;
   const bool may_wait = mode == detail::send_mode::if_room;
   const std::size_t divisor = may_wait ? 2 : 1;
-  if (std::max(sends(), 2 * own.messages) >= max_sends / divisor ||
+  if (std::max(sends(), 2 * own.sends) >= max_sends / divisor ||
       std::max(bytes_, 2 * own.bytes) >= max_bytes_ / divisor ||
-      (may_wait && own.messages >= enough_sends)) {
-    if (own.messages == 0) by_receiver_.erase(position);
+      (may_wait && own.sends >= enough_sends)) {
+    if (own.sends + own.marks == 0) by_receiver_.erase(position);
     return on_the_way({errc::overloaded,
                        "as many sends wait for the cluster as may: use send_when_ready",
                        std::chrono::milliseconds(100)});
   }
-  ++own.messages;
+  ++own.sends;
   own.bytes += bytes;
   bytes_ += bytes;
   ++sends_;
@@ -62,24 +68,25 @@ void open_messages::note_group(std::uint64_t receiver, const admitted_send& firs
   own.group = own.posts++ == first.posts ? group : nullptr;
 }
 
-void open_messages::remove(std::uint64_t receiver, std::size_t count, std::size_t bytes) {
+void open_messages::remove(std::uint64_t receiver, std::size_t amount::*kind, std::size_t count,
+                           std::size_t bytes) {
   std::unique_lock hold(lock_);
   amount& own = by_receiver_.at(receiver);
   own.bytes -= bytes;
   bytes_ -= bytes;
   total_ -= count;
-  own.messages -= count;
-  if (own.messages > 0) return;
+  own.*kind -= count;
+  if (own.sends + own.marks > 0) return;
   by_receiver_.erase(receiver);
   const auto action = after_last_.extract(receiver);
   hold.unlock();
   if (action) action.mapped()();
 }
 
-void open_messages::remove_call(std::uint64_t receiver) { remove(receiver, 1, 0); }
+void open_messages::remove_mark(std::uint64_t receiver) { remove(receiver, &amount::marks, 1, 0); }
 
 void open_messages::remove_sends(std::uint64_t receiver, std::size_t count, std::size_t bytes) {
-  remove(receiver, count, bytes);
+  remove(receiver, &amount::sends, count, bytes);
   sends_ -= count;
 }
 

@@ -26,14 +26,16 @@ class open_messages {
 
   [[nodiscard]] static std::uint64_t receiver_hash(std::string_view service, std::string_view key);
   [[nodiscard]] bool has_any(std::uint64_t receiver) const;
+  /// Whether the actor has one that no link may overtake. See `cluster_hub::order_mark`.
+  [[nodiscard]] bool has_marks(std::uint64_t receiver) const;
   [[nodiscard]] bool empty() const noexcept { return total_ == 0; }
   [[nodiscard]] std::size_t sends() const noexcept { return sends_; }
 
   /// Calls `action` when the receiver has no open message, which may be at once. It replaces one that still waits.
   void after_last(std::uint64_t receiver, std::function<void()> action);
 
-  void add_call(std::uint64_t receiver);
-  void remove_call(std::uint64_t receiver);
+  void add_mark(std::uint64_t receiver);
+  void remove_mark(std::uint64_t receiver);
   struct admitted_send {
     std::shared_ptr<open_send_group> group;  // may be null
     std::uint64_t posts = 0;                 // for `note_group`
@@ -50,13 +52,15 @@ class open_messages {
 
  private:
   struct amount {
-    std::size_t messages = 0;
+    std::size_t sends = 0;
+    std::size_t marks = 0;
     std::size_t bytes = 0;
     std::uint64_t posts = 0;  // of groups and calls to the actor
     std::weak_ptr<open_send_group> group = {};
   };
 
-  void remove(std::uint64_t receiver, std::size_t count, std::size_t bytes);
+  void remove(std::uint64_t receiver, std::size_t amount::*kind, std::size_t count,
+              std::size_t bytes);
 
   const std::size_t max_bytes_;
   mutable std::mutex lock_;

@@ -5,8 +5,12 @@
 
 namespace troupe::cluster {
 
-pending_call::pending_call(call_request&& started, std::shared_ptr<detail::open_request_count> open)
-    : request(std::move(started)), done_(std::move(request.done)), open_(std::move(open)) {
+pending_call::pending_call(recycled<call_request> started,
+                           std::shared_ptr<detail::open_request_count> open)
+    : request(*started),
+      owned_(std::move(started)),
+      done_(std::move(request.done)),
+      open_(std::move(open)) {
   open_->add();
 }
 

@@ -4,6 +4,7 @@
 
 #include "actors/cluster/open_call.hpp"
 #include "runtime/cluster/ordered_jobs.hpp"
+#include "runtime/cluster/recycled.hpp"
 #include "runtime/service/calls/open_request_count.hpp"
 
 namespace troupe::cluster {
@@ -11,7 +12,7 @@ namespace troupe::cluster {
 /// Gives a call of this node its reply, even if its link or the cluster's actor ends with it. One thread has it at a time.
 class pending_call : public std::enable_shared_from_this<pending_call> {
  public:
-  pending_call(call_request&& started, std::shared_ptr<detail::open_request_count> open);
+  pending_call(recycled<call_request> started, std::shared_ptr<detail::open_request_count> open);
   ~pending_call();
   pending_call(const pending_call&) = delete;
   pending_call& operator=(const pending_call&) = delete;
@@ -21,13 +22,14 @@ class pending_call : public std::enable_shared_from_this<pending_call> {
   /// To be called on the cluster's actor. The request then uses its token, its chunks and its reply only there.
   [[nodiscard]] call_request take_for(const caf::actor_addr& actor);
 
-  call_request request;  // until the actor takes it
+  call_request& request;  // until the actor takes it
 
  private:
   void complete_off_links(wire::Reply&& reply);
   void forward_cancellation(const caf::actor_addr& actor);
   void forward_chunks(const caf::actor_addr& actor);
 
+  const recycled<call_request> owned_;
   reply_callback done_;
   std::shared_ptr<ordered_jobs> chunks_;  // null without a reader
   std::shared_ptr<detail::open_request_count> open_;

@@ -29,8 +29,9 @@ bool send_order::has_several_receivers(const wire::Call& call) const {
 
 void send_order::start(call_request&& request) {
   const wire::Call& call = request.call;
+  if (links_ != nullptr && links_->claim(call)) keep_place(call);
   if (!request.sends) {
-    if (!empty()) hold(request);
+    if (!receivers_.empty()) hold(request);
     return parts_.calls.start(std::move(request));
   }
   const std::uint64_t serial = ++last_serial_;
@@ -41,6 +42,24 @@ void send_order::start(call_request&& request) {
                               .serial = has_several_receivers(call) ? serial : 0});
   target->second.sends.push_back({serial, std::move(request)});
   if (is_new) ready_.emplace(serial, target);
+}
+
+send_order::position send_order::keep_place(const wire::Call& call) {
+  const position target = receivers_.try_emplace({call.service(), call.key(), call.target()}).first;
+  std::list<numbered_send>& sends = target->second.sends;
+  if (std::ranges::all_of(sends, &numbered_send::has_sends))
+    sends.push_back({++last_serial_, {}, false});
+  return target;
+}
+
+void send_order::take_over(std::vector<call_request> groups) {
+  const position target = keep_place(groups.front().call);
+  std::list<numbered_send>& sends = target->second.sends;
+  const auto place = std::ranges::find(sends, false, &numbered_send::has_sends);
+  const bool is_first = place == sends.begin();
+  for (call_request& group : groups) sends.insert(place, {place->serial, std::move(group)});
+  sends.erase(place);
+  if (is_first) begin_first(target);
 }
 
 void send_order::hold(call_request& request) {
@@ -63,10 +82,13 @@ void send_order::begin_first(position target) {
 
 void send_order::remove_first(position target) {
   auto& [sends, last_awaited] = target->second;
-  parts_.calls.resume(sends.front().serial);
+  const std::uint64_t serial = sends.front().serial;
+  if (sends.size() == 1 || std::next(sends.begin())->serial != serial) parts_.calls.resume(serial);
   sends.pop_front();
   if (sends.empty()) {
     receivers_.erase(target);
+  } else if (!sends.front().has_sends) {
+    return;
   } else if (sends.front().serial <= last_awaited) {
     begin_first(target);
   } else {

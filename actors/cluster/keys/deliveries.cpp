@@ -21,7 +21,7 @@ constexpr std::size_t max_waiting_names =
     100'000;  // in a lane; in the schedule, beyond the keys in memory
 constexpr std::size_t max_lanes = 1024;
 constexpr duration lane_period = std::chrono::seconds(1);
-constexpr std::uint32_t quiet_failures = 7;    // They take about as long as a change of the owners.
+constexpr std::uint32_t quiet_failures = 7;  // They take about as long as a change of the owners.
 
 void report_failed_send(key_troubles& troubles, key_entry& key, key_outbox::receiver& target,
                         const error& problem, const std::function<void(std::string_view)>& warn) {
@@ -304,10 +304,11 @@ void deliveries::begin_send(const lane_id& id, const std::shared_ptr<key_entry>&
   review(*key);
   set_origin(prepared.call, {.source = detail::call_origin::kind::outbox,
                              .is_repeated = id.history != record::untried});
-  parts_.calls.start({.call = std::move(prepared.call),
-                      .deadline = parts_.context.now + std::max(work_attempt_time, prepared.deadline),
-                      .done = std::move(done),
-                      .has_one_attempt = true});
+  parts_.calls.start(
+      {.call = std::move(prepared.call),
+       .deadline = parts_.context.now + std::max(work_attempt_time, prepared.deadline),
+       .done = std::move(done),
+       .has_one_attempt = true});
 }
 
 void deliveries::end_send(const open_send& sent, const wire::Reply& reply, bool is_refusal) {

@@ -23,7 +23,8 @@ void key_admission::set_rules(rules next) {
   wanted_.clear();
   if (!rules_.is_settled) return;
   first_versions_.clear();
-  std::erase_if(doubtful_, [this](const std::string& key) { return owns(key) && !is_on_its_way(key); });
+  std::erase_if(doubtful_,
+                [this](const std::string& key) { return owns(key) && !is_on_its_way(key); });
 }
 
 bool key_admission::admit(const std::string& key, bool has_state, bool may_begin) {

@@ -15,7 +15,8 @@ constexpr std::size_t keys_in_slice = 2048;  // It takes about a millisecond.
 constexpr duration pause_between_slices = std::chrono::microseconds(200);
 
 bool has_failed_timer(const detail::key_timers& timers) {
-  return std::ranges::any_of(timers, [](const auto& named) { return !named.second.reason.empty(); });
+  return std::ranges::any_of(timers,
+                             [](const auto& named) { return !named.second.reason.empty(); });
 }
 
 }  // namespace

@@ -49,9 +49,8 @@ bool steer_timer(detail::key_timers& timers, wire::Order::Kind order, const std:
   if (order == wire::Order::DROP_WORK) {
     timers.erase(found);
   } else {
-    found->second = {.due = now,
-                     .request = std::move(found->second.request),
-                     .period = found->second.period};
+    found->second = {
+        .due = now, .request = std::move(found->second.request), .period = found->second.period};
   }
   return true;
 }

@@ -110,8 +110,8 @@ void watch_table::count_abandoned() {
     const service_placement* const placement = parts_.directory.find(watcher.service());
     if (watch->second.local) continue;
     if (placement != nullptr && !placement->owners.empty() && !watch->second.record.cancels()) {
-      actors().count_losses(
-          watcher.service(), {errc::stopping, "a watch has ended with the node that had it"}, 1);
+      actors().count_losses(watcher.service(),
+                            {errc::stopping, "a watch has ended with the node that had it"}, 1);
     }
     erase(watch);
   }
@@ -280,7 +280,8 @@ void watch_table::miss_owner(position watch) {
       {errc::unavailable, concat({"no member runs the service '", record.service(), "' for it"})});
 }
 
-void watch_table::send_all(std::list<order_draft>& drafts, const std::shared_ptr<void>& order_mark) {
+void watch_table::send_all(std::list<order_draft>& drafts,
+                           const std::shared_ptr<void>& order_mark) {
   for (order_draft& draft : drafts) {
     open_watches_ += draft.ids.size();
     auto done = [this, kind = draft.call.order().kind(), ids = std::move(draft.ids),

@@ -13,14 +13,14 @@ class arrived_call final : public detail::remote_request,
                            public std::enable_shared_from_this<arrived_call> {
  public:
   arrived_call(std::shared_ptr<const local_service> service,
-               std::shared_ptr<const call_slots> slots, arriving_call&& arriving,
+               std::shared_ptr<const call_slots> slots, mailbox_call&& arriving,
                reply_callback done)
       : service_(std::move(service)),
         slots_(std::move(slots)),
         arrived_(std::move(arriving)),
         done_(std::move(done)) {}
 
-  [[nodiscard]] const wire::Call& call() const noexcept { return arrived_.call; }
+  [[nodiscard]] const wire::Call& call() const noexcept { return *arrived_.call; }
 
   void begin() {
     detail::any_result content = decode(service_->codecs.request, call().payload());
@@ -75,8 +75,8 @@ class arrived_call final : public detail::remote_request,
   detail::delivery post_notice(detail::key_cell& cell, const detail::outgoing_request& request,
                                error& problem) {
     detail::owned_message message =
-        detail::make_message(detail::message_kind::notice, {request.id, request.trace},
-                             attributes_, &content_, detail::shared_content);
+        detail::make_message(detail::message_kind::notice, {request.id, request.trace}, attributes_,
+                             &content_, detail::shared_content);
     const detail::delivery outcome = cell.keys().turns().accept(cell, message, false, problem);
     if (outcome == detail::delivery::accepted) finish({});
     return outcome;
@@ -91,10 +91,12 @@ class arrived_call final : public detail::remote_request,
     }
     if (problem && service_->keys && has_lost_receiver(problem))
       return finish(misrouted(std::move(problem.text)));
-    wire::Reply reply = problem ? failure(problem) : wire::Reply();
-    if (!problem && payload_) reply.set_payload(*std::move(payload_));
-    if (attributes_ && attributes_->receipt) reply.set_version(attributes_->receipt->version);
-    finish(std::move(reply));
+    const auto reply =
+        make_recycled<wire::Reply>(problem || !payload_ ? SIZE_MAX : payload_->size());
+    if (problem) *reply = failure(problem);
+    if (!problem && payload_) reply->set_payload(*std::move(payload_));
+    if (attributes_ && attributes_->receipt) reply->set_version(attributes_->receipt->version);
+    finish(std::move(*reply));
   }
 
   void finish(wire::Reply&& reply) const {
@@ -103,7 +105,7 @@ class arrived_call final : public detail::remote_request,
 
   const std::shared_ptr<const local_service> service_;
   const std::shared_ptr<const call_slots> slots_;
-  const arriving_call arrived_;
+  const mailbox_call arrived_;
   detail::any_value content_;
   detail::shared_attributes attributes_;
   mutable reply_callback done_;
@@ -115,7 +117,7 @@ class arrived_call final : public detail::remote_request,
 
 // To decode the request is code of the program.
 void call_mailbox(std::shared_ptr<const local_service> service,
-                  std::shared_ptr<const call_slots> slots, arriving_call&& arriving,
+                  std::shared_ptr<const call_slots> slots, mailbox_call&& arriving,
                   reply_callback done) {
   ordered_jobs& arrivals = *service->arrivals;
   arrivals.run([arrived = std::make_shared<arrived_call>(std::move(service), std::move(slots),

@@ -119,8 +119,9 @@ void await_first_message(detail::key_cell& cell) {
 }
 
 void post_watch(const shared_hub& hub, new_watch added) {
-  hub->watch_tasks.post(hub, [kept = std::make_shared<new_watch>(std::move(added)), counted = hub->posts->add()](
-                                 cluster_state& state) { state.watches().add(std::move(*kept)); });
+  hub->watch_tasks.post(
+      hub, [kept = std::make_shared<new_watch>(std::move(added)), counted = hub->posts->add()](
+               cluster_state& state) { state.watches().add(std::move(*kept)); });
 }
 
 class hub_access final : public detail::cluster_access {

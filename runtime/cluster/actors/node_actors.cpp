@@ -10,11 +10,14 @@ namespace troupe::cluster {
 
 void node_actors::call(arriving_call&& arriving, reply_callback done) {
   auto on_actor = [actor = actor_, done = std::move(done)](wire::Reply&& reply) mutable {
-    post_to(actor, {[done = std::move(done), kept = std::make_shared<wire::Reply>(std::move(reply))](
-                        cluster_state&) { done(std::move(*kept)); }});
+    post_to(actor,
+            {[done = std::move(done), kept = std::make_shared<wire::Reply>(std::move(reply))](
+                 cluster_state&) { done(std::move(*kept)); }});
   };
   std::shared_ptr<const local_service> service = desired_->services.at(arriving.call.service());
-  call_mailbox(std::move(service), slots_, std::move(arriving), std::move(on_actor));
+  recycled<wire::Call> call(std::make_unique<wire::Call>(std::move(arriving.call)).release());
+  call_mailbox(std::move(service), slots_, {std::move(call), arriving.deadline, arriving.cancel},
+               std::move(on_actor));
 }
 
 void node_actors::run_sends(send_series series, series_callback done) {

@@ -11,7 +11,10 @@ class node_actors final : public local_actors {
   node_actors(caf::actor_addr actor, std::shared_ptr<const cluster_hub> hub,
               const published<desired_state>::version& desired,
               std::shared_ptr<const call_slots> slots)
-      : actor_(std::move(actor)), hub_(std::move(hub)), desired_(desired), slots_(std::move(slots)) {}
+      : actor_(std::move(actor)),
+        hub_(std::move(hub)),
+        desired_(desired),
+        slots_(std::move(slots)) {}
 
   void call(arriving_call&& arriving, reply_callback done) override;
   void run_sends(send_series series, series_callback done) override;

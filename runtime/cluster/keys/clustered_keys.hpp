@@ -12,7 +12,9 @@ class clustered_keys final : public detail::key_cluster {
  public:
   clustered_keys(cluster_section settings, const detail::codec& request_type,
                  std::optional<duration> give_up_after)
-      : settings_(std::move(settings)), request_type_(request_type), give_up_after_(give_up_after) {}
+      : settings_(std::move(settings)),
+        request_type_(request_type),
+        give_up_after_(give_up_after) {}
 
   [[nodiscard]] error check(const key_state& changed) override;
   void report(const std::string& key, const error& problem) override;

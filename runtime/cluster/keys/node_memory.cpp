@@ -39,7 +39,8 @@ void apply_editor(const key_editor& edit, key_cell& cell, key_effects& effects,
   if (change == key_edit::change_timers) ++extras.version;
   if (change == key_edit::replace) replace_state(cell, record, effects, hub);
   if (change != key_edit::erase && change != key_edit::remove) return;
-  const end_reason reason = change == key_edit::erase ? end_reason::finished : end_reason::node_gone;
+  const end_reason reason =
+      change == key_edit::erase ? end_reason::finished : end_reason::node_gone;
   cell.keys().lifecycle().end(cell, {reason, false}, effects);
 }
 
@@ -49,7 +50,8 @@ class command_outcome {
   command_outcome(caf::actor_addr actor, std::function<void(bool)> done)
       : actor_(std::move(actor)), done_(std::move(done)) {}
   ~command_outcome() {
-    post_to(actor_, {[done = std::move(done_), outcome = has_run](cluster_state&) { done(outcome); }});
+    post_to(actor_,
+            {[done = std::move(done_), outcome = has_run](cluster_state&) { done(outcome); }});
   }
   command_outcome(const command_outcome&) = delete;
   command_outcome& operator=(const command_outcome&) = delete;

@@ -8,12 +8,23 @@ namespace {
 constexpr std::size_t max_bytes_at_actor = 128U << 10U;
 constexpr std::size_t bytes_of_any_frame = 64;
 
+void add_spare_message(wire::Frame& frame, std::string_view bytes) {
+  if (bytes.size() > max_recycled_bytes) return;
+  if (link_stream::has_field(bytes, wire::Frame::kCallFieldNumber))
+    frame.unsafe_arena_set_allocated_call(recycler<wire::Call>::take());
+  if (link_stream::has_field(bytes, wire::Frame::kReplyFieldNumber))
+    frame.unsafe_arena_set_allocated_reply(recycler<wire::Reply>::take());
+}
+
 }  // namespace
 
 void link_work::run() {
-  if (steps_.empty()) return;
-  detail::run_off_links([steps = std::exchange(steps_, {})]() mutable {
-    for (std::function<void()>& step : steps) std::exchange(step, {})();
+  if (steps_.empty() && replies_.empty()) return;
+  detail::run_off_links([kept = std::make_shared<std::pair<step_list, reply_list>>(
+                             std::exchange(steps_, {}), std::exchange(replies_, {}))] {
+    for (std::function<void()>& step : std::exchange(kept->first, {})) std::exchange(step, {})();
+    for (auto& [call, reply] : std::exchange(kept->second, {}))
+      std::exchange(call, {})->complete(std::move(*reply));
   });
 }
 
@@ -62,22 +73,24 @@ bool link::read_frame(link_work& work) {
   wire::Frame frame;
   std::unique_lock hold(lock_);
   if (is_closed_) return false;
-  const result<std::optional<std::size_t>> read = stream_.next(frame);
-  if (!read) {
+  const result<std::optional<std::string_view>> next = stream_.next();
+  if (next && !*next) return false;
+  const std::string_view bytes = next ? next->value_or("") : "";
+  add_spare_message(frame, bytes);
+  if (const error problem = next ? stream_.parse(bytes, frame) : next.error()) {
     has_ended_ = true;
-    input_.end = {objection_to(read.error()).kind, read.error().text};
+    input_.end = {objection_to(problem).kind, problem.text};
     return false;
   }
-  const std::optional<std::size_t>& size = *read;
-  if (!size) return false;
+  work.frame_bytes = bytes.size();
   if (bytes_at_actor_ == 0) {
     hold.unlock();
     if (dispatch(frame, work)) return true;
     hold.lock();
   }
   input_.frames.push_back(std::move(frame));
-  input_.bytes += *size + bytes_of_any_frame;
-  bytes_at_actor_ += *size + bytes_of_any_frame;
+  input_.bytes += bytes.size() + bytes_of_any_frame;
+  bytes_at_actor_ += bytes.size() + bytes_of_any_frame;
   return true;
 }
 

@@ -43,6 +43,7 @@ class link : public interface, public std::enable_shared_from_this<link> {
   /// Whether it has rejected a frame, and has had no room since.
   [[nodiscard]] bool is_full() const noexcept { return is_full_.load(std::memory_order_relaxed); }
   [[nodiscard]] link_calls& calls() noexcept { return calls_; }
+  [[nodiscard]] link_home& home() const noexcept { return *home_; }
   [[nodiscard]] connection_id id() const noexcept { return id_; }
   /// Once it is established.
   [[nodiscard]] const std::string& peer() const noexcept { return peer_; }
@@ -68,7 +69,6 @@ class link : public interface, public std::enable_shared_from_this<link> {
   /// It is false while the actor is far behind.
   [[nodiscard]] bool wants_input() const;
   [[nodiscard]] std::string take_output(std::string spare = {});
-  [[nodiscard]] const link_home& home() const noexcept { return *home_; }
 
  private:
   /// Sees to it that `flush` is called soon.

@@ -16,6 +16,7 @@ bool link_calls::send(call_request& request, begun_attempt& attempt, const route
     attempt.span = request.observer->begin(target.member, attempt.start);
     call.mutable_position()->set_span(attempt.span);
   }
+  if (call.has_batch()) add_confirmations(*call.mutable_batch(), confirmed_);
   const error problem = link_.send(call, attempt.start);
   if (!problem) return true;
   if (request.observer) request.observer->end(attempt.span, problem.code, false, attempt.start);
@@ -26,16 +27,18 @@ bool link_calls::send(call_request& request, begun_attempt& attempt, const route
 bool link_calls::start(const std::shared_ptr<pending_call>& call, const route& target) {
   call_request& request = call->request;
   const time_point deadline = request.deadline;
-  const call_slots::slot slot = call_slots::slot_of(request.call);
   open_call open{call,
                  {.start = home_.hub->host->now(),
                   .max_attempts = target.max_attempts,
                   .has_fixed_target = !request.call.target().empty()}};
-  if (deadline <= open.attempt.start || home_.sent_slots->acquire(slot, request.call.priority()))
+  const bool takes_slot = !request.call.one_way();
+  const auto slot = takes_slot ? call_slots::slot_of(request.call) : call_slots::slot();
+  if (deadline <= open.attempt.start ||
+      (takes_slot && home_.sent_slots->acquire(slot, request.call.priority())))
     return false;
   std::unique_lock hold(lock_);
   if (!send(request, open.attempt, target)) {
-    home_.sent_slots->release(slot);
+    if (takes_slot) home_.sent_slots->release(slot);
     return false;
   }
   if (request.cancel.stop_possible()) {
@@ -58,12 +61,15 @@ bool link_calls::receive(wire::Frame& frame, link_work& work) {
   std::optional<open_call> open = take(frame.reply().id());
   if (!open) return false;
   const call_request& request = open->call->request;
-  home_.sent_slots->release(call_slots::slot_of(request.call));
+  if (!request.call.one_way()) home_.sent_slots->release(call_slots::slot_of(request.call));
   if (request.observer) request.observer->end(open->attempt.span, errc::none, true, work.now);
-  work.add([call = std::move(open->call), reply = std::shared_ptr<wire::Reply>(frame.release_reply())] {
-    call->complete(std::move(*reply));
-  });
+  work.add(std::move(open->call), {frame.unsafe_arena_release_reply(), {work.frame_bytes}});
   return true;
+}
+
+void link_calls::confirm(std::uint64_t batch) {
+  const std::lock_guard hold(lock_);
+  confirmed_.push_back(batch);
 }
 
 std::optional<link_calls::open_call> link_calls::take(std::uint64_t id) {

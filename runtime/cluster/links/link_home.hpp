@@ -1,6 +1,8 @@
 #pragma once
 
 #include "runtime/cluster/cluster_hub.hpp"
+#include "runtime/cluster/links/link_sends.hpp"
+#include "runtime/cluster/shared_ledger.hpp"
 #include "runtime/cluster/shared_slots.hpp"
 
 namespace troupe::cluster {
@@ -8,7 +10,7 @@ namespace troupe::cluster {
 class link_set;
 
 /// What the links of one incarnation of the cluster's actor share with it. Thread-safe.
-struct link_home {
+struct link_home : std::enable_shared_from_this<link_home> {
   link_home(caf::actor_addr its_actor, std::shared_ptr<const cluster_hub> its_hub, link_set& links)
       : actor(std::move(its_actor)), hub(std::move(its_hub)), links_(&links) {}
 
@@ -28,6 +30,8 @@ struct link_home {
   const std::shared_ptr<const cluster_hub> hub;
   const std::shared_ptr<shared_slots> sent_slots = std::make_shared<shared_slots>(hub->settings);
   const std::shared_ptr<shared_slots> served_slots = std::make_shared<shared_slots>(hub->settings);
+  const std::shared_ptr<shared_ledger> batches = std::make_shared<shared_ledger>(hub->settings);
+  link_sends sends{*this};
   std::atomic<time_point> next_due = time_point::max();  // No open call of a link ends earlier.
   // Since the actor has last looked.
   std::atomic<std::uint64_t> sent_calls = 0;
@@ -43,20 +47,30 @@ class link_work {
   link_work(const cluster_hub& hub, time_point time) : now(time), hub_(hub) {}
 
   /// Both are as of their first use.
-  [[nodiscard]] const route_table& routes() { return *(routes_ ? routes_ : routes_ = hub_.routes.get()); }
+  [[nodiscard]] const route_table& routes() {
+    return *(routes_ ? routes_ : routes_ = hub_.routes.get());
+  }
   [[nodiscard]] const desired_state& desired() {
     return *(desired_ ? desired_ : desired_ = hub_.desired.get());
   }
   void add(std::function<void()> step) { steps_.push_back(std::move(step)); }
+  void add(std::shared_ptr<pending_call> call, recycled<wire::Reply> reply) {
+    replies_.emplace_back(std::move(call), std::move(reply));
+  }
   void run();
 
   const time_point now;
+  std::size_t frame_bytes = SIZE_MAX;  // of the present frame, if that is known
 
  private:
+  using step_list = std::vector<std::function<void()>>;
+  using reply_list = std::vector<std::pair<std::shared_ptr<pending_call>, recycled<wire::Reply>>>;
+
   const cluster_hub& hub_;
   published<route_table>::version routes_;
   published<desired_state>::version desired_;
-  std::vector<std::function<void()>> steps_;
+  step_list steps_;
+  reply_list replies_;
 };
 
 }  // namespace troupe::cluster

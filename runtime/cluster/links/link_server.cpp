@@ -1,6 +1,7 @@
 #include "runtime/cluster/links/link_server.hpp"
 
 #include "runtime/cluster/actors/arrived_call.hpp"
+#include "runtime/cluster/actors/send_run.hpp"
 #include "runtime/cluster/links/link_set.hpp"
 
 namespace troupe::cluster {
@@ -8,7 +9,7 @@ namespace troupe::cluster {
 // Null if the call needs the actor.
 std::shared_ptr<const local_service> link_server::receiver_of(const wire::Call& call,
                                                               link_work& work) const {
-  if (!is_message(call) || call.has_batch() || call.extra_attempt() || call.reads_stream() ||
+  if (!is_message(call) || call.extra_attempt() || call.reads_stream() ||
       call.remaining_ns() <= 0 || !call.identity().outbox().empty() ||
       call.key().size() > incoming_calls::max_key_bytes || link_.is_full())
     return nullptr;
@@ -18,8 +19,12 @@ std::shared_ptr<const local_service> link_server::receiver_of(const wire::Call& 
   if (call.target() != routes.self || offered == routes.own_offers.end() ||
       found == work.desired().services.end())
     return nullptr;
+  if (call.has_batch() && (call.batch().receiver() != routes.node_id || call.needs_state() ||
+                           call.cancellable() || !incoming_sends::is_valid(call)))
+    return nullptr;
   const wire::Offer& offer = found->second->offer;
-  const bool fits = offered->second == offer.kind() && offer.signature() == call.signature() &&
+  const std::string& signature = call.has_batch() ? call.batch().signature() : call.signature();
+  const bool fits = offered->second == offer.kind() && offer.signature() == signature &&
                     (offer.kind() == wire::Offer::STATELESS || can_be_watched(offer)) &&
                     (!call.to_spawned() || offer.kind() == wire::Offer::SPAWNED);
   return fits ? found->second : nullptr;
@@ -30,31 +35,68 @@ bool link_server::serve(wire::Frame& frame, link_work& work) {
   std::shared_ptr<const local_service> service = receiver_of(call, work);
   const call_slots::slot slot = call_slots::slot_of(call);
   if (!service || home_.served_slots->acquire(slot, call.priority())) return false;
-  home_.served_calls.fetch_add(1, std::memory_order_relaxed);
+  const time_point deadline = deadline_of(call, work.now);
+  const bool is_batch = call.has_batch();
+  if (is_batch && !home_.batches->begin_new(call.batch(), deadline)) {
+    home_.served_slots->release(slot);
+    return false;
+  }
   ++open_;
   const bool has_mailboxes = can_be_watched(service->offer);
-  const time_point deadline = deadline_of(call, work.now);
-  std::stop_token cancel = call.cancellable() ? watch_cancellation(call.id()) : std::stop_token();
+  const bool reports_load = !has_mailboxes && !is_batch && call.key().empty();
   auto done = [this, served = served_call{.way = link_.shared_from_this(),
-                                          .service = service,
+                                          .loaded = reports_load ? service : nullptr,
                                           .id = call.id(),
                                           .deadline = deadline,
                                           .slot = slot,
                                           .is_one_way = call.one_way(),
-                                          .reports_load = !has_mailboxes && call.key().empty(),
                                           .is_cancellable = call.cancellable()}](
-                  wire::Reply&& reply, const key_state& = {}) { respond(served, std::move(reply)); };
+                  wire::Reply&& reply, const auto&... /*state*/) {
+    respond(served, std::move(reply));
+  };
+  std::stop_token cancel = call.cancellable() ? watch_cancellation(call.id()) : std::stop_token();
+  recycled<wire::Call> owned(frame.unsafe_arena_release_call(), {work.frame_bytes});
+  if (is_batch) {
+    auto run = std::bind_front(&link_server::run_batch, this, std::move(service),
+                               incoming_sends::series_of(std::move(call), deadline, work.now),
+                               reply_callback(std::move(done)));
+    has_mailboxes ? std::move(run)() : work.add(std::move(run));  // behind the earlier calls
+    return true;
+  }
+  home_.served_calls.fetch_add(1, std::memory_order_relaxed);
   if (has_mailboxes) {
     call_mailbox(std::move(service), home_.served_slots,
-                 {std::move(call), deadline, std::move(cancel)}, std::move(done));
+                 {std::move(owned), deadline, std::move(cancel)}, std::move(done));
     return true;
   }
   // To decode the request is code of the program.
-  work.add([service = std::move(service), kept = std::shared_ptr<wire::Call>(frame.release_call()),
+  work.add([service = std::move(service), kept = std::shared_ptr<wire::Call>(std::move(owned)),
             deadline, cancel = std::move(cancel), done = std::move(done)]() mutable {
-    service->execute(std::move(*kept), deadline, {}, {.cancel = std::move(cancel)}, std::move(done));
+    service->execute(std::move(*kept), deadline, {}, {.cancel = std::move(cancel)},
+                     std::move(done));
   });
   return true;
+}
+
+void link_server::run_batch(std::shared_ptr<const local_service> service, const send_series& series,
+                            reply_callback done) {
+  auto finish = [this, rest = series, done = std::move(done)](
+                    int succeeded, std::optional<wire::Reply> failure) mutable {
+    rest.first = succeeded;
+    home_.served_calls.fetch_add(static_cast<std::uint64_t>(succeeded) + (failure ? 1U : 0U),
+                                 std::memory_order_relaxed);
+    if (!failure && incoming_sends::has_next(rest, home_.hub->host->now())) {
+      return home_.post([rest, done](link_set& links) {
+        links.state().incoming().sends().take_over(rest, done);
+      });
+    }
+    batch_ledger::answer outcome =
+        home_.batches->finish(rest.sends->batch, succeeded, std::move(failure));
+    if (outcome.done)
+      home_.post([outcome](link_set&) mutable { outcome.done(std::move(outcome.reply)); });
+    done(std::move(outcome.reply));
+  };
+  run_sends_of(std::move(service), series, std::move(finish));
 }
 
 std::stop_token link_server::watch_cancellation(std::uint64_t id) {
@@ -79,7 +121,7 @@ void link_server::respond(const served_call& served, wire::Reply&& reply) {
   const cluster_hub& hub = *home_.hub;
   reply.set_id(served.id);
   if (served.is_one_way) reply.clear_payload();
-  if (served.reports_load) hub.desired.get()->write_load(*served.service, *reply.mutable_load());
+  if (served.loaded) hub.desired.get()->write_load(*served.loaded, *reply.mutable_load());
   const bool is_sent = hub.posts->value() == 0 && !link_.send(reply, hub.host->now());
   link_.flush_soon(--open_ == 0);
   if (is_sent) return home_.served_slots->release(served.slot);

@@ -7,7 +7,7 @@
 
 namespace troupe::cluster {
 
-/// Brings the calls that arrive on one link to their mailboxes or workers, and sends their replies. It leaves to the cluster's
+/// Brings the calls and sends that arrive on one link to their mailboxes or workers, and sends their replies. It leaves to the cluster's
 /// actor what needs a decision: a call that is rejected, repeated, relayed or streamed, and one for a stored key or a singleton.
 ///
 /// Thread-safe. It has a mutex because a reply cannot wait for a message.
@@ -22,17 +22,18 @@ class link_server {
  private:
   struct served_call {
     std::shared_ptr<link> way;
-    std::shared_ptr<const local_service> service;
+    std::shared_ptr<const local_service> loaded;  // If it is set, the reply has its load.
     std::uint64_t id = 0;
     time_point deadline;
     call_slots::slot slot;
     bool is_one_way = false;
-    bool reports_load = false;
     bool is_cancellable = false;
   };
 
   [[nodiscard]] std::shared_ptr<const local_service> receiver_of(const wire::Call& call,
                                                                  link_work& work) const;
+  void run_batch(std::shared_ptr<const local_service> service, const send_series& series,
+                 reply_callback done);
   [[nodiscard]] std::stop_token watch_cancellation(std::uint64_t id);
   void respond(const served_call& served, wire::Reply&& reply);
 

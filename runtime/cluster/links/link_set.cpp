@@ -14,6 +14,12 @@ link_set::~link_set() {
   home_->hub->routes.set({});
   for (const auto& [id, open] : links_) open->close();
   for (const auto& [id, open] : links_) std::ignore = open->calls().take_due(time_point::max());
+  home_->sends.close();
+}
+
+void link_set::attach(cluster_state& state) {
+  state_ = &state;
+  state.sends().follow(home_->sends);
 }
 
 std::shared_ptr<link> link_set::find(connection_id id) const {

@@ -15,7 +15,7 @@ class link_set : public network {
   ~link_set() override;
 
   /// To be called before any other function.
-  void attach(cluster_state& state) { state_ = &state; }
+  void attach(cluster_state& state);
   /// To be called at the beginning of each `cluster_state::run`, and after it.
   void begin_run();
   void end_run();
@@ -33,7 +33,9 @@ class link_set : public network {
 
   void establish(connection_id id, const wire::Hello& hello) final;
   [[nodiscard]] error send(connection_id id, const wire::Frame& frame) final;
-  [[nodiscard]] link_traffic traffic(connection_id id) const final { return links_.at(id)->traffic(); }
+  [[nodiscard]] link_traffic traffic(connection_id id) const final {
+    return links_.at(id)->traffic();
+  }
   void close(connection_id id) final;
   [[nodiscard]] bool may_use_name(connection_id id, const std::string& name) const final {
     return links_.at(id)->may_use_name(name);

@@ -11,7 +11,8 @@ route route_to(const provider& target, const route_table::link_finder& link_to) 
           .member = node.name(),
           .name_hash = target.name_hash,
           .capacity = node.record.capacity(),
-          .max_attempts = max_attempts_of(*target.offer, false)};
+          .max_attempts = max_attempts_of(*target.offer, false),
+          .for_batches = batch_receiver_of(target)};
 }
 
 service_routes routes_to(const service_placement& placement, bool knows_owners,
@@ -56,9 +57,16 @@ const route* service_routes::find(const wire::Call& call) const {
   return found != nullptr && found->way ? found : nullptr;
 }
 
+const route* route_table::find_for_batch(const wire::Call& call) const {
+  const service_routes* const all = find(call.service());
+  const route* const found =
+      all != nullptr && all->has_one_receiver(call) ? all->find(call) : nullptr;
+  return found != nullptr && found->for_batches ? found : nullptr;
+}
+
 route_table::route_table(membership& members, service_directory& directory,
                          const link_finder& link_to)
-    : self(members.self().name()) {
+    : self(members.self().name()), node_id(members.self().record.node_id()) {
   const wire::Member& own = members.self().record;
   if (members.self().has_left()) return;
   for (const wire::Offer& offer : own.offers()) own_offers[offer.service()] = offer.kind();

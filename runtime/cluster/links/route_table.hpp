@@ -5,7 +5,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "actors/cluster/service_directory.hpp"
+#include "actors/cluster/outgoing_sends.hpp"
 
 namespace troupe::cluster {
 
@@ -18,6 +18,7 @@ struct route {
   std::uint64_t name_hash = 0;
   std::uint32_t capacity = 0;
   std::size_t max_attempts = 1;
+  std::optional<batch_receiver> for_batches = {};
 };
 
 struct service_routes {
@@ -47,8 +48,11 @@ struct route_table {
     const auto found = services.find(service);
     return found == services.end() ? nullptr : &found->second;
   }
+  /// Null unless a link leads to the only receiver of these sends, and that takes batches.
+  [[nodiscard]] const route* find_for_batch(const wire::Call& call) const;
 
   std::string self;
+  std::uint64_t node_id = 0;
   std::unordered_map<std::string, service_routes> services;
   std::unordered_map<std::string, wire::Offer::Kind> own_offers;
 };

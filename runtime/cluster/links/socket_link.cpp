@@ -60,7 +60,8 @@ void socket_link::write() {
   } else {
     unsent_ += spare_;
   }
-  if (const std::string_view rest = std::string_view(unsent_).substr(unsent_offset_); !rest.empty()) {
+  if (const std::string_view rest = std::string_view(unsent_).substr(unsent_offset_);
+      !rest.empty()) {
     const ssize_t written = ::send(descriptor_, rest.data(), rest.size(), MSG_NOSIGNAL);
     if (written < 0 && !would_block()) unsent_offset_ = unsent_.size();
     if (written > 0) unsent_offset_ += static_cast<std::size_t>(written);

@@ -113,9 +113,14 @@ template <class T>
     out.encode = [](const any_value& value) {
       return serialize(*static_cast<const T*>(value.get()));
     };
-    out.decode = [](const std::string& bytes) {
-      auto value = deserialize<T>(bytes);
-      return value ? to_any(*std::move(value)) : nullptr;
+    out.decode = [](const std::string& bytes) -> any_value {
+      if constexpr (protobuf_message<T>) {
+        auto message = std::make_shared<T>();
+        return message->ParseFromString(bytes) ? std::move(message) : nullptr;
+      } else {
+        auto value = deserialize<T>(bytes);
+        return value ? to_any(*std::move(value)) : nullptr;
+      }
     };
   }
   if constexpr (serializable<T> && requires { T::is_troupe_one_of; })

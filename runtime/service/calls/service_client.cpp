@@ -186,6 +186,7 @@ error hosted_client::post(any_value&& message, const shared_attributes& attribut
 }
 
 void deliver_response(std::function<void(any_result)> done, any_result response, logger log) {
+  if (!is_sending) return invoke_callback(done, std::move(response), log);
   deliver([done = std::move(done), response = std::move(response), log = std::move(log)] {
     invoke_callback(done, any_result(response), log);
   });

@@ -45,7 +45,7 @@ enum class key_phase : std::uint8_t {
   ready,    // It is listed in a `ready_keys`.
   running,  // One thread has claimed it, and alone may use its `worker` without the lock.
   held,     // `holder` has its state, or a lane has borrowed it.
-  parked  // see `key_supervisor`
+  parked    // see `key_supervisor`
 };
 
 /// One key in memory, and the client that its handles point at. It stays in the `key_directory` while it has a handle, a

@@ -35,7 +35,7 @@ struct key_effects {
   struct rare_effects {
     std::shared_ptr<key_cell> cell;  // of the rejections
     std::vector<rejection> rejections;
-    std::vector<owned_message> commands;  // that have run
+    std::vector<owned_message> commands;             // that have run
     std::vector<std::unique_ptr<key_extras>> ended;  // Their timers have messages of the program.
     watch_changes watches;
     std::shared_ptr<key_cell> parked;  // It may take its next step.

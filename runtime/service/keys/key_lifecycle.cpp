@@ -144,7 +144,8 @@ bool key_lifecycle::retry_timer(key_cell& cell, const error& problem, time_point
   const auto first = first_timer(cell);
   key_timer& timer = first->second;
   if (setup_.cluster) {
-    if (!setup_.cluster->fail_timer(cell.name, timer, problem, now)) cell.extras->timers.erase(first);
+    if (!setup_.cluster->fail_timer(cell.name, timer, problem, now))
+      cell.extras->timers.erase(first);
     return true;
   }
   timer.retry = now + resilience::exponential_backoff(100ms, 10s, ++timer.attempts);

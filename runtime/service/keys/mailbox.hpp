@@ -12,9 +12,9 @@ namespace troupe::detail {
 
 enum class message_kind : std::uint8_t {
   send,
-  notice,    // a send that begins no key
-  timer,     // It gets its content when its turn begins.
-  command,   // The cluster changes the key; see `key_command`.
+  notice,   // a send that begins no key
+  timer,    // It gets its content when its turn begins.
+  command,  // The cluster changes the key; see `key_command`.
   outside_call,
   nested_call,
   admitted_call  // A request of the same service waits for it.

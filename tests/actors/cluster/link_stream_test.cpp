@@ -51,8 +51,7 @@ TEST_F(the_stream_of_a_link, reads_no_large_frame_before_the_greeting) {
   ASSERT_FALSE(sender_.send(call_of(limit / 2), {}));
   link_stream receiver(false, limit);
   receiver.receive(sender_.take_output(), {});
-  wire::Frame frame;
-  EXPECT_EQ(receiver.next(frame).error().code, errc::too_large);
+  EXPECT_EQ(receiver.next().error().code, errc::too_large);
 }
 
 }  // namespace
