@@ -61,14 +61,29 @@ void frame_stream::send_pieces() {
 }
 
 void frame_stream::receive(std::string_view bytes) {
-  input_.erase(0, std::exchange(input_offset_, 0));
-  input_ += bytes;
+  keep_unread();
+  unread_ = input_ += bytes;
+}
+
+void frame_stream::borrow(std::string_view bytes) {
+  if (!unread_.empty()) return receive(bytes);
+  unread_ = bytes;
+  is_borrowed_ = true;
+}
+
+void frame_stream::keep_unread() {
+  if (std::exchange(is_borrowed_, false)) {
+    input_ = unread_;
+  } else {
+    input_.erase(0, input_.size() - unread_.size());
+  }
+  unread_ = input_;
 }
 
 result<std::optional<std::string_view>> frame_stream::next(std::size_t max_bytes) {
   if (!last_large_.empty()) std::string().swap(last_large_);
-  while (input_.size() - input_offset_ >= header_bytes) {
-    const auto unread = std::string_view(input_).substr(input_offset_);
+  while (unread_.size() >= header_bytes) {
+    const std::string_view unread = unread_;
     const auto size = size_in(unread);
     const auto kind = static_cast<segment>(unread[4]);
     if (unread.starts_with("\x16\x03"))
@@ -81,9 +96,10 @@ result<std::optional<std::string_view>> frame_stream::next(std::size_t max_bytes
     }
     if (unread.size() < header_bytes + size) break;
     const auto content = unread.substr(header_bytes, size);
-    input_offset_ += header_bytes + size;
+    unread_.remove_prefix(header_bytes + size);
     if (auto message = handle(kind, content); !message || *message) return message;
   }
+  if (is_borrowed_) keep_unread();
   return std::nullopt;
 }
 

@@ -48,12 +48,15 @@ class frame_stream {
   [[nodiscard]] bool has_unsent_pieces() const noexcept { return !waiting_.empty(); }
 
   void receive(std::string_view bytes);
+  /// The same without a copy. The bytes must last until `next` has no message.
+  void borrow(std::string_view bytes);
   /// Returns the next message, or `nullopt` if it has not arrived completely. After `bad_input` or
   /// `too_large` the stream is useless. Memory is used only for bytes that have arrived.
   /// The message is valid until the next call of this function or of `receive`.
   [[nodiscard]] result<std::optional<std::string_view>> next(std::size_t max_bytes);
 
  private:
+  void keep_unread();
   enum class segment : std::uint8_t {
     message = 1,
     piece,
@@ -76,7 +79,8 @@ class frame_stream {
   std::size_t unconfirmed_bytes_ = 0;  // of small messages
 
   std::string input_;
-  std::size_t input_offset_ = 0;
+  std::string_view unread_;  // the end of `input_`, unless it is borrowed
+  bool is_borrowed_ = false;
   std::string assembled_;
   std::string last_large_;  // that `next` has returned
   std::size_t bytes_to_confirm_ = 0;

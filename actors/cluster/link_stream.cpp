@@ -104,7 +104,7 @@ bool link_stream::is_full() const noexcept {
 void link_stream::receive(std::string_view bytes, time_point now) {
   traffic_.received_bytes += bytes.size();
   traffic_.last_input = now;
-  stream_.receive(bytes);
+  stream_.borrow(bytes);
 }
 
 result<std::optional<std::string_view>> link_stream::next() {

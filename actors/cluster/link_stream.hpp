@@ -27,6 +27,7 @@ class link_stream {
   /// Whether a large frame would get `overloaded`.
   [[nodiscard]] bool is_full() const noexcept;
 
+  /// The bytes must last until `next` has no frame.
   void receive(std::string_view bytes, time_point now);
   /// The bytes of the next frame, or `nullopt` if it has not arrived completely. `parse` must follow. After an error of either,
   /// the stream is useless.

@@ -19,9 +19,13 @@ class attempt_observer : public interface {
   virtual void end(std::uint64_t span, errc code, bool has_reply, time_point now) = 0;
 };
 
+/// A `SendBatch::Send` that waits.
 struct queued_send {
-  wire::SendBatch::Send content;  // `outgoing_sends` may take it.
-  std::size_t bytes = 0;          // of its payload
+  std::string payload;
+  std::uint64_t request_id = 0;
+  std::uint64_t trace_high = 0;
+  std::uint64_t trace_low = 0;
+  std::unique_ptr<wire::TracePosition> position = {};
   std::shared_ptr<attempt_observer> observer = {};
   std::uint64_t span = 0;  // of its latest attempt
 };

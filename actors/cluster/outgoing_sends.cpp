@@ -26,6 +26,15 @@ const provider* only_receiver(const wire::Call& call, const service_placement& p
   return found;
 }
 
+template <class Message>
+void write_send(const queued_send& send, Message& message) {
+  message.set_payload(send.payload);
+  message.set_request_id(send.request_id);
+  message.set_trace_high(send.trace_high);
+  message.set_trace_low(send.trace_low);
+  if (send.position) *message.mutable_position() = *send.position;
+}
+
 errc code_of_send(std::size_t index, const wire::Reply& reply) {
   const std::size_t succeeded = reply.batch().succeeded();
   if (index < succeeded) return errc::none;
@@ -57,10 +66,10 @@ wire::SendBatch& make_batch(wire::Call& call, const batch_receiver& receiver,
   std::size_t bytes = 0;
   for (std::size_t index = 0; index < std::min(max_count, sends.size()); ++index) {
     queued_send& send = sends[index];
-    bytes += send.bytes + bytes_of_ids;
+    bytes += send.payload.size() + bytes_of_ids;
     if (index > 0 && bytes > max_bytes_of_sends) break;
     wire::SendBatch::Send& added = *batch.add_sends();
-    added.MergeFrom(send.content);
+    write_send(send, added);
     if (!send.observer) continue;
     send.span = send.observer->begin(receiver.member, now);
     added.mutable_position()->set_span(send.span);
@@ -158,7 +167,7 @@ void outgoing_sends::attempt(position open) {
 void outgoing_sends::send_alone(position open, turn& current) {
   queued_send& first = open->sends.front();
   wire::Call call = open->request.call;
-  set_send(call, std::move(first.content));
+  write_send(first, call);
   const std::size_t earlier_losses = std::min<std::size_t>(open->repeated, 1);
   open->repeated -= earlier_losses;
   parts_.calls.start({.call = std::move(call),

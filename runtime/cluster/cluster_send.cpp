@@ -48,7 +48,7 @@ class open_send_group final : public send_group {
     std::size_t bytes = 0;
     for (std::size_t index = 0; index < count; ++index) {
       const queued_send& send = sends_.front();
-      bytes += send.bytes;
+      bytes += send.payload.size();
       if (send.observer) static_cast<hop_spans&>(*send.observer).finish(problem.code);
       sends_.pop_front();
     }
@@ -87,12 +87,8 @@ error start_send(const std::shared_ptr<const cluster_hub>& hub, const send_addre
   const std::uint64_t receiver = open_messages::receiver_hash(address.service, address.key);
   const auto admitted = hub->messages.add_send(receiver, payload.size(), mode);
   if (!admitted) return admitted.error();
-  queued_send send{.content = {}, .bytes = payload.size()};
-  send.content.set_payload(std::move(payload));
-  send.content.set_request_id(request.id.value);
-  send.content.set_trace_high(request.trace.high);
-  send.content.set_trace_low(request.trace.low);
-  send.observer = hop_spans::start(hub->traces, request.trace, address.service, send.content);
+  queued_send send{std::move(payload), request.id.value, request.trace.high, request.trace.low};
+  send.observer = hop_spans::start(hub->traces, request.trace, address.service, send);
   const std::stop_token& cancel = detail::or_defaults(request.attributes).cancel;
   const bool needs_state = mode == detail::send_mode::if_alive;
   // The sends to a service that several members run do not wait for each other.

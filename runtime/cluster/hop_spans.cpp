@@ -14,6 +14,11 @@ constexpr std::size_t max_kept_in_heartbeat = 500;  // 12 KB
 // A member may send anything.
 float valid_probability(float value) { return value >= 0 && value <= 1 ? value : 1; }
 
+wire::TracePosition& add_position(wire::Call& call) { return *call.mutable_position(); }
+wire::TracePosition& add_position(queued_send& send) {
+  return *(send.position = std::make_unique<wire::TracePosition>());
+}
+
 template <class Message>
 std::shared_ptr<hop_spans> start_spans(const std::shared_ptr<detail::tracer>& traces,
                                        trace_id trace, const std::string& service,
@@ -31,7 +36,7 @@ std::shared_ptr<hop_spans> start_spans(const std::shared_ptr<detail::tracer>& tr
     begun = traces->begin(source, trace, traces->now());
   }
   if (const trace_position& position = trace.position; position.is_decided) {
-    wire::TracePosition& sent = *message.mutable_position();
+    wire::TracePosition& sent = add_position(message);
     sent.set_span(position.span);
     sent.set_probability(position.probability);
     sent.set_foreign(position.origin == trace_position::source::foreign);
@@ -67,7 +72,7 @@ std::shared_ptr<hop_spans> hop_spans::start(const std::shared_ptr<detail::tracer
 
 std::shared_ptr<hop_spans> hop_spans::start(const std::shared_ptr<detail::tracer>& traces,
                                             trace_id trace, const std::string& service,
-                                            wire::SendBatch::Send& send) {
+                                            queued_send& send) {
   return start_spans(traces, trace, service, send);
 }
 

@@ -20,7 +20,7 @@ class hop_spans final : public attempt_observer {
       const std::shared_ptr<detail::tracer>& traces, trace_id trace, wire::Call& call);
   [[nodiscard]] static std::shared_ptr<hop_spans> start(
       const std::shared_ptr<detail::tracer>& traces, trace_id trace, const std::string& service,
-      wire::SendBatch::Send& send);
+      queued_send& send);
 
   hop_spans(std::shared_ptr<detail::tracer> traces, tracing::span call)
       : traces_(std::move(traces)), spans_{std::move(call)} {}

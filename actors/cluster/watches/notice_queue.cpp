@@ -55,9 +55,7 @@ void notice_queue::advance() {
     for (; !waiting_.empty() && counted.size() < max_batch_sends &&
            is_same_watcher(waiting_.front().watcher, call);
          waiting_.pop_front()) {
-      queued_send& send = group->sends.emplace_back();
-      send.bytes = waiting_.front().payload.size();
-      send.content.set_payload(std::move(waiting_.front().payload));
+      group->sends.push_back({std::move(waiting_.front().payload)});
       counted.push_back(std::move(waiting_.front().counted));
     }
     open_ += counted.size();

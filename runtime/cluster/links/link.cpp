@@ -18,6 +18,16 @@ void add_spare_message(wire::Frame& frame, std::string_view bytes) {
 
 }  // namespace
 
+const std::shared_ptr<const local_service>& link_work::offered_service(const std::string& name) {
+  if (last_service_ && last_service_->offer.service() == name) return last_service_;
+  const auto desired = hub_.desired.get();
+  const auto offered = routes().own_offers.find(name);
+  const auto found = desired->services.find(name);
+  const bool is_offered = offered != routes().own_offers.end() && found != desired->services.end() &&
+                          offered->second == found->second->offer.kind();
+  return last_service_ = is_offered ? found->second : nullptr;
+}
+
 void link_work::run() {
   if (steps_.empty() && replies_.empty()) return;
   detail::run_off_links([kept = std::make_shared<std::pair<step_list, reply_list>>(

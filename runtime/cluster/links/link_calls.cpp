@@ -48,7 +48,7 @@ bool link_calls::start(const std::shared_ptr<pending_call>& call, const route& t
         });
   }
   const bool is_alone = open_.empty();
-  open_.emplace_hint(open_.end(), last_id_, std::move(open));
+  open_.try_emplace(last_id_, std::move(open));
   hold.unlock();
   link_.flush_soon(is_alone);
   home_.sent_calls.fetch_add(1, std::memory_order_relaxed);
@@ -93,6 +93,7 @@ std::vector<link_calls::open_call> link_calls::take_due(time_point last_deadline
     }
   }
   std::ignore = home_.lower_next_due(next_deadline);
+  std::ranges::sort(due, {}, [](const open_call& each) { return each.call->request.call.id(); });
   return due;
 }
 

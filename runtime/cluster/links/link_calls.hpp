@@ -1,7 +1,7 @@
 #pragma once
 
-#include <map>
 #include <mutex>
+#include <unordered_map>
 
 #include "runtime/cluster/links/link_home.hpp"
 #include "runtime/cluster/pending_call.hpp"
@@ -35,7 +35,7 @@ class link_calls {
   void confirm(std::uint64_t batch);
 
   [[nodiscard]] std::optional<open_call> take(std::uint64_t id);
-  /// Takes those whose deadlines are not later, and notes the next one in the home.
+  /// Takes those whose deadlines are not later, in their order, and notes the next one in the home.
   [[nodiscard]] std::vector<open_call> take_due(time_point last_deadline);
 
  private:
@@ -44,7 +44,7 @@ class link_calls {
   link& link_;
   link_home& home_;
   std::mutex lock_;
-  std::map<std::uint64_t, open_call> open_;
+  std::unordered_map<std::uint64_t, open_call> open_;
   std::vector<std::uint64_t> confirmed_;
   std::uint64_t last_id_ = 0;
 };

@@ -46,13 +46,10 @@ class link_work {
  public:
   link_work(const cluster_hub& hub, time_point time) : now(time), hub_(hub) {}
 
-  /// Both are as of their first use.
-  [[nodiscard]] const route_table& routes() {
-    return *(routes_ ? routes_ : routes_ = hub_.routes.get());
-  }
-  [[nodiscard]] const desired_state& desired() {
-    return *(desired_ ? desired_ : desired_ = hub_.desired.get());
-  }
+  /// As of its first use.
+  [[nodiscard]] const route_table& routes() { return *(routes_ ? routes_ : routes_ = hub_.routes.get()); }
+  /// Null unless this node runs and offers it.
+  [[nodiscard]] const std::shared_ptr<const local_service>& offered_service(const std::string& name);
   void add(std::function<void()> step) { steps_.push_back(std::move(step)); }
   void add(std::shared_ptr<pending_call> call, recycled<wire::Reply> reply) {
     replies_.emplace_back(std::move(call), std::move(reply));
@@ -68,7 +65,7 @@ class link_work {
 
   const cluster_hub& hub_;
   published<route_table>::version routes_;
-  published<desired_state>::version desired_;
+  std::shared_ptr<const local_service> last_service_;
   step_list steps_;
   reply_list replies_;
 };

@@ -14,20 +14,17 @@ std::shared_ptr<const local_service> link_server::receiver_of(const wire::Call& 
       call.key().size() > incoming_calls::max_key_bytes || link_.is_full())
     return nullptr;
   const route_table& routes = work.routes();
-  const auto offered = routes.own_offers.find(call.service());
-  const auto found = work.desired().services.find(call.service());
-  if (call.target() != routes.self || offered == routes.own_offers.end() ||
-      found == work.desired().services.end())
-    return nullptr;
+  const std::shared_ptr<const local_service>& service = work.offered_service(call.service());
+  if (!service || call.target() != routes.self) return nullptr;
   if (call.has_batch() && (call.batch().receiver() != routes.node_id || call.needs_state() ||
                            call.cancellable() || !incoming_sends::is_valid(call)))
     return nullptr;
-  const wire::Offer& offer = found->second->offer;
+  const wire::Offer& offer = service->offer;
   const std::string& signature = call.has_batch() ? call.batch().signature() : call.signature();
-  const bool fits = offered->second == offer.kind() && offer.signature() == signature &&
+  const bool fits = offer.signature() == signature &&
                     (offer.kind() == wire::Offer::STATELESS || can_be_watched(offer)) &&
                     (!call.to_spawned() || offer.kind() == wire::Offer::SPAWNED);
-  return fits ? found->second : nullptr;
+  return fits ? service : nullptr;
 }
 
 bool link_server::serve(wire::Frame& frame, link_work& work) {

@@ -28,21 +28,17 @@ bool draws_sample() noexcept {
   return state < UINT32_MAX / lane_timing::mean_gap;
 }
 
-/// Sets `outcome` unless it returns an error.
-error read_saved_response(const any_result& response, const key_request& request,
-                          key_cluster* cluster, keyed_response& outcome) {
-  if (!response) return response.error();
-  const auto* const keyed = envelope_of<keyed_response>(*response);
-  error problem = check_keyed_response(keyed, request.request.get());
-  if (problem || keyed == nullptr) return problem;
-  if (keyed->state.bytes)
-    problem =
-        cluster != nullptr ? cluster->check(keyed->state) : check_no_outbox(keyed->state.sends);
-  if (const auto* const remote = envelope_of<remote_request>(request.request);
-      remote != nullptr && !problem)
-    problem = remote->take_response(keyed->response);
-  if (!problem) outcome = *keyed;
-  return problem;
+error check_saved_response(const keyed_response* keyed, const key_request& request,
+                           key_cluster* cluster) {
+  if (error problem = check_keyed_response(keyed, request.request.get()); problem || keyed == nullptr)
+    return problem;
+  const key_state& state = keyed->state;
+  if (state.bytes) {
+    if (error problem = cluster != nullptr ? cluster->check(state) : check_no_outbox(state.sends))
+      return problem;
+  }
+  const auto* const remote = envelope_of<remote_request>(request.request);
+  return remote != nullptr ? remote->take_response(keyed->response) : error();
 }
 
 }  // namespace
@@ -410,19 +406,23 @@ bool key_requests::give_back_saved_key(key_request& request, any_result& respons
                                        key_effects& effects) {
   key_cell& cell = *request.cell;
   key_cluster* const cluster = keys_.setup().cluster.get();
-  keyed_response outcome;
-  error problem = read_saved_response(response, request, cluster, outcome);
-  key_state& state = outcome.state;
+  const keyed_response* const keyed = response ? envelope_of<keyed_response>(*response) : nullptr;
+  error problem = response ? check_saved_response(keyed, request, cluster) : response.error();
+  key_state* const state = !problem && keyed->state.bytes ? &keyed->state : nullptr;
   cell_lock hold(cell.lock);
   const bool has_key = cell.holder == &request;
   // The timer of a key that the cluster has cleared is no lost message.
   const bool comes_again =
       problem && request.is_timer &&
       (has_key ? keys_.lifecycle().retry_timer(cell, problem, now) : cluster != nullptr);
-  if (state.bytes && !has_key && !request.is_released) problem = lost_key();
-  free_key(request, state.bytes ? &state : nullptr, now, effects);
+  if (state != nullptr && !has_key && !request.is_released) problem = lost_key();
+  free_key(request, state, now, effects);
   hold.unlock();
-  response = problem ? any_result(std::move(problem)) : std::move(outcome.response);
+  if (problem) {
+    response = std::move(problem);
+  } else {
+    *response = any_value(keyed->response);
+  }
   return !comes_again;
 }
 

@@ -25,7 +25,7 @@ struct keyed_request : key_envelope {
 
 struct keyed_response {
   any_value response;
-  key_state state;
+  mutable key_state state;  // The key takes it.
   any_value request = {};  // that it responds to
 };
 

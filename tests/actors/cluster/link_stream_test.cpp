@@ -50,7 +50,8 @@ TEST_F(the_stream_of_a_link, takes_small_calls_when_it_is_full_of_large_ones) {
 TEST_F(the_stream_of_a_link, reads_no_large_frame_before_the_greeting) {
   ASSERT_FALSE(sender_.send(call_of(limit / 2), {}));
   link_stream receiver(false, limit);
-  receiver.receive(sender_.take_output(), {});
+  const std::string bytes = sender_.take_output();
+  receiver.receive(bytes, {});
   EXPECT_EQ(receiver.next().error().code, errc::too_large);
 }
 

@@ -11,8 +11,8 @@ class numbered_sends final : public send_group {
   numbered_sends(std::uint64_t first, std::size_t count, std::size_t bytes) {
     for (std::size_t index = 0; index < count; ++index) {
       queued_send& send = sends_.emplace_back();
-      send.content.set_request_id(first + index);
-      send.content.set_payload(std::string(send.bytes = bytes, 'x'));
+      send.request_id = first + index;
+      send.payload.assign(bytes, 'x');
     }
   }
   [[nodiscard]] std::deque<queued_send>& close() override { return sends_; }
