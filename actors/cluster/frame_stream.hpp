@@ -36,7 +36,6 @@ class frame_stream {
     spare.clear();
     return std::exchange(output_, std::move(spare));
   }
-  [[nodiscard]] bool has_output() const noexcept { return !output_.empty(); }
   /// The size of the messages that the peer has not read yet, without the first `window` of open pieces.
   [[nodiscard]] std::size_t backlog_bytes() const noexcept {
     return waiting_bytes_ + unconfirmed_bytes_ +

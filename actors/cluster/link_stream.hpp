@@ -23,7 +23,6 @@ class link_stream {
   [[nodiscard]] error send(const wire::Reply& reply, time_point now);
   /// See `frame_stream::take_output`.
   [[nodiscard]] std::string take_output(std::string spare = {});
-  [[nodiscard]] bool has_output() const noexcept { return stream_.has_output(); }
   /// Whether a large frame would get `overloaded`.
   [[nodiscard]] bool is_full() const noexcept;
 

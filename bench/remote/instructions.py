@@ -10,13 +10,14 @@ from pair import KEYS, WORKLOADS, Pair, RunError
 from shared import print_rows
 from systems import NAMES, prepare
 
-# The most that Troupe may take, as a multiple of plain CAF.
+# The most that Troupe may take, as a multiple of plain CAF. The count of CAF depends on how many messages each wake-up finds,
+# and has been a tenth lower for calls and a sixth for sends, so the limits leave that much room.
 LIMITS = {
     "calls": 0.6,
-    "calls_keys": 0.6,
-    "sends": 0.8,
-    "sends_key": 0.8,
-    "sends_keys": 3,
+    "calls_keys": 0.65,
+    "sends": 0.7,
+    "sends_key": 0.88,
+    "sends_keys": 3.0,
 }
 WARM_UP_MESSAGES, MESSAGES, ROUNDS = 1000, 4000, 3
 SLOWDOWN = 30  # of the clock; the nodes still need their timers to join

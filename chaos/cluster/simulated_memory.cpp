@@ -21,9 +21,9 @@ void simulated_memory::call(cluster::arriving_call&& arriving, cluster::reply_ca
   submit(key, {std::move(arriving), std::move(done)});
 }
 
-void simulated_memory::edit_in_turn(const std::string& key, cluster::key_editor edit,
-                                    std::function<void(bool)> done) {
-  submit(key, {.arrived = {},
+void simulated_memory::edit_in_turn(const std::string& key, time_point deadline,
+                                    cluster::key_editor edit, std::function<void(bool)> done) {
+  submit(key, {.arrived = {{}, deadline},
                .done = [done = std::move(done)](const Reply& reply) { done(!reply.misrouted()); },
                .edit = std::move(edit)});
 }

@@ -18,7 +18,7 @@ class simulated_memory final : public cluster::key_memory {
   explicit simulated_memory(dependencies deps) : deps_(std::move(deps)) {}
 
   void call(cluster::arriving_call&& arriving, cluster::reply_callback done) override;
-  void edit_in_turn(const std::string& key, cluster::key_editor edit,
+  void edit_in_turn(const std::string& key, time_point deadline, cluster::key_editor edit,
                     std::function<void(bool)> done) override;
   bool edit_now(const std::string& key, const cluster::key_editor& edit) override;
   void with_admission(const std::function<void(cluster::key_admission&)>& use) override {

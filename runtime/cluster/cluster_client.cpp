@@ -455,7 +455,8 @@ error invalidate_elsewhere(const cluster_hub& hub, const std::string& service,
   auto call = order_call(request ? wire::Order::INVALIDATE : wire::Order::INVALIDATE_ALL, service);
   call.set_payload(*std::move(payload));
   call.mutable_order()->set_signature(codecs.signature());
-  const bool is_posted = hub.post({[call = std::move(call)](cluster_state& state) {
+  const bool is_posted = hub.post({[call = std::move(call), mark = hub.order_mark(service, {}),
+ counted = hub.posts->add()](cluster_state& state) {
     state.outgoing().invalidations().broadcast(call);
   }});
   return is_posted ? error{} : error{errc::unavailable, "the links of this node do not run"};

@@ -207,6 +207,25 @@ TEST_F(distant_keys, go_on_after_a_send_that_releases_and_count_its_failure_them
   EXPECT_EQ(count, 1);
 }
 
+TEST_F(distant_keys, leave_a_node_that_drains_ahead_of_the_calls_from_others) {
+  const std::string name = new_key_of("n2");
+  int answered = 0;
+  world_.at(1s, [&] {
+    key(name).send(with_value<number>(1));
+    for (int call = 0; call < 200; ++call) {
+      key(name).call(with_value<command>("slow"), 30s,
+                     [&](const result<success>& response) { answered += response ? 1 : 0; });
+    }
+  });
+  world_.at(2s, [&] { cluster_.handle("n2").drain(); });
+  world_.at(4s, [&] { EXPECT_TRUE(cluster_.handle("n2").view().drained); });
+  int count = 0;
+  count_at(15s, name, count);
+  play(17s);
+  EXPECT_EQ(answered, 200);
+  EXPECT_EQ(count, 1);
+}
+
 TEST_F(distant_keys, ring_short_timers_on_time) {
   std::map<std::string, int> counts;
   for (const char* owner : {"n1", "n2"}) {

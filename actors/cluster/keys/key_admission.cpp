@@ -50,6 +50,7 @@ bool key_admission::begin_handover(const std::string& key) {
 
 void key_admission::end_handover(const std::string& key, bool has_moved) {
   leaving_.erase(key);
+  if (rules_.is_settled && owns(key)) doubtful_.erase(key);
   if (!has_moved) return;
   clear_.erase(key);
   doubtful_.erase(key);

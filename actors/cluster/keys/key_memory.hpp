@@ -45,8 +45,9 @@ class key_memory : public interface {
  public:
   /// The reply is `misrouted` unless the key is admitted. This and `edit_in_turn` call `done` after they have returned.
   virtual void call(arriving_call&& arriving, reply_callback done) = 0;
-  /// The editor runs on any thread, behind the messages that wait now. `done` gets false if the key was not admitted, or has ended.
-  virtual void edit_in_turn(const std::string& key, key_editor edit,
+  /// The editor runs on any thread, between two messages and soon. `done` gets false if the key was not admitted, has ended, or
+  /// was busy until the deadline.
+  virtual void edit_in_turn(const std::string& key, time_point deadline, key_editor edit,
                             std::function<void(bool)> done) = 0;
   /// Returns false if the key is busy. If that is about to move, its waiting sends get little more time.
   virtual bool edit_now(const std::string& key, const key_editor& edit) = 0;

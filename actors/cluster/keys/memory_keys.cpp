@@ -75,7 +75,8 @@ void memory_keys::submit(arriving_call&& arriving, reply_callback done) {
   if (is_message(call)) return memory_->call(std::move(arriving), std::move(done));
   if (call.order().kind() == wire::Order::FETCH_KEY)
     return done(fetch(call.key(), call.order().placement()));
-  if (call.has_order()) return execute_order(call.key(), call.order(), std::move(done));
+  if (call.has_order())
+    return execute_order(call.key(), call.order(), arriving.deadline, std::move(done));
   if (call.handovers().empty()) return done(adopt(std::move(take_handovers(call).front())));
   wire::Reply reply;
   for (wire::KeyHandover& moved : take_handovers(call)) {
@@ -86,14 +87,14 @@ void memory_keys::submit(arriving_call&& arriving, reply_callback done) {
 }
 
 void memory_keys::execute_order(const std::string& name, const wire::Order& order,
-                                reply_callback done) {
+                                time_point deadline, reply_callback done) {
   if (order.kind() == wire::Order::RESET_KEY) {
     read_news();
     troubles_.forget(name);
   }
   const auto reply = std::make_shared<wire::Reply>();
   memory_->edit_in_turn(
-      name,
+      name, deadline,
       [order, reply, now = parts_.context.now](key_record& record) {
         if (order.kind() == wire::Order::RESET_KEY) return key_edit::erase;
         for (const std::string& id : order.ids()) {
@@ -121,7 +122,7 @@ void memory_keys::forget_work(const work_filter& is_chosen, std::function<void()
       [this, orders, done = std::move(done)] {
         for (auto& [name, order] : *orders) {
           order.set_kind(wire::Order::DROP_WORK);
-          if (memory_) execute_order(name, order, [](const wire::Reply&) {});
+          if (memory_) execute_order(name, order, time_point::max(), [](const wire::Reply&) {});
         }
         done();
       });

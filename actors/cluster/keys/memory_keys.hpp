@@ -81,7 +81,8 @@ class memory_keys final : public key_set {
   [[nodiscard]] std::vector<std::string> doubtful_keys() const;
   [[nodiscard]] wire::Reply fetch(const std::string& name, std::uint64_t placement);
   [[nodiscard]] wire::Reply adopt(wire::KeyHandover moved);
-  void execute_order(const std::string& name, const wire::Order& order, reply_callback done);
+  void execute_order(const std::string& name, const wire::Order& order, time_point deadline,
+                     reply_callback done);
   void review_troubled(std::size_t count);
   void close();
   void continue_check();

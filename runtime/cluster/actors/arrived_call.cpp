@@ -13,7 +13,7 @@ class arrived_call final : public detail::remote_request,
                            public std::enable_shared_from_this<arrived_call> {
  public:
   arrived_call(std::shared_ptr<const local_service> service,
-               std::shared_ptr<const call_slots> slots, mailbox_call&& arriving,
+               std::shared_ptr<const call_slots> slots, call_for_mailbox&& arriving,
                reply_callback done)
       : service_(std::move(service)),
         slots_(std::move(slots)),
@@ -52,6 +52,7 @@ class arrived_call final : public detail::remote_request,
   [[nodiscard]] bool may_wait_behind(std::size_t calls) const override {
     return slots_->is_fair(calls, calls * call().payload().size());
   }
+  [[nodiscard]] bool is_from_outbox() const override { return !call().identity().outbox().empty(); }
   [[nodiscard]] error take_response(const detail::any_value& response) const override {
     result<std::string> encoded =
         call().one_way() ? std::string() : cluster::encode(service_->codecs.response, response);
@@ -105,7 +106,7 @@ class arrived_call final : public detail::remote_request,
 
   const std::shared_ptr<const local_service> service_;
   const std::shared_ptr<const call_slots> slots_;
-  const mailbox_call arrived_;
+  const call_for_mailbox arrived_;
   detail::any_value content_;
   detail::shared_attributes attributes_;
   mutable reply_callback done_;
@@ -117,7 +118,7 @@ class arrived_call final : public detail::remote_request,
 
 // To decode the request is code of the program.
 void call_mailbox(std::shared_ptr<const local_service> service,
-                  std::shared_ptr<const call_slots> slots, mailbox_call&& arriving,
+                  std::shared_ptr<const call_slots> slots, call_for_mailbox&& arriving,
                   reply_callback done) {
   ordered_jobs& arrivals = *service->arrivals;
   arrivals.run([arrived = std::make_shared<arrived_call>(std::move(service), std::move(slots),

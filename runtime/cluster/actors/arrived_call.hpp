@@ -9,7 +9,7 @@ struct keyed_request;
 
 namespace troupe::cluster {
 
-struct mailbox_call {
+struct call_for_mailbox {
   recycled<wire::Call> call;
   time_point deadline;
   std::stop_token cancel;
@@ -18,7 +18,7 @@ struct mailbox_call {
 /// Puts a call or a single send from another node into the mailbox of its key or spawned actor, behind those that the service
 /// has got before. `done` is called on a thread of the pool. `slots` are those of which the call has one.
 void call_mailbox(std::shared_ptr<const local_service> service,
-                  std::shared_ptr<const call_slots> slots, mailbox_call&& arriving,
+                  std::shared_ptr<const call_slots> slots, call_for_mailbox&& arriving,
                   reply_callback done);
 
 /// Null unless it is such a call, and the request of another key waits for it.

@@ -83,12 +83,13 @@ class node_memory final : public key_memory {
   void call(arriving_call&& arriving, reply_callback done) override {
     actors_.call(std::move(arriving), std::move(done));
   }
-  void edit_in_turn(const std::string& key, key_editor edit,
+  void edit_in_turn(const std::string& key, time_point deadline, key_editor edit,
                     std::function<void(bool)> done) override {
     detail::run_in_turn(*keys_, key,
-                        {[edit = std::move(edit), hub = hub_,
+                        {[edit = std::move(edit), hub = hub_, deadline,
                           outcome = std::make_shared<command_outcome>(actor_, std::move(done))](
                              key_cell& cell, key_effects& effects) {
+                          if (cell.keys().now() >= deadline) return;
                           apply_editor(edit, cell, effects, hub);
                           outcome->has_run = true;
                         }});

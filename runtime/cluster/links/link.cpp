@@ -7,6 +7,7 @@ namespace {
 
 constexpr std::size_t max_bytes_at_actor = 128U << 10U;
 constexpr std::size_t bytes_of_any_frame = 64;
+constexpr std::size_t max_work_in_job = 16;  // Other threads of the pool may take the rest.
 
 void add_spare_message(wire::Frame& frame, std::string_view bytes) {
   if (bytes.size() > max_recycled_bytes) return;
@@ -23,9 +24,21 @@ const std::shared_ptr<const local_service>& link_work::offered_service(const std
   const auto desired = hub_.desired.get();
   const auto offered = routes().own_offers.find(name);
   const auto found = desired->services.find(name);
-  const bool is_offered = offered != routes().own_offers.end() && found != desired->services.end() &&
+  const bool is_offered = offered != routes().own_offers.end() &&
+                          found != desired->services.end() &&
                           offered->second == found->second->offer.kind();
   return last_service_ = is_offered ? found->second : nullptr;
+}
+
+void link_work::add(std::function<void()> step) {
+  steps_.push_back(std::move(step));
+  if (steps_.size() + replies_.size() == max_work_in_job) run();
+}
+
+void link_work::add(std::shared_ptr<pending_call> call, recycled<wire::Reply> reply) {
+  if (replies_.empty()) replies_.reserve(max_work_in_job);
+  replies_.emplace_back(std::move(call), std::move(reply));
+  if (steps_.size() + replies_.size() == max_work_in_job) run();
 }
 
 void link_work::run() {

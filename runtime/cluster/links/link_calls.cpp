@@ -29,7 +29,7 @@ bool link_calls::start(const std::shared_ptr<pending_call>& call, const route& t
   const time_point deadline = request.deadline;
   open_call open{call,
                  {.start = home_.hub->host->now(),
-                  .max_attempts = target.max_attempts,
+                  .max_attempts = request.has_one_attempt ? 1 : target.max_attempts,
                   .has_fixed_target = !request.call.target().empty()}};
   const bool takes_slot = !request.call.one_way();
   const auto slot = takes_slot ? call_slots::slot_of(request.call) : call_slots::slot();

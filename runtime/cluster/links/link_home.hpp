@@ -10,7 +10,7 @@ namespace troupe::cluster {
 class link_set;
 
 /// What the links of one incarnation of the cluster's actor share with it. Thread-safe.
-struct link_home : std::enable_shared_from_this<link_home> {
+struct link_home {
   link_home(caf::actor_addr its_actor, std::shared_ptr<const cluster_hub> its_hub, link_set& links)
       : actor(std::move(its_actor)), hub(std::move(its_hub)), links_(&links) {}
 
@@ -33,27 +33,30 @@ struct link_home : std::enable_shared_from_this<link_home> {
   const std::shared_ptr<shared_ledger> batches = std::make_shared<shared_ledger>(hub->settings);
   link_sends sends{*this};
   std::atomic<time_point> next_due = time_point::max();  // No open call of a link ends earlier.
-  // Since the actor has last looked.
+  // Since the actor has last looked. A batch is one call, and the rest of its sends.
   std::atomic<std::uint64_t> sent_calls = 0;
   std::atomic<std::uint64_t> served_calls = 0;
+  std::atomic<std::uint64_t> further_sent = 0;
+  std::atomic<std::uint64_t> further_served = 0;
 
  private:
   link_set* const links_;  // It ends with the actor.
 };
 
-/// What one read of a link leaves for the pool, where it becomes one job.
+/// What one read of a link leaves for the pool, where it becomes few jobs.
 class link_work {
  public:
   link_work(const cluster_hub& hub, time_point time) : now(time), hub_(hub) {}
 
   /// As of its first use.
-  [[nodiscard]] const route_table& routes() { return *(routes_ ? routes_ : routes_ = hub_.routes.get()); }
-  /// Null unless this node runs and offers it.
-  [[nodiscard]] const std::shared_ptr<const local_service>& offered_service(const std::string& name);
-  void add(std::function<void()> step) { steps_.push_back(std::move(step)); }
-  void add(std::shared_ptr<pending_call> call, recycled<wire::Reply> reply) {
-    replies_.emplace_back(std::move(call), std::move(reply));
+  [[nodiscard]] const route_table& routes() {
+    return *(routes_ ? routes_ : routes_ = hub_.routes.get());
   }
+  /// Null unless this node runs and offers it.
+  [[nodiscard]] const std::shared_ptr<const local_service>& offered_service(
+      const std::string& name);
+  void add(std::function<void()> step);
+  void add(std::shared_ptr<pending_call> call, recycled<wire::Reply> reply);
   void run();
 
   const time_point now;

@@ -42,21 +42,22 @@ void link_sends::send(std::uint64_t address, std::shared_ptr<pending_call> group
   const call_request& common = group->request;
   const auto routes = home_.hub->routes.get();
   const route* const target = routes->find_for_batch(common.call);
-  if (target == nullptr || !target->for_batches) return leave_to_actor(address);
+  // The routes may be those of a restarted actor.
+  if (target == nullptr || &target->way->home() != &home_) return leave_to_actor(address);
   const time_point now = home_.hub->host->now();
   const std::uint64_t id = last_batch_ += 2;
   // `Clear` destroys its batch.
   recycled<call_request> request = make_recycled<call_request>(common.call.key().size());
   request->call.MergeFrom(common.call);
   wire::SendBatch& batch =
-      make_batch(request->call, *target->for_batches, common.sends->close(), max_batch_sends, now);
+      make_batch(request->call, target->for_batches, common.sends->close(), max_batch_sends, now);
   batch.set_sender(routes->node_id);
   batch.set_id(id);
   const time_point deadline = now + duration(common.call.remaining_ns());
   request->deadline = deadline + batch_reply_time;
   request->has_one_attempt = true;
   request->done = [this, open = open_batch{target->way, address, std::move(group), id, deadline,
-                                           *target->for_batches,
+                                           target->for_batches,
                                            static_cast<std::size_t>(batch.sends_size())}](
                       wire::Reply&& reply) mutable { receive(open, std::move(reply)); };
   const auto call = std::make_shared<pending_call>(std::move(request), batches_);
@@ -74,7 +75,7 @@ void link_sends::receive(open_batch& batch, wire::Reply&& reply) {
   const std::deque<queued_send>& sends = request.sends->close();
   end_spans(sends, batch.count, reply, home_.hub->host->now());
   batch.way->calls().confirm(batch.id);
-  home_.sent_calls.fetch_add(batch.count - 1, std::memory_order_relaxed);
+  home_.further_sent.fetch_add(batch.count - 1, std::memory_order_relaxed);
   request.sends->end(batch.count, {});
   sends.empty() ? end_group(batch.address, *batch.group) : send(batch.address, batch.group);
 }

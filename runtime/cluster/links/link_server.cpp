@@ -80,8 +80,10 @@ void link_server::run_batch(std::shared_ptr<const local_service> service, const 
   auto finish = [this, rest = series, done = std::move(done)](
                     int succeeded, std::optional<wire::Reply> failure) mutable {
     rest.first = succeeded;
-    home_.served_calls.fetch_add(static_cast<std::uint64_t>(succeeded) + (failure ? 1U : 0U),
-                                 std::memory_order_relaxed);
+    if (const int tried = succeeded + (failure ? 1 : 0); tried > 0) {
+      ++home_.served_calls;
+      home_.further_served += static_cast<std::uint64_t>(tried - 1);
+    }
     if (!failure && incoming_sends::has_next(rest, home_.hub->host->now())) {
       return home_.post([rest, done](link_set& links) {
         links.state().incoming().sends().take_over(rest, done);

@@ -8,6 +8,10 @@ namespace {
 // The search for late calls looks at all, so it takes those along that will soon be late.
 constexpr duration min_time_between_searches = std::chrono::milliseconds(5);
 
+std::uint64_t take_count(std::atomic<std::uint64_t>& count) {
+  return count.load(std::memory_order_relaxed) == 0 ? 0 : count.exchange(0);
+}
+
 }  // namespace
 
 link_set::~link_set() {
@@ -29,16 +33,12 @@ std::shared_ptr<link> link_set::find(connection_id id) const {
 
 void link_set::begin_run() {
   cluster_context& context = state_->context();
-  if (home_->sent_calls.load(std::memory_order_relaxed) > 0) {
-    const std::uint64_t count = home_->sent_calls.exchange(0);
-    context.count(event::call_sent, count);
-    state_->outgoing().count_first_attempts(count);
-  }
-  if (home_->served_calls.load(std::memory_order_relaxed) > 0) {
-    const std::uint64_t count = home_->served_calls.exchange(0);
-    context.count(event::call_served, count);
-    state_->incoming().count_first_attempts(count);
-  }
+  const std::uint64_t sent = take_count(home_->sent_calls);
+  const std::uint64_t served = take_count(home_->served_calls);
+  context.count(event::call_sent, sent + take_count(home_->further_sent));
+  context.count(event::call_served, served + take_count(home_->further_served));
+  state_->outgoing().count_first_attempts(sent);
+  state_->incoming().count_first_attempts(served);
   if (context.now < next_due()) return;
   home_->next_due = time_point::max();
   for (const auto& [id, open] : links_) adopt_due(*open, context.now + min_time_between_searches);

@@ -7,12 +7,14 @@ namespace {
 
 route route_to(const provider& target, const route_table::link_finder& link_to) {
   const member& node = *target.node;
+  const std::optional<batch_receiver> for_batches = batch_receiver_of(target);
   return {.way = !node.is_self && node.is_reachable() ? link_to(node.name()) : nullptr,
           .member = node.name(),
           .name_hash = target.name_hash,
           .capacity = node.record.capacity(),
           .max_attempts = max_attempts_of(*target.offer, false),
-          .for_batches = batch_receiver_of(target)};
+          .takes_batches = for_batches.has_value(),
+          .for_batches = for_batches.value_or(batch_receiver())};
 }
 
 service_routes routes_to(const service_placement& placement, bool knows_owners,
@@ -61,7 +63,7 @@ const route* route_table::find_for_batch(const wire::Call& call) const {
   const service_routes* const all = find(call.service());
   const route* const found =
       all != nullptr && all->has_one_receiver(call) ? all->find(call) : nullptr;
-  return found != nullptr && found->for_batches ? found : nullptr;
+  return found != nullptr && found->takes_batches ? found : nullptr;
 }
 
 route_table::route_table(membership& members, service_directory& directory,

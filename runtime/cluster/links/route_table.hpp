@@ -18,7 +18,8 @@ struct route {
   std::uint64_t name_hash = 0;
   std::uint32_t capacity = 0;
   std::size_t max_attempts = 1;
-  std::optional<batch_receiver> for_batches = {};
+  bool takes_batches = false;
+  batch_receiver for_batches = {};
 };
 
 struct service_routes {

@@ -47,7 +47,7 @@ void socket_link::flush() {
   write();
 }
 
-// A socket that fails also becomes readable, which ends the link.
+// A socket that is shut down becomes readable, which ends the link.
 void socket_link::write() {
   if (descriptor_ < 0 || is_shut_down_) return;
   spare_ = take_output(std::move(spare_));
@@ -63,7 +63,10 @@ void socket_link::write() {
   if (const std::string_view rest = std::string_view(unsent_).substr(unsent_offset_);
       !rest.empty()) {
     const ssize_t written = ::send(descriptor_, rest.data(), rest.size(), MSG_NOSIGNAL);
-    if (written < 0 && !would_block()) unsent_offset_ = unsent_.size();
+    if (written < 0 && !would_block()) {
+      unsent_offset_ = unsent_.size();
+      ::shutdown(descriptor_, SHUT_RDWR);
+    }
     if (written > 0) unsent_offset_ += static_cast<std::size_t>(written);
   }
   if (2 * unsent_offset_ >= unsent_.size()) unsent_.erase(0, std::exchange(unsent_offset_, 0));

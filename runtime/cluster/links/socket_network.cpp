@@ -42,20 +42,24 @@ class socket_network::acceptor final : public link_thread::watcher {
 
 socket_network::socket_network(caf::actor_system& system, caf::actor_addr actor,
                                std::shared_ptr<const cluster_hub> hub, int listener)
-    : link_set(std::move(actor), std::move(hub)),
-      system_(system),
-      listener_(listener),
-      threads_(std::clamp<std::size_t>(system.scheduler().num_workers() / 4, 1, 8)) {
+    : link_set(std::move(actor), std::move(hub)), system_(system), listener_(listener) {
   if (listener < 0) return;
   const auto added = std::make_shared<acceptor>(*this, listener);
+  start_threads();
   if (!thread_for(0).add(listener, one_connection, added))
     throw std::system_error(errno, std::generic_category(), "the links cannot listen");
 }
 
+// Later, the process may be out of descriptors.
+void socket_network::start_threads() {
+  const std::size_t count = std::clamp<std::size_t>(system_.scheduler().num_workers() / 4, 1, 8);
+  while (threads_.size() < count)
+    threads_.push_back(std::make_unique<link_thread>(system_, hub_.settings.busy_poll));
+}
+
 link_thread& socket_network::thread_for(connection_id id) {
-  std::unique_ptr<link_thread>& thread = threads_[id % threads_.size()];
-  if (!thread) thread = std::make_unique<link_thread>(system_, hub_.settings.busy_poll);
-  return *thread;
+  if (threads_.empty()) start_threads();
+  return *threads_[id % threads_.size()];
 }
 
 error socket_network::attach_socket(connection_id id, int descriptor, bool is_client) {

@@ -20,6 +20,7 @@ class socket_network final : public link_set {
  private:
   class acceptor;
 
+  void start_threads();
   [[nodiscard]] link_thread& thread_for(connection_id id);
   void accept();
   [[nodiscard]] error connect_to(connection_id id, const endpoint& target);
@@ -31,7 +32,7 @@ class socket_network final : public link_set {
   bool awaits_descriptors_ = false;  // It does not accept until the next tick.
   connection_id last_id_ = 0;
   std::time_t last_expiry_check_ = 0;
-  std::vector<std::unique_ptr<link_thread>> threads_;  // Each starts with its first socket.
+  std::vector<std::unique_ptr<link_thread>> threads_;  // A cluster of one has none.
 };
 
 }  // namespace troupe::cluster

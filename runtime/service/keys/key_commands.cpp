@@ -23,10 +23,21 @@ void change_off_links(std::shared_ptr<key_cell> cell, const Change& change) {
   });
 }
 
+std::vector<std::shared_ptr<key_request>> waiting_remote_calls(const key_cell& cell) {
+  std::vector<std::shared_ptr<key_request>> found;
+  for (key_message* next = cell.mailbox.first(); next != nullptr; next = next->next) {
+    if (next->is_waiting && next->is_call() &&
+        envelope_of<remote_request>(call_of(*next).request) != nullptr)
+      found.push_back(call_of(*next).self);
+  }
+  return found;
+}
+
 }  // namespace
 
 bool run_if_idle(local_keys& keys, const std::string& key, const key_command& command) {
   bool is_idle = false;
+  std::vector<std::shared_ptr<key_request>> returned;
   const std::shared_ptr<key_cell> cell = keys.directory().find_or_add(std::string(key));
   change_off_links(cell, [&](key_effects& effects) {
     is_idle = !cell->is_busy() && !keys.closure();
@@ -35,9 +46,15 @@ bool run_if_idle(local_keys& keys, const std::string& key, const key_command& co
       command.run(*cell, effects);
       return keys.turns().advance(*cell, effects);
     }
-    if (cell->is_busy() && !keys.setup().cluster->is_own(key) &&
-        cell->more().deadline_of_move == time_point())
+    if (!cell->is_busy() || keys.setup().cluster->is_own(key)) return;
+    if (cell->more().deadline_of_move == time_point())
       cell->extras->deadline_of_move = time_point::max();
+    returned = waiting_remote_calls(*cell);
+  });
+  if (returned.empty()) return is_idle;
+  run_off_links([cell, returned = std::move(returned)] {
+    for (const std::shared_ptr<key_request>& call : returned)
+      cell->keys().requests().interrupt_waiting(*call, {errc::unavailable, "the key moves"});
   });
   return is_idle;
 }

@@ -8,10 +8,10 @@
 namespace troupe::detail {
 
 /// Runs the command at once, and returns true, if the key is idle. Otherwise a key of another node is
-/// about to move; see `key_permits::pause`.
+/// about to move: the calls from other nodes that wait go back, and see `key_permits::pause` for its sends.
 [[nodiscard]] bool run_if_idle(local_keys& keys, const std::string& key,
                                const key_command& command);
-/// Runs it behind the messages that wait now. It is destroyed without a call if the gate does not admit the key, or if the
+/// Runs it ahead of all but the first of the messages that wait. It is destroyed without a call if the gate does not admit the key, or if the
 /// key is cleared first.
 void run_in_turn(local_keys& keys, const std::string& key, key_command command);
 

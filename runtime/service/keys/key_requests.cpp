@@ -30,7 +30,8 @@ bool draws_sample() noexcept {
 
 error check_saved_response(const keyed_response* keyed, const key_request& request,
                            key_cluster* cluster) {
-  if (error problem = check_keyed_response(keyed, request.request.get()); problem || keyed == nullptr)
+  if (error problem = check_keyed_response(keyed, request.request.get());
+      problem || keyed == nullptr)
     return problem;
   const key_state& state = keyed->state;
   if (state.bytes) {

@@ -26,7 +26,7 @@ struct keyed_request : key_envelope {
 struct keyed_response {
   any_value response;
   mutable key_state state;  // The key takes it.
-  any_value request = {};  // that it responds to
+  any_value request = {};   // that it responds to
 };
 
 /// `response` is null if the value had no envelope.

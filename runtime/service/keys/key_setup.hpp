@@ -39,6 +39,7 @@ class remote_request : public interface {
   virtual void on_release() const {}
   /// Whether it leaves enough to other callers if it waits behind this many calls. It is called under the lock of its key.
   [[nodiscard]] virtual bool may_wait_behind(std::size_t /*calls*/) const { return true; }
+  [[nodiscard]] virtual bool is_from_outbox() const { return false; }
   /// For a key with `save`. After an error, the request changes nothing.
   [[nodiscard]] virtual error take_response(const any_value& /*response*/) const { return {}; }
 };

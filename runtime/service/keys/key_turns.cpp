@@ -133,6 +133,22 @@ void explain_closure(const key_cell& cell, const key_message& message, error& pr
   }
 }
 
+bool is_from_outbox(key_message& message) {
+  const auto* const remote =
+      message.is_call() ? envelope_of<remote_request>(call_of(message).request) : nullptr;
+  return remote != nullptr && remote->is_from_outbox();
+}
+
+// An outbox has one send under way to each key, and would deliver only one for each pass through a standing queue.
+void take_turns(mailbox& box) {
+  constexpr duration max_standing_time = std::chrono::milliseconds(100);
+  key_message& added = *box.last();
+  if (call_of(added).sent - box.calls()->list.first()->sent <= max_standing_time) return;
+  key_message* earlier = box.before(added);
+  while (earlier != nullptr && !is_from_outbox(*earlier)) earlier = box.before(*earlier);
+  box.move_last_behind(earlier != nullptr ? *earlier->next : *box.first());
+}
+
 }  // namespace
 
 [[gnu::noinline]] delivery key_turns::accept(key_cell& cell, owned_message& message,
@@ -167,6 +183,7 @@ void key_turns::enqueue(key_cell& cell, owned_message message, bool goes_first,
   if (goes_first) keys_.lifecycle().begin(cell);
   goes_first ? cell.mailbox.push(*message, false)
              : bounds_.push(cell.mailbox, *message, keys_.thread());
+  if (!goes_first && keys_.setup().cluster && is_from_outbox(*message)) take_turns(cell.mailbox);
   keep(cell);
   mark_as_queued(*message.release());
   count_blocked_mailbox(cell);
@@ -206,6 +223,11 @@ error key_turns::find_room(key_cell& cell, key_message& message, bool sender_wai
 
 void key_turns::push(key_cell& cell, owned_message message, key_effects& effects) {
   bounds_.push(cell.mailbox, *message, keys_.thread());
+  key_message* earlier = cell.mailbox.first();  // It may have its turn already.
+  while (earlier->next != nullptr && earlier->next != message.get() &&
+         earlier->next->kind == message_kind::command)
+    earlier = earlier->next;
+  cell.mailbox.move_last_behind(*earlier);
   keep(cell);
   mark_as_queued(*message.release());
   if (!cell.is_busy()) advance(cell, effects);

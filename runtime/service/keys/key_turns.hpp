@@ -28,7 +28,7 @@ class key_turns {
   /// message, for the compiler.
   [[nodiscard]] bool try_accept(key_cell& cell, key_message& message, message_kind kind,
                                 bool sender_waits);
-  /// Adds a message of the runtime beyond all bounds.
+  /// Adds a command beyond all bounds, behind the first message and earlier commands.
   void push(key_cell& cell, owned_message message, key_effects& effects);
 
   /// For a key that has left a ready queue. After true it is `running`, and the caller has its lock.

@@ -20,6 +20,12 @@ class linked_list {
     (last_ == nullptr ? first_ : last_->*Next) = &node;
     last_ = &node;
   }
+  void insert_after(Node& earlier, Node& node) noexcept {
+    node.*Previous = &earlier;
+    node.*Next = earlier.*Next;
+    earlier.*Next = &node;
+    (node.*Next == nullptr ? last_ : node.*Next->*Previous) = &node;
+  }
   void remove(Node& node) noexcept {
     Node* const previous = before(node);
     (previous == nullptr ? first_ : previous->*Next) = node.*Next;

@@ -101,6 +101,13 @@ class mailbox {
     earlier->distance_to_later =
         static_cast<std::int32_t>((address_of(message) - address_of(*earlier)) / unit);
   }
+  /// The last message overtakes all behind this one.
+  void move_last_behind(key_message& earlier) noexcept {
+    key_message& moved = *last();
+    if (&moved == &earlier) return;
+    messages_.remove(moved);
+    messages_.insert_after(earlier, moved);
+  }
   void remove(key_message& message) {
     messages_.remove(message);
     if (!message.is_waiting) return;

@@ -60,6 +60,13 @@ TEST_F(the_admission_of_keys, doubts_a_key_whose_handover_may_have_arrived) {
   EXPECT_TRUE(admission_.doubtful().empty());
 }
 
+TEST_F(the_admission_of_keys, has_no_doubt_about_a_key_that_stays_after_the_others_have_settled) {
+  admission_.begin_handover("a");
+  own_all(true);
+  admission_.end_handover("a", false);
+  EXPECT_TRUE(admission_.doubtful().empty());
+}
+
 TEST_F(the_admission_of_keys, counts_versions_across_lives_until_the_others_have_settled) {
   admission_.note_end("a", 4);
   admission_.note_end("a", 0);

@@ -147,6 +147,19 @@ TEST_F(the_shedding_rule, gives_up_a_first_call_that_is_too_late_only_for_anothe
   EXPECT_EQ(check_first_call(box_, first, 40ms + 1ns, noon + 60ms).code, errc::overloaded);
 }
 
+TEST(a_mailbox, lets_its_last_message_overtake) {
+  std::array messages{key_message(message_kind::send, {}, nullptr),
+                      key_message(message_kind::send, {}, nullptr),
+                      key_message(message_kind::command, {}, nullptr)};
+  mailbox box;
+  for (key_message& message : messages) {
+    box.push(message, true);
+    box.move_last_behind(messages[0]);
+  }
+  for (const std::size_t index : {0U, 2U, 1U}) EXPECT_EQ(&box.pop_send(), &messages.at(index));
+  EXPECT_EQ(box.last(), nullptr);
+}
+
 TEST(the_usual_turn_time, rises_only_with_the_second_slow_turn) {
   usual_turn_time time(1us);
   time.record(5us);

@@ -1,0 +1,174 @@
+// What real links do without the cluster's actor, and when they leave a message to it.
+
+#include <troupe/cluster.hpp>
+
+#include <google/protobuf/wrappers.pb.h>
+#include <gtest/gtest.h>
+
+#include <future>
+#include <latch>
+#include <list>
+#include <thread>
+
+#include "runtime/cluster/cluster_module.hpp"
+#include "runtime/node/node_core.hpp"
+
+namespace troupe::links {
+namespace {
+
+using namespace std::chrono_literals;
+using number = google::protobuf::Int32Value;
+using steps = cluster_service<number, number>;
+
+constexpr duration patience = 60s;  // It only keeps a failing test from hanging.
+
+number number_of(int value) {
+  number message;
+  message.set_value(value);
+  return message;
+}
+
+int ask(const service<number, number>& target, int value) {
+  const result<number> response = target.call(number_of(value), patience);
+  return response ? response->value() : -1;
+}
+
+/// It takes only the next number, and responds with its count. So that shows that all came once and in order.
+struct ladder {
+  number operator()(const number& next) {
+    if (next.value() == count.value() + 1) {
+      count = next;
+      if (climbed != nullptr) climbed->count_down();
+    }
+    return count;
+  }
+  [[nodiscard]] number save() const { return count; }
+  void restore(const number& saved) { count = saved; }
+
+  std::latch* climbed = nullptr;
+  number count = {};
+};
+
+/// The cluster's actor of the node does nothing for as long as it exists.
+class held_actor {
+ public:
+  explicit held_actor(cluster_node& node) {
+    const auto is_held = std::make_shared<std::latch>(1);
+    detail::core_of(node).find_module<cluster::cluster_module>().hub()->post(
+        {[is_held, release = release_.get_future().share()](cluster::cluster_state& /*state*/) {
+          is_held->count_down();
+          release.wait();
+        }});
+    is_held->wait();
+  }
+
+ private:
+  std::promise<void> release_;
+};
+
+class linked_nodes : public testing::Test {
+ protected:
+  cluster_node& start(const std::string& name, const std::function<void(options&)>& change = {}) {
+    options settings;
+    settings.node.name = name;
+    settings.log.level = "error";
+    settings.cluster.listen = "127.0.0.1:0";
+    if (!nodes_.empty()) settings.cluster.join = nodes_.back().view().address;
+    if (change) change(settings);
+    return nodes_.emplace_front(settings);
+  }
+  static steps handle_of(cluster_node& node, const std::string& name, long providers = 1) {
+    const auto provides = [&](const cluster_member& shown) {
+      return shown.state == member_state::up && std::ranges::count(shown.services, name) > 0;
+    };
+    EXPECT_TRUE(node.wait_until(
+        [&](const cluster_view& view) {
+          return std::ranges::count_if(view.members, provides) == providers;
+        },
+        patience));
+    return node.service<number, number>(name);
+  }
+
+  std::list<cluster_node> nodes_;
+};
+
+// A heartbeat that waits for the actor holds up the frames behind it, so it takes an attempt between two.
+TEST_F(linked_nodes, carry_calls_and_sends_while_both_actors_are_held) {
+  const auto slow_beat = [](options& settings) { settings.cluster.heartbeat_interval = 2s; };
+  cluster_node& server = start("server", slow_beat);
+  cluster_node& client = start("client", slow_beat);
+  std::atomic<int> sends = 0;
+  server.add_keyed<ladder>("ladders");
+  server.add_function("counter", [&](const number& /*request*/) { return number_of(++sends); });
+  const service<number, number> key = handle_of(client, "ladders").for_key("a");
+  const steps counter = handle_of(client, "counter");
+  ASSERT_EQ(ask(key, 0), 0);
+  bool has_passed = false;
+  for (int attempt = 0; attempt < 100 && !has_passed; ++attempt) {
+    const int earlier = ask(counter, 0);
+    const held_actor one(server);
+    const held_actor other(client);
+    EXPECT_FALSE(counter.send({}));
+    has_passed = true;
+    for (int call = 0; has_passed && (call < 3 || sends == earlier); ++call)
+      has_passed = call < 10'000 && key.call({}, 500ms);
+  }
+  EXPECT_TRUE(has_passed);
+}
+
+TEST_F(linked_nodes, on_several_threads_keep_the_order_of_each_key_while_a_node_joins) {
+  const auto many_threads = [](options& settings) { settings.node.scheduler_threads = 12; };
+  constexpr int keys = 20;
+  constexpr int last_step = 200;
+  for (const char* name : {"a", "b"}) start(name, many_threads).add_keyed<ladder>("ladders");
+  const steps ladders = handle_of(start("client", many_threads), "ladders", 2);
+  const auto climb = [&](const std::string& prefix) {
+    for (int step = 1; step <= last_step; ++step) {
+      for (int index = 0; index < keys; ++index) {
+        const service<number, number> key = ladders.for_key(prefix + std::to_string(index));
+        if ((step + index) % 20 != 0 && step < last_step) {
+          EXPECT_FALSE(key.send(number_of(step)));
+        } else {
+          ASSERT_EQ(ask(key, step), step) << prefix << index;
+        }
+      }
+    }
+  };
+  const std::jthread one(climb, "x");
+  const std::jthread other(climb, "y");
+  start("c", many_threads).add_keyed<ladder>("ladders");
+}
+
+TEST_F(linked_nodes, take_sends_for_more_keys_than_may_be_under_way) {
+  constexpr int keys = 300;
+  constexpr int last_step = 5;
+  const auto climbed = std::make_shared<std::latch>(keys * last_step);
+  start("server").add_keyed<ladder>(
+      "ladders", {}, [climbed](const std::string& /*key*/) { return ladder{climbed.get()}; });
+  const steps ladders = handle_of(
+      start("client", [](options& settings) { settings.cluster.max_calls = 16; }), "ladders");
+  for (int step = 1; step <= last_step; ++step) {
+    for (int index = 0; index < keys; ++index)
+      EXPECT_FALSE(ladders.for_key(std::to_string(index)).send(number_of(step)));
+  }
+  EXPECT_EQ(ask(ladders.for_key(std::to_string(keys - 1)), 0), last_step);
+  climbed->wait();
+}
+
+TEST_F(linked_nodes, let_no_call_overtake_the_invalidation_before_it) {
+  std::atomic<int> runs = 0;
+  service_options cached;
+  cached.cache.time_to_live = 1h;
+  start("server").add_function(
+      "prices", [&](const number& /*request*/) { return number_of(++runs); }, cached);
+  cluster_node& client = start("client");
+  const steps prices = handle_of(client, "prices");
+  ASSERT_EQ(ask(prices, 0), 1);
+  ASSERT_EQ(ask(prices, 0), 1);
+  const held_actor held(client);
+  EXPECT_FALSE(prices.invalidate(number_of(0)));
+  EXPECT_EQ(prices.call(number_of(0), 200ms).error().code, errc::deadline_exceeded);
+}
+
+}  // namespace
+}  // namespace troupe::links
