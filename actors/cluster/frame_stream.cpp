@@ -61,29 +61,39 @@ void frame_stream::send_pieces() {
 }
 
 void frame_stream::receive(std::string_view bytes) {
-  keep_unread();
-  unread_ = input_ += bytes;
+  keep(std::exchange(borrowed_, {}));
+  keep(bytes);
 }
 
 void frame_stream::borrow(std::string_view bytes) {
-  if (!unread_.empty()) return receive(bytes);
-  unread_ = bytes;
-  is_borrowed_ = true;
+  receive({});
+  borrowed_ = bytes;
 }
 
-void frame_stream::keep_unread() {
-  if (std::exchange(is_borrowed_, false)) {
-    input_ = unread_;
-  } else {
-    input_.erase(0, input_.size() - unread_.size());
-  }
-  unread_ = input_;
+// Returns the bytes that begin with the next segment. Only one that has begun in earlier bytes is copied.
+std::string_view& frame_stream::unread_bytes() {
+  if (unread_.empty()) return borrowed_;
+  const auto fill_to = [this](std::size_t size) {
+    if (unread_.size() >= size) return;
+    const std::string_view added = borrowed_.substr(0, size - unread_.size());
+    borrowed_.remove_prefix(added.size());
+    keep(added);
+  };
+  fill_to(header_bytes);
+  if (unread_.size() >= header_bytes) fill_to(header_bytes + size_in(unread_));
+  return unread_;
+}
+
+void frame_stream::keep(std::string_view bytes) {
+  input_.erase(0, input_.size() - unread_.size());
+  unread_ = input_ += bytes;
 }
 
 result<std::optional<std::string_view>> frame_stream::next(std::size_t max_bytes) {
   if (!last_large_.empty()) std::string().swap(last_large_);
-  while (unread_.size() >= header_bytes) {
-    const std::string_view unread = unread_;
+  for (;;) {
+    std::string_view& unread = unread_bytes();
+    if (unread.size() < header_bytes) break;
     const auto size = size_in(unread);
     const auto kind = static_cast<segment>(unread[4]);
     if (unread.starts_with("\x16\x03"))
@@ -96,10 +106,10 @@ result<std::optional<std::string_view>> frame_stream::next(std::size_t max_bytes
     }
     if (unread.size() < header_bytes + size) break;
     const auto content = unread.substr(header_bytes, size);
-    unread_.remove_prefix(header_bytes + size);
+    unread.remove_prefix(header_bytes + size);
     if (auto message = handle(kind, content); !message || *message) return message;
   }
-  if (is_borrowed_) keep_unread();
+  keep(std::exchange(borrowed_, {}));
   return std::nullopt;
 }
 
@@ -112,9 +122,11 @@ result<std::optional<std::string_view>> frame_stream::handle(segment kind, std::
       return content;
     case segment::piece:
     case segment::last_piece:
+      if (assembled_.empty()) assembled_.reserve(last_large_bytes_);
       assembled_ += content;
       write(segment::piece_read);
       if (kind == segment::piece) break;
+      last_large_bytes_ = assembled_.size();
       last_large_.swap(assembled_);
       return std::string_view(last_large_);
     case segment::piece_read:

@@ -55,7 +55,6 @@ class frame_stream {
   [[nodiscard]] result<std::optional<std::string_view>> next(std::size_t max_bytes);
 
  private:
-  void keep_unread();
   enum class segment : std::uint8_t {
     message = 1,
     piece,
@@ -67,6 +66,8 @@ class frame_stream {
   void write_header(segment kind, std::size_t size);
   void write(segment kind, std::string_view content = {});
   void send_pieces();
+  [[nodiscard]] std::string_view& unread_bytes();
+  void keep(std::string_view bytes);
   [[nodiscard]] result<std::optional<std::string_view>> handle(segment kind, std::string_view content);
 
   std::string output_;
@@ -78,10 +79,11 @@ class frame_stream {
   std::size_t unconfirmed_bytes_ = 0;  // of small messages
 
   std::string input_;
-  std::string_view unread_;  // the end of `input_`, unless it is borrowed
-  bool is_borrowed_ = false;
+  std::string_view unread_;  // the end of `input_`
+  std::string_view borrowed_;  // They follow those.
   std::string assembled_;
   std::string last_large_;  // that `next` has returned
+  std::size_t last_large_bytes_ = 0;
   std::size_t bytes_to_confirm_ = 0;
 };
 

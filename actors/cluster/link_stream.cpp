@@ -3,6 +3,7 @@
 #include <troupe/support/text.hpp>
 
 #include <google/protobuf/io/coded_stream.h>
+#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 
 namespace troupe::cluster {
 namespace {
@@ -32,6 +33,27 @@ void serialize_to(char* target, const google::protobuf::MessageLite& message, in
     next = CodedOutputStream::WriteVarint64ToArray(size, next);
   }
   message.SerializeWithCachedSizesToArray(next);
+}
+
+// The same for a large one, whose memory is not cleared first.
+void append_to(std::string& target, const google::protobuf::MessageLite& message, int field,
+               std::size_t size) {
+  struct appender final : google::protobuf::io::CopyingOutputStream {
+    explicit appender(std::string& its_text) : text(its_text) {}
+    bool Write(const void* bytes, int count) override {
+      text.append(static_cast<const char*>(bytes), static_cast<std::size_t>(count));
+      return true;
+    }
+    std::string& text;
+  } sink(target);
+  google::protobuf::io::CopyingOutputStreamAdaptor adaptor(&sink);
+  CodedOutputStream output(&adaptor);
+  output.EnableAliasing(true);
+  if (field != 0) {
+    output.WriteTag(tag_of(field));
+    output.WriteVarint64(size);
+  }
+  message.SerializeWithCachedSizes(&output);
 }
 
 }  // namespace
@@ -84,8 +106,9 @@ error link_stream::write(const content& sent, time_point now) {
     serialize_to(target, sent.message, sent.field, own_size);
     return {};
   }
-  std::string bytes(size, '\0');
-  serialize_to(bytes.data(), sent.message, sent.field, own_size);
+  std::string bytes;
+  bytes.reserve(size);
+  append_to(bytes, sent.message, sent.field, own_size);
   stream_.set_time(now);
   stream_.send(std::move(bytes), sent.keeps_order);
   return {};
@@ -119,9 +142,12 @@ bool link_stream::has_field(std::string_view bytes, int field) {
 error link_stream::parse(std::string_view bytes, wire::Frame& frame) {
   if (!frame.ParseFrom<wire::Frame::kMergePartial>(parsed_bytes(bytes.data(), bytes.size())))
     return {errc::bad_input, "it sent a frame that is no Protobuf"};
+  return {};
+}
+
+void link_stream::accept(wire::Frame& frame) {
   has_greeted_ |= is_outgoing_ ? frame.has_welcome() : frame.has_hello();
   clock_.receive(frame, traffic_.last_input);
-  return {};
 }
 
 link_traffic link_stream::traffic() const {

@@ -28,11 +28,12 @@ class link_stream {
 
   /// The bytes must last until `next` has no frame.
   void receive(std::string_view bytes, time_point now);
-  /// The bytes of the next frame, or `nullopt` if it has not arrived completely. `parse` must follow. After an error of either,
+  /// The bytes of the next frame, or `nullopt` if it has not arrived completely. `parse` and `accept` must follow. After an error of either,
   /// the stream is useless.
   [[nodiscard]] result<std::optional<std::string_view>> next();
   /// The frame may have an empty message, whose memory it uses.
-  [[nodiscard]] error parse(std::string_view bytes, wire::Frame& frame);
+  [[nodiscard]] static error parse(std::string_view bytes, wire::Frame& frame);
+  void accept(wire::Frame& frame);
   /// Whether the bytes of a frame begin with this field.
   [[nodiscard]] static bool has_field(std::string_view bytes, int field);
 

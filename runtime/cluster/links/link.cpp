@@ -56,8 +56,8 @@ link::link(connection_id id, bool is_outgoing, std::shared_ptr<link_home> home)
       home_(std::move(home)),
       stream_(is_outgoing, home_->hub->settings.message_limit_bytes) {}
 
-void link::flush_soon(bool is_alone) {
-  if (is_alone) return flush();
+void link::flush_soon(bool is_alone, std::size_t bytes) {
+  if (is_alone && bytes <= frame_stream::piece_bytes) return flush();
   if (!is_flush_due_.exchange(true)) request_flush();
 }
 
@@ -100,11 +100,15 @@ bool link::read_frame(link_work& work) {
   if (next && !*next) return false;
   const std::string_view bytes = next ? next->value_or("") : "";
   add_spare_message(frame, bytes);
-  if (const error problem = next ? stream_.parse(bytes, frame) : next.error()) {
+  if (bytes.size() > frame_stream::piece_bytes) hold.unlock();  // Senders need not wait for it.
+  const error problem = next ? link_stream::parse(bytes, frame) : next.error();
+  if (!hold) hold.lock();
+  if (problem) {
     has_ended_ = true;
     input_.end = {objection_to(problem).kind, problem.text};
     return false;
   }
+  stream_.accept(frame);
   work.frame_bytes = bytes.size();
   if (bytes_at_actor_ == 0) {
     hold.unlock();

@@ -38,8 +38,8 @@ class link : public interface, public std::enable_shared_from_this<link> {
   }
   /// Writes what was sent.
   virtual void flush() = 0;
-  /// A frame that `is_alone` is written at once. Others wait for the thread of the link, so that they share a system call.
-  void flush_soon(bool is_alone);
+  /// A small frame that `is_alone` is written at once. Others wait for the thread of the link, so that they share a system call.
+  void flush_soon(bool is_alone, std::size_t bytes);
   /// Whether it has rejected a frame, and has had no room since.
   [[nodiscard]] bool is_full() const noexcept { return is_full_.load(std::memory_order_relaxed); }
   [[nodiscard]] link_calls& calls() noexcept { return calls_; }

@@ -50,7 +50,7 @@ bool link_calls::start(const std::shared_ptr<pending_call>& call, const route& t
   const bool is_alone = open_.empty();
   open_.try_emplace(last_id_, std::move(open));
   hold.unlock();
-  link_.flush_soon(is_alone);
+  link_.flush_soon(is_alone, slot.bytes);
   home_.sent_calls.fetch_add(1, std::memory_order_relaxed);
   if (home_.lower_next_due(deadline)) home_.post([](link_set&) {});
   return true;

@@ -122,7 +122,7 @@ void link_server::respond(const served_call& served, wire::Reply&& reply) {
   if (served.is_one_way) reply.clear_payload();
   if (served.loaded) hub.desired.get()->write_load(*served.loaded, *reply.mutable_load());
   const bool is_sent = hub.posts->value() == 0 && !link_.send(reply, hub.host->now());
-  link_.flush_soon(--open_ == 0);
+  link_.flush_soon(--open_ == 0, reply.payload().size());
   if (is_sent) return home_.served_slots->release(served.slot);
   home_.post([served, kept = std::make_shared<wire::Reply>(std::move(reply))](link_set& links) {
     links.state().served().send_reply({served.way->peer(), served.id}, served.deadline,

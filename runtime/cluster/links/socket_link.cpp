@@ -11,7 +11,7 @@ namespace {
 
 // The link rejects payload at half of this. Only a peer that sends and never reads gets here.
 constexpr std::uint64_t max_buffered_messages = 8;
-constexpr std::size_t max_spare_bytes = 256U << 10U;
+constexpr std::size_t max_spare_bytes = 1U << 20U;
 
 bool would_block() { return errno == EAGAIN || errno == EINTR; }
 

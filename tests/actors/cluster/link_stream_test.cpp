@@ -34,6 +34,35 @@ TEST_F(the_stream_of_a_link, encodes_a_call_or_a_reply_like_the_frame_that_has_i
   }
 }
 
+TEST_F(the_stream_of_a_link, encodes_a_large_call_as_protobuf_does) {
+  wire::Frame frame = call_of(frame_stream::piece_bytes + 1);
+  frame.mutable_call()->set_target("behind the payload");
+  frame_stream expected;
+  expected.send(frame.SerializeAsString(), false);
+  ASSERT_FALSE(sender_.send(frame.call(), {}));
+  EXPECT_EQ(sender_.take_output(), expected.take_output());
+}
+
+TEST_F(the_stream_of_a_link, reads_frames_wherever_their_bytes_are_cut) {
+  for (const std::size_t bytes : {10U, 0U, 20U}) ASSERT_FALSE(sender_.send(call_of(bytes), {}));
+  const std::string all = sender_.take_output();
+  for (std::size_t step = 1; step <= all.size(); ++step) {
+    link_stream receiver(false, limit);
+    std::vector<std::size_t> sizes;
+    for (std::size_t offset = 0; offset < all.size(); offset += step) {
+      std::string buffer = all.substr(offset, step);
+      receiver.receive(buffer, {});
+      while (const std::optional<std::string_view> bytes = *receiver.next()) {
+        wire::Frame frame;
+        ASSERT_FALSE(link_stream::parse(*bytes, frame));
+        sizes.push_back(frame.call().payload().size());
+      }
+      buffer.assign(buffer.size(), '\xff');
+    }
+    EXPECT_EQ(sizes, (std::vector<std::size_t>{10, 0, 20})) << step;
+  }
+}
+
 TEST_F(the_stream_of_a_link, has_the_lower_limit_of_its_two_sides) {
   const std::size_t largest = 2 * limit - call_of(limit).ByteSizeLong();
   EXPECT_FALSE(sender_.send(call_of(largest).call(), {}));
