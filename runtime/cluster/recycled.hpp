@@ -42,10 +42,10 @@ class recycler {
       return only;
     }
     /// A full tray for an empty one, or the other way round, if it has one.
-    void exchange(tray& given) {
+    void exchange(tray& offered) {
       const std::lock_guard hold(lock_);
-      if (given.empty() ? full_ == 0 : full_ == trays_.size()) return;
-      trays_.at(given.empty() ? --full_ : full_++).swap(given);
+      if (offered.empty() ? full_ == 0 : full_ == trays_.size()) return;
+      trays_.at(offered.empty() ? --full_ : full_++).swap(offered);
     }
 
    private:

@@ -106,8 +106,8 @@ TEST_F(linked_nodes, carry_calls_and_sends_while_both_actors_are_held) {
   bool has_passed = false;
   for (int attempt = 0; attempt < 100 && !has_passed; ++attempt) {
     const int earlier = ask(counter, 0);
-    const held_actor one(server);
-    const held_actor other(client);
+    const held_actor receiver(server);
+    const held_actor sender(client);
     EXPECT_FALSE(counter.send({}));
     has_passed = true;
     for (int call = 0; has_passed && (call < 3 || sends == earlier); ++call)
@@ -134,8 +134,8 @@ TEST_F(linked_nodes, on_several_threads_keep_the_order_of_each_key_while_a_node_
       }
     }
   };
-  const std::jthread one(climb, "x");
-  const std::jthread other(climb, "y");
+  const std::jthread first_climber(climb, "x");
+  const std::jthread second_climber(climb, "y");
   start("c", many_threads).add_keyed<ladder>("ladders");
 }
 

@@ -147,7 +147,7 @@ TEST_F(the_shedding_rule, gives_up_a_first_call_that_is_too_late_only_for_anothe
   EXPECT_EQ(check_first_call(box_, first, 40ms + 1ns, noon + 60ms).code, errc::overloaded);
 }
 
-TEST(a_mailbox, lets_its_last_message_overtake) {
+TEST(the_last_message_of_a_mailbox, can_overtake) {
   std::array messages{key_message(message_kind::send, {}, nullptr),
                       key_message(message_kind::send, {}, nullptr),
                       key_message(message_kind::command, {}, nullptr)};
