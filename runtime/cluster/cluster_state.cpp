@@ -175,7 +175,9 @@ void cluster_state::receive(const std::string& name, wire::Frame&& frame) {
     case wire::Frame::kCancel: return served_.cancel(name, frame.cancel().id());
     case wire::Frame::kChunk: return outgoing_.receive(name, std::move(*frame.mutable_chunk()));
     case wire::Frame::kChunkTaken: return served_.confirm_chunk(name, frame.chunk_taken().id());
-    case wire::Frame::kEnds: return watches_.receive(frame.ends());
+    case wire::Frame::kEnds:
+      for (const wire::Life& ended : frame.ends().lives()) lives_.remember(ended);
+      return watches_.receive(frame.ends());
     case wire::Frame::kAbsenceQuery: return incoming_.receive(name, frame.absence_query());
     case wire::Frame::kAbsenceReport: return incoming_.receive(name, frame.absence_report());
     case wire::Frame::kView:

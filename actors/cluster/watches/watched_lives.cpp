@@ -34,15 +34,20 @@ wire::Reply watched_lives::check(const wire::Call& call) {
   return reply;
 }
 
+void watched_lives::remember(const wire::Life& ended) {
+  constexpr std::size_t max_recent_ends = 32'768;
+  if (ended.life() == 0 || !ended.has_end() ||
+      !recent_ends_.try_emplace(ended.life(), ended.end()).second)
+    return;
+  recent_lives_.push_back(ended.life());
+  if (recent_lives_.size() <= max_recent_ends) return;
+  recent_ends_.erase(recent_lives_.front());
+  recent_lives_.pop_front();
+}
+
 // A member that misses it asks again after the loss of its link, or within a minute.
 void watched_lives::announce_end(const std::string& service, const wire::Life& ended) {
-  constexpr std::size_t max_recent_ends = 16'384;
-  if (recent_lives_.size() == max_recent_ends) {
-    recent_ends_.erase(recent_lives_.front());
-    recent_lives_.pop_front();
-  }
-  recent_lives_.push_back(ended.life());
-  recent_ends_[ended.life()] = ended.end();
+  remember(ended);
   wire::Frame frame;
   frame.mutable_ends()->set_service(service);
   *frame.mutable_ends()->add_lives() = ended;

@@ -19,6 +19,8 @@ class watched_lives {
   /// Executes CHECK_LIVES.
   [[nodiscard]] wire::Reply check(const wire::Call& call);
   void announce_end(const std::string& service, const wire::Life& ended);
+  /// For the ends that are announced. A watch that was moving has missed them, and may ask a later owner of the key.
+  void remember(const wire::Life& ended);
 
  private:
   [[nodiscard]] wire::Life answer(const std::string& service, const wire::Life& question);

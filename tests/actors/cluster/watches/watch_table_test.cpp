@@ -108,6 +108,15 @@ TEST_F(a_watch, learns_of_an_end_whose_announcement_was_lost) {
   EXPECT_EQ(watcher->reasons, std::vector{end_reason::finished});
 }
 
+TEST_F(a_watch, can_learn_of_an_end_from_a_member_that_has_only_heard_of_it) {
+  watch("a");
+  wire::Call question;
+  question.mutable_order()->add_lives()->set_life(actors[2].lives.at("a"));
+  finish_session();
+  wait(1s);
+  EXPECT_TRUE(nodes[1].state().lives().check(question).lives(0).has_end());
+}
+
 TEST_F(a_watch, gives_one_notice_when_the_node_of_its_actor_is_declared_down) {
   watch("a");
   nodes.kill(2);
