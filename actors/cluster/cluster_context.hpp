@@ -129,6 +129,8 @@ class local_services : public interface {
   [[nodiscard]] virtual local_actors* actors() { return nullptr; }
   /// For a service with keys in memory.
   [[nodiscard]] virtual std::unique_ptr<key_memory> memory_of(const std::string& service) = 0;
+  /// See `call_request::order_mark`.
+  [[nodiscard]] virtual std::shared_ptr<void> order_mark(const wire::Call& /*call*/) { return {}; }
   /// The singleton may run until this time. The fencing number 0 stops it.
   virtual void set_lease(const std::string& service, std::uint64_t fencing,
                          time_point valid_until) = 0;

@@ -37,7 +37,7 @@ class cluster_driver final : private local_services, private lease_store {
       links_.begin_run();
       apply_desired_state();
       action(state_);
-      if (now >= next_publication_) review_ejections();
+      if (now >= next_publication_) review();
     });
     links_.end_run();
     publish(now);
@@ -54,10 +54,12 @@ class cluster_driver final : private local_services, private lease_store {
 
  private:
   void apply_desired_state();
+  void review();
   void review_ejections();
   [[nodiscard]] std::shared_ptr<self_ejection> ejection_of(const std::string& name) const;
   void publish(time_point time);
   [[nodiscard]] std::vector<std::string> ejections(time_point time) const;
+  [[nodiscard]] group_commit::dependencies needs_of_commits();
   void commit_group(std::vector<store_request> writes, lease_store::callback done);
   template <class Callback>
   auto on_actor(Callback done);
@@ -66,6 +68,9 @@ class cluster_driver final : private local_services, private lease_store {
                local_services::callback done) override;
   [[nodiscard]] local_actors* actors() override { return &actors_; }
   [[nodiscard]] std::unique_ptr<key_memory> memory_of(const std::string& name) override;
+  [[nodiscard]] std::shared_ptr<void> order_mark(const wire::Call& call) override {
+    return hub_->order_mark(call.service(), call.key());
+  }
   void set_lease(const std::string& name, std::uint64_t fencing, time_point valid_until) override;
   [[nodiscard]] std::uint32_t load() const override;
   [[nodiscard]] wire::ServiceLoad load_of(const std::string& name) const override;

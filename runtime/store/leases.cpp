@@ -1,8 +1,10 @@
 #include "runtime/store/leases.hpp"
 
+#include <troupe/support/hex.hpp>
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
+#include <array>
 #include <tuple>
 
 namespace troupe::store {
@@ -19,22 +21,55 @@ void require_owner(const sql_rows& changed, const std::string& name) {
     throw sql_error(errc::fenced, concat({"the lease '", name, "' belongs to another owner"}));
 }
 
+// Both return the rows of an INSERT, and add its parameters.
+std::string as_value_list(const std::vector<leased_value>& values,
+                          std::vector<sql_value>& parameters) {
+  std::string list = "VALUES ";
+  for (const leased_value& row : values) {
+    list += concat({&row == values.data() ? "(" : ", (", parameter_list(parameters.size() + 1, 4), ")"});
+    parameters.insert(parameters.end(), {row.term.name, row.key, row.value, number_of(row.term)});
+  }
+  return list;
+}
+
+// See "Array Input and Output Syntax" in PostgreSQL's manual.
+void add_array_element(std::string& array, std::string_view text) {
+  array += array.empty() ? "{\"" : ",\"";
+  for (const char letter : text) {
+    if (letter == '"' || letter == '\\') array += '\\';
+    array += letter;
+  }
+  array += '"';
+}
+
+// PostgreSQL parses and plans each statement anew, which takes longer with each parameter.
+std::string as_arrays(const std::vector<leased_value>& values, std::vector<sql_value>& parameters) {
+  std::array<std::string, 4> columns;
+  for (const leased_value& row : values) {
+    add_array_element(columns[0], row.term.name);
+    add_array_element(columns[1], row.key);
+    add_array_element(columns[2], concat({"\\x", to_hex(row.value.bytes)}));
+    add_array_element(columns[3], std::to_string(number_of(row.term)));
+  }
+  const auto parameter = [&](std::size_t column) {
+    parameters.emplace_back(std::move(columns.at(column) += '}'));
+    return concat({"$", std::to_string(parameters.size())});
+  };
+  return concat({"SELECT * FROM unnest(", parameter(0), "::TEXT[], ", parameter(1), "::TEXT[], ",
+                 parameter(2), "::BYTEA[], ", parameter(3), "::BIGINT[])"});
+}
+
 // `statement` and `parameters` may begin with a WITH clause.
 void upsert_values(sql_connection& connection, std::vector<leased_value> values,
                    std::string statement, std::vector<sql_value> parameters) {
+  constexpr std::size_t max_listed_values = 4;  // They may be large, and an array copies them.
   // All nodes lock rows in the same order, so that they cannot deadlock.
   std::ranges::sort(values, {},
                     [](const leased_value& row) { return std::tie(row.term.name, row.key); });
-  statement += "INSERT INTO troupe_values (lease, key, value, fencing) VALUES ";
-  const auto parameter = [&parameters](const auto& value) {
-    parameters.emplace_back(value);
-    return concat({"$", std::to_string(parameters.size())});
-  };
-  for (const leased_value& row : values) {
-    if (&row != values.data()) statement += ", ";
-    statement += concat({"(", parameter(row.term.name), ", ", parameter(row.key), ", ",
-                         parameter(row.value), ", ", parameter(number_of(row.term)), ")"});
-  }
+  const bool uses_arrays =
+      connection.language() == dialect::postgresql && values.size() > max_listed_values;
+  statement += "INSERT INTO troupe_values (lease, key, value, fencing) ";
+  statement += uses_arrays ? as_arrays(values, parameters) : as_value_list(values, parameters);
   statement +=
       " ON CONFLICT (lease, key) DO UPDATE SET value = excluded.value, fencing = excluded.fencing";
   connection.execute_list(statement, parameters);
@@ -99,7 +134,8 @@ void write_leased_values(sql_connection& connection, std::vector<leased_value> v
 // No trigger checks a deletion, but that of the written values undoes it.
 void replace_values(sql_connection& connection, const std::vector<std::string>& deleted,
                     std::vector<leased_value> values) {
-  constexpr std::ptrdiff_t max_values = 4000;  // of one statement
+  // Of one statement. SQLite keeps each size compiled.
+  const std::ptrdiff_t max_values = connection.language() == dialect::sqlite ? 128 : 8000;
   const bool is_small = std::ssize(values) <= max_values;
   if (is_small && deleted.empty()) return write_leased_values(connection, std::move(values));
   std::vector<sql_value> parameters{values.at(0).term.name};

@@ -34,7 +34,8 @@ void write_value(sql_connection& connection, const lease_term& term, const std::
                  const std::string& value);
 /// Writes 1 to 8,000 different values of any leases. If one of them is fenced, none is written.
 void write_leased_values(sql_connection& connection, std::vector<leased_value> values);
-/// Writes one or more values of one lease, and deletes those with the keys `deleted` in the same commit.
+/// The same for any number, and outside of a transaction. The same commit deletes the values with the keys `deleted`,
+/// which needs all values to be of one lease.
 void replace_values(sql_connection& connection, const std::vector<std::string>& deleted,
                     std::vector<leased_value> values);
 

@@ -21,7 +21,6 @@ using kept_sender = wire::KeptRequests::Sender;
 
 constexpr std::uint32_t kept_requests_version = 1;
 constexpr std::size_t max_recent_positions = 16;
-constexpr const char* senders_row = "requests";
 constexpr std::string_view page_row_prefix = "requests/";
 constexpr std::string_view large_row_prefix = "responses/";
 // Sequence numbers follow the microseconds of their sender's wall clock. A wrong clock only costs refusals.

@@ -42,6 +42,7 @@ class kept_requests {
   static constexpr int page_requests = 32;
   static constexpr std::size_t page_bytes = 6U << 10U;
   static constexpr std::chrono::milliseconds retention = std::chrono::hours(24);
+  static constexpr const char* senders_row = "requests";
   static constexpr std::string_view outbox_prefix = "requests-from/";
 
   /// Returns `bad_config` for rows that this release cannot read.

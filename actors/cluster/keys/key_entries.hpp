@@ -24,6 +24,8 @@ struct key_claim {
   bool has_work_row = false;             // The row `timers` is not empty.
   std::uint64_t full_size = UINT64_MAX;  // of the outbox when its backlog last had no room
   std::size_t counted_bytes = 0;         // of `requests` and `outbox`
+  row_digest work_row = {};
+  row_digest senders_row = {};
 };
 
 /// The request that has a key.

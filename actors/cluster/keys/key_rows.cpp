@@ -2,6 +2,7 @@
 
 #include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
+#include <xxhash.h>
 #include <troupe/support/hex.hpp>
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
@@ -145,6 +146,12 @@ std::string dead_letter_row(std::int64_t time_ms, std::uint64_t id) {
 std::int64_t time_of_dead_letter(std::string_view row) {
   return parse_number<std::int64_t>(row.substr(dead_letter_prefix.size(), letter_time_digits))
       .value_or(0);
+}
+
+bool row_digest::replace(std::string_view content) {
+  const XXH128_hash_t hash = XXH3_128bits(content.data(), content.size());
+  const auto former = std::exchange(hash_, {hash.high64, hash.low64});
+  return hash_ != former;
 }
 
 std::string id_of_timer(std::string_view name) {

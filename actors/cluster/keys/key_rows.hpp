@@ -3,6 +3,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "actors/cluster/cluster_context.hpp"
@@ -43,6 +44,16 @@ enum class tag_kind : char { sends, timers, vacancy };
 [[nodiscard]] result<wire::ParkedWork> decode_parked(const std::string& row);
 [[nodiscard]] std::string encode_parked(wire::KeyTimers::Send send);
 [[nodiscard]] std::string encode_parked(wire::KeyTimers::Timer timer);
+
+/// Remembers what was last written to one row.
+class row_digest {
+ public:
+  /// Returns whether the content differs from that of the call before, and true at first.
+  [[nodiscard]] bool replace(std::string_view content);
+
+ private:
+  std::pair<std::uint64_t, std::uint64_t> hash_;
+};
 
 [[nodiscard]] wire::KeyTimers::Send send_to_wire(detail::key_send send);
 

@@ -72,6 +72,18 @@ void save_work_of(key_entry& key, const std::string& service, const cluster_cont
     write.timers = std::move(row);
 }
 
+// One row stays, because only a written row is fenced. The rows of a key without a state may be changed by a sweep.
+void leave_out_unchanged_rows(key_entry& key, store_request& write) {
+  key_claim& claimed = *key.claim;
+  const bool has_new_work = !write.timers || claimed.work_row.replace(*write.timers);
+  const bool has_new_senders =
+      claimed.senders_row.replace(write.rows.at(kept_requests::senders_row));
+  if (!key.state.bytes) return;
+  if (!has_new_work) write.timers.reset();
+  if (!has_new_senders && (!write.keeps_state || write.timers || write.rows.size() > 1))
+    write.rows.erase(kept_requests::senders_row);
+}
+
 }  // namespace
 
 key_outbox::window_size stored_keys::outbox_window() const {
@@ -493,8 +505,10 @@ void stored_keys::write(const entry_ptr& key, store_request request, wire::Reply
   request.rows = claimed.requests.record(current.identity, reply, context.wall_clock_ms(),
                                          request.kind == store_request::action::erase_key);
   save_work_of(*key, service(), context, request);
+  const bool has_work = request.timers.has_value();
+  leave_out_unchanged_rows(*key, request);
   count_kept_bytes(claimed);
-  auto written = [this, key, current, start = context.now, has_work = request.timers.has_value(),
+  auto written = [this, key, current, start = context.now, has_work,
                   generation = context.store_generation,
                   reply = std::move(reply)](const result<store_response>& response) mutable {
     if (response) commit_time_.record((last_commit_ = parts().context.now) - start);

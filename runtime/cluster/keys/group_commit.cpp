@@ -1,16 +1,24 @@
 #include "runtime/cluster/keys/group_commit.hpp"
 
-#include <algorithm>
+#include <unordered_set>
 #include <utility>
 
 namespace troupe::cluster {
 namespace {
 
+constexpr std::size_t bytes_per_row = 64;
+constexpr std::size_t bytes_per_claim = 4096;  // What it will read is unknown.
+constexpr std::size_t min_early_writes = 64;
+
 std::size_t bytes_of_key_write(const store_request& request) {
-  constexpr std::size_t bytes_per_row = 64;  // It bounds the parameters of the statement.
   std::size_t bytes = request.value.size() + (request.timers ? request.timers->size() : 0);
   for (const auto& [name, row] : request.rows) bytes += bytes_per_row + row.size();
   return bytes;
+}
+
+std::size_t bytes_in_group(const store_request& request) {
+  if (request.kind == store_request::action::claim_key) return bytes_per_claim;
+  return bytes_of_key_write(request) + bytes_per_row + request.lease.size();
 }
 
 }  // namespace
@@ -25,8 +33,13 @@ void group_commit::submit(store_request request, duration max_wait, lease_store:
   advance();
 }
 
+bool group_commit::may_begin() const {
+  return open_commits_.empty() || (deps_.now() - open_commits_.back() >= stall_time &&
+                                   open_commits_.size() <= deps_.max_stalled());
+}
+
 void group_commit::advance() {
-  while (open_commits_ == 0 && !waiting_.empty()) {
+  while (!waiting_.empty() && may_begin()) {
     if (waiting_.front().deadline > deps_.now()) return commit(take_group());
     const lease_store::callback done = std::move(waiting_.front().done);
     waiting_.pop_front();
@@ -35,20 +48,18 @@ void group_commit::advance() {
 }
 
 std::vector<group_commit::pending_write> group_commit::take_group() {
-  std::vector<pending_write> writes;
+  std::unordered_set<std::string_view> keys;
   std::size_t bytes = 0;
-  while (!waiting_.empty() && writes.size() < max_writes) {
-    const store_request& next = waiting_.front().request;
-    const auto has_same_key = [&next](const pending_write& write) {
-      return write.request.lease == next.lease;
-    };
-    bytes += bytes_of_key_write(next);
-    if (bytes > max_group_bytes || std::ranges::any_of(writes, has_same_key) ||
-        (!writes.empty() && writes.front().request.generation != next.generation))
+  auto end = waiting_.begin();
+  for (; end != waiting_.end(); ++end) {
+    const store_request& next = end->request;
+    bytes += bytes_in_group(next);
+    if (bytes > max_group_bytes || next.generation != waiting_.front().request.generation ||
+        !keys.insert(next.lease).second)
       break;
-    writes.push_back(std::move(waiting_.front()));
-    waiting_.pop_front();
   }
+  std::vector<pending_write> writes(std::move_iterator(waiting_.begin()), std::move_iterator(end));
+  waiting_.erase(waiting_.begin(), end);
   return writes;
 }
 
@@ -56,28 +67,34 @@ void group_commit::commit(std::vector<pending_write> writes) {
   std::vector<store_request> requests;
   requests.reserve(writes.size());
   for (const pending_write& write : writes) requests.push_back(write.request);
-  auto finish = [this, writes = std::move(writes)](const result<store_response>& response) {
-    // The store does not say which key is fenced. After any other error the group may be written.
-    const bool repeats_each =
-        writes.size() > 1 && !response && response.error().code == errc::fenced;
-    // A full group gains nothing by waiting, so the store works on it during these responses.
-    if (response && open_commits_ == 1 && waiting_.size() >= max_writes &&
-        waiting_.front().deadline > deps_.now())
-      commit(take_group());
-    for (const pending_write& write : writes) {
-      if (repeats_each) {
-        commit({write});
-      } else if (response && !response->of_group.empty()) {
-        write.done(response->of_group.at(static_cast<std::size_t>(&write - writes.data())));
-      } else {
-        write.done(response);
-      }
+  const auto open = open_commits_.insert(open_commits_.end(), deps_.now());
+  deps_.commit(std::move(requests),
+               [this, open, writes = std::move(writes)](const result<store_response>& response) {
+                 finish(writes, response);
+                 open_commits_.erase(open);
+                 advance();
+               });
+}
+
+void group_commit::finish(std::span<const pending_write> writes,
+                          const result<store_response>& response) {
+  // The store does not say which key is fenced. After any other error the group may be written.
+  if (writes.size() > 1 && !response && response.error().code == errc::fenced) {
+    const auto middle = writes.begin() + std::ssize(writes) / 2;
+    commit({writes.begin(), middle});
+    return commit({middle, writes.end()});
+  }
+  // A large group gains little by waiting, so the store works on it during these responses.
+  if (response && open_commits_.size() == 1 && waiting_.size() >= min_early_writes &&
+      waiting_.front().deadline > deps_.now())
+    commit(take_group());
+  for (std::size_t index = 0; index < writes.size(); ++index) {
+    if (response && !response->of_group.empty()) {
+      writes[index].done(response->of_group.at(index));
+    } else {
+      writes[index].done(response);
     }
-    --open_commits_;
-    advance();
-  };
-  ++open_commits_;
-  deps_.commit(std::move(requests), std::move(finish));
+  }
 }
 
 }  // namespace troupe::cluster

@@ -2,6 +2,8 @@
 
 #include <deque>
 #include <functional>
+#include <list>
+#include <span>
 #include <vector>
 
 #include "actors/cluster/cluster_context.hpp"
@@ -9,20 +11,23 @@
 namespace troupe::cluster {
 
 /// Lets the writes of keys share commits. One commit runs at a time, and the writes that arrive
-/// meanwhile form the next group, so no write waits for a timer. All calls and callbacks are on one thread.
+/// meanwhile form the next group, so no write waits for a timer. Only a commit that stalls is passed.
+/// All calls and callbacks are on one thread.
 ///
 /// A key has one open request to the store, which bounds the queue and keeps the order with its claims
 /// and erasures. If a key is dropped and claimed again while its write waits, that write is fenced.
 class group_commit {
  public:
-  static constexpr std::size_t max_writes = 64;
-  static constexpr std::size_t max_group_bytes = 256U << 10U;  // of states and timers
+  static constexpr duration stall_time = std::chrono::milliseconds(100);
+  static constexpr std::size_t max_group_bytes = 256U << 10U;
   static constexpr std::size_t max_write_bytes = 64U << 10U;
 
   struct dependencies {
     /// Commits all writes or none, and calls back once, after it has returned.
     std::function<void(std::vector<store_request>, lease_store::callback)> commit;
     std::function<time_point()> now;
+    /// How many commits may stall before the writes wait for them.
+    std::function<std::size_t()> max_stalled = [] { return 0; };
   };
 
   explicit group_commit(dependencies deps) : deps_(std::move(deps)) {}
@@ -32,6 +37,8 @@ class group_commit {
   /// Takes requests that it `accepts`, or else only claims, and calls `done` after its commit. If its turn does not come
   /// within `max_wait`, it fails without being written.
   void submit(store_request request, duration max_wait, lease_store::callback done);
+  /// Begins a commit if one may run. To be called now and then, so that a stall is noticed.
+  void advance();
 
  private:
   struct pending_write {
@@ -40,13 +47,14 @@ class group_commit {
     lease_store::callback done;
   };
 
-  void advance();
+  [[nodiscard]] bool may_begin() const;
   [[nodiscard]] std::vector<pending_write> take_group();
   void commit(std::vector<pending_write> writes);
+  void finish(std::span<const pending_write> writes, const result<store_response>& response);
 
   const dependencies deps_;
   std::deque<pending_write> waiting_;
-  std::size_t open_commits_ = 0;  // more than 1 while the writes of a fenced group are repeated
+  std::list<time_point> open_commits_;  // their starts, in order
 };
 
 }  // namespace troupe::cluster

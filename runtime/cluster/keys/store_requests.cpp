@@ -160,10 +160,10 @@ result<store_response> write_keys_in(store::database& pool,
   for (const store_request& write : writes) add_values_of(write, values);
   return query_for(writes.front(), pool, [&](store::sql_connection& connection) {
     try {
-      store::write_leased_values(connection, values);
+      store::replace_values(connection, {}, std::move(values));
     } catch (const store::sql_error& failure) {
       if (failure.code != errc::fenced || writes.size() == 1) throw;
-      // The pool counts fenced writes by their text. This one counts when it is repeated alone.
+      // The pool counts fenced writes by their text. This one counts when its key is alone.
       throw store::sql_error(errc::fenced, "a key of the group has another owner");
     }
     return store_response{};

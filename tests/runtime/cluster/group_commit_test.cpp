@@ -1,5 +1,11 @@
 #include "runtime/cluster/keys/group_commit.hpp"
 
+#include <troupe/cluster.hpp>
+
+#include <google/protobuf/wrappers.pb.h>
+
+#include <future>
+
 #include "runtime/cluster/keys/store_requests.hpp"
 #include "tests/runtime/store/store_fixture.hpp"
 
@@ -31,27 +37,65 @@ struct held_commits {
   [[nodiscard]] const std::vector<store_request>& running() const { return open.at(0).first; }
 
   time_point now;
+  std::size_t max_stalled = 0;
   codes responses;
   std::deque<std::pair<std::vector<store_request>, lease_store::callback>> open;
   group_commit writes{{.commit = [this](const auto& requests,
                                         const auto& done) { open.emplace_back(requests, done); },
-                       .now = [this] { return now; }}};
+                       .now = [this] { return now; },
+                       .max_stalled = [this] { return max_stalled; }}};
 };
 
 class commit_groups : public testing::Test, protected held_commits {};
 
-TEST_F(commit_groups, up_to_64_writes_share_a_commit_and_respond_only_after_it) {
-  for (int key = 0; key < 65; ++key) submit(key_write(std::to_string(key)));
+TEST_F(commit_groups, many_small_writes_share_a_commit_and_respond_only_after_it) {
+  for (int key = 0; key < 1000; ++key) submit(key_write(std::to_string(key)));
   EXPECT_EQ(open.size(), 1U);
   finish();
-  EXPECT_EQ(running().size(), 64U);
+  EXPECT_EQ(running().size(), 1000U);
   EXPECT_EQ(responses, codes{});
   finish();
-  EXPECT_EQ(responses, codes(64, errc::none));
-  EXPECT_EQ(running().at(0).lease, "64");
+  EXPECT_EQ(responses, codes(1000, errc::none));
 }
 
-TEST_F(commit_groups, a_full_group_begins_before_the_responses_of_the_one_before) {
+TEST_F(commit_groups, up_to_64_claims_share_a_commit) {
+  for (int key = 0; key < 65; ++key)
+    submit({.kind = store_request::action::claim_key, .lease = std::to_string(key)});
+  finish();
+  EXPECT_EQ(running().size(), 64U);
+}
+
+TEST_F(commit_groups, only_so_many_stalled_commits_are_passed) {
+  max_stalled = 1;
+  now += 99ms;
+  submit(key_write("a"));
+  EXPECT_EQ(open.size(), 1U);
+  now += 1ms;
+  writes.advance();
+  ASSERT_EQ(open.size(), 2U);
+  now += 1s;
+  submit(key_write("b"));
+  ASSERT_EQ(open.size(), 2U);
+  std::swap(open[0], open[1]);
+  finish();
+  EXPECT_EQ(responses, codes{errc::none});
+  EXPECT_EQ(open.at(1).first.at(0).lease, "b");
+}
+
+TEST_F(commit_groups, a_fenced_key_among_1024_takes_two_commits_for_each_halving) {
+  for (int key = 0; key < 1024; ++key) submit(key_write(std::to_string(key)));
+  finish();
+  int commits = 0;
+  for (; !open.empty(); ++commits) {
+    const bool is_fenced = std::ranges::count(running(), "700", &store_request::lease) > 0;
+    is_fenced ? finish(error{errc::fenced, "moved"}) : finish();
+  }
+  EXPECT_EQ(commits, 21);
+  EXPECT_EQ(std::ranges::count(responses, errc::none), 1023);
+  EXPECT_EQ(std::ranges::count(responses, errc::fenced), 1);
+}
+
+TEST_F(commit_groups, a_large_group_begins_before_the_responses_of_the_one_before) {
   std::string latest;
   writes.submit(key_write("a"), 4s, [&](const auto&) { latest = open.back().first.at(0).lease; });
   finish();
@@ -62,7 +106,8 @@ TEST_F(commit_groups, a_full_group_begins_before_the_responses_of_the_one_before
 
 TEST_F(commit_groups, a_group_has_up_to_256_kib_and_each_of_its_writes_up_to_64_kib) {
   store_request large = key_write("a", std::string(65'536, 'x'));
-  for (const char* key : {"a", "b", "c", "d"}) submit(key_write(key, large.value));
+  // A write counts 64 bytes and its name more.
+  for (const char* key : {"a", "b", "c", "d"}) submit(key_write(key, large.value.substr(65)));
   submit(key_write("e", "x"));
   finish();
   EXPECT_EQ(running().size(), 4U);
@@ -135,10 +180,66 @@ TEST_P(stored_groups, a_group_is_one_statement_and_a_fenced_key_in_it_fails_alon
   EXPECT_EQ(values(), "1, 1, 1, at 1");
 
   writes.submit(key_write("first"), 4s, [](const auto&) {});
-  EXPECT_EQ(write_three_keys("2"), 4);
+  EXPECT_EQ(write_three_keys("2"), 5);
   EXPECT_EQ(responses, (codes{errc::none, errc::fenced, errc::none}));
   EXPECT_EQ(values(), "2, 1, 2, at 2");
   EXPECT_EQ(store.status().fenced_writes, 1U);
+}
+
+TEST_P(stored_groups, a_large_group_keeps_each_byte_or_is_not_written) {
+  std::vector<store_request> group;
+  for (int number = 0; number < 256; ++number) {
+    const std::string key = concat({R"( "{NULL},\')", std::to_string(number)});
+    ASSERT_TRUE(store.acquire(key, "node", 1h));
+    group.push_back(key_write(
+        key, std::string(static_cast<std::size_t>(number % 3), static_cast<char>(number))));
+  }
+  group[99].fencing = 2;  // Its name is the last.
+  EXPECT_EQ(write(group).error().code, errc::fenced);
+  EXPECT_EQ(values(), "");
+  group[99].fencing = 1;
+  ASSERT_TRUE(write(group));
+  for (const store_request& each : group)
+    EXPECT_EQ(store.get(each.lease, "state")->value, each.value);
+}
+
+struct stored_echo {
+  using text = google::protobuf::StringValue;
+  text last;
+
+  text operator()(const text& request) { return last = request; }
+  [[nodiscard]] text save() const { return last; }
+  void restore(const text& saved) { last = saved; }
+};
+
+class keys_in_postgresql : public store::store_fixture {
+ protected:
+  keys_in_postgresql() : store_fixture(true) {}
+};
+
+TEST_F(keys_in_postgresql, go_on_while_the_commit_of_another_waits_for_a_lock) {
+  options chosen;
+  chosen.log.level = "error";
+  chosen.store = settings;
+  cluster_node node(chosen);
+  const auto echoes = node.add_keyed<stored_echo>("echoes", {.recovery = key_recovery::store});
+  stored_echo::text request;
+  request.set_value("first");
+  for (const char* key : {"locked", "free"}) ASSERT_TRUE(echoes.for_key(key).call(request, 1min));
+  request.set_value("second");
+  std::promise<bool> outcome;
+  ASSERT_FALSE(store.transaction([&](troupe::store::sql_connection& link) {
+    link.execute("SELECT 1 FROM troupe_leases WHERE name = 'echoes:locked' FOR UPDATE");
+    echoes.for_key("locked").call(request, 1min, [&](const result<stored_echo::text>& response) {
+      outcome.set_value(static_cast<bool>(response));
+    });
+    link.execute(R"(DO $$ BEGIN
+        WHILE NOT EXISTS (SELECT 1 FROM pg_locks WHERE NOT granted AND locktype = 'transactionid') LOOP
+          PERFORM pg_sleep(0.01);
+        END LOOP; END $$)");
+    EXPECT_TRUE(echoes.for_key("free").call(request, 30s));
+  }));
+  EXPECT_TRUE(outcome.get_future().get());
 }
 
 INSTANTIATE_TEST_SUITE_P(engines, stored_groups, testing::Values("sqlite", "postgresql"),
