@@ -261,7 +261,10 @@ void incoming_calls::tick() {
 
 void incoming_calls::wake() {
   parts_.context.keys_due = time_point::max();
-  for (auto& [name, keys] : keyed_) keys.in_memory.wake();
+  for (auto& [name, keys] : keyed_) {
+    keys.in_memory.wake();
+    if (is_stored(name)) keys.stored.work().wake();
+  }
 }
 
 void incoming_calls::receive(const std::string& member, const wire::AbsenceQuery& query) {

@@ -16,7 +16,8 @@ namespace {
 constexpr std::size_t slots_for_sends = 64;
 constexpr std::size_t min_slots_for_sends = 8;
 constexpr duration max_send_wait = std::chrono::milliseconds(100);
-constexpr std::size_t slots_for_turns = 32;  // They leave half of a group commit to calls.
+constexpr std::size_t slots_for_turns = 32;
+constexpr duration min_wake_period = std::chrono::milliseconds(1);
 constexpr std::size_t max_waiting_names =
     100'000;  // in a lane; in the schedule, beyond the keys in memory
 constexpr std::size_t max_lanes = 1024;
@@ -60,14 +61,14 @@ time_point deliveries::enqueue(const lane_id& id, const std::string& name) {
   return time_point::max();
 }
 
-// What was set since the last tick waits for the next, so that no timer keeps its key busy by itself.
+// What was set since the last wake waits for the next, so that no timer keeps its key busy by itself.
 time_point deliveries::review_timers(const key_entry& key) {
   time_point next = time_point::max();
   if (key.awaits_timer) return next;
   for (const auto& [name, timer] : key.state.timers) {
     const time_point due = next_run_of(timer);
     next = std::min(
-        next, due >= last_tick_
+        next, due >= last_wake_
                   ? due
                   : enqueue({turn_kind::timer, record_of(timer.attempts, timer.reason)}, key.name));
   }
@@ -90,7 +91,20 @@ time_point deliveries::review_outbox(const key_entry& key) {
 void deliveries::review(key_entry& key) {
   if (key.is_dropped || !key.claim) return;
   const time_point next = review_timers(key);
-  schedule_.set(key.name, std::min(next, review_outbox(key)));
+  schedule_.set(key.name, std::min(next, at_next_tick(review_outbox(key))));
+  request_wake();
+}
+
+// A wake takes what was due before it.
+time_point deliveries::at_next_tick(time_point due) const {
+  if (due == time_point::max()) return due;
+  const duration period = parts_.context.interval / 2;
+  return due + period - (due - last_tick_) % period - duration(1);
+}
+
+void deliveries::request_wake() const {
+  if (const time_point due = schedule_.next_due(); due != time_point::max())
+    parts_.context.wake_keys_by(std::max(due + duration(1), last_wake_ + min_wake_period));
 }
 
 void deliveries::review_later(const std::string& name) {
@@ -110,6 +124,7 @@ void deliveries::add(const std::string& name, const due_key& found) {
         schedule_.size() < keys_.size() + max_waiting_names)
       schedule_.bring_forward(name, due);
   }
+  request_wake();
 }
 
 void deliveries::forget(const std::string& name) {
@@ -134,8 +149,13 @@ void deliveries::review_lanes() {
 }
 
 void deliveries::tick() {
-  const time_point now = last_tick_ = parts_.context.now;
+  last_tick_ = parts_.context.now;
   review_lanes();
+  wake();
+}
+
+void deliveries::wake() {
+  const time_point now = last_wake_ = parts_.context.now;
   while (const std::optional<std::string> name = schedule_.next(now - duration(1))) {
     const auto key = keys_.entries().find(*name);
     if (!key || !key->claim) {
@@ -143,8 +163,12 @@ void deliveries::tick() {
       continue;
     }
     review(*key);
-    if (key->claim->outbox.has_changes()) std::ignore = enqueue({turn_kind::upkeep}, *name);
+    // The commit of a timer takes the changes along.
+    if (key->claim->outbox.has_changes() &&
+        (now == last_tick_ || first_due(key->state.timers) > now))
+      std::ignore = enqueue({turn_kind::upkeep}, *name);
   }
+  request_wake();
   begin_waiting();
 }
 

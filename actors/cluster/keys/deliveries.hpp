@@ -40,6 +40,8 @@ class deliveries {
   void review_lanes();
   void begin_waiting();
   void tick();
+  /// Begins what is due. To be called at `cluster_context::keys_due`.
+  void wake();
 
   /// Makes the request that of the next timer, and returns its name. Earlier requests may have left none that is due.
   [[nodiscard]] std::optional<std::string> prepare_timer(const key_entry& key,
@@ -82,6 +84,8 @@ class deliveries {
   [[nodiscard]] time_point review_timers(const key_entry& key);
   [[nodiscard]] time_point review_outbox(const key_entry& key);
   void check_store();
+  void request_wake() const;
+  [[nodiscard]] time_point at_next_tick(time_point due) const;
   [[nodiscard]] slot acquire(const lane_id& id);
   void release(const slot& taken, bool has_failed);
   void pace(const lane_id& id, const wire::ServiceLoad& receiver, duration elapsed);
@@ -97,6 +101,7 @@ class deliveries {
   std::map<lane_id, lane> lanes_;
   std::uint64_t last_round_ = 0;
   time_point last_tick_;
+  time_point last_wake_;
   time_point next_second_;
   time_point next_store_check_;  // `time_point::max()` while one runs
   bool is_beginning_ = false;

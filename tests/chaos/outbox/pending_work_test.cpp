@@ -12,9 +12,11 @@ using namespace std::chrono_literals;
 struct working_key : diary {
   const scripted_key::script* run = nullptr;
   const duration* cost = nullptr;
+  time_point* start = nullptr;
 
   task<note> operator()(const note& request, call_context& context) {
     if (request.text.empty()) co_return state;
+    *start = context.now();
     if (*cost > 0s) co_await context.sleep(*cost);
     if (error problem = (*run)(request, this_key(context))) co_return problem;
     co_return diary::operator()(request);
@@ -28,7 +30,7 @@ class pending_work_of_keys : public outbox_fixture {
     start(nodes,
           [this](group& /*node*/, cluster_handle& members) {
             members.add_keyed<working_key>("keys", options_, [this](const std::string& /*key*/) {
-              return working_key{{}, &run_, &cost_};
+              return working_key{{}, &run_, &cost_, &start_};
             });
             members.add_keyed<diary>("diaries", {.recovery = key_recovery::store});
           },
@@ -79,6 +81,7 @@ class pending_work_of_keys : public outbox_fixture {
   keyed_options options_{.recovery = key_recovery::store, .max_timers = 1, .max_outbox = 10};
   scripted_key::script run_;
   duration cost_{0};
+  time_point start_;  // of the latest handler
   std::map<std::string, int> confirmed_;
 };
 
@@ -318,6 +321,48 @@ TEST_F(pending_work_of_keys, erased_and_unknown_keys_leave_only_their_idempotenc
   for (const char* key : {"erased", "unknown"}) ask("keys", key, "3");
   wait(1s);
   EXPECT_EQ(ask("diaries", "d"), "1233");
+}
+
+TEST_F(pending_work_of_keys, a_stored_timer_rings_when_it_is_due) {
+  std::vector<duration> delays{313ms, 170ms, 41ms, 20ms};
+  std::vector<duration> lateness;
+  std::optional<time_point> due;
+  start_keys(1, [&](const note& /*step*/, const key_context& key) {
+    if (due) lateness.push_back(start_ - *due);
+    if (delays.empty()) return error{};
+    due = start_ + delays.back();
+    key.set_timer("t", delays.back(), note{"t"});
+    delays.pop_back();
+    return error{};
+  });
+  ask("keys", "a", "s");
+  wait(2s);
+  ASSERT_EQ(lateness.size(), 4U);
+  EXPECT_GE(std::ranges::min(lateness), 0ms);
+  EXPECT_LE(std::ranges::max(lateness), 10ms);
+}
+
+TEST_F(pending_work_of_keys, a_commit_leaves_out_the_rows_that_it_does_not_change) {
+  start_keys(1, [](const note& step, const key_context& key) {
+    if (step.text == "s") key.set_timer("t", 10s, note{"t"});
+    if (step.text == "t") key.set_timer("t", 1h, note{"u"});
+    return error{};
+  });
+  ask("keys", "a", "s");
+  change_store([](store::sql_connection& connection) {
+    connection.execute_script(R"(
+        CREATE TABLE written (name TEXT);
+        CREATE TRIGGER note_write AFTER UPDATE ON troupe_values BEGIN INSERT INTO written VALUES (NEW.key); END)");
+  });
+  using names = std::vector<std::string>;
+  const auto written = [this] {
+    return *cluster_->handle("n1").store().select<std::string>("SELECT name FROM written");
+  };
+  ask("keys", "a", "x");
+  EXPECT_EQ(written(), (names{"requests", "state"}));
+  wait(20s);
+  EXPECT_EQ(written(), (names{"requests", "state", "state", "timers"}));
+  EXPECT_EQ(ask("keys", "a"), "sxt");
 }
 
 class work_of_any_key : public pending_work_of_keys,
