@@ -13,7 +13,7 @@ namespace troupe::cluster {
 /// its key, so other senders get their turns between the two. A batch ends at its first failure, or after `max_batch_time`.
 class incoming_sends {
  public:
-  /// No send of a batch begins later than this after the first.
+  /// No send of a batch begins later than this after the first has ended.
   static constexpr duration max_batch_time = std::chrono::milliseconds(100);
 
   /// The two ways to a receiver.

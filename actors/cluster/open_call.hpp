@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/cluster/paused_keys.hpp"
 #include "actors/cluster/replies.hpp"
 #include "actors/cluster/service_directory.hpp"
 
@@ -147,6 +148,8 @@ struct open_call {
   std::optional<sequence_set::iterator> sequence = {};  // of a call to a stored key
   error wait_reason = {};
   time_point due = {};
+  paused_keys::place shared_pause = {};
+  time_point first_relay = {};  // Until then, other members may not have noticed its latest loss.
   std::unique_ptr<std::stop_callback<std::function<void()>>> on_cancel = {};
 
   void record_failure(const std::string& target, const error& problem) {

@@ -18,6 +18,13 @@ bool is_own_send(const call_request& request, const wire::Call& call) {
   return call.one_way() && request.may_be_relayed;
 }
 
+// What may have run has no place in the order any more.
+bool keeps_order_of_key(const open_call& open) {
+  const wire::Call& call = open.frame.call();
+  return !call.key().empty() && !call.has_order() && open.losses == 0 &&
+         (!open.request.has_one_attempt || call.has_batch());
+}
+
 }  // namespace
 
 // Ids begin at a random number, so that a reply to a predecessor of this node matches no call.
@@ -122,8 +129,12 @@ error outgoing_calls::resolve_key(open_call& open) {
 void outgoing_calls::dispatch(open_call& open) {
   const auto& request = open.request;
   const auto& service = open.frame.call().service();
+  paused_.leave(open.shared_pause);
   if (context_.now >= request.deadline) return set_due(open, request.deadline);
   if (const error problem = resolve_key(open)) return finish(open, failure(problem));
+  if (const auto* const earlier = paused_.find(service, open.frame.call().key(), context_.now);
+      earlier != nullptr && keeps_order_of_key(open))
+    return pause(open, earlier->reason);
   const auto chosen = choice_.choose(open);
   if (!chosen) {
     const bool is_unknown =
@@ -136,6 +147,8 @@ void outgoing_calls::dispatch(open_call& open) {
   }
   if (request.cancels_if_local && chosen->hop->is_self)
     return finish(open, failure({errc::cancelled, {}}));
+  if (chosen->hop != chosen->target.node && context_.now < open.first_relay)
+    return pause(open, open.wait_reason);
   if (const auto problem = send(open, *chosen)) {
     const bool waits_for_link = problem.code == errc::overloaded && !request.has_one_attempt;
     return waits_for_link ? pause(open, problem) : finish(open, failure(problem));
@@ -279,6 +292,8 @@ void outgoing_calls::repeat_after_loss(open_call& open, wire::Reply&& reply) {
   if (open.may_repeat() && take_from_budget(open, extra::retry)) {
     context_.count(event::retry);
     open.frame.mutable_call()->set_extra_attempt(true);
+    // If the member has ended, a relay that does not know it yet would lose the next attempt too.
+    open.first_relay = context_.now + std::min(2 * context_.interval, (open.request.deadline - context_.now) / 4);
     pause(open, error_in(reply));
   } else {
     give_up(open, std::move(reply));
@@ -317,7 +332,7 @@ void outgoing_calls::wake() {
                                      {errc::unavailable, open.wait_reason.text})));
     } else {
       finish(open, failure({errc::deadline_exceeded,
-                            "the deadline had passed before the call was sent"}));
+                            open.request.after_send == 0 ? "the deadline had passed before the call was sent" : "earlier sends of this node to the receiver took too long"}));
     }
   }
 }
@@ -340,7 +355,14 @@ void outgoing_calls::pause(open_call& open, error reason) {
   open.wait_reason = std::move(reason);
   const auto max_pause =
       resilience::exponential_backoff(first_pause, context_.interval, ++open.pauses);
-  set_due(open, context_.now + context_.random.between(max_pause / 2, max_pause));
+  time_point end = context_.now + context_.random.between(max_pause / 2, max_pause);
+  if (keeps_order_of_key(open)) {
+    const wire::Call& call = open.frame.call();
+    open.shared_pause = paused_.join(call.service(), call.key(), {end, open.wait_reason}, context_.now);
+    end = (*open.shared_pause)->second.end;
+    if (!open.request.order_mark) open.request.order_mark = context_.services.order_mark(call);
+  }
+  set_due(open, end);
 }
 
 void outgoing_calls::set_due(open_call& open, time_point due) {
@@ -353,6 +375,7 @@ void outgoing_calls::set_due(open_call& open, time_point due) {
 void outgoing_calls::finish(open_call& open, wire::Reply&& reply) {
   reply.set_not_run(!open.may_have_run && open.attempts.empty());
   sequences_.release(open);
+  paused_.leave(open.shared_pause);
   const bool is_late = context_.now >= open.request.deadline && open.untaken_chunks == 0;
   const call_outcome unanswered = is_late ? call_outcome::failed : call_outcome::ignored;
   while (!open.attempts.empty())

@@ -81,6 +81,7 @@ class outgoing_calls {
   call_retry_budget budget_;
   std::uint64_t last_id_;
   std::size_t own_sends_ = 0;  // They take no slots.
+  paused_keys paused_;
   call_sequences sequences_{context_, members_};
   std::map<std::uint64_t, open_call> calls_;
   std::set<std::pair<time_point, std::uint64_t>> due_;

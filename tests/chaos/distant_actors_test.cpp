@@ -36,6 +36,7 @@ struct ladder {
   }
   task<success> operator()(const command& request, call_context& context) {
     if (request.value() == "erase") this_key(context).erase();
+    if (request.value() == "short") co_await context.sleep(2ms);
     if (request.value() == "slow") co_await context.sleep(50ms);
     if (request.value() != "release") co_return success{};
     this_key(context).release();
@@ -193,6 +194,42 @@ TEST_F(distant_keys, answer_other_nodes_between_the_slow_sends_of_one) {
   count_at(2s, name, count, "n3");
   play(10s, [&] { EXPECT_EQ(lost("n1"), 0); });
   EXPECT_EQ(count, 0);
+}
+
+TEST_F(distant_keys, take_a_batch_in_turns_with_a_standing_queue_of_their_own_node) {
+  const std::string name = new_key_of("n2");
+  for (duration time = 1s; time < 4s; time += 2ms) {
+    world_.at(time, [&, count = time == 1s ? 250 : 1] {
+      for (int sent = 0; sent < count; ++sent) key(name, "n2").send(with_value<command>("short"));
+    });
+  }
+  world_.at(2s, [&] {
+    for (int step = 1; step <= 40; ++step) key(name).send(with_value<number>(step));
+  });
+  int count = 0;
+  world_.at(4s, [&] {
+    key(name, "n3").call(query(), 30s, [&](const result<number>& response) {
+      count = response ? response->value() : -1;
+    });
+  });
+  play(15s);
+  EXPECT_EQ(count, 40);
+}
+
+TEST_F(distant_keys, get_the_calls_that_have_waited_for_a_move_in_their_order) {
+  const std::string name = new_key_of("n2");
+  int climbed = 0;
+  world_.at(1s, [&] {
+    key(name).send(with_value<command>("none"));
+    for (int step = 1; step <= 30; ++step) {
+      key(name).call(with_value<command>("slow"), 30s, [](const result<success>&) {});
+      key(name).call(with_value<number>(step), 30s,
+                     [&](const result<success>& response) { climbed += response ? 1 : 0; });
+    }
+  });
+  world_.at(1200ms, [&] { cluster_.handle("n2").drain(); });
+  play(6s);
+  EXPECT_EQ(climbed, 30);
 }
 
 TEST_F(distant_keys, go_on_after_a_send_that_releases_and_count_its_failure_themselves) {

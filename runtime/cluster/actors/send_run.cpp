@@ -1,5 +1,6 @@
 #include "runtime/cluster/actors/send_run.hpp"
 
+#include "actors/cluster/incoming_sends.hpp"
 #include "runtime/cluster/actors/arrived_call.hpp"
 #include "runtime/cluster/hop_spans.hpp"
 #include "runtime/service/keys/local_keys.hpp"
@@ -28,6 +29,7 @@ class send_run final : public std::enable_shared_from_this<send_run> {
         : run(std::move(its_run)), content(std::move(its_content)) {}
 
     void on_release() const override { end({}); }
+    [[nodiscard]] bool continues_batch() const override { return is_further; }
     // After a release, the sender's node hears no more of it.
     void end(const error& problem) const {
       if (!has_ended.exchange(true)) return run->end_send(problem);
@@ -36,13 +38,14 @@ class send_run final : public std::enable_shared_from_this<send_run> {
 
     const std::shared_ptr<send_run> run;
     const detail::any_value content;
+    const bool is_further = run->succeeded_ > 0;
     mutable std::atomic<bool> has_ended = false;
   };
 
   void begin_next() {
     const time_point now = service_->client->now();
     const int index = series_.first + succeeded_;
-    if (index == series_.sends->batch.sends_size() || (succeeded_ > 0 && now > series_.last_start))
+    if (index == series_.sends->batch.sends_size() || (succeeded_ > 0 && now > last_start_))
       return finish(std::nullopt);
     const wire::SendBatch::Send& send = series_.sends->batch.sends(index);
     detail::any_result content = decode(service_->codecs.request, send.payload());
@@ -82,8 +85,15 @@ class send_run final : public std::enable_shared_from_this<send_run> {
   void end_send(const error& problem) {
     if (problem)
       return finish(has_lost_receiver(problem) ? std::nullopt : std::optional(failure(problem)));
-    ++succeeded_;
+    if (++succeeded_ == 1 && series_.first == 0) allow_for_wait();
     go_on();
+  }
+
+  // Behind a standing queue, each batch would end with its first send.
+  void allow_for_wait() {
+    if (series_.sends->batch.sends_size() == 1) return;
+    const time_point latest = last_start_ + batch_reply_time - std::chrono::seconds(1);
+    last_start_ = std::min(latest, service_->client->now() + incoming_sends::max_batch_time);
   }
 
   void finish(std::optional<wire::Reply> failure) {
@@ -99,6 +109,7 @@ class send_run final : public std::enable_shared_from_this<send_run> {
   const detail::shared_attributes attributes_ = attributes_of(series_.sends->call, {});
   const detail::call_origin origin_ = origin_in(series_.sends->call);
   series_callback done_;
+  time_point last_start_ = series_.last_start;
   int succeeded_ = 0;
   std::atomic<int> steps_ = 0;  // that `go_on` has yet to finish
 };

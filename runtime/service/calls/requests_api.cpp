@@ -62,7 +62,8 @@ std::size_t named_message::index_among(std::span<const std::string> names) const
   if (count == 1) return static_cast<std::size_t>(std::ranges::find(names, type) - names.begin());
   throw std::invalid_argument(
       count == 0
-          ? concat({"this release of the actor has no message of the type ", type.substr(0, 200)})
+          ? concat({"the actor has no message of the type ", type.substr(0, 200),
+                    ": it is of another class or release"})
           : concat({"two types of the actor travel as ", type, "; give each its own message"}));
 }
 

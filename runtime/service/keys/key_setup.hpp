@@ -40,6 +40,8 @@ class remote_request : public interface {
   /// Whether it leaves enough to other callers if it waits behind this many calls. It is called under the lock of its key.
   [[nodiscard]] virtual bool may_wait_behind(std::size_t /*calls*/) const { return true; }
   [[nodiscard]] virtual bool is_from_outbox() const { return false; }
+  /// It has arrived together with the send that has just ended.
+  [[nodiscard]] virtual bool continues_batch() const { return false; }
   /// For a key with `save`. After an error, the request changes nothing.
   [[nodiscard]] virtual error take_response(const any_value& /*response*/) const { return {}; }
 };

@@ -133,10 +133,30 @@ void explain_closure(const key_cell& cell, const key_message& message, error& pr
   }
 }
 
+const remote_request* remote_part_of(key_message& message) {
+  return message.is_call() ? envelope_of<remote_request>(call_of(message).request) : nullptr;
+}
+
 bool is_from_outbox(key_message& message) {
-  const auto* const remote =
-      message.is_call() ? envelope_of<remote_request>(call_of(message).request) : nullptr;
+  const remote_request* const remote = remote_part_of(message);
   return remote != nullptr && remote->is_from_outbox();
+}
+
+bool continues_batch(key_message& message) {
+  const remote_request* const remote = remote_part_of(message);
+  return remote != nullptr && remote->continues_batch();
+}
+
+// Its batch has waited already. From then on its sends alternate with the other messages.
+void move_to_next_gap(mailbox& box) {
+  const auto is_ahead = [](key_message& message) {
+    return message.kind == message_kind::command || continues_batch(message);
+  };
+  key_message* earlier = box.first();
+  while (earlier != box.last() && earlier->next != box.last() &&
+         (is_ahead(*earlier) || is_ahead(*earlier->next)))
+    earlier = earlier->next;
+  box.move_last_behind(*earlier);
 }
 
 // An outbox has one send under way to each key, and would deliver only one for each pass through a standing queue.
@@ -183,7 +203,10 @@ void key_turns::enqueue(key_cell& cell, owned_message message, bool goes_first,
   if (goes_first) keys_.lifecycle().begin(cell);
   goes_first ? cell.mailbox.push(*message, false)
              : bounds_.push(cell.mailbox, *message, keys_.thread());
-  if (!goes_first && keys_.setup().cluster && is_from_outbox(*message)) take_turns(cell.mailbox);
+  if (!goes_first && keys_.setup().cluster) {
+    if (is_from_outbox(*message)) take_turns(cell.mailbox);
+    if (continues_batch(*message)) move_to_next_gap(cell.mailbox);
+  }
   keep(cell);
   mark_as_queued(*message.release());
   count_blocked_mailbox(cell);

@@ -140,6 +140,16 @@ TEST_F(a_stored_key, has_one_effect_whenever_its_node_is_killed) {
   }
 }
 
+TEST_F(a_stored_key, loses_no_retry_to_a_relay_that_notices_the_kill_later) {
+  world.network.cut(2, 1);
+  const auto outcome = begin_call(0, request_for("store", key, 20s));
+  nodes.kill(2);
+  wait(50ms);
+  world.network.heal();
+  wait(10s);
+  EXPECT_EQ(*outcome, "2");
+}
+
 TEST_F(a_stored_key, gives_no_refusal_from_a_state_that_another_node_has_changed) {
   nodes[2].pause();
   std::string outcome;
