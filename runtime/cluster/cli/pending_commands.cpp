@@ -12,19 +12,25 @@ nlohmann::json ask_about_work(invocation& call, std::string_view order, const ht
 }
 
 // A table would cut the words that the other commands need.
-void print_pending_page(const nlohmann::json& page, console& io) {
-  for (const auto& entry : page.at("entries")) {
-    const auto text = [&entry](const char* name) { return clean_text(entry.value(name, "")); };
-    io.out << text("service") << ' ' << text("key") << ' ' << text("id") << "\n  " << text("kind")
-           << ' ' << text("name");
-    if (!text("receiver").empty()) io.out << " to " << text("receiver");
-    if (!text("receiver_key").empty()) io.out << ' ' << text("receiver_key");
-    if (const std::int64_t since_ms = entry.at("since_ms"); since_ms > 0)
-      io.out << (entry.at("dead") ? ", dead since " : ", due ")
-             << format_utc(since_ms / 1000, "%FT%TZ");
-    if (!text("reason").empty()) io.out << "\n  " << text("reason");
-    io.out << '\n';
+void print_pending_entry(const nlohmann::json& entry, std::ostream& out) {
+  const auto text = [&entry](const char* name) { return clean_text(entry.value(name, "")); };
+  if (entry.contains("topic")) {
+    out << text("topic") << ' ' << text("service") << (text("key").empty() ? "" : " --key ")
+        << text("key");
+  } else {
+    out << text("service") << ' ' << text("key") << ' ' << text("id");
   }
+  out << "\n  " << text("kind") << ' ' << text("name");
+  if (!text("receiver").empty()) out << " to " << text("receiver");
+  if (!text("receiver_key").empty()) out << ' ' << text("receiver_key");
+  if (const auto since_ms = entry.value("since_ms", std::int64_t{0}); since_ms > 0)
+    out << (entry.at("dead") ? ", dead since " : ", due ") << format_utc(since_ms / 1000, "%FT%TZ");
+  if (!text("reason").empty()) out << "\n  " << text("reason");
+  out << '\n';
+}
+
+void print_pending_page(const nlohmann::json& page, console& io) {
+  for (const auto& entry : page.at("entries")) print_pending_entry(entry, io.out);
   if (page.at("entries").empty()) io.err << "No entries were found.\n";
   if (!page.at("next").is_null())
     io.err << "There may be more: add --after " << clean_text(page.value("next", "")) << '\n';
@@ -75,9 +81,13 @@ void add_pending_commands(const command_adder& add) {
       "dead letters from an age such as 30m, or a time such as 2027-01-02T10:30:00Z";
   const auto until = option("--until", "TIME", "the end of that period");
   add("pending", "List the sends and timers that wait, or their dead letters",
-      "  troupe cluster pending --service accounts\n  troupe cluster pending --dead",
-      {flag("--dead", "list dead letters instead"), service, key, option("--since", "TIME", period),
-       until, option("--after", "CURSOR", "from the page before")},
+      "  troupe cluster pending --service accounts\n  troupe cluster pending --dead --limit 20\n"
+      "  troupe cluster pending --subscriptions",
+      {flag("--dead", "list dead letters instead"),
+       flag("--subscriptions", "list the stored subscriptions of topics instead"), service, key,
+       option("--since", "TIME", period), until,
+       option("--after", "CURSOR", "from the page before"),
+       option("--limit", "N", "the most entries on the page").between(1, 1000)},
       list_pending);
   const parameter_list entry{
       argument("service", "", "the first word of its entry in `cluster pending`"),

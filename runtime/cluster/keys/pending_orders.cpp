@@ -1,5 +1,6 @@
 #include "runtime/cluster/keys/pending_orders.hpp"
 
+#include <troupe/support/hex.hpp>
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
@@ -32,6 +33,75 @@ bool is_found_by(const pending_search& search, const pending_entry& entry) {
          entry.since_ms <= filter.to_ms;
 }
 
+// The cursors of lists that are read whole. No cursor of the store begins so.
+constexpr std::string_view list_cursor_prefix = "x";
+
+std::string cursor_behind(const pending_entry& entry) {
+  return concat(
+      {list_cursor_prefix, to_hex(entry.service), "-", to_hex(entry.key), "-", to_hex(entry.id)});
+}
+
+pending_page page_of_list(std::vector<pending_entry> entries, const pending_search& search) {
+  std::erase_if(entries,
+                [&](const pending_entry& entry) { return cursor_behind(entry) <= search.cursor; });
+  std::ranges::sort(entries, {}, [](const pending_entry& entry) {
+    return std::tie(entry.service, entry.key, entry.id);
+  });
+  if (entries.size() < search.filter.limit) return {std::move(entries)};
+  entries.resize(search.filter.limit);
+  std::string next = cursor_behind(entries.back());
+  return {std::move(entries), std::move(next)};
+}
+
+// The range is for the index. It holds in each collation, also in one that ignores punctuation.
+pending_page list_subscriptions(store::sql_connection& connection, const pending_search& search) {
+  constexpr std::string_view prefix = "stored-topic-";
+  std::vector<pending_entry> entries;
+  for (const auto& row : connection.execute(
+           "SELECT lease, value FROM troupe_values WHERE lease > 'stored-topic' AND lease < "
+           "'stored-topid' AND key = 'state'")) {
+    const std::string service = row.at(0).substr(0, row.at(0).find(':'));
+    if (!service.starts_with(prefix) || row.at(0) != lease_of(service, stored_topic_key)) continue;
+    wire::StoredTopic state;
+    if (!state.ParseFromString(row.at(1)))
+      throw store::sql_error(errc::bad_config, concat({"the state of '", service, "' is damaged"}),
+                             true);
+    for (const wire::StoredTopic::Subscriber& listed : state.subscribers()) {
+      pending_entry entry{.service = listed.service(),
+                          .key = listed.key(),
+                          .id = service.substr(prefix.size()),
+                          .name = state.type()};
+      if (is_found_by(search, entry)) entries.push_back(std::move(entry));
+    }
+  }
+  return page_of_list(std::move(entries), search);
+}
+
+pending_page page_of_timers(cluster_state& state, const pending_search& search) {
+  std::vector<pending_entry> timers = state.incoming().troubled_timers(SIZE_MAX);
+  std::erase_if(timers, [&](const pending_entry& entry) { return !is_found_by(search, entry); });
+  timers.resize(std::min(timers.size(), store_monitor::max_timers_in_memory));
+  return page_of_list(std::move(timers), search);
+}
+
+// The store has a reason only for what was tried.
+result<pending_page> explained(pending_page page, const pending_search& search,
+                               cluster_state& state) {
+  service_directory directory(state.members());
+  const auto is_absent = [&](const std::string& name) {
+    return !name.empty() && directory.find(name) == nullptr;
+  };
+  if (search.cursor.empty() && page.entries.empty() && page.next.empty() &&
+      is_absent(search.filter.service))
+    return error{errc::bad_input, "no member runs this service, and it has no such entries"};
+  for (pending_entry& entry : page.entries) {
+    const std::string& name = is_absent(entry.service) ? entry.service : entry.receiver;
+    if (!entry.is_dead && is_absent(name))
+      entry.reason = concat({"no member runs the service '", name, "'"});
+  }
+  return page;
+}
+
 // A node that only calls may have another store, whose emptiness says nothing.
 result<pending_page> read_stored_page(const durable_store& database,
                                       const std::string& cluster_store,
@@ -43,12 +113,15 @@ result<pending_page> read_stored_page(const durable_store& database,
   return database.implementation()->pool.query([&](store::sql_connection& connection) {
     if (!cluster_store.empty() && store::store_id(connection) != cluster_store)
       throw store::sql_error(errc::bad_input, wrong_store);
+    if (search.is_for_subscriptions) return list_subscriptions(connection, search);
     const auto list = search.is_for_dead ? list_dead_letters : list_pending_work;
-    constexpr std::size_t min_entries = 100;
+    pending_filter rest = search.filter;
+    const std::size_t min_entries = rest.limit == SIZE_MAX ? 100 : rest.limit;
     pending_page page{.next = search.cursor};
     connection.begin_snapshot();
     for (int reads = 0; reads < 8 && page.entries.size() < min_entries; ++reads) {
-      pending_page part = list(connection, search.filter, page.next);
+      pending_page part = list(connection, rest, page.next);
+      rest.limit -= part.entries.size();
       std::ranges::move(part.entries, std::back_inserter(page.entries));
       page.next = std::move(part.next);
       if (page.next.empty()) break;
@@ -164,22 +237,25 @@ class letter_replay : public std::enable_shared_from_this<letter_replay> {
 void find_pending_page(const std::shared_ptr<cluster_hub>& hub, const pending_search& search,
                        const std::function<void(result<pending_page>)>& done) {
   post_or_fail(*hub, done, [hub, search, done](cluster_state& state) {
-    std::vector<pending_entry> timers;
-    if (search.cursor.empty()) timers = state.incoming().troubled_timers(SIZE_MAX);
-    std::erase_if(timers, [&](const pending_entry& entry) { return !is_found_by(search, entry); });
-    timers.resize(std::min(timers.size(), store_monitor::max_timers_in_memory));
-    const std::string& service = search.filter.service;
-    const bool may_be_mistyped = search.cursor.empty() && !service.empty() &&
-                                 service_directory(state.members()).find(service) == nullptr;
+    pending_search rest = search;
+    pending_page timers;
+    if (!search.is_for_subscriptions &&
+        (search.cursor.empty() || search.cursor.starts_with(list_cursor_prefix))) {
+      timers = page_of_timers(state, search);
+      if (!timers.next.empty()) return done(std::move(timers));
+      rest.cursor.clear();
+      if (rest.filter.limit != SIZE_MAX) rest.filter.limit -= timers.entries.size();
+    }
     hub->store_threads.run<pending_page>(
         pending_order_time,
-        std::bind_front(read_stored_page, hub->store, state.members().store_id(), search),
-        [done, may_be_mistyped, timers = std::move(timers)](result<pending_page> page) {
-          if (page) page->entries.insert(page->entries.end(), timers.begin(), timers.end());
-          if (page && may_be_mistyped && page->entries.empty() && page->next.empty())
-            return done(
-                error{errc::bad_input, "no member runs this service, and it has no such entries"});
-          done(std::move(page));
+        std::bind_front(read_stored_page, hub->store, state.members().store_id(), std::move(rest)),
+        [hub, search, done, timers = std::move(timers.entries)](result<pending_page> page) {
+          if (!page) return done(std::move(page));
+          page->entries.insert(page->entries.end(), timers.begin(), timers.end());
+          post_or_fail(*hub, done,
+                       [search, done, read = *std::move(page)](cluster_state& later) mutable {
+                         done(explained(std::move(read), search, later));
+                       });
         });
   });
 }

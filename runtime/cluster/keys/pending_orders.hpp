@@ -11,9 +11,11 @@ struct pending_search {
   pending_filter filter = {};
   bool is_for_dead = false;
   std::string cursor = {};
+  // Such an entry names its subscriber, and has the topic as its id and the type of the events as its name.
+  bool is_for_subscriptions = false;
 };
 
-/// The first page also has the failing or dead timers of the keys in the memory of this node.
+/// The first pages have the failing or dead timers of the keys in the memory of this node.
 void find_pending_page(const std::shared_ptr<cluster_hub>& hub, const pending_search& search,
                        const std::function<void(result<pending_page>)>& done);
 

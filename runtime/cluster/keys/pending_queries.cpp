@@ -24,7 +24,7 @@ constexpr std::string_view has_lease_prefix = "substr(lease, 1, length(CAST($1 A
 struct work_cursor {
   std::string tag = {};
   std::string lease = {};
-  std::string row = {};  // of a backlog or a dead letter
+  std::string row = {};  // of a backlog or a dead letter, or the id of an entry in the row `timers`
 
   [[nodiscard]] std::string encode() const { return to_hex(concat({lease, "\n", row, "\n", tag})); }
 
@@ -101,18 +101,31 @@ due_key summarize_work(const work_row& row) {
 
 class page_builder {
  public:
+  explicit page_builder(std::size_t limit) : limit_(limit) {}
+
   template <class Work>
   pending_entry& add(const std::string& lease, const Work& work) {
     const std::string service = service_in_lease(lease);
     bytes_ += work.request().size();
     return page_.entries.emplace_back(entry_of(service, key_of(service, lease), work));
   }
-  void add_row(const std::string& lease, const wire::KeyTimers& work) {
+  /// Begins behind the entry `after`, if that is still there. Returns the id of its last one if it leaves some out.
+  [[nodiscard]] std::string add_row(const std::string& lease, const wire::KeyTimers& work,
+                                    const std::string& after) {
+    std::vector<pending_entry>& entries = page_.entries;
+    const std::ptrdiff_t start = std::ssize(entries);
     for (const auto& send : work.outbox()) add(lease, send);
     for (const auto& timer : work.timers()) add(lease, timer);
+    const auto shown =
+        std::ranges::find(entries.begin() + start, entries.end(), after, &pending_entry::id);
+    if (shown != entries.end()) entries.erase(entries.begin() + start, shown + 1);
+    if (entries.size() <= limit_) return {};
+    entries.resize(limit_);
+    return entries.back().id;
   }
   [[nodiscard]] bool is_full() const {
-    return std::ssize(page_.entries) >= pending_page_rows || bytes_ >= pending_page_bytes;
+    return std::ssize(page_.entries) >= pending_page_rows || page_.entries.size() >= limit_ ||
+           bytes_ >= pending_page_bytes;
   }
   [[nodiscard]] pending_page finish(const work_cursor& last, bool has_more) {
     if (has_more) page_.next = last.encode();
@@ -120,6 +133,7 @@ class page_builder {
   }
 
  private:
+  std::size_t limit_;
   pending_page page_;
   std::size_t bytes_ = 0;
 };
@@ -128,11 +142,12 @@ wire::KeyTimers read_work_of(sql_connection& connection, const std::string& leas
   return readable_work(store::read_value(connection, lease, "timers").value_or(""));
 }
 
-pending_page list_backlog(sql_connection& connection, work_cursor last, bool is_last_key) {
+pending_page list_backlog(sql_connection& connection, work_cursor last,
+                          const pending_filter& filter) {
   const wire::KeyTimers work = read_work_of(connection, last.lease);
   const std::array<store::sql_value, 4> values{last.lease, last.row, backlog_row(UINT64_MAX, 0),
                                                pending_page_rows};
-  page_builder page;
+  page_builder page(filter.limit);
   last.row.clear();
   connection.for_each_row(
       "SELECT key, value FROM troupe_values WHERE lease = $1 AND key > $2 AND key < $3 ORDER BY "
@@ -147,7 +162,7 @@ pending_page list_backlog(sql_connection& connection, work_cursor last, bool is_
         if (parked && std::ranges::any_of(work.backlogs(), has_it))
           page.add(last.lease, parked->send()).id = last.row;
       });
-  return page.finish(last, !last.row.empty() || !is_last_key);
+  return page.finish(last, !last.row.empty() || !filter.key);
 }
 
 std::string lease_prefix_of(const pending_filter& filter) {
@@ -254,18 +269,20 @@ pending_page list_pending_work(sql_connection& connection, const pending_filter&
                                const std::string& cursor) {
   work_cursor last = work_cursor::decode(cursor);
   store::prefer_index_order(connection);
-  if (!last.row.empty()) return list_backlog(connection, last, filter.key.has_value());
-  page_builder page;
+  if (last.row.starts_with(backlog_prefix)) return list_backlog(connection, last, filter);
+  const std::string after = std::exchange(last.row, {});
+  page_builder page(filter.limit);
   const auto add = [&](const work_row& row) {
     if (page.is_full() || !last.row.empty()) return;
     last = row.position;
-    page.add_row(last.lease, row.work);
-    if (!row.work.backlogs().empty()) last.row = backlog_row(0, 0);
+    last.row = page.add_row(last.lease, row.work, after);
+    if (last.row.empty() && !row.work.backlogs().empty()) last.row = backlog_row(0, 0);
   };
   const std::string prefix = lease_prefix_of(filter);
-  if (filter.key) {
-    add({{"", prefix}, 0, read_work_of(connection, prefix)});
-    return page.finish(last, !last.row.empty());
+  if (filter.key) last = {"", prefix};
+  if (filter.key || !after.empty()) {
+    add({last, 0, read_work_of(connection, last.lease)});
+    return page.finish(last, !last.row.empty() || !filter.key);
   }
   const bool has_more = scan_work(
       connection, {last, first_index_tag(tag_kind::vacancy), pending_page_rows, prefix}, add);
@@ -280,7 +297,7 @@ pending_page list_dead_letters(sql_connection& connection, const pending_filter&
   const std::array<store::sql_value, 5> values{lease_prefix_of(filter), last.row, last.lease,
                                                dead_letter_row(filter.to_ms, UINT64_MAX),
                                                pending_page_rows};
-  page_builder page;
+  page_builder page(filter.limit);
   std::int64_t rows = 0;
   connection.for_each_row(
       concat({"SELECT key, lease, value FROM troupe_values WHERE ", store::is_letter_row, " AND ",

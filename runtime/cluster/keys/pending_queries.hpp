@@ -19,9 +19,10 @@ struct pending_filter {
   // Dead letters from this period, with both ends.
   std::int64_t from_ms = 0;
   std::int64_t to_ms = INT64_MAX;
+  std::size_t limit = SIZE_MAX;  // of the entries on a page; at least 1
 };
 
-/// It has about 256 entries or 4 MiB, but the row of a key is never divided. It may be empty before the end.
+/// It has about 256 entries or 4 MiB, and only `limit` divides the row of a key. It may be empty before the end.
 struct pending_page {
   std::vector<pending_entry> entries = {};
   std::string next = {};  // the cursor of the next page, in hexadecimal digits; empty at the end

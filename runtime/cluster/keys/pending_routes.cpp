@@ -19,6 +19,8 @@ namespace {
 
 using pending_json = nlohmann::ordered_json;
 
+constexpr std::size_t max_listed_entries = 1000;
+
 http_response pending_response(const pending_json& page) {
   return {.body =
               concat({page.dump(-1, ' ', false, pending_json::error_handler_t::replace), "\n"})};
@@ -65,7 +67,8 @@ std::optional<std::int64_t> parse_moment_ms(const std::string& text, std::int64_
 result<pending_search> search_in(const http_request& request, std::int64_t now_ms) {
   pending_search search{.filter = {.service = text_parameter(request, "service")},
                         .is_for_dead = request.parameter("dead") == "true",
-                        .cursor = text_parameter(request, "after")};
+                        .cursor = text_parameter(request, "after"),
+                        .is_for_subscriptions = request.parameter("subscriptions") == "true"};
   pending_filter& filter = search.filter;
   if (filter.service.size() > incoming_calls::max_key_bytes || !is_printable_text(filter.service))
     return error{errc::bad_input, "`service` must be a name of at most 512 bytes"};
@@ -87,6 +90,13 @@ result<pending_search> search_in(const http_request& request, std::int64_t now_m
   }
   if (filter.from_ms > filter.to_ms)
     return error{errc::bad_input, "`since` must be before `until`"};
+  if (search.is_for_subscriptions && search.is_for_dead)
+    return error{errc::bad_input, "`subscriptions` goes with none of `dead`, `since` and `until`"};
+  if (const auto limit = request.parameter("limit")) {
+    filter.limit = parse_number<std::size_t>(*limit).value_or(0);
+    if (filter.limit == 0 || filter.limit > max_listed_entries)
+      return error{errc::bad_input, "`limit` must be a number from 1 to 1000"};
+  }
   return search;
 }
 
@@ -111,24 +121,32 @@ struct pending_request {
   }
 };
 
+pending_json shown_work(const pending_entry& entry) {
+  return {{"service", entry.service},
+          {"key", shown_key(entry.key)},
+          {"id", entry.id},
+          {"kind", entry.is_timer ? "timer" : "send"},
+          {"dead", entry.is_dead},
+          {"name", entry.name},
+          {"receiver", entry.receiver},
+          {"receiver_key", shown_key(entry.receiver_key)},
+          {"bytes", entry.request.size()},
+          {"since_ms", entry.since_ms},
+          {"reason", entry.reason}};
+}
+
+pending_json shown_subscription(const pending_entry& entry) {
+  return {{"topic", entry.id},      {"service", entry.service}, {"key", shown_key(entry.key)},
+          {"kind", "subscription"}, {"name", entry.name},       {"reason", entry.reason}};
+}
+
 void list_work(const pending_request& order) {
+  const auto show = order.search.is_for_subscriptions ? shown_subscription : shown_work;
   find_pending_page(
-      order.hub, order.search, [respond = order.respond](const result<pending_page>& page) {
+      order.hub, order.search, [respond = order.respond, show](const result<pending_page>& page) {
         if (!page) return respond(error_response(page.error()));
         auto entries = pending_json::array();
-        for (const pending_entry& entry : page->entries) {
-          entries.push_back({{"service", entry.service},
-                             {"key", shown_key(entry.key)},
-                             {"id", entry.id},
-                             {"kind", entry.is_timer ? "timer" : "send"},
-                             {"dead", entry.is_dead},
-                             {"name", entry.name},
-                             {"receiver", entry.receiver},
-                             {"receiver_key", shown_key(entry.receiver_key)},
-                             {"bytes", entry.request.size()},
-                             {"since_ms", entry.since_ms},
-                             {"reason", entry.reason}});
-        }
+        for (const pending_entry& entry : page->entries) entries.push_back(show(entry));
         respond(pending_response({{"entries", entries}, {"next", null_if_empty(page->next)}}));
       });
 }
@@ -157,6 +175,7 @@ void change_work(wire::Order::Kind kind, const pending_request& order) {
 void replay_work(const pending_request& order) {
   pending_search search = order.search;
   pending_filter& period = search.filter;
+  period.limit = SIZE_MAX;
   if (period.from_ms < min_moment_ms) period.from_ms = 0;  // The next request names it.
   // What is refused again must not be replayed again.
   period.to_ms = std::min(period.to_ms, order.hub->now_ms() - 1);
@@ -229,9 +248,13 @@ void add_pending_routes(std::vector<http_route>& routes, const std::shared_ptr<c
        since,
        until,
        after,
-       {.name = "dead",
-        .description = "Lists dead letters instead.",
-        .choices = {"true", "false"}}},
+       {.name = "dead", .description = "Lists dead letters instead.", .choices = {"true", "false"}},
+       {.name = "subscriptions",
+        .description = "Lists the stored subscriptions of topics instead.",
+        .choices = {"true", "false"}},
+       {.name = "limit",
+        .description = "The most entries on the page, from 1 to 1000.",
+        .type = "integer"}},
       list_work);
   routes.back().method = "GET";
   routes.back().name = "cluster_keys";

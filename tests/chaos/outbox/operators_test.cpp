@@ -89,6 +89,17 @@ class operated_keys : public outbox_fixture {
     return nlohmann::json::parse(http("GET", "/v1/cluster/pending", parameters, "operator").body)
         .at("entries");
   }
+  std::vector<nlohmann::json> entries_by_pages(http_fields parameters, std::size_t limit) {
+    parameters.insert(parameters.end(), {{"limit", std::to_string(limit)}, {"after", ""}});
+    std::vector<nlohmann::json> all;
+    for (;;) {
+      const auto page = nlohmann::json::parse(http("GET", "/v1/cluster/pending", parameters).body);
+      EXPECT_LE(page.at("entries").size(), limit);
+      std::ranges::copy(page.at("entries"), std::back_inserter(all));
+      if (page.at("next").is_null()) return all;
+      parameters.back().second = page.value("next", "");
+    }
+  }
   nlohmann::json letters() { return entries({{"dead", "true"}}); }
   static http_fields naming(const nlohmann::json& entry) {
     return {{"service", entry.value("service", "")},
@@ -233,6 +244,45 @@ TEST_F(operated_keys, the_letter_of_a_service_that_no_node_runs_can_be_dropped) 
   EXPECT_TRUE(mentions(order("replay", {{"since", "1m"}}).body, {R"("failed":1)"}));
   EXPECT_EQ(order("drop", naming(letters().at(0))).status, 200);
   EXPECT_EQ(letters().size(), 0);
+}
+
+TEST_F(operated_keys, work_of_a_service_that_no_node_runs_says_so) {
+  failure_ = errc::unavailable;
+  send("ann", {"a"});
+  sql("UPDATE troupe_leases SET name = 'gone:ann' WHERE name = 'senders:ann'");
+  sql("UPDATE troupe_values SET lease = 'gone:ann' WHERE lease = 'senders:ann'");
+  EXPECT_EQ(entries({{"service", "gone"}}).at(0).at("reason"), "no member runs the service 'gone'");
+}
+
+TEST_F(operated_keys, a_limit_holds_for_timers_in_memory_and_stored_sends_together) {
+  failure_ = errc::unavailable;
+  send("ann", {"a", "b", "c"});
+  for (const char* key : {"x", "y", "z"}) ASSERT_EQ(ask("bells", key, "set"), "ok");
+  wait(20s);
+  for (std::size_t limit = 1; limit <= 7; ++limit) {
+    const auto all = entries_by_pages({}, limit);
+    EXPECT_EQ(all.size(), 6U) << limit;
+    EXPECT_EQ(std::set(all.begin(), all.end()).size(), 6U) << limit;
+  }
+  for (const char* limit : {"0", "1001", "few"})
+    EXPECT_EQ(http("GET", "/v1/cluster/pending", {{"limit", limit}}).status, 400) << limit;
+}
+
+TEST_F(operated_keys, subscriptions_are_listed_in_the_words_that_end_them) {
+  for (const char* key : {"c", "a b", "d"}) send(key, {"subscribe"});
+  const auto all = entries_by_pages({{"subscriptions", "true"}}, 2);
+  ASSERT_EQ(all.size(), 3U);
+  EXPECT_EQ(all[0].at("key"), "a%20b");
+  EXPECT_EQ(order("unsubscribe", {{"topic", all[0].value("topic", "")},
+                                  {"service", all[0].value("service", "")},
+                                  {"key", all[0].value("key", "")}})
+                .status,
+            200);
+  EXPECT_EQ(entries({{"subscriptions", "true"}}).size(), 2U);
+  EXPECT_EQ(entries({{"subscriptions", "true"}, {"service", "diaries"}, {"key", "d"}}).size(), 1U);
+  EXPECT_EQ(
+      http("GET", "/v1/cluster/pending", {{"subscriptions", "true"}, {"dead", "true"}}).status,
+      400);
 }
 
 TEST_F(operated_keys, the_end_of_a_subscription_drops_its_events) {

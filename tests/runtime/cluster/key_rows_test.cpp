@@ -127,6 +127,7 @@ class rows_of_keys : public store::any_store {
     pending_page page;
     for (bool is_first = true; is_first || !page.next.empty(); is_first = false) {
       page = must([&](connection& link) { return list(link, filter, page.next); });
+      EXPECT_LE(page.entries.size(), filter.limit);
       all.insert(all.end(), page.entries.begin(), page.entries.end());
     }
     return all;
@@ -170,6 +171,24 @@ TEST_P(rows_of_keys, a_missing_index_is_built_and_finds_each_row_of_an_older_rel
     for (const due_key& key : page.due_keys) EXPECT_TRUE(found.insert(key.lease).second);
   }
   EXPECT_EQ(found.size(), 601U);
+}
+
+TEST_P(rows_of_keys, pages_of_any_limit_have_each_entry_once) {
+  write("a:one", with_sends(25, 4));
+  write("a:three", with_timer(1));
+  write("a:two", with_sends(3, 1));
+  const auto ids = [this](decltype(list_pending_work)& list, const pending_filter& filter) {
+    return join(list_all(list, filter), " ",
+                [](const pending_entry& entry) { return entry.key + entry.id; });
+  };
+  for (std::size_t limit = 1; limit <= 30; ++limit) {
+    for (const auto list : {list_pending_work, list_dead_letters}) {
+      EXPECT_EQ(ids(*list, {.limit = limit}), ids(*list, {})) << limit;
+      EXPECT_EQ(ids(*list, {.service = "a", .key = "one", .limit = limit}),
+                ids(*list, {"a", "one"}))
+          << limit;
+    }
+  }
 }
 
 TEST_P(rows_of_keys, a_backlog_and_dead_letters_are_listed_and_counted_but_not_claimed) {
