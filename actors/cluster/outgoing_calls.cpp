@@ -18,11 +18,12 @@ bool is_own_send(const call_request& request, const wire::Call& call) {
   return call.one_way() && request.may_be_relayed;
 }
 
-// What may have run has no place in the order any more.
+// What may have run has no place in the order any more, and what waits for certain members must not hold up the rest.
 bool keeps_order_of_key(const open_call& open) {
   const wire::Call& call = open.frame.call();
-  return !call.key().empty() && !call.has_order() && open.losses == 0 &&
-         (!open.request.has_one_attempt || call.has_batch());
+  if (call.key().empty() || call.has_order() || open.losses > 0 || !open.rejected_by.empty())
+    return false;
+  return call.has_batch() || (!open.request.has_one_attempt && open.fixed_target.empty());
 }
 
 }  // namespace
@@ -125,16 +126,30 @@ error outgoing_calls::resolve_key(open_call& open) {
   return {};
 }
 
+bool outgoing_calls::waits_behind_paused_calls(open_call& open, bool has_paused) {
+  const wire::Call& call = open.frame.call();
+  const paused_keys::pause* const earlier = paused_.find(call.service(), call.key());
+  if (earlier == nullptr || !keeps_order_of_key(open)) return false;
+  if (earlier->end > context_.now || open.request.has_one_attempt) {
+    pause(open, earlier->reason);
+    return true;
+  }
+  if (has_paused) return false;
+  // They go on at the end of this run, in the order of their ids.
+  open.shared_pause = paused_.join(call.service(), call.key());
+  set_due(open, earlier->end);
+  return true;
+}
+
 // The call has no attempt under way.
 void outgoing_calls::dispatch(open_call& open) {
   const auto& request = open.request;
   const auto& service = open.frame.call().service();
+  const bool has_paused = open.shared_pause.has_value();
   paused_.leave(open.shared_pause);
   if (context_.now >= request.deadline) return set_due(open, request.deadline);
   if (const error problem = resolve_key(open)) return finish(open, failure(problem));
-  if (const auto* const earlier = paused_.find(service, open.frame.call().key(), context_.now);
-      earlier != nullptr && keeps_order_of_key(open))
-    return pause(open, earlier->reason);
+  if (waits_behind_paused_calls(open, has_paused)) return;
   const auto chosen = choice_.choose(open);
   if (!chosen) {
     const bool is_unknown =
@@ -358,8 +373,10 @@ void outgoing_calls::pause(open_call& open, error reason) {
   time_point end = context_.now + context_.random.between(max_pause / 2, max_pause);
   if (keeps_order_of_key(open)) {
     const wire::Call& call = open.frame.call();
-    open.shared_pause = paused_.join(call.service(), call.key(), {end, open.wait_reason}, context_.now);
-    end = (*open.shared_pause)->second.end;
+    open.shared_pause = paused_.join(call.service(), call.key());
+    paused_keys::pause& shared = (*open.shared_pause)->second;
+    if (shared.end <= context_.now) shared = {end, open.wait_reason, shared.calls};
+    end = shared.end;
     if (!open.request.order_mark) open.request.order_mark = context_.services.order_mark(call);
   }
   set_due(open, end);

@@ -54,6 +54,7 @@ class outgoing_calls {
   void cancel(open_call& open, const error& reason);
   void send_cancel(const open_call& open, const std::string& hop);
   [[nodiscard]] error resolve_key(open_call& open);
+  [[nodiscard]] bool waits_behind_paused_calls(open_call& open, bool has_paused);
   void dispatch(open_call& open);
   [[nodiscard]] bool take_from_budget(const open_call& open, call_retry_budget::extra kind) {
     return budget_.try_take(kind, open.frame.call().caller(), context_.now);

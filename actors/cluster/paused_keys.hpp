@@ -13,26 +13,22 @@ namespace troupe::cluster {
 class paused_keys {
  public:
   struct pause {
-    time_point end;
+    time_point end = time_point::min();
     error reason = {};
     std::size_t calls = 0;
   };
   using place = std::optional<std::map<std::pair<std::string, std::string>, pause>::iterator>;
 
-  /// Null if no pause of this key lasts beyond `now`.
-  [[nodiscard]] const pause* find(const std::string& service, const std::string& key,
-                                  time_point now) const {
+  /// Null if no call of this key waits. A pause that has ended stays until its calls have gone on.
+  [[nodiscard]] const pause* find(const std::string& service, const std::string& key) const {
     if (pauses_.empty()) return nullptr;
     const auto found = pauses_.find({service, key});
-    return found != pauses_.end() && found->second.end > now ? &found->second : nullptr;
+    return found != pauses_.end() ? &found->second : nullptr;
   }
-  /// Adds a call to the pause that lasts, or else begins `next`.
-  [[nodiscard]] place join(const std::string& service, const std::string& key, const pause& next,
-                           time_point now) {
+  /// Adds a call to the pause of its key. A new one has ended, until its first call says otherwise.
+  [[nodiscard]] place join(const std::string& service, const std::string& key) {
     const auto found = pauses_.try_emplace({service, key}).first;
-    pause& shared = found->second;
-    if (shared.end <= now) shared = {next.end, next.reason, shared.calls};
-    ++shared.calls;
+    ++found->second.calls;
     return found;
   }
   void leave(place& joined) {

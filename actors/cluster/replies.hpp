@@ -53,7 +53,7 @@ using reply_callback = std::function<void(wire::Reply&&)>;
 /// The limit of a `SendBatch`.
 inline constexpr std::size_t max_batch_sends = 1024;
 /// The call with a batch has this much more time than its first send, so that further ones can begin after that has waited,
-/// and one that is late can be reported.
+/// and one that is late can be reported. It is part of the protocol: the receiver subtracts it.
 inline constexpr duration batch_reply_time = std::chrono::seconds(10);
 /// Gives a call the payload and the ids of the send.
 void set_send(wire::Call& call, wire::SendBatch::Send&& send);

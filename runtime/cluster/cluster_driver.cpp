@@ -33,8 +33,11 @@ cluster_driver::cluster_driver(dependencies deps)
       hub_(std::move(deps.hub)),
       links_(deps.peers),
       metrics_(std::move(deps.metrics)),
-      key_writes_(needs_of_commits()),
-      key_claims_(needs_of_commits()),
+      key_writes_({.commit = std::bind_front(&cluster_driver::commit_group, this),
+                   .now = [this] { return state_.context().now; },
+                   .max_stalled = [this] { return max_stalled_commits(); }}),
+      key_claims_({.commit = std::bind_front(&cluster_driver::commit_group, this),
+                   .now = [this] { return state_.context().now; }}),
       state_({.settings = hub_->settings,
               .peers = deps.peers,
               .services = *this,
@@ -225,20 +228,16 @@ void cluster_driver::set_spill_threshold(const std::string& name, double calls_p
     service->set_spill_threshold(calls_per_worker);
 }
 
-// SQLite has one writer at a time. With PostgreSQL, one of the threads is left to reads and one to the commit that passes.
-group_commit::dependencies cluster_driver::needs_of_commits() {
-  return {.commit = std::bind_front(&cluster_driver::commit_group, this),
-          .now = [this] { return state_.context().now; },
-          .max_stalled = [this]() -> std::size_t {
-            const store_section& settings = hub_->store.implementation()->settings;
-            return settings.postgresql.empty() ? 0 : std::max(3U, settings.connections) - 3;
-          }};
+// SQLite has one writer at a time. With PostgreSQL, one connection is for leases, one for claims and reads, and one
+// for the commit that passes.
+std::size_t cluster_driver::max_stalled_commits() const {
+  const store_section& settings = hub_->store.implementation()->settings;
+  return settings.postgresql.empty() ? 0 : std::max(3U, settings.connections) - 3;
 }
 
 void cluster_driver::review() {
   review_ejections();
   key_writes_.advance();
-  key_claims_.advance();
 }
 
 void cluster_driver::commit_group(std::vector<store_request> writes, lease_store::callback done) {

@@ -59,7 +59,7 @@ class cluster_driver final : private local_services, private lease_store {
   [[nodiscard]] std::shared_ptr<self_ejection> ejection_of(const std::string& name) const;
   void publish(time_point time);
   [[nodiscard]] std::vector<std::string> ejections(time_point time) const;
-  [[nodiscard]] group_commit::dependencies needs_of_commits();
+  [[nodiscard]] std::size_t max_stalled_commits() const;
   void commit_group(std::vector<store_request> writes, lease_store::callback done);
   template <class Callback>
   auto on_actor(Callback done);

@@ -247,6 +247,17 @@ TEST_F(a_fatal_call, has_no_further_attempt_through_a_hedge_or_while_its_members
   EXPECT_EQ(victims, 2);
 }
 
+TEST_F(calls, a_call_that_waits_for_one_member_holds_up_no_other_with_its_key) {
+  nodes.kill(1);
+  wait(1s);
+  auto bound = request_for("echo", "tea", 10s);
+  bound.call.set_target("node-1");
+  const auto outcome = begin_call(0, bound);
+  call(0, "echo", "tea");
+  EXPECT_FALSE(last_error) << last_error.text;
+  EXPECT_EQ(*outcome, "");
+}
+
 TEST_F(calls, a_call_that_waits_for_a_suspect_goes_to_another_member) {
   nodes[1].pause();
   EXPECT_TRUE(call(0, request_for("echo", key, 1500ms)).starts_with("node-"));
