@@ -113,7 +113,8 @@ result<std::optional<std::string_view>> frame_stream::next(std::size_t max_bytes
   return std::nullopt;
 }
 
-result<std::optional<std::string_view>> frame_stream::handle(segment kind, std::string_view content) {
+result<std::optional<std::string_view>> frame_stream::handle(segment kind,
+                                                             std::string_view content) {
   switch (kind) {
     case segment::message:
       bytes_to_confirm_ += content.size();

@@ -68,7 +68,8 @@ class frame_stream {
   void send_pieces();
   [[nodiscard]] std::string_view& unread_bytes();
   void keep(std::string_view bytes);
-  [[nodiscard]] result<std::optional<std::string_view>> handle(segment kind, std::string_view content);
+  [[nodiscard]] result<std::optional<std::string_view>> handle(segment kind,
+                                                               std::string_view content);
 
   std::string output_;
   std::list<std::string> waiting_;  // large messages
@@ -79,7 +80,7 @@ class frame_stream {
   std::size_t unconfirmed_bytes_ = 0;  // of small messages
 
   std::string input_;
-  std::string_view unread_;  // the end of `input_`
+  std::string_view unread_;    // the end of `input_`
   std::string_view borrowed_;  // They follow those.
   std::string assembled_;
   std::string last_large_;  // that `next` has returned

@@ -185,7 +185,8 @@ void incoming_calls::execute(wire::Call&& call, time_point deadline, const std::
   if (const auto order = call.order().kind();
       order == wire::Order::CHECK_LIVES || order == wire::Order::ADOPT_WATCHES)
     return respond(on_watch_order(call));
-  if (is_keyed(offer)) return submit_to_key({std::move(call), deadline, cancel}, std::move(respond));
+  if (is_keyed(offer))
+    return submit_to_key({std::move(call), deadline, cancel}, std::move(respond));
   if (offer.kind() == wire::Offer::SPAWNED && is_message(call) &&
       context.services.actors() != nullptr)
     return context.services.actors()->call({std::move(call), deadline, cancel}, std::move(respond));

@@ -204,7 +204,8 @@ void link_table::tick(duration stall) {
 
 bool link_table::is_quiet() const {
   return std::ranges::all_of(by_name_, [this](const auto& named) {
-    return named.second->state == phase::linked && !context_.peers.traffic(named.second->id).has_unsent_pieces;
+    return named.second->state == phase::linked &&
+           !context_.peers.traffic(named.second->id).has_unsent_pieces;
   });
 }
 

@@ -46,8 +46,9 @@ open_call& outgoing_calls::insert(std::uint64_t id, call_request&& request) {
   call.set_cancellable(open.request.cancel.stop_possible());
   if (call.cancellable()) {
     open.on_cancel = std::make_unique<std::stop_callback<std::function<void()>>>(
-        open.request.cancel,
-        [this, id] { cancel(calls_.at(id), {errc::cancelled, "the call was cancelled"}); });
+        open.request.cancel, [this, id] {
+          cancel(calls_.at(id), {errc::cancelled, "the call was cancelled"});
+        });
   }
   open.fixed_target = call.target();
   if (is_own_send(open.request, call)) ++own_sends_;
@@ -60,7 +61,8 @@ void outgoing_calls::adopt(call_request&& request, const begun_attempt& first) {
   const std::string& target = open.frame.call().target();
   if (!first.has_fixed_target) open.fixed_target.clear();
   open.max_attempts = first.max_attempts;
-  open.attempts.push_back({.hop = target, .target = target, .span = first.span, .start = first.start});
+  open.attempts.push_back(
+      {.hop = target, .target = target, .span = first.span, .start = first.start});
   choice_.record_start(open, open.attempts.back());
   set_due(open, open.request.deadline);
 }
@@ -308,7 +310,8 @@ void outgoing_calls::repeat_after_loss(open_call& open, wire::Reply&& reply) {
     context_.count(event::retry);
     open.frame.mutable_call()->set_extra_attempt(true);
     // If the member has ended, a relay that does not know it yet would lose the next attempt too.
-    open.first_relay = context_.now + std::min(2 * context_.interval, (open.request.deadline - context_.now) / 4);
+    open.first_relay =
+        context_.now + std::min(2 * context_.interval, (open.request.deadline - context_.now) / 4);
     pause(open, error_in(reply));
   } else {
     give_up(open, std::move(reply));
@@ -347,7 +350,9 @@ void outgoing_calls::wake() {
                                      {errc::unavailable, open.wait_reason.text})));
     } else {
       finish(open, failure({errc::deadline_exceeded,
-                            open.request.after_send == 0 ? "the deadline had passed before the call was sent" : "earlier sends of this node to the receiver took too long"}));
+                            open.request.after_send == 0
+                                ? "the deadline had passed before the call was sent"
+                                : "earlier sends of this node to the receiver took too long"}));
     }
   }
 }

@@ -3,8 +3,8 @@
 #include <troupe/support/text.hpp>
 
 #include "runtime/cluster/links/link.hpp"
-#include "runtime/store/shared_state.hpp"
 #include "runtime/service/calls/dispatcher.hpp"
+#include "runtime/store/shared_state.hpp"
 
 namespace troupe::cluster {
 namespace {
@@ -143,7 +143,8 @@ void cluster_hub::call(recycled<call_request> owned) const {
   }
 }
 
-std::shared_ptr<void> cluster_hub::order_mark(std::string_view service, std::string_view key) const {
+std::shared_ptr<void> cluster_hub::order_mark(std::string_view service,
+                                              std::string_view key) const {
   const std::uint64_t receiver = open_messages::receiver_hash(service, key);
   messages.add_mark(receiver);
   return {&messages, [self = shared_from_this(), receiver](void* /*messages*/) {

@@ -71,7 +71,8 @@ struct cluster_hub : std::enable_shared_from_this<cluster_hub> {
   void call(call_request&& request) const;
   void call(recycled<call_request> request) const;
   /// Later messages to this receiver go through the actor for as long as the result exists.
-  [[nodiscard]] std::shared_ptr<void> order_mark(std::string_view service, std::string_view key) const;
+  [[nodiscard]] std::shared_ptr<void> order_mark(std::string_view service,
+                                                 std::string_view key) const;
   /// Counts the sends of this node to that service which have failed.
   [[nodiscard]] std::shared_ptr<detail::lost_messages> losses_of(const std::string& service) const;
   /// Since 1970, by `clock`.

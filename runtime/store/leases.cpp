@@ -26,7 +26,8 @@ std::string as_value_list(const std::vector<leased_value>& values,
                           std::vector<sql_value>& parameters) {
   std::string list = "VALUES ";
   for (const leased_value& row : values) {
-    list += concat({&row == values.data() ? "(" : ", (", parameter_list(parameters.size() + 1, 4), ")"});
+    list += concat(
+        {&row == values.data() ? "(" : ", (", parameter_list(parameters.size() + 1, 4), ")"});
     parameters.insert(parameters.end(), {row.term.name, row.key, row.value, number_of(row.term)});
   }
   return list;

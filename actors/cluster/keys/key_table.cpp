@@ -183,7 +183,8 @@ void key_table::adopt_all(wire::Call&& call, time_point deadline, reply_callback
     adopt(key, std::move(moved), deadline, std::move(adopted));
     advance(key);
   };
-  if (call.handovers().empty()) return adopt_one(std::move(take_handovers(call).front()), std::move(done));
+  if (call.handovers().empty())
+    return adopt_one(std::move(take_handovers(call).front()), std::move(done));
   struct progress {
     int open;
     reply_callback done;
