@@ -10,8 +10,8 @@ from pair import KEYS, WORKLOADS, Pair, RunError
 from shared import print_rows
 from systems import NAMES, prepare
 
-# The most that Troupe may take, as a multiple of plain CAF. The count of CAF depends on how many messages each wake-up finds,
-# and has been a tenth lower for calls and a sixth for sends, so the limits leave that much room.
+# The most that Troupe may take, as a multiple of plain CAF. The count of CAF depends on how many messages each wake-up
+# finds, and has been a tenth lower for calls and a sixth for sends, so the limits leave that much room.
 LIMITS = {
     "calls": 0.6,
     "calls_keys": 0.65,

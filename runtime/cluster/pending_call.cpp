@@ -14,6 +14,7 @@ pending_call::pending_call(recycled<call_request> started,
   open_->add();
 }
 
+// NOLINTNEXTLINE(bugprone-exception-escape): only if memory runs out
 pending_call::~pending_call() {
   if (!done_) return;
   request.order_mark.reset();

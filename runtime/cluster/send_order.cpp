@@ -45,7 +45,7 @@ void send_order::start(call_request&& request) {
 }
 
 send_order::position send_order::keep_place(const wire::Call& call) {
-  const position target = receivers_.try_emplace({call.service(), call.key(), call.target()}).first;
+  const auto target = receivers_.try_emplace({call.service(), call.key(), call.target()}).first;
   std::list<numbered_send>& sends = target->second.sends;
   if (std::ranges::all_of(sends, &numbered_send::has_sends))
     sends.push_back({++last_serial_, {}, false});

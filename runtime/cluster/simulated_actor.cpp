@@ -58,13 +58,13 @@ class simulated_link_set final : public link_set {
   // An event waits in the mailbox, and its socket may be closed meanwhile.
   [[nodiscard]] detail::simulated_links::listener listener() {
     const auto on_actor = [this, actor = home()->actor](auto handle) {
-      return [this, actor, handle](auto... event) {
+      return [this, actor, handle](const auto&... event) {
         post_to(actor, {[this, handle, event...](cluster_state&) { (this->*handle)(event...); }});
       };
     };
     return {.accepted = on_actor(&simulated_link_set::accepted),
             .received = on_actor(&simulated_link_set::received),
-            .closed = on_actor(&simulated_link_set::closed)};
+            .closed = on_actor(&simulated_link_set::closed_by_peer)};
   }
 
  private:
@@ -81,7 +81,7 @@ class simulated_link_set final : public link_set {
     if (source->receive(bytes)) read(socket);
     source->flush();
   }
-  void closed(std::uint64_t socket) {
+  void closed_by_peer(std::uint64_t socket) {
     if (const std::shared_ptr<simulated_link> source = link_at(socket)) source->note_end();
     end(socket, {std::nullopt, "the peer has closed the connection"});
   }

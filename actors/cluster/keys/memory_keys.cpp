@@ -19,6 +19,14 @@ bool has_failed_timer(const detail::key_timers& timers) {
                              [](const auto& named) { return !named.second.reason.empty(); });
 }
 
+wire::Reply reply_to_handover(bool has_key) {
+  return has_key ? wire::Reply() : misrouted("the new owner is not ready");
+}
+
+bool has_only_storing_owners(const service_placement& placement) {
+  return !placement.owners.empty() && std::ranges::all_of(placement.owners, stores_keys);
+}
+
 }  // namespace
 
 memory_keys::memory_keys(cluster_parts parts, const std::string& service, absences& witnesses)
@@ -275,23 +283,23 @@ bool memory_keys::is_settled(const std::string& name, bool fetches) {
 
 // If this node is handing over the same key, both would drop it. So it accepts none that is on its way.
 wire::Reply memory_keys::adopt(wire::KeyHandover moved) {
-  if (is_suspended()) return misrouted("the new owner is not ready");
+  if (is_suspended()) return reply_to_handover(false);
   const auto pending = decode_work(moved.timers());
   if (!pending) return failure(pending.error());
   const std::string& name = moved.key();
   const bool is_own = owns(name);
   bool is_stale = false;
   bool is_taken = false;
-  const auto decide = [&](std::uint64_t own_version, bool is_idle) {
+  const auto decide = [&](std::uint64_t own_version, bool may_take) {
     memory_->with_admission([&](key_admission& admission) {
       if (admission.is_on_its_way(name)) return;
       is_stale = moved.version() < admission.first_version(name) + own_version;
-      is_taken = !is_stale && is_idle && is_own;
+      is_taken = !is_stale && may_take;
       if (is_taken) admission.note_arrival(name, moved.repeated());
     });
   };
   const bool is_idle = memory_->edit_now(name, [&](key_record& record) {
-    decide(record.version, true);
+    decide(record.version, is_own);
     if (!is_taken) return key_edit::none;
     record = {.bytes = std::move(*moved.mutable_state()),
               .timers = timers_from_wire(*pending, parts_.context),
@@ -301,7 +309,7 @@ wire::Reply memory_keys::adopt(wire::KeyHandover moved) {
     return key_edit::replace;
   });
   if (!is_idle) decide(memory_->version_of(name).value_or(0), false);
-  return is_stale || is_taken ? wire::Reply() : misrouted("the new owner is not ready");
+  return reply_to_handover(is_stale || is_taken);
 }
 
 void memory_keys::tick() {
@@ -325,8 +333,7 @@ void memory_keys::apply_placement() {
   if (parts_.directory.own_offer(service_)->kind() != wire::Offer::KEYED_IN_MEMORY)
     return continue_handovers();
   const service_placement& placement = *parts_.directory.find(service_);
-  const bool goes_to_store =
-      !placement.owners.empty() && std::ranges::all_of(placement.owners, stores_keys);
+  const bool goes_to_store = has_only_storing_owners(placement);
   const bool is_news = goes_to_store && !std::exchange(has_seen_store_, true);
   const bool has_changed = std::exchange(placement_hash_, placement.hash) != placement.hash;
   const bool is_settled = placement.others_have_settled && !has_seen_store_;

@@ -102,6 +102,23 @@ result<pending_page> explained(pending_page page, const pending_search& search,
   return page;
 }
 
+pending_page list_stored_work(store::sql_connection& connection, const pending_search& search) {
+  const auto list = search.is_for_dead ? list_dead_letters : list_pending_work;
+  pending_filter rest = search.filter;
+  const std::size_t min_entries = rest.limit == SIZE_MAX ? 100 : rest.limit;
+  pending_page page{.next = search.cursor};
+  connection.begin_snapshot();
+  for (int reads = 0; reads < 8 && page.entries.size() < min_entries; ++reads) {
+    pending_page part = list(connection, rest, page.next);
+    rest.limit -= part.entries.size();
+    std::ranges::move(part.entries, std::back_inserter(page.entries));
+    page.next = std::move(part.next);
+    if (page.next.empty()) break;
+  }
+  connection.execute_script("COMMIT");
+  return page;
+}
+
 // A node that only calls may have another store, whose emptiness says nothing.
 result<pending_page> read_stored_page(const durable_store& database,
                                       const std::string& cluster_store,
@@ -113,21 +130,8 @@ result<pending_page> read_stored_page(const durable_store& database,
   return database.implementation()->pool.query([&](store::sql_connection& connection) {
     if (!cluster_store.empty() && store::store_id(connection) != cluster_store)
       throw store::sql_error(errc::bad_input, wrong_store);
-    if (search.is_for_subscriptions) return list_subscriptions(connection, search);
-    const auto list = search.is_for_dead ? list_dead_letters : list_pending_work;
-    pending_filter rest = search.filter;
-    const std::size_t min_entries = rest.limit == SIZE_MAX ? 100 : rest.limit;
-    pending_page page{.next = search.cursor};
-    connection.begin_snapshot();
-    for (int reads = 0; reads < 8 && page.entries.size() < min_entries; ++reads) {
-      pending_page part = list(connection, rest, page.next);
-      rest.limit -= part.entries.size();
-      std::ranges::move(part.entries, std::back_inserter(page.entries));
-      page.next = std::move(part.next);
-      if (page.next.empty()) break;
-    }
-    connection.execute_script("COMMIT");
-    return page;
+    return (search.is_for_subscriptions ? list_subscriptions : list_stored_work)(connection,
+                                                                                 search);
   });
 }
 

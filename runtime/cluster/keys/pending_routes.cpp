@@ -64,6 +64,23 @@ std::optional<std::int64_t> parse_moment_ms(const std::string& text, std::int64_
   return seconds * 1000;
 }
 
+error read_period(const http_request& request, std::int64_t now_ms, pending_search& search) {
+  pending_filter& filter = search.filter;
+  for (const auto& [name, limit_ms] :
+       {std::pair{"since", &filter.from_ms}, {"until", &filter.to_ms}}) {
+    if (!request.parameter(name)) continue;
+    *limit_ms = parse_moment_ms(text_parameter(request, name), now_ms).value_or(-1);
+    search.is_for_dead = true;
+    if (*limit_ms < 0)
+      return error{errc::bad_input, concat({"`", name,
+                                            "` must be an age such as 30m, a time such as "
+                                            "2027-01-02T10:30:00Z, or milliseconds since 1970"})};
+  }
+  if (filter.from_ms > filter.to_ms)
+    return error{errc::bad_input, "`since` must be before `until`"};
+  return {};
+}
+
 result<pending_search> search_in(const http_request& request, std::int64_t now_ms) {
   pending_search search{.filter = {.service = text_parameter(request, "service")},
                         .is_for_dead = request.parameter("dead") == "true",
@@ -78,18 +95,7 @@ result<pending_search> search_in(const http_request& request, std::int64_t now_m
       return error{errc::bad_input,
                    "`key` must be a key as the list shows it, and needs `service`"};
   }
-  for (const auto& [name, limit_ms] :
-       {std::pair{"since", &filter.from_ms}, {"until", &filter.to_ms}}) {
-    if (!request.parameter(name)) continue;
-    *limit_ms = parse_moment_ms(text_parameter(request, name), now_ms).value_or(-1);
-    search.is_for_dead = true;
-    if (*limit_ms < 0)
-      return error{errc::bad_input, concat({"`", name,
-                                            "` must be an age such as 30m, a time such as "
-                                            "2027-01-02T10:30:00Z, or milliseconds since 1970"})};
-  }
-  if (filter.from_ms > filter.to_ms)
-    return error{errc::bad_input, "`since` must be before `until`"};
+  if (error problem = read_period(request, now_ms, search)) return problem;
   if (search.is_for_subscriptions && search.is_for_dead)
     return error{errc::bad_input, "`subscriptions` goes with none of `dead`, `since` and `until`"};
   if (const auto limit = request.parameter("limit")) {

@@ -25,6 +25,10 @@ bool control(int epoll, int operation, int descriptor, std::uint32_t events) {
   throw std::system_error(errno, std::generic_category(), "the links cannot start a thread");
 }
 
+time_point end_of_polling(duration poll_time) {
+  return poll_time > duration{0} ? std::chrono::steady_clock::now() + poll_time : time_point();
+}
+
 }  // namespace
 
 link_thread::descriptor_owner::descriptor_owner(int opened) : number(opened) {
@@ -87,7 +91,7 @@ void link_thread::run(duration poll_time) {
       if (event.data.fd == stop_.number) return;
       if (const auto target = find(event.data.fd)) target->handle(event.events, buffer);
     }
-    if (poll_time > duration{0}) polls_until = clock::now() + poll_time;
+    polls_until = end_of_polling(poll_time);
   }
 }
 

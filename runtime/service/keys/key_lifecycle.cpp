@@ -126,8 +126,8 @@ void key_lifecycle::forget_object(key_cell& cell, const key_end& reason, key_eff
       return set_alarm(cell, deadline_after(now, left), effects);
     if (!cell.keys().admits(cell)) return set_alarm(cell, now + pause_at_gate, effects);
   }
-  if (!cell.is_closed)
-    end(cell, {cell.is_alive ? end_reason::expired : end_reason::absent}, effects);
+  const end_reason reason = cell.is_alive ? end_reason::expired : end_reason::absent;
+  if (!cell.is_closed) end(cell, {reason}, effects);
   if (cell.is_paused) return key_supervisor::park(cell, effects);
   cell.turn_time = {};
   if (cell.listed_in == 0 && cell.self) effects.pin = std::move(cell.self);

@@ -187,6 +187,10 @@ bool pass_breaker(key_request& request, std::uint32_t service) {
   return std::exchange(request.origin.waiting.front(), service) != service || was_answer;
 }
 
+bool belongs_elsewhere(const key_cell& cell, const key_cluster* cluster) {
+  return cluster != nullptr && !cluster->is_own(cell.name);
+}
+
 }  // namespace
 
 [[gnu::noinline]] bool key_permits::pause(key_request& request, const error& problem) {
@@ -198,7 +202,7 @@ bool pass_breaker(key_request& request, std::uint32_t service) {
   const bool is_held_by_breaker = is_caused_by(failure_cause::breaker, problem);
   const key_cluster* const cluster = keys_.setup().cluster.get();
   if (cluster != nullptr && request.is_timer) return false;  // It has pauses of its own.
-  const bool is_foreign = cluster != nullptr && !cluster->is_own(cell.name);
+  const bool is_foreign = belongs_elsewhere(cell, cluster);
   cell_lock cell_hold(cell.lock);
   if (cell.holder != &request || cell.is_ending()) return false;
   // Other keys may have opened the breaker, so the wait for it takes none of this message's time.

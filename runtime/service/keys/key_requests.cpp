@@ -42,6 +42,10 @@ error check_saved_response(const keyed_response* keyed, const key_request& reque
   return remote != nullptr ? remote->take_response(keyed->response) : error();
 }
 
+void report_release(const any_value& content) {
+  if (const auto* const remote = envelope_of<remote_request>(content)) remote->on_release();
+}
+
 }  // namespace
 
 error lost_key() { return {errc::unavailable, "the node has lost the key during the request"}; }
@@ -234,7 +238,7 @@ bool key_requests::take_key(key_request& request) {
     request.release = [this, &request] {
       const any_value content = request.request;
       free_key(request, nullptr);
-      if (const auto* const remote = envelope_of<remote_request>(content)) remote->on_release();
+      report_release(content);
     };
   count_as_open(request);
   cell_lock hold(cell.lock);
@@ -409,6 +413,7 @@ bool key_requests::give_back_saved_key(key_request& request, any_result& respons
   key_cluster* const cluster = keys_.setup().cluster.get();
   const keyed_response* const keyed = response ? envelope_of<keyed_response>(*response) : nullptr;
   error problem = response ? check_saved_response(keyed, request, cluster) : response.error();
+  // NOLINTNEXTLINE(clang-analyzer-core.CallAndMessage): null is a problem
   key_state* const state = !problem && keyed->state.bytes ? &keyed->state : nullptr;
   cell_lock hold(cell.lock);
   const bool has_key = cell.holder == &request;
