@@ -53,7 +53,7 @@ send_order::position send_order::keep_place(const wire::Call& call) {
 }
 
 void send_order::take_over(std::vector<call_request> groups) {
-  const position target = keep_place(groups.front().call);
+  const auto target = keep_place(groups.front().call);
   std::list<numbered_send>& sends = target->second.sends;
   const auto place = std::ranges::find(sends, false, &numbered_send::has_sends);
   const bool is_first = place == sends.begin();
