@@ -72,12 +72,14 @@ def count_bytes(name: str) -> float:
 
 
 def lowest_count(name: str, profiles: Path | None) -> float:
-    """A busy machine can only add instructions, those of timers. So a count above the limit is taken up to three times."""
-    if WORKLOADS[name].unit == "bytes":
-        return count_bytes(name)
-    counts = [count_instructions(name, profiles)]
-    while len(counts) < 3 and min(counts) > WORKLOADS[name].limit:
-        counts.append(count_instructions(name, profiles))
+    """A busy machine can only add instructions, those of timers, and bytes that are no key's. So a count above the limit is
+    taken up to five times."""
+    def count() -> float:
+        return count_bytes(name) if WORKLOADS[name].unit == "bytes" else count_instructions(name, profiles)
+
+    counts = [count()]
+    while len(counts) < 5 and min(counts) > WORKLOADS[name].limit:
+        counts.append(count())
     return min(counts)
 
 
