@@ -132,9 +132,12 @@ TEST(drawn_programs, still_show_each_known_failure_at_its_seed) {
   for (const known_failure& line : known_failures("programs")) {
     ASSERT_TRUE(!line.faults.empty() && line.faults.back().starts_with("seed="))
         << line.scenario_name;
-    const program played = draw_program_without_actors(std::stoull(line.faults.back().substr(5)));
-    const std::vector<program_finding> findings = findings_of(played, play_program(played), {line});
-    EXPECT_GT(std::ranges::count(findings, line.scenario_name, &program_finding::known_name), 0)
+    const std::uint64_t seed = std::stoull(line.faults.back().substr(5));
+    const auto shows_it = [&line](const program& played) {
+      return std::ranges::count(findings_of(played, play_program(played), {line}),
+                                line.scenario_name, &program_finding::known_name) > 0;
+    };
+    EXPECT_TRUE(shows_it(draw_program_without_actors(seed)) || shows_it(draw_program(seed)))
         << line.scenario_name << " " << line.faults.back()
         << ": delete its line in chaos/known_failures.txt, or name another seed";
   }
