@@ -73,12 +73,13 @@ def count_bytes(name: str) -> float:
 
 def lowest_count(name: str, profiles: Path | None) -> float:
     """A busy machine can only add instructions, those of timers, and bytes that are no key's. So a count above the limit is
-    taken up to five times."""
+    taken up to three times, and one of bytes five times."""
     def count() -> float:
         return count_bytes(name) if WORKLOADS[name].unit == "bytes" else count_instructions(name, profiles)
 
+    max_counts = 5 if WORKLOADS[name].unit == "bytes" else 3
     counts = [count()]
-    while len(counts) < 5 and min(counts) > WORKLOADS[name].limit:
+    while len(counts) < max_counts and min(counts) > WORKLOADS[name].limit:
         counts.append(count())
     return min(counts)
 
