@@ -272,7 +272,7 @@ void cluster_module::add_services(group& root) {
   *parts_.member_client = [weak = std::weak_ptr(hub)](const auto&... target) {
     return client_of(weak.lock(), target...);
   };
-  root.implementation()->environment().names->set_cluster(make_cluster_access(hub));
+  root.implementation()->environment().names->set_cluster(make_actor_network(hub));
   *root.implementation()->environment().observer = {
       .service_added = std::bind_front(add_service, hub,
                                        &root.implementation()->environment().processes->roster),

@@ -10,7 +10,7 @@
 
 namespace troupe::detail {
 
-class cluster_access;
+class actor_network;
 class own_service;
 
 /// The services of a node by their names below its root. Thread-safe, because handlers read it while services are added.
@@ -29,19 +29,19 @@ class service_names {
     return found == services_.end() ? nullptr : found->second.lock();
   }
 
-  void set_cluster(std::shared_ptr<const cluster_access> access) {
+  void set_cluster(std::shared_ptr<const actor_network> access) {
     const std::lock_guard hold(lock_);
     cluster_.swap(access);
   }
   /// Null on a node without one.
-  [[nodiscard]] std::shared_ptr<const cluster_access> cluster() const {
+  [[nodiscard]] std::shared_ptr<const actor_network> cluster() const {
     const std::lock_guard hold(lock_);
     return cluster_;
   }
 
  private:
   mutable spin_lock lock_;
-  std::shared_ptr<const cluster_access> cluster_;
+  std::shared_ptr<const actor_network> cluster_;
   std::map<std::string, std::weak_ptr<const own_service>, std::less<>> services_;
   std::size_t next_sweep_ = 0;
 };

@@ -124,7 +124,7 @@ void post_watch(const shared_hub& hub, new_watch added) {
                cluster_state& state) { state.watches().add(std::move(*kept)); });
 }
 
-class hub_access final : public detail::cluster_access {
+class hub_access final : public detail::actor_network {
  public:
   explicit hub_access(const shared_hub& hub) : hub_(hub), member_(hub->identity.name) {}
 
@@ -264,7 +264,7 @@ void set_end(wire::Life& life, const detail::key_end& end) {
   if (problem) *life.mutable_end()->mutable_problem() = failure(problem);
 }
 
-std::shared_ptr<const detail::cluster_access> make_cluster_access(const shared_hub& hub) {
+std::shared_ptr<const detail::actor_network> make_actor_network(const shared_hub& hub) {
   return std::make_shared<hub_access>(hub);
 }
 

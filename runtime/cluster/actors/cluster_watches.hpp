@@ -21,7 +21,7 @@ std::uint64_t mark_life(const shared_hub& hub, detail::key_cell& cell, std::uint
 [[nodiscard]] std::uint64_t random_life(const cluster_hub& hub);
 void set_end(wire::Life& life, const detail::key_end& end);
 
-[[nodiscard]] std::shared_ptr<const detail::cluster_access> make_cluster_access(
+[[nodiscard]] std::shared_ptr<const detail::actor_network> make_actor_network(
     const shared_hub& hub);
 
 }  // namespace troupe::cluster

@@ -80,7 +80,7 @@ found_client client_at(const service_names& services, std::string_view address,
                        const service_codecs& codecs) {
   const result<actor_address> parsed = actor_address::parse(address);
   if (!parsed) return parsed.error();
-  const std::shared_ptr<const cluster_access> cluster = services.cluster();
+  const std::shared_ptr<const actor_network> cluster = services.cluster();
   const bool may_be_own =
       parsed->member.empty() || (cluster && parsed->member == cluster->member());
   const std::shared_ptr<const own_service> found = services.find(parsed->service);

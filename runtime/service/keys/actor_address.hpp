@@ -21,7 +21,7 @@ struct actor_address {
 };
 
 /// What the actors of a node need of its cluster. Thread-safe.
-class cluster_access : public interface {
+class actor_network : public interface {
  public:
   /// The name of this node.
   [[nodiscard]] virtual const std::string& member() const = 0;

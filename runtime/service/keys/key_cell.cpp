@@ -102,7 +102,7 @@ std::shared_ptr<service_client> key_cell::client_of_key(std::optional<std::strin
 std::shared_ptr<service_client> key_cell::by_routing_key() const { return client_of_key(name); }
 
 error key_cell::watch_key(const std::shared_ptr<service_client>& watcher, const any_value& notice) {
-  if (const cluster_access* const cluster = is_spawned ? keys().cluster() : nullptr) {
+  if (const actor_network* const cluster = is_spawned ? keys().cluster() : nullptr) {
     if (std::optional<error> outcome = cluster->watch(*this, watcher, notice))
       return *std::move(outcome);
   }
@@ -110,7 +110,7 @@ error key_cell::watch_key(const std::shared_ptr<service_client>& watcher, const 
 }
 
 void key_cell::unwatch_key(const std::shared_ptr<service_client>& watcher) {
-  if (const cluster_access* const cluster = is_spawned ? keys().cluster() : nullptr)
+  if (const actor_network* const cluster = is_spawned ? keys().cluster() : nullptr)
     cluster->unwatch(*this, watcher);
   key_watches::cancel(*this, *watcher);
 }

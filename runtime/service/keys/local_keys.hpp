@@ -93,7 +93,7 @@ class local_keys final : public client_home,
     return {name(), setup().runners.make ? host.get() : nullptr, cluster_->member()};
   }
   /// Null unless the node is a member of one.
-  [[nodiscard]] const cluster_access* cluster() const noexcept { return cluster_.get(); }
+  [[nodiscard]] const actor_network* cluster() const noexcept { return cluster_.get(); }
   [[nodiscard]] bool has_work() const { return activity_->has_any() || turns_.waiting() > 0; }
   /// What all messages get after `close`.
   [[nodiscard]] const error& closure() const noexcept {
@@ -142,7 +142,7 @@ class local_keys final : public client_home,
   const std::size_t threads_;                                       // of its pool
   const dispatcher* const calls_;                                   // null for a direct service
   const std::shared_ptr<watchdog> watchdog_ = deps_.host->watch();  // may be null
-  const std::shared_ptr<const cluster_access> cluster_ =
+  const std::shared_ptr<const actor_network> cluster_ =
       deps_.runners->self()->neighbours().cluster();
   const std::shared_ptr<key_activity> activity_;
   const std::shared_ptr<key_scheduler> scheduler_;
