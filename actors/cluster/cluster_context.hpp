@@ -65,9 +65,6 @@ using chunk_callback = std::function<void(std::string payload, std::function<voi
 
 struct call_control {
   std::stop_token cancel = {};
-  // Lets the next requests of the key run. This one then changes nothing. It may be empty.
-  std::function<void()> release_key = {};
-  std::uint64_t hold = 0;        // see `KeyHold.serial`
   chunk_callback on_chunk = {};  // empty without a reader
 };
 
@@ -80,6 +77,9 @@ struct arriving_call {
   wire::Call call;
   time_point deadline;
   std::stop_token cancel = {};
+  // For a send of a batch. With `pipelined_commits` it is called when the next one may arrive, which precedes the reply.
+  std::function<void()> on_accepted = {};
+  bool follows_accepted = false;  // It arrives within that call for the send before it.
 };
 
 /// The sends of a batch from `first` on.
@@ -120,14 +120,14 @@ class local_actors : public interface {
 
 class local_services : public interface {
  public:
-  using callback = std::function<void(wire::Reply&&, key_state&&)>;
+  using callback = std::function<void(wire::Reply&&)>;
 
-  /// Calls `done` exactly once. After a success of a keyed service it gets the new state.
-  virtual void execute(wire::Call&& call, time_point deadline, key_state state,
-                       call_control control, callback done) = 0;
+  /// For a service without keys. Calls `done` exactly once.
+  virtual void execute(wire::Call&& call, time_point deadline, call_control control,
+                       callback done) = 0;
   /// Null if sends are executed one by one, and nothing can be spawned or watched.
   [[nodiscard]] virtual local_actors* actors() { return nullptr; }
-  /// For a service with keys in memory.
+  /// For a keyed service.
   [[nodiscard]] virtual std::unique_ptr<key_memory> memory_of(const std::string& service) = 0;
   /// See `call_request::order_mark`.
   [[nodiscard]] virtual std::shared_ptr<void> order_mark(const wire::Call& /*call*/) { return {}; }

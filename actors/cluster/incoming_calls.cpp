@@ -45,10 +45,8 @@ void incoming_calls::offer(wire::Offer added, const key_limits& limits) {
   added.set_knows_send_batches(true);
   if (is_keyed(added)) {
     keyed_service& keys = keyed_.try_emplace(name, parts_, name, slots_, absences_).first->second;
-    const bool is_in_memory = added.kind() == wire::Offer::KEYED_IN_MEMORY;
-    keys.in_memory.set_memory(is_in_memory ? parts_.context.services.memory_of(name) : nullptr,
-                              limits.max_timers > 0);
     keys.stored.configure(limits);
+    keys.in_memory.set_memory(parts_.context.services.memory_of(name), limits.max_timers > 0);
   }
   if (is_singleton) singletons_.try_emplace(name, parts_, name);
   parts_.members.update_self([&](wire::Member& record) { *record.add_offers() = added; });
@@ -60,6 +58,17 @@ void incoming_calls::withdraw(const std::string& service) {
   parts_.members.update_self([&](wire::Member& record) {
     auto& offers = *record.mutable_offers();
     offers.erase(std::ranges::find(offers, service, &wire::Offer::service));
+  });
+  tick();
+}
+
+// Members of all releases include `drain_changes` in the hash of a placement.
+void incoming_calls::set_ejected(const std::string& service, bool is_ejected) {
+  parts_.members.update_self([&](wire::Member& record) {
+    for (wire::Offer& own : *record.mutable_offers()) {
+      if (own.service() == service) own.set_ejected(is_ejected);
+    }
+    record.set_drain_changes(record.drain_changes() + 1);
   });
   tick();
 }
@@ -129,18 +138,21 @@ void incoming_calls::serve(wire::Call&& call, const std::stop_token& cancel, rep
                                .cancel = cancel});
   }
   if (call.has_batch()) return sends_.serve(std::move(call), deadline, cancel, std::move(done));
-  execute(std::move(call), deadline, cancel, std::move(done), std::move(on_chunk));
+  execute({std::move(call), deadline, cancel}, std::move(done), std::move(on_chunk));
 }
 
 void incoming_calls::submit_to_key(arriving_call&& arriving, reply_callback done) {
   const wire::Call& call = arriving.call;
-  key_set& keys = keys_of(call.service());
+  auto& [in_memory, stored] = keyed_.at(call.service());
   if (call.order().kind() == wire::Order::LIST_KEYS)
-    return list_keys_of(keys, call, std::move(done));
-  if (call.order().kind() != wire::Order::FIND_CIRCLE)
-    return keys.submit(std::move(arriving), std::move(done));
-  keys.troubles().find_circle(keys, call.order());
-  done({});
+    return in_memory.list(call, stored.size(), std::move(done));
+  if (call.order().kind() == wire::Order::FIND_CIRCLE) {
+    if (key_memory* const memory = in_memory.memory())
+      in_memory.troubles().find_circle(*memory, call.order());
+    return done({});
+  }
+  if (is_stored(call.service())) return stored.submit(std::move(arriving), std::move(done));
+  in_memory.submit(std::move(arriving), std::move(done));
 }
 
 bool incoming_calls::run_sends(send_series series, series_callback done) {
@@ -162,8 +174,9 @@ bool incoming_calls::run_sends(send_series series, series_callback done) {
   return true;
 }
 
-void incoming_calls::execute(wire::Call&& call, time_point deadline, const std::stop_token& cancel,
-                             reply_callback done, chunk_callback on_chunk) {
+void incoming_calls::execute(arriving_call&& arriving, reply_callback done,
+                             chunk_callback on_chunk) {
+  wire::Call& call = arriving.call;
   cluster_context& context = parts_.context;
   if (auto reply = check(call)) return done(*std::move(reply));
   if (const auto problem = slots_.acquire(call)) return done(rejected(problem));
@@ -173,8 +186,7 @@ void incoming_calls::execute(wire::Call&& call, time_point deadline, const std::
   const bool is_send = !call.identity().outbox().empty();
   auto respond = [this, reports_load, paces_sender = is_send && is_keyed(offer), is_send,
                   service = call.service(), slot = call_slots::slot_of(call),
-                  is_one_way = call.one_way(),
-                  done = std::move(done)](wire::Reply&& reply, const key_state& = {}) {
+                  is_one_way = call.one_way(), done = std::move(done)](wire::Reply&& reply) {
     slots_.release(slot);
     if (is_send) adapt_to_outbox(reply);
     if (is_one_way) reply.clear_payload();
@@ -185,13 +197,13 @@ void incoming_calls::execute(wire::Call&& call, time_point deadline, const std::
   if (const auto order = call.order().kind();
       order == wire::Order::CHECK_LIVES || order == wire::Order::ADOPT_WATCHES)
     return respond(on_watch_order(call));
-  if (is_keyed(offer))
-    return submit_to_key({std::move(call), deadline, cancel}, std::move(respond));
+  if (is_keyed(offer)) return submit_to_key(std::move(arriving), std::move(respond));
   if (offer.kind() == wire::Offer::SPAWNED && is_message(call) &&
       context.services.actors() != nullptr)
-    return context.services.actors()->call({std::move(call), deadline, cancel}, std::move(respond));
-  context.services.execute(std::move(call), deadline, {},
-                           {.cancel = cancel, .on_chunk = std::move(on_chunk)}, std::move(respond));
+    return context.services.actors()->call(std::move(arriving), std::move(respond));
+  context.services.execute(std::move(call), arriving.deadline,
+                           {.cancel = arriving.cancel, .on_chunk = std::move(on_chunk)},
+                           std::move(respond));
 }
 
 bool incoming_calls::is_stored(const std::string& service) const {
@@ -199,19 +211,15 @@ bool incoming_calls::is_stored(const std::string& service) const {
   return offer != nullptr && offer->kind() == wire::Offer::KEYED_IN_STORE;
 }
 
-key_set& incoming_calls::keys_of(const std::string& service) {
-  keyed_service& keys = keyed_.at(service);
-  if (is_stored(service)) return keys.stored;
-  return keys.in_memory;
-}
-
-void incoming_calls::forget_work(const key_set::work_filter& is_chosen,
-                                 std::function<void()> done) {
+void incoming_calls::forget_work(const work_filter& is_chosen, std::function<void()> done) {
   const auto finish = [open = std::make_shared<std::size_t>(keyed_.size() + 1),
                        done = std::move(done)] {
     if (--*open == 0) done();
   };
-  for (const auto& named : keyed_) keys_of(named.first).forget_work(is_chosen, finish);
+  for (auto& [name, keys] : keyed_) {
+    keys.stored.forget_work(is_chosen);
+    is_stored(name) ? finish() : keys.in_memory.forget_work(is_chosen, finish);
+  }
   finish();
 }
 
@@ -227,12 +235,12 @@ void incoming_calls::apply_placement() {
     actors->end_spawned();
   for (auto& [name, keys] : keyed_) {
     const bool is_offered = parts_.directory.own_offer(name) != nullptr;
+    if (was_evicted || self.is_gone() || !is_offered) keys.stored.drop_all();
     if (!is_offered || self.has_left() || (self.is_gone() && self.record.leaving())) {
       keys.in_memory.abandon();
     } else if (was_evicted) {
       keys.in_memory.suspend(former_incarnation);
     }
-    if (was_evicted || self.is_gone() || !is_offered) keys.stored.drop_all();
     keys.in_memory.apply_placement();
     keys.stored.apply_placement(is_stored(name) && janitor_.has_older_member());
     if (is_stored(name)) announce_store();
@@ -290,10 +298,10 @@ void incoming_calls::find_worst_keys(std::size_t count,
   if (keyed_.empty()) return done({});
   const auto found = std::make_shared<key_reports>();
   for (auto& named : keyed_) {
-    named.second.in_memory.read_news();
-    key_set& table = keys_of(named.first);
-    table.troubles().find_worst(
-        table, count,
+    auto& [in_memory, stored] = named.second;
+    in_memory.read_news();
+    in_memory.troubles().find_worst(
+        in_memory.scanner(stored.size()), count,
         [found, done, name = named.first, services = keyed_.size()](std::vector<key_report> worst) {
           (*found)[name] = std::move(worst);
           if (found->size() == services) done(*found);

@@ -21,6 +21,8 @@ class incoming_calls final : private incoming_sends::receivers {
 
   void offer(wire::Offer added, const key_limits& limits = {});
   void withdraw(const std::string& service);
+  /// See `Offer.ejected`.
+  void set_ejected(const std::string& service, bool is_ejected);
   /// Puts the id of the store into the record of this node, so that a wrong store is noticed.
   void announce_store();
 
@@ -31,8 +33,8 @@ class incoming_calls final : private incoming_sends::receivers {
   void count_first_attempts(std::uint64_t count) {
     for (; count > 0; --count) budget_.first_attempt(parts_.context.now);
   }
-  /// See `key_set::forget_work`.
-  void forget_work(const key_set::work_filter& is_chosen, std::function<void()> done);
+  /// For an erasure. A key in memory drops the chosen timers, and a stored key with chosen work is read anew.
+  void forget_work(const work_filter& is_chosen, std::function<void()> done);
   /// To be called after records have changed.
   void apply_placement();
   void tick();
@@ -65,23 +67,19 @@ class incoming_calls final : private incoming_sends::receivers {
   struct keyed_service {
     keyed_service(cluster_parts parts, const std::string& name, const call_slots& slots,
                   absences& witnesses)
-        : in_memory(parts, name, witnesses),
-          stored(parts, name, slots) {}
+        : in_memory(parts, name, witnesses), stored(parts, name, slots, in_memory) {}
 
     memory_keys in_memory;
     stored_keys stored;
   };
 
   [[nodiscard]] bool is_stored(const std::string& service) const;
-  [[nodiscard]] key_set& keys_of(const std::string& service);
   [[nodiscard]] std::optional<wire::Reply> check(const wire::Call& call);
-  void execute(wire::Call&& call, time_point deadline, const std::stop_token& cancel,
-               reply_callback done, chunk_callback on_chunk);
+  void execute(arriving_call&& arriving, reply_callback done, chunk_callback on_chunk);
   void submit_to_key(arriving_call&& arriving, reply_callback done);
   [[nodiscard]] bool run_sends(send_series series, series_callback done) override;
-  void serve_alone(wire::Call&& call, time_point deadline, const std::stop_token& cancel,
-                   reply_callback done) override {
-    execute(std::move(call), deadline, cancel, std::move(done), {});
+  void serve_alone(arriving_call&& arriving, reply_callback done) override {
+    execute(std::move(arriving), std::move(done), {});
   }
   void identify_store();
 

@@ -249,7 +249,6 @@ wire::Frame membership::make_heartbeat() {
   *heartbeat.mutable_clock() = context_.clock_to_wire();
   heartbeat.set_load(context_.services.load());
   for (const wire::Offer& offer : self().record.offers()) {
-    if (offer.kind() == wire::Offer::KEYED_IN_MEMORY) continue;
     wire::ServiceLoad load = context_.services.load_of(offer.service());
     if (load.workers() > 0)
       (*heartbeat.add_service_loads() = std::move(load)).set_service(offer.service());

@@ -20,7 +20,7 @@ class attempt_observer : public interface {
   virtual void end(std::uint64_t span, errc code, bool has_reply, time_point now) = 0;
 };
 
-/// A `SendBatch::Send` that waits.
+/// A `batched_send` that waits.
 struct queued_send {
   std::string payload;
   std::uint64_t request_id = 0;

@@ -23,7 +23,8 @@ bool keeps_order_of_key(const open_call& open) {
   const wire::Call& call = open.frame.call();
   if (call.key().empty() || call.has_order() || open.losses > 0 || !open.rejected_by.empty())
     return false;
-  return call.has_batch() || (!open.request.has_one_attempt && open.fixed_target.empty());
+  return (call.has_batch() && call.one_way()) ||
+         (!open.request.has_one_attempt && open.fixed_target.empty());
 }
 
 }  // namespace

@@ -9,7 +9,6 @@
 namespace troupe::cluster {
 namespace {
 
-constexpr std::size_t max_bytes_of_sends = 128U << 10U;  // in a batch of more than one
 constexpr duration first_send_pause = std::chrono::milliseconds(2);
 
 /// Null if there is a choice.
@@ -26,13 +25,8 @@ const provider* only_receiver(const wire::Call& call, const service_placement& p
   return found;
 }
 
-template <class Message>
-void write_send(const queued_send& send, Message& message) {
-  message.set_payload(send.payload);
-  message.set_request_id(send.request_id);
-  message.set_trace_high(send.trace_high);
-  message.set_trace_low(send.trace_low);
-  if (send.position) *message.mutable_position() = *send.position;
+batched_send as_batched(const queued_send& send) {
+  return {send.payload, send.request_id, send.trace_high, send.trace_low, send.position.get()};
 }
 
 errc code_of_send(std::size_t index, const wire::Reply& reply) {
@@ -57,7 +51,6 @@ std::optional<batch_receiver> batch_receiver_of(const provider& target) {
 
 wire::SendBatch& make_batch(wire::Call& call, const batch_receiver& receiver,
                             std::deque<queued_send>& sends, std::size_t max_count, time_point now) {
-  constexpr std::size_t bytes_of_ids = 64;
   call.set_target(receiver.member);
   wire::SendBatch& batch = *call.mutable_batch();
   batch.set_signature(call.signature());
@@ -66,13 +59,13 @@ wire::SendBatch& make_batch(wire::Call& call, const batch_receiver& receiver,
   std::size_t bytes = 0;
   for (std::size_t index = 0; index < std::min(max_count, sends.size()); ++index) {
     queued_send& send = sends[index];
-    bytes += send.payload.size() + bytes_of_ids;
+    bytes += send.payload.size() + bytes_of_send_ids;
     if (index > 0 && bytes > max_bytes_of_sends) break;
-    wire::SendBatch::Send& added = *batch.add_sends();
-    write_send(send, added);
-    if (!send.observer) continue;
-    send.span = send.observer->begin(receiver.member, now);
-    added.mutable_position()->set_span(send.span);
+    if (send.observer) {
+      if (!send.position) send.position = std::make_unique<wire::TracePosition>();
+      send.position->set_span(send.span = send.observer->begin(receiver.member, now));
+    }
+    add_send(batch, as_batched(send));
   }
   return batch;
 }
@@ -167,7 +160,7 @@ void outgoing_sends::attempt(position open) {
 void outgoing_sends::send_alone(position open, turn& current) {
   queued_send& first = open->sends.front();
   wire::Call call = open->request.call;
-  write_send(first, call);
+  set_send(call, as_batched(first));
   const std::size_t earlier_losses = std::min<std::size_t>(open->repeated, 1);
   open->repeated -= earlier_losses;
   parts_.calls.start({.call = std::move(call),
@@ -192,7 +185,7 @@ void outgoing_sends::send_batch(position open, turn& current) {
   batch.set_id(current.batch);
   batch.set_losses(current.losses);
   add_confirmations(batch, confirmed_[current.receiver.member]);
-  const auto count = static_cast<std::size_t>(batch.sends_size());
+  const auto count = static_cast<std::size_t>(count_of(batch));
   parts_.calls.start(
       {.call = std::move(call),
        .deadline = current.deadline + batch_reply_time,

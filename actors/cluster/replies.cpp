@@ -91,14 +91,6 @@ bool waits_for_receiver(const error& problem) {
           is_caused_by(failure_cause::breaker, problem));
 }
 
-void set_send(wire::Call& call, wire::SendBatch::Send&& send) {
-  call.set_payload(std::move(*send.mutable_payload()));
-  call.set_request_id(send.request_id());
-  call.set_trace_high(send.trace_high());
-  call.set_trace_low(send.trace_low());
-  call.set_allocated_position(send.release_position());
-}
-
 void set_origin(wire::Call& call, const detail::call_origin& origin) {
   call.set_source(static_cast<std::uint32_t>(origin.source));
   call.set_repeated(origin.is_repeated);

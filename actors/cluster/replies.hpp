@@ -7,6 +7,7 @@
 
 #include "actors/cluster/call_retry_budget.hpp"
 #include "actors/cluster/cluster_context.hpp"
+#include "actors/cluster/send_batch.hpp"
 #include "messages/failure_rules.hpp"
 
 // What both ends of a call use.
@@ -50,13 +51,9 @@ using reply_callback = std::function<void(wire::Reply&&)>;
   return now + std::clamp<duration>(duration(call.remaining_ns()), {}, std::chrono::years(1));
 }
 
-/// The limit of a `SendBatch`.
-inline constexpr std::size_t max_batch_sends = 1024;
 /// The call with a batch has this much more time than its first send, so that further ones can begin after that has waited,
 /// and one that is late can be reported. It is part of the protocol: the receiver subtracts it.
 inline constexpr duration batch_reply_time = std::chrono::seconds(10);
-/// Gives a call the payload and the ids of the send.
-void set_send(wire::Call& call, wire::SendBatch::Send&& send);
 
 void set_origin(wire::Call& call, const detail::call_origin& origin);
 [[nodiscard]] detail::call_origin origin_in(const wire::Call& call);

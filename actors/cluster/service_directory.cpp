@@ -92,6 +92,7 @@ void service_directory::choose_owners(service_placement& placement) const {
     prefer(owners, stores_keys);
   prefer(owners, [](const provider& candidate) { return !candidate.node->record.leaving(); });
   prefer(owners, [](const provider& candidate) { return !candidate.node->record.draining(); });
+  prefer(owners, [](const provider& candidate) { return !candidate.offer->ejected(); });
 }
 
 const wire::Offer* service_directory::own_offer(const std::string& service) const {

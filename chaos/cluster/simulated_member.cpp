@@ -174,16 +174,29 @@ void simulated_member::closed(std::uint64_t socket) {
   });
 }
 
-void simulated_member::execute(cluster::wire::Call&& call, time_point deadline,
-                               cluster::key_state key, cluster::call_control,
-                               local_services::callback done) {
-  const auto& offers = state_.members().self().record.offers();
+void simulated_member::respond_after_cost(event_queue::action respond) {
+  ++open_requests_;
+  run_after(world_.random.between(max_cost / 2, max_cost), [this, respond = std::move(respond)] {
+    --open_requests_;
+    respond();
+  });
+}
+
+void simulated_member::execute(cluster::wire::Call&& call, time_point /*deadline*/,
+                               cluster::call_control /*control*/, local_services::callback done) {
+  cluster::wire::Reply reply;
+  reply.set_payload(name_ + call.payload());
+  if (const auto problem = world_.on_execution(host_, call)) reply = cluster::failure(problem);
+  respond_after_cost([done = std::move(done), reply] { done(cluster::wire::Reply(reply)); });
+}
+
+void simulated_member::run_key(const cluster::wire::Call& call, time_point deadline,
+                               cluster::key_state key, cluster::turn_callback done) {
   cluster::wire::Reply reply;
   if (const auto problem = world_.on_execution(host_, call)) {
     reply = cluster::failure(problem);
     key = {};
-  } else if (cluster::is_keyed(
-                 *std::ranges::find(offers, call.service(), &cluster::wire::Offer::service))) {
+  } else {
     world_.require(world_.events.now() < deadline, "no request begins on a key after its deadline");
     // The state is the list of the requests that have changed it.
     const auto change = concat({"<", std::to_string(call.request_id()), ">"});
@@ -192,20 +205,15 @@ void simulated_member::execute(cluster::wire::Call&& call, time_point deadline,
                    "no request changes a key twice");
     key.bytes = changes + change;
     reply.set_payload(std::to_string(std::ranges::count(*key.bytes, '>')));
-  } else {
-    reply.set_payload(name_ + call.payload());
   }
-  ++open_requests_;
-  run_after(world_.random.between(max_cost / 2, max_cost),
-            [this, done = std::move(done), reply, key]() mutable {
-              --open_requests_;
-              done(std::move(reply), std::move(key));
-            });
+  respond_after_cost([done = std::move(done), reply, key] {
+    done(cluster::wire::Reply(reply), {.holds_key = true, .changed = key});
+  });
 }
 
 std::unique_ptr<cluster::key_memory> simulated_member::memory_of(const std::string& /*service*/) {
   return std::make_unique<simulated_memory>(simulated_memory::dependencies{
-      .services = *this,
+      .run = std::bind_front(&simulated_member::run_key, this),
       .context = state_.context(),
       .post = [this](std::function<void()> work) { run_after({}, std::move(work)); }});
 }

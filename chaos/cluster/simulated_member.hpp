@@ -95,8 +95,11 @@ class simulated_member final : public std::enable_shared_from_this<simulated_mem
   [[nodiscard]] bool may_use_name(cluster::connection_id, const std::string&) const override {
     return true;
   }
-  void execute(cluster::wire::Call&& call, time_point deadline, cluster::key_state key,
-               cluster::call_control control, local_services::callback done) override;
+  void execute(cluster::wire::Call&& call, time_point deadline, cluster::call_control control,
+               local_services::callback done) override;
+  void run_key(const cluster::wire::Call& call, time_point deadline, cluster::key_state key,
+               cluster::turn_callback done);
+  void respond_after_cost(event_queue::action respond);
   [[nodiscard]] cluster::local_actors* actors() override { return own_actors; }
   [[nodiscard]] std::unique_ptr<cluster::key_memory> memory_of(const std::string& service) override;
   void set_lease(const std::string& service, std::uint64_t fencing,

@@ -75,6 +75,14 @@ class program_generator {
     return std::move(drawn_);
   }
 
+  [[nodiscard]] program with_commit_options(program rest) {
+    for (service_plan& plan : rest.services) {
+      if (random_.chance(0.5)) draw_commit_options(plan, random_);
+    }
+    if (rest.actors && random_.chance(0.5)) draw_commit_options(rest.actors->service, random_);
+    return rest;
+  }
+
   // The book of the actors knows no lost commits.
   [[nodiscard]] program with_store_fault(program rest) {
     drawn_ = std::move(rest);
@@ -323,10 +331,12 @@ class program_generator {
 // Lower seeds name programs in tests and in the known failures, which stay as they are.
 program draw_program(std::uint64_t seed) {
   constexpr std::uint64_t first_with_store_faults = 402'000;
+  constexpr std::uint64_t first_with_commit_options = 408'200;
   program_generator generator(seed);
   program drawn = generator.with_actors(generator.draw());
   if (seed >= first_with_store_faults) drawn = generator.with_store_fault(std::move(drawn));
-  return seed < first_with_families ? drawn : generator.with_families(std::move(drawn));
+  if (seed >= first_with_families) drawn = generator.with_families(std::move(drawn));
+  return seed < first_with_commit_options ? drawn : generator.with_commit_options(std::move(drawn));
 }
 
 program draw_program_without_actors(std::uint64_t seed) { return program_generator(seed).draw(); }

@@ -106,6 +106,12 @@ const std::vector<option_group>& actor_groups() {
   return groups;
 }
 
+const std::vector<option_group>& commit_groups() {
+  static const std::vector<option_group> groups{
+      {{service_kind::stored}, {DRAWN(keys.pipelined_commits, 1)}}};
+  return groups;
+}
+
 #undef DRAWN
 // clang-format on
 
@@ -138,6 +144,10 @@ void draw_actor_options(service_plan& plan, rng& random) {
   draw_group(actor_groups(), plan, random);
 }
 
+void draw_commit_options(service_plan& plan, rng& random) {
+  if (plan.kind == service_kind::stored) draw_group(commit_groups(), plan, random);
+}
+
 all_options options_of(const service_plan& plan) {
   all_options all;
   all.service.blocking = plan.kind == service_kind::blocking;
@@ -149,6 +159,7 @@ all_options options_of(const service_plan& plan) {
   apply_groups(option_groups(), plan, all);
   apply_groups(later_groups(), plan, all);
   apply_groups(actor_groups(), plan, all);
+  apply_groups(commit_groups(), plan, all);
   return all;
 }
 

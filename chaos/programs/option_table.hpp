@@ -24,6 +24,8 @@ void draw_options(service_plan& plan, rng& random);
 void draw_later_options(service_plan& plan, rng& random);
 /// For an `actor_plan`, whose burst may exceed these limits.
 void draw_actor_options(service_plan& plan, rng& random);
+/// It has no effect unless the service has stored keys.
+void draw_commit_options(service_plan& plan, rng& random);
 
 [[nodiscard]] all_options options_of(const service_plan& plan);
 

@@ -63,7 +63,8 @@ cluster::local_service add_runners(cluster::cluster_module& module,
                                       .calls = {.deadline = added.client->deadline()}}));
   module.keep_own_client(name, own);
   added.client->self()->set_client(own);
-  added.keys = detail::keys_of(*front);
+  added.all_keys = detail::keys_of(*front);
+  if (kind == Offer::KEYED_IN_MEMORY) added.keys = added.all_keys;
   added.codecs = codecs;
   added.offer.set_kind(kind);
   added.offer.set_signature(codecs.signature());
@@ -175,7 +176,7 @@ void cluster_handle::add_keyed_service(const std::string& name, const keyed_opti
                            .max_ahead = max_ahead}),
       codecs,
       settings.recovery == key_recovery::store ? Offer::KEYED_IN_STORE : Offer::KEYED_IN_MEMORY);
-  if (added.keys) added.keys_in_cluster = shared;
+  added.keys_in_cluster = shared;
   const cluster::key_limits defaults;
   added.limits = {.max_keys = settings.max_keys,
                   .idle_time = settings.idle_time,
@@ -184,7 +185,7 @@ void cluster_handle::add_keyed_service(const std::string& name, const keyed_opti
                   .max_backlog = settings.max_backlog.value_or(defaults.max_backlog),
                   .max_sends_in_row = settings.max_sends_in_row.value_or(defaults.max_sends_in_row),
                   .give_up_after = settings.give_up_after,
-                  .deadline = added.client->deadline(),
+                  .pipelined_commits = settings.pipelined_commits.value_or(false),
                   .count_rejection =
                       [weak = std::weak_ptr(added.client)] {
                         if (const auto client = weak.lock()) client->count_rejection();
@@ -192,9 +193,7 @@ void cluster_handle::add_keyed_service(const std::string& name, const keyed_opti
                   .count_refusal =
                       [weak = std::weak_ptr(added.client)](errc code) {
                         if (const auto client = weak.lock()) client->count_refusal(code);
-                      },
-                  .count_loss = [losses = added.client->losses()](
-                                    const error& reason) { losses->count(reason); }};
+                      }};
   hub.offer(std::move(added));
   if (settings.recovery == key_recovery::empty) await_open_keys(hub);
 }

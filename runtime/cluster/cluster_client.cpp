@@ -7,8 +7,9 @@
 #include "runtime/cluster/hop_spans.hpp"
 #include "runtime/cluster/keys/clustered_keys.hpp"
 #include "runtime/service/calls/dispatcher.hpp"
-#include "runtime/service/keys/key_commands.hpp"
+#include "runtime/service/calls/held_output.hpp"
 #include "runtime/service/keys/key_client.hpp"
+#include "runtime/service/keys/key_commands.hpp"
 #include "runtime/service/worker/chunk_sink.hpp"
 
 namespace troupe::cluster {
@@ -322,6 +323,8 @@ error cluster_client::prepare(detail::outgoing_request& request) {
 
 error cluster_client::post(detail::any_value&& message, const detail::shared_attributes& attributes,
                            detail::send_mode mode) {
+  if (detail::is_output_held())
+    return detail::hold_send(*this, std::move(message), attributes, mode);
   detail::outgoing_request request = request_for_send(std::move(message), attributes);
   error problem = prepare(request);
   if (!problem) {

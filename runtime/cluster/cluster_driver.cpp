@@ -6,9 +6,11 @@
 #include <utility>
 
 #include "runtime/cluster/hop_spans.hpp"
+#include "runtime/cluster/keys/clustered_keys.hpp"
 #include "runtime/cluster/keys/node_memory.hpp"
 #include "runtime/cluster/keys/store_requests.hpp"
 #include "runtime/node/scheduler.hpp"
+#include "runtime/service/keys/local_keys.hpp"
 #include "runtime/store/shared_state.hpp"
 
 namespace troupe::cluster {
@@ -35,9 +37,10 @@ cluster_driver::cluster_driver(dependencies deps)
       metrics_(std::move(deps.metrics)),
       key_writes_({.commit = std::bind_front(&cluster_driver::commit_group, this),
                    .now = [this] { return state_.context().now; },
-                   .max_stalled = [this] { return max_stalled_commits(); }}),
+                   .max_stalled = [this] { return max_stalled_commits(key_claims_); }}),
       key_claims_({.commit = std::bind_front(&cluster_driver::commit_group, this),
-                   .now = [this] { return state_.context().now; }}),
+                   .now = [this] { return state_.context().now; },
+                   .max_stalled = [this] { return max_stalled_commits(key_writes_); }}),
       state_({.settings = hub_->settings,
               .peers = deps.peers,
               .services = *this,
@@ -94,7 +97,7 @@ void cluster_driver::apply_desired_state() {
   for (const auto& [name, service] : desired_->services) {
     if (service->offer.signature().empty() || self_ejections_.contains(name)) continue;
     state_.incoming().offer(service->offer, service->limits);
-    if (needs_shared_store(service->offer))
+    if (needs_shared_store(service->offer) || is_keyed(service->offer))
       self_ejections_[name] =
           std::make_shared<self_ejection>(service->offer, state_.context(), state_.members());
   }
@@ -107,16 +110,37 @@ void cluster_driver::apply_desired_state() {
 
 void cluster_driver::review_ejections() {
   for (const auto& [name, ejection] : self_ejections_) {
+    const local_service& service = *desired_->services.at(name);
+    if (service.all_keys) gather_evidence(service, ejection);
     if (!ejection->review()) continue;
     if (ejection->is_ejected()) {
       hub_->log.warn("member_ejected", {{"service", name}, {"member", hub_->identity.name}});
-      state_.incoming().withdraw(name);
     } else {
       hub_->log.info("member_readmitted", {{"service", name}, {"member", hub_->identity.name}});
-      const local_service& service = *desired_->services.at(name);
+    }
+    if (!needs_shared_store(service.offer)) {
+      state_.incoming().set_ejected(name, ejection->is_ejected());
+    } else if (ejection->is_ejected()) {
+      state_.incoming().withdraw(name);
+    } else {
       state_.incoming().offer(service.offer, service.limits);
     }
   }
+}
+
+// There may be millions of keys, so they are searched off the links.
+void cluster_driver::gather_evidence(const local_service& service,
+                                     const std::shared_ptr<self_ejection>& ejection) {
+  service.keys_in_cluster->pass_outcomes(*ejection);
+  const std::optional<time_point> since = ejection->ask_for_early_calls();
+  if (!since) return;
+  detail::run_off_links([keys = service.all_keys, actor = actor_, ejection, since = *since] {
+    std::uint64_t count = 0;
+    keys->inspect([&](const detail::key_cell& cell) {
+      if (cell.holder != nullptr && cell.holder->sent <= since) ++count;
+    });
+    post_to(actor, {[=](cluster_state&) { ejection->set_early_calls(since, count); }});
+  });
 }
 
 std::shared_ptr<self_ejection> cluster_driver::ejection_of(const std::string& name) const {
@@ -166,9 +190,8 @@ auto cluster_driver::on_actor(Callback done) {
   };
 }
 
-void cluster_driver::execute(wire::Call&& call, time_point deadline, key_state state,
-                             call_control control, local_services::callback done) {
-  if (control.release_key) control.release_key = on_actor(std::move(control.release_key));
+void cluster_driver::execute(wire::Call&& call, time_point deadline, call_control control,
+                             local_services::callback done) {
   if (control.on_chunk) {
     // What `on_actor` returns is for one call, so each chunk gets a copy.
     control.on_chunk = [post = on_actor(std::move(control.on_chunk))](std::string payload,
@@ -180,23 +203,23 @@ void cluster_driver::execute(wire::Call&& call, time_point deadline, key_state s
   auto service = desired_->services.at(call.service());
   auto ejection = ejection_of(call.service());
   const auto watched = ejection ? ejection->record_start(call) : self_ejection::watched_call{};
-  auto finish = [ejection = std::move(ejection), watched, done = std::move(done)](
-                    wire::Reply&& reply, key_state&& changed) {
+  auto finish = [ejection = std::move(ejection), watched,
+                 done = std::move(done)](wire::Reply&& reply) {
     if (ejection) ejection->record_end(watched, reply);
-    done(std::move(reply), std::move(changed));
+    done(std::move(reply));
   };
   // To decode the request is code of the program.
   detail::run_off_links([service = std::move(service), deadline, done = on_actor(std::move(finish)),
-                         kept = std::make_shared<std::tuple<wire::Call, key_state, call_control>>(
-                             std::move(call), std::move(state), std::move(control))]() mutable {
-    auto& [its_call, its_state, its_control] = *kept;
-    service->execute(std::move(its_call), deadline, std::move(its_state), std::move(its_control),
-                     std::move(done));
+                         kept = std::make_shared<std::tuple<wire::Call, call_control>>(
+                             std::move(call), std::move(control))]() mutable {
+    auto& [its_call, its_control] = *kept;
+    service->execute(std::move(its_call), deadline, std::move(its_control), std::move(done));
   });
 }
 
 std::unique_ptr<key_memory> cluster_driver::memory_of(const std::string& name) {
-  return make_node_memory(*desired_->services.at(name), hub_, actor_, actors_);
+  return make_node_memory({desired_->services.at(name), links_.home()->served_slots, actor_}, hub_,
+                          actors_);
 }
 
 void cluster_driver::set_lease(const std::string& name, std::uint64_t fencing,
@@ -228,16 +251,19 @@ void cluster_driver::set_spill_threshold(const std::string& name, double calls_p
     service->set_spill_threshold(calls_per_worker);
 }
 
-// SQLite has one writer at a time. With PostgreSQL, one connection is for leases, one for claims and reads, and one
-// for the commit that passes.
-std::size_t cluster_driver::max_stalled_commits() const {
+// SQLite has one writer at a time. With PostgreSQL, one connection is for leases, one for writes and one for claims.
+// Those that stall share the rest.
+std::size_t cluster_driver::max_stalled_commits(const group_commit& other) const {
   const store_section& settings = hub_->store.implementation()->settings;
-  return settings.postgresql.empty() ? 0 : std::max(3U, settings.connections) - 3;
+  const std::size_t taken = 2 + std::max<std::size_t>(other.open(), 1);
+  return settings.postgresql.empty() ? 0
+                                     : std::max<std::size_t>(taken, settings.connections) - taken;
 }
 
 void cluster_driver::review() {
   review_ejections();
   key_writes_.advance();
+  key_claims_.advance();
 }
 
 void cluster_driver::commit_group(std::vector<store_request> writes, lease_store::callback done) {

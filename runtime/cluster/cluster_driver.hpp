@@ -56,15 +56,17 @@ class cluster_driver final : private local_services, private lease_store {
   void apply_desired_state();
   void review();
   void review_ejections();
+  void gather_evidence(const local_service& service,
+                       const std::shared_ptr<self_ejection>& ejection);
   [[nodiscard]] std::shared_ptr<self_ejection> ejection_of(const std::string& name) const;
   void publish(time_point time);
   [[nodiscard]] std::vector<std::string> ejections(time_point time) const;
-  [[nodiscard]] std::size_t max_stalled_commits() const;
+  [[nodiscard]] std::size_t max_stalled_commits(const group_commit& other) const;
   void commit_group(std::vector<store_request> writes, lease_store::callback done);
   template <class Callback>
   auto on_actor(Callback done);
 
-  void execute(wire::Call&& call, time_point deadline, key_state state, call_control control,
+  void execute(wire::Call&& call, time_point deadline, call_control control,
                local_services::callback done) override;
   [[nodiscard]] local_actors* actors() override { return &actors_; }
   [[nodiscard]] std::unique_ptr<key_memory> memory_of(const std::string& name) override;
@@ -97,7 +99,7 @@ class cluster_driver final : private local_services, private lease_store {
   group_commit key_claims_;
   cluster_state state_;
   const std::string owner_;  // of its leases
-  // For each singleton and each service with stored keys. Open calls may outlive their service.
+  // For each singleton and each keyed service. Open calls may outlive their service.
   std::map<std::string, std::shared_ptr<self_ejection>> self_ejections_;
   alarm alarm_;
   time_point next_publication_;

@@ -30,6 +30,7 @@ wire::Member first_record(cluster_context& context, const node_identity& identit
   record.set_version(identity.version);
   record.set_capacity(context.settings.capacity);
   record.set_started_ms(context.wall_clock_ms());
+  record.set_knows_ejected(true);
   return record;
 }
 

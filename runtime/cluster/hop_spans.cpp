@@ -47,13 +47,12 @@ std::shared_ptr<hop_spans> start_spans(const std::shared_ptr<detail::tracer>& tr
   return begun ? std::make_shared<hop_spans>(traces, *std::move(begun)) : nullptr;
 }
 
-template <class Message>
-trace_id trace_of_message(const Message& message) {
-  if (!message.has_position()) return {message.trace_high(), message.trace_low()};
-  const wire::TracePosition& position = message.position();
+trace_id trace_of_message(std::uint64_t high, std::uint64_t low, const wire::TracePosition* sent) {
+  if (sent == nullptr) return {high, low};
+  const wire::TracePosition& position = *sent;
   using source = trace_position::source;
-  return {message.trace_high(),
-          message.trace_low(),
+  return {high,
+          low,
           {.span = position.span(),
            .probability = valid_probability(position.probability()),
            .origin = position.foreign() ? source::foreign : source::member,
@@ -119,9 +118,14 @@ void hop_spans::finish(errc code) {
   traces_->record(spans_);
 }
 
-trace_id trace_in(const wire::Call& call) { return trace_of_message(call); }
+trace_id trace_in(const wire::Call& call) {
+  return trace_of_message(call.trace_high(), call.trace_low(),
+                          call.has_position() ? &call.position() : nullptr);
+}
 
-trace_id trace_in(const wire::SendBatch::Send& send) { return trace_of_message(send); }
+trace_id trace_in(const batched_send& send) {
+  return trace_of_message(send.trace_high, send.trace_low, send.position);
+}
 
 void write_kept_traces(detail::tracer& traces, wire::Heartbeat& sent) {
   for (const auto& [id, probability] :

@@ -38,7 +38,7 @@ class hop_spans final : public attempt_observer {
 };
 
 [[nodiscard]] trace_id trace_in(const wire::Call& call);
-[[nodiscard]] trace_id trace_in(const wire::SendBatch::Send& send);
+[[nodiscard]] trace_id trace_in(const batched_send& send);
 
 void write_kept_traces(detail::tracer& traces, wire::Heartbeat& sent);
 void read_kept_traces(detail::tracer& traces, const wire::Heartbeat& received);

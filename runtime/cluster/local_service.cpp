@@ -5,15 +5,12 @@
 
 #include "runtime/cluster/hop_spans.hpp"
 #include "runtime/service/worker/chunk_sink.hpp"
-#include "runtime/service/keys/key_runner.hpp"
 
 namespace troupe::cluster {
 namespace {
 
 using detail::any_result;
 using detail::any_value;
-using detail::keyed_request;
-using detail::keyed_response;
 
 error conversion_error(std::string_view problem, std::string_view subject) {
   return caused_by(failure_cause::conversion, {errc::bad_input, concat({problem, subject})});
@@ -39,24 +36,18 @@ detail::chunk_reader encoding_reader(const detail::codec& type, chunk_callback o
   };
 }
 
-/// `to_key` is the request if the service is keyed, and else null.
-void reply_with(const any_result& response, const detail::codec& type, const void* to_key,
-                const local_services::callback& done) {
-  if (!response) return done(failure(response.error()), {});
+wire::Reply reply_with(const any_result& response, const detail::codec& type) {
+  if (!response) return failure(response.error());
   if (!*response) {
     wire::Reply moved = misrouted("the singleton is moving to another node");
     moved.set_not_run(false);  // An earlier attempt may have crashed its worker.
-    return done(std::move(moved), {});
+    return moved;
   }
-  const auto* keyed = detail::envelope_of<keyed_response>(*response);
-  if (const error problem = to_key != nullptr ? check_keyed_response(keyed, to_key) : error{})
-    return done(failure(problem), {});
-  auto outcome = to_key != nullptr ? *keyed : keyed_response{*response, {}};
-  auto payload = encode(type, outcome.response);
-  if (!payload) return done(failure(payload.error()), {});
+  auto payload = encode(type, *response);
+  if (!payload) return failure(payload.error());
   wire::Reply reply;
   reply.set_payload(*std::move(payload));
-  done(std::move(reply), std::move(outcome.state));
+  return reply;
 }
 
 /// A null request only makes it look at the lease. Without the lease, its response is null.
@@ -174,31 +165,17 @@ void local_service::set_spill_threshold(double calls_per_worker) const {
   if (spill_threshold) *spill_threshold = calls_per_worker;
 }
 
-void local_service::execute(wire::Call&& call, time_point deadline, key_state state,
-                            call_control control, local_services::callback done) const {
-  if (!client) return done(rejected({errc::bad_input, "a periodic task cannot be called"}), {});
-  if (call.has_order()) return done(invalidate(*this, call), {});
+void local_service::execute(wire::Call&& call, time_point deadline, call_control control,
+                            local_services::callback done) const {
+  if (!client) return done(rejected({errc::bad_input, "a periodic task cannot be called"}));
+  if (call.has_order()) return done(invalidate(*this, call));
   auto content = decode(codecs.request, call.payload());
-  if (!content) return done(rejected(content.error()), {});
-  const detail::call_origin origin = origin_in(call);
-  if (is_keyed(offer)) {
-    auto job = std::make_shared<keyed_request>();
-    job->key = std::move(*call.mutable_key());
-    job->service = std::move(*call.mutable_service());
-    job->is_timer = origin.source == detail::call_origin::kind::timer && !origin.is_nested;
-    job->hold = control.hold;
-    job->request = *content;
-    job->has_state = state.bytes.has_value();
-    job->state = std::move(state);
-    job->release = std::move(control.release_key);
-    content = detail::enclose<detail::key_envelope>(*content, std::move(job));
-  }
+  if (!content) return done(rejected(content.error()));
   auto attributes = attributes_of(call, control.cancel);
   if (call.wants_version()) {
-    done = [receipt = attributes->receipt, inner = std::move(done)](wire::Reply&& reply,
-                                                                    key_state next) {
+    done = [receipt = attributes->receipt, inner = std::move(done)](wire::Reply&& reply) {
       reply.set_version(receipt->version);
-      inner(std::move(reply), std::move(next));
+      inner(std::move(reply));
     };
   }
   detail::outgoing_request request{.content = *std::move(content),
@@ -206,12 +183,11 @@ void local_service::execute(wire::Call&& call, time_point deadline, key_state st
                                    .id = {call.request_id()},
                                    .trace = trace_in(call),
                                    .attributes = std::move(attributes),
-                                   .origin = origin};
+                                   .origin = origin_in(call)};
   auto respond = [outcome = watched_outcome(*this, request), type = codecs.response,
-                  to_key = is_keyed(offer) ? request.content.get() : nullptr,
                   done = std::move(done)](const any_result& response) {
     outcome.record(response);
-    reply_with(response, type, to_key, done);
+    done(reply_with(response, type));
   };
   if (!control.on_chunk || !offer.streams() || codecs.response.type == nullptr)
     return client->send(std::move(request), std::move(respond));

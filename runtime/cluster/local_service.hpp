@@ -5,7 +5,9 @@
 #include <atomic>
 #include <limits>
 
-#include "actors/cluster/keys/key_table.hpp"
+#include "actors/cluster/keys/key_limits.hpp"
+#include "actors/cluster/replies.hpp"
+#include "actors/cluster/service_directory.hpp"
 #include "runtime/cluster/failure_streak.hpp"
 #include "runtime/cluster/lease_slot.hpp"
 #include "runtime/cluster/ordered_jobs.hpp"
@@ -55,8 +57,10 @@ struct local_service {
   // See `local_services::set_spill_threshold`. It is null if calls leave only beyond the concurrency.
   std::shared_ptr<std::atomic<double>> spill_threshold = {};
   key_limits limits = {};
-  std::shared_ptr<detail::local_keys> keys = {};         // if they are in memory
+  std::shared_ptr<detail::local_keys> all_keys = {};     // of a keyed service
   std::shared_ptr<clustered_keys> keys_in_cluster = {};  // likewise
+  std::shared_ptr<detail::local_keys> keys =
+      {};  // the same unless they are stored: anybody may reach these
   std::shared_ptr<lease_slot> lease = {};                // of a singleton
   std::shared_ptr<detail::local_keys> spawned = {};      // the actors of `add_spawned`
   // Messages from other nodes pass it on their way into a mailbox.
@@ -75,8 +79,8 @@ struct local_service {
   [[nodiscard]] error empty_cache() const;
   void set_spill_threshold(double calls_per_worker) const;
 
-  /// Decodes the request, sends it to a worker, and encodes the response. `done` is called on any thread.
-  void execute(wire::Call&& call, time_point deadline, key_state state, call_control control,
+  /// For a service without keys. Decodes the request, sends it to a worker, and encodes the response. `done` is called on any thread.
+  void execute(wire::Call&& call, time_point deadline, call_control control,
                local_services::callback done) const;
   /// Makes or destroys the worker of a singleton.
   void set_lease(std::uint64_t fencing, time_point valid_until) const;

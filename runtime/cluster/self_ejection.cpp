@@ -11,32 +11,52 @@ namespace troupe::cluster {
 self_ejection::watched_call self_ejection::record_start(const wire::Call& call) {
   ++open_calls_;
   ++last_serial_;
-  return {.subject = is_keyed(offer_) ? stable_hash(call.key()) : last_serial_,
-          .serial = last_serial_,
-          .counts_failure = !call.repeated() && call.version().empty()};
+  return {.serial = last_serial_, .counts_failure = !call.repeated() && call.version().empty()};
 }
 
 void self_ejection::record_end(const watched_call& call, const wire::Reply& reply) {
   --open_calls_;
   if (call.serial <= last_early_serial_) --open_early_calls_;
+  if (reply.error_code().empty()) return record_success();
+  if (call.counts_failure && !reply.misrouted() && !reply.passed_on() &&
+      evidence_in(error_in(reply)) == call_outcome::failed)
+    record_failure(call.serial);
+}
+
+void self_ejection::record_success() {
   if (is_ejected_) return;
-  if (reply.error_code().empty()) {
-    failures_.clear();
-    report_end_ = {};
-    return;
-  }
-  if (!call.counts_failure || reply.misrouted() || reply.passed_on() ||
-      evidence_in(error_in(reply)) != call_outcome::failed)
-    return;
+  failures_.clear();
+  report_end_ = {};
+}
+
+void self_ejection::record_failure(std::uint64_t subject) {
+  if (is_ejected_) return;
   if (context_.now - last_failure_ >= memory_time) failures_.clear();
   last_failure_ = context_.now;
   if (failures_.size() < min_failures) {
-    failures_.insert(call.subject);
+    failures_.insert(subject);
     last_early_serial_ = last_serial_;
-    open_early_calls_ = open_calls_;
-    alone_since_ = context_.now;
+    open_early_calls_ = is_keyed(offer_) ? UINT64_MAX : open_calls_;
+    failing_since_ = alone_since_ = context_.now;
   }
   if (failures_.size() == min_failures) report_end_ = context_.now + memory_time;
+}
+
+bool self_ejection::has_failed_alone() const {
+  return failures_.size() == min_failures &&
+         last_failure_ - alone_since_ >= witness_intervals * context_.interval;
+}
+
+std::optional<time_point> self_ejection::ask_for_early_calls() {
+  if (is_ejected_ || open_early_calls_ == 0 || context_.now < next_question_ || !has_failed_alone())
+    return std::nullopt;
+  next_question_ = time_point::max();
+  return failing_since_;
+}
+
+void self_ejection::set_early_calls(time_point asked, std::uint64_t count) {
+  next_question_ = context_.now + witness_intervals * context_.interval;
+  if (asked == failing_since_) open_early_calls_ = count;
 }
 
 bool self_ejection::review() {
@@ -47,8 +67,7 @@ bool self_ejection::review() {
   }
   if (failures_.size() < min_failures) return false;
   if (!has_relief()) alone_since_ = now;
-  if (open_early_calls_ > 0 || last_failure_ - alone_since_ < witness_intervals * context_.interval)
-    return false;
+  if (open_early_calls_ > 0 || !has_failed_alone()) return false;
   if (now - rest_end_ >= memory_time) rest_ = {};
   rest_ = std::clamp(2 * rest_, first_rest, memory_time);
   rest_end_ = now + rest_;
@@ -59,8 +78,11 @@ bool self_ejection::review() {
 
 // Whether another member could take the state, and none fails as well. Older releases send no report.
 bool self_ejection::has_relief() const {
+  const bool is_in_store = needs_shared_store(offer_);
   bool is_found = false;
   for (const auto& [name, node] : members_.table().all()) {
+    // It would go on calling this node for the keys.
+    if (!is_in_store && !node.is_gone() && !node.record.knows_ejected()) return false;
     const auto& offers = node.record.offers();
     const auto offer = std::ranges::find(offers, offer_.service(), &wire::Offer::service);
     if (node.is_gone() || offer == offers.end()) continue;
@@ -73,8 +95,8 @@ bool self_ejection::has_relief() const {
     const auto report = std::ranges::find(reports, offer_.service(), &wire::ServiceLoad::service);
     if (report == reports.end()) continue;
     if (report->failing()) return false;
-    is_found |=
-        node.is_reachable() && !node.record.draining() && reaches_shared_store(node, members_);
+    is_found |= node.is_reachable() && !node.record.draining() &&
+                (is_in_store ? reaches_shared_store(node, members_) : node.is_up());
   }
   return is_found;
 }

@@ -7,8 +7,9 @@
 
 namespace troupe::cluster {
 
-/// Decides when this node withdraws its offer of a singleton or of stored keys, because it alone fails their calls. To
-/// the members of all releases that is a removed service, so they take the state from the store.
+/// Decides when this node gives up a singleton or its keys of a service, because it alone fails their calls. It withdraws
+/// the offer of a singleton or of stored keys. To the members of all releases that is a removed service, so they take
+/// the state from the store. Keys in memory are handed over; see `Offer.ejected`.
 ///
 ///   serving -- `min_failures` in a row --> failing -- it goes on, and `has_relief` --> ejected
 ///     ^  ^                                    |                                           |
@@ -29,14 +30,21 @@ class self_ejection {
       : offer_(std::move(offer)), context_(context), members_(members) {}
 
   struct watched_call {
-    std::uint64_t subject = 0;  // the hash of its key, or else its serial
     std::uint64_t serial = 0;
     bool counts_failure = false;
   };
 
-  /// Both are for each call that is given to the workers of this node.
+  /// Both are for each call to a singleton.
   [[nodiscard]] watched_call record_start(const wire::Call& call);
   void record_end(const watched_call& call, const wire::Reply& reply);
+
+  /// These are for keys, whose messages do not pass the cluster's actor. `subject` is the hash of the key.
+  void record_success();
+  void record_failure(std::uint64_t subject);
+  /// Returns a time if the ejection waits only for the messages that were running then. `set_early_calls` must follow.
+  [[nodiscard]] std::optional<time_point> ask_for_early_calls();
+  void set_early_calls(time_point asked, std::uint64_t count);
+
   /// To be called at least once in each interval. Returns whether `is_ejected` has changed.
   [[nodiscard]] bool review();
 
@@ -45,6 +53,7 @@ class self_ejection {
 
  private:
   [[nodiscard]] bool has_relief() const;
+  [[nodiscard]] bool has_failed_alone() const;
 
   const wire::Offer offer_;
   const cluster_context& context_;
@@ -55,6 +64,8 @@ class self_ejection {
   // Of the calls that were open when it began to be failing. A long one may hold up all others, and yet succeed.
   std::uint64_t last_early_serial_ = 0;
   std::uint64_t open_early_calls_ = 0;
+  time_point failing_since_;
+  time_point next_question_;  // `time_point::max()` while one is open
   time_point last_failure_;
   time_point alone_since_;  // since when it has been failing, with relief
   time_point report_end_;

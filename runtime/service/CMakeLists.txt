@@ -4,15 +4,17 @@ troupe_actor_library(troupe_calls
           policies/breaker_gate.cpp worker/handler_runner.cpp worker/service_worker_actor.cpp policies/service_metrics.cpp policies/service_fallback.cpp
           worker/task_frame.cpp worker/worker_api.cpp worker/worker_queue.cpp worker/worker_screen.cpp worker/worker_responses.cpp worker/worker_ending.cpp
           worker/chunk_sink.cpp worker/compute_gate.cpp calls/lost_messages.cpp calls/send_api.cpp calls/requests_api.cpp
+          calls/output_gate.cpp calls/held_output.cpp
   LIBRARIES troupe_node troupe_actors_breaker)
 
-# The keys in the memory of a node, and the runners of all keys.
+# The keys in the memory of a node: unsaved, saved and stored ones.
 troupe_actor_library(troupe_keys
   SOURCES keys/key_cell.cpp keys/key_turns.cpp keys/key_scheduler.cpp keys/key_lane.cpp keys/in_place_run.cpp
           keys/key_requests.cpp keys/key_permits.cpp keys/key_lifecycle.cpp keys/key_directory.cpp keys/local_keys.cpp
           keys/mailbox.cpp keys/shedding_rule.cpp keys/key_cycles.cpp keys/key_commands.cpp keys/key_client.cpp
           keys/key_runner.cpp keys/key_names.cpp keys/message_memory.cpp keys/key_supervisor.cpp keys/key_watches.cpp
           keys/life_steps.cpp keys/key_hooks.cpp keys/actors_api.cpp keys/actor_address.cpp keys/distant_watches.cpp
+          keys/stored_cell.cpp
   LIBRARIES troupe_calls)
 
 # The public interface of a node, and the services of the program that embeds it.

@@ -14,8 +14,7 @@ namespace {
 using started_service = result<std::shared_ptr<service_client>>;
 
 /// Stands for a service until that runs, and keeps its first calls.
-class starting_client final : public standalone_client,
-                              public std::enable_shared_from_this<starting_client> {
+class starting_client final : public standalone_client {
  public:
   starting_client(std::shared_ptr<supervised_group> parent, service_definition definition,
                   bool yields)
@@ -76,8 +75,10 @@ class starting_client final : public standalone_client,
     const auto add = [&](const std::string& name) {
       service_definition named = definition_;
       named.name = name;
-      parent.begin_service(std::move(named),
-                           std::bind_front(&starting_client::finish, shared_from_this()));
+      parent.begin_service(
+          std::move(named),
+          std::bind_front(&starting_client::finish,
+                          std::static_pointer_cast<starting_client>(shared_self())));
     };
     if (yields_) return parent.add_yielding(definition_.name, add);
     add(definition_.name);

@@ -60,9 +60,37 @@ std::string as_arrays(const std::vector<leased_value>& values, std::vector<sql_v
                  parameter(2), "::BYTEA[], ", parameter(3), "::BIGINT[])"});
 }
 
+// The trigger would run twice for each row that exists. This condition locks and checks each lease once, before the first
+// row. Only if all are held does it tell the trigger, for the rest of the transaction. Otherwise that raises its error.
+std::string fence_condition(const std::vector<leased_value>& values,
+                            std::vector<sql_value>& parameters) {
+  std::string names;
+  std::string numbers;
+  std::size_t count = 0;
+  for (const leased_value* last = nullptr; const leased_value& row : values) {
+    if (last == nullptr || row.term.name != last->term.name ||
+        row.term.fencing != last->term.fencing) {
+      add_array_element(names, row.term.name);
+      add_array_element(numbers, std::to_string(number_of(row.term)));
+      ++count;
+    }
+    last = &row;
+  }
+  parameters.insert(parameters.end(), {std::move(names += '}'), std::move(numbers += '}')});
+  return concat(
+      {" WHERE (SELECT set_config('troupe.leases_held', (count(*) = ", std::to_string(count),
+       ")::TEXT, true) FROM unnest($", std::to_string(parameters.size() - 1), "::TEXT[], $",
+       std::to_string(parameters.size()),
+       "::BIGINT[]) AS wanted (name, fencing), LATERAL (SELECT 1 FROM troupe_leases WHERE "
+       "name = wanted.name AND fencing = wanted.fencing FOR SHARE) AS held) IS NOT NULL"});
+}
+
+enum class in_transaction : std::uint8_t { perhaps, no };
+
 // `statement` and `parameters` may begin with a WITH clause.
 void upsert_values(sql_connection& connection, std::vector<leased_value> values,
-                   std::string statement, std::vector<sql_value> parameters) {
+                   std::string statement, std::vector<sql_value> parameters,
+                   in_transaction shared) {
   constexpr std::size_t max_listed_values = 4;  // They may be large, and an array copies them.
   // All nodes lock rows in the same order, so that they cannot deadlock.
   std::ranges::sort(values, {},
@@ -71,6 +99,7 @@ void upsert_values(sql_connection& connection, std::vector<leased_value> values,
       connection.language() == dialect::postgresql && values.size() > max_listed_values;
   statement += "INSERT INTO troupe_values (lease, key, value, fencing) ";
   statement += uses_arrays ? as_arrays(values, parameters) : as_value_list(values, parameters);
+  if (uses_arrays && shared == in_transaction::no) statement += fence_condition(values, parameters);
   statement +=
       " ON CONFLICT (lease, key) DO UPDATE SET value = excluded.value, fencing = excluded.fencing";
   connection.execute_list(statement, parameters);
@@ -129,7 +158,7 @@ void write_value(sql_connection& connection, const lease_term& term, const std::
 }
 
 void write_leased_values(sql_connection& connection, std::vector<leased_value> values) {
-  upsert_values(connection, std::move(values), {}, {});
+  upsert_values(connection, std::move(values), {}, {}, in_transaction::perhaps);
 }
 
 // No trigger checks a deletion, but that of the written values undoes it.
@@ -138,14 +167,16 @@ void replace_values(sql_connection& connection, const std::vector<std::string>& 
   // Of one statement. SQLite keeps each size compiled.
   const std::ptrdiff_t max_values = connection.language() == dialect::sqlite ? 128 : 8000;
   const bool is_small = std::ssize(values) <= max_values;
-  if (is_small && deleted.empty()) return write_leased_values(connection, std::move(values));
+  if (is_small && deleted.empty())
+    return upsert_values(connection, std::move(values), {}, {}, in_transaction::no);
   std::vector<sql_value> parameters{values.at(0).term.name};
   parameters.insert(parameters.end(), deleted.begin(), deleted.end());
   const std::string deletion = concat({"DELETE FROM troupe_values WHERE lease = $1 AND key IN (",
                                        parameter_list(2, deleted.size()), ")"});
   if (is_small && connection.language() == dialect::postgresql)
     return upsert_values(connection, std::move(values),
-                         concat({"WITH deleted AS (", deletion, ") "}), parameters);
+                         concat({"WITH deleted AS (", deletion, ") "}), parameters,
+                         in_transaction::no);
   try {
     connection.exclusive_transaction([&] {
       for (auto first = values.begin(); first != values.end();) {

@@ -92,6 +92,28 @@ void add_primary_keys(sql_connection& connection, bool may_wait) {
   }
 }
 
+// A group of keys checks its leases itself; see leases.cpp. This too has no version, and is left like the primary keys.
+void let_fence_skip_checked_rows(sql_connection& connection, bool may_wait) {
+  if (connection.language() != dialect::postgresql || connection
+                                                          .execute(R"(
+      SELECT 1 FROM pg_trigger JOIN pg_class c ON c.oid = tgrelid
+      WHERE c.oid = to_regclass('troupe_values') AND tgname = 'troupe_fence' AND tgqual IS NULL
+        AND tgenabled = 'O' AND pg_has_role(relowner, 'USAGE')
+        AND current_setting('transaction_read_only') = 'off')")
+                                                          .empty())
+    return;
+  constexpr std::string_view change = R"(
+      LOCK TABLE troupe_values;
+      DROP TRIGGER troupe_fence ON troupe_values;
+      CREATE TRIGGER troupe_fence BEFORE INSERT OR UPDATE ON troupe_values FOR EACH ROW
+        WHEN (current_setting('troupe.leases_held', true) IS DISTINCT FROM 'true')
+        EXECUTE FUNCTION troupe_fence();)";
+  connection.execute_script(may_wait
+                                ? std::string(change)
+                                : concat({"DO $$ BEGIN SET LOCAL lock_timeout = '100ms'; ", change,
+                                          " EXCEPTION WHEN lock_not_available THEN NULL; END $$"}));
+}
+
 std::int64_t count_steps(sql_connection& connection, const std::string& module, std::int64_t after,
                          std::int64_t min_compatible) {
   if (!has_table(connection, "troupe_module_migrations")) return 0;
@@ -200,6 +222,7 @@ void set_version(sql_connection& connection, std::uint32_t version) {
     if (current + 1 == latest_schema) create_key_indexes(connection);
   }
   add_primary_keys(connection, true);
+  let_fence_skip_checked_rows(connection, true);
   for (; current > version; --current) {
     execute(connection, migrations.at(static_cast<std::size_t>(current - 1)).down);
     connection.execute("DELETE FROM troupe_migrations WHERE version = $1", {current});
@@ -219,6 +242,7 @@ void upgrade(sql_connection& connection) {
   if (found < latest_schema) migrate(connection, latest_schema);
   reject_if_newer(connection, "store", latest_schema, found);
   add_primary_keys(connection, false);
+  let_fence_skip_checked_rows(connection, false);
 }
 
 std::string store_id(sql_connection& connection) {

@@ -61,8 +61,12 @@ TEST(the_history_of_keys, is_linearizable_across_a_crash_between_calls_only_if_t
 /// Clients of stored accounts. They repeat each operation, at any node, until the handler has responded or refused.
 class retrying_clients {
  public:
-  retrying_clients(const simulation_options& settings, bool sends_identities)
-      : world_(settings), random_(settings.seed), sends_identities_(sends_identities) {}
+  retrying_clients(const simulation_options& settings, bool sends_identities,
+                   bool is_pipelined = false)
+      : is_pipelined_(is_pipelined),
+        world_(settings),
+        random_(settings.seed),
+        sends_identities_(sends_identities) {}
 
   simulation_report play() {
     world_.inject("latency", "kind: link, delay: 5ms, jitter: 20ms");
@@ -160,11 +164,13 @@ class retrying_clients {
   call_history history_;
   std::deque<operation> operations_;
   std::array<operation*, 6> clients_{};  // the latest operation of each
+  const bool is_pipelined_;
   simulation world_;
-  cluster_simulation cluster_{world_, 3, [](group& /*node*/, cluster_handle& members) {
-                                members.add_keyed<bank_account>("accounts",
-                                                                {.recovery = key_recovery::store});
-                              }};
+  cluster_simulation cluster_{
+      world_, 3, [this](group& /*node*/, cluster_handle& members) {
+        members.add_keyed<bank_account>(
+            "accounts", {.recovery = key_recovery::store, .pipelined_commits = is_pipelined_});
+      }};
   rng random_;
   bool sends_identities_;
 };
@@ -173,6 +179,14 @@ TEST(the_history_of_keys, is_linearizable_if_clients_retry_with_idempotency_keys
   for (std::uint64_t seed = 1; seed <= sample_size(3, 1000); ++seed) {
     const simulation_report played =
         retrying_clients({.seed = seed, .records_traces = false}, true).play();
+    EXPECT_TRUE(played.passed()) << played;
+  }
+}
+
+TEST(the_history_of_keys, is_linearizable_with_pipelined_commits) {
+  for (std::uint64_t seed = 1; seed <= sample_size(3, 1000); ++seed) {
+    const simulation_report played =
+        retrying_clients({.seed = seed, .records_traces = false}, true, true).play();
     EXPECT_TRUE(played.passed()) << played;
   }
 }

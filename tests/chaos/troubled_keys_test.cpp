@@ -361,7 +361,7 @@ class a_key_with_a_long_queue : public troubled_keys {
 };
 
 TEST_F(a_key_with_a_long_queue, lets_the_sends_of_an_outbox_take_turns_and_sheds_no_call_for_them) {
-  EXPECT_EQ(heard_of("z", 30, 3500ms, {"ann"}), "zzzzzazzbzzc" + std::string(21, 'z'));
+  EXPECT_EQ(heard_of("z", 30, 3500ms, {"ann"}), "zzzzzazbzc" + std::string(23, 'z'));
 }
 
 TEST_F(a_key_with_a_long_queue, sheds_no_call_for_a_send_that_has_too_many_others_before_it) {

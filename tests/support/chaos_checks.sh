@@ -40,12 +40,13 @@ check_key_histories() {
   configure release TROUPE_BUILD_TESTS
   build release simulated_cluster_test
   "$root/build/release/bin/simulated_cluster_test" --gtest_filter='the_history_of_keys.*' &&
-    key_trial faults --minutes 1 --unprotected && key_trial faults && key_trial failover --unprotected && key_trial failover
+    key_trial faults --minutes 1 --unprotected && key_trial faults && key_trial faults --pipelined &&
+    key_trial failover --unprotected && key_trial failover && key_trial failover --pipelined
 }
 
 check_failover() {
   local seed
-  for seed in 1 2 3 4 5; do key_trial lag --seed "$seed" || return; done
+  for seed in 1 2 3 4 5; do key_trial lag --seed "$seed" && key_trial lag --seed "$seed" --pipelined || return; done
 }
 
 check_key_restarts() {

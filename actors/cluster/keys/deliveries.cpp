@@ -6,15 +6,16 @@
 #include <bit>
 #include <utility>
 
-#include "actors/cluster/keys/key_table.hpp"
+#include "actors/cluster/keys/stored_keys.hpp"
 #include "actors/cluster/keys/timer_rules.hpp"
 #include "actors/cluster/store_watch.hpp"
 
 namespace troupe::cluster {
 namespace {
 
-constexpr std::size_t slots_for_sends = 64;
+constexpr std::size_t slots_for_sends = 64;  // at first
 constexpr std::size_t min_slots_for_sends = 8;
+constexpr std::size_t max_slots_for_sends = 512;
 constexpr duration max_send_wait = std::chrono::milliseconds(100);
 constexpr std::size_t slots_for_turns = 32;
 constexpr duration min_wake_period = std::chrono::milliseconds(1);
@@ -24,7 +25,7 @@ constexpr std::size_t max_lanes = 1024;
 constexpr duration lane_period = std::chrono::seconds(1);
 constexpr std::uint32_t quiet_failures = 7;  // They take about as long as a change of the owners.
 
-void report_failed_send(key_troubles& troubles, key_entry& key, key_outbox::receiver& target,
+void report_failed_send(key_troubles& troubles, stored_key& key, key_outbox::receiver& target,
                         const error& problem, const std::function<void(std::string_view)>& warn) {
   const bool has_doubled = std::has_single_bit(target.failures);
   if (target.failures >= lasting_failures && has_doubled)
@@ -37,17 +38,17 @@ void report_failed_send(key_troubles& troubles, key_entry& key, key_outbox::rece
 }  // namespace
 
 // Only the reason outlasts a claim.
-deliveries::record deliveries::record_of(std::uint32_t failures, const std::string& reason) {
-  if (failures == 0) return reason.empty() ? record::untried : record::keeps_failing;
+deliveries::record deliveries::record_of(std::uint32_t failures, bool has_reason) {
+  if (failures == 0) return has_reason ? record::keeps_failing : record::untried;
   return failures < lasting_failures ? record::failed : record::keeps_failing;
 }
 
 deliveries::lane_id deliveries::lane_of(const key_outbox::receiver& target) {
-  return {turn_kind::call, record_of(target.failures, target.first().reason()),
+  return {turn_kind::call, record_of(target.failures, !target.first().reason().empty()),
           target.first().service()};
 }
 
-// This and the next two return when the key must be reviewed again.
+// This and the next return when the key must be reviewed again.
 time_point deliveries::enqueue(const lane_id& id, const std::string& name) {
   const time_point later = parts_.context.now + max_work_pause;
   if (lanes_.size() >= max_lanes && !lanes_.contains(id) && id.kind == turn_kind::call &&
@@ -55,45 +56,55 @@ time_point deliveries::enqueue(const lane_id& id, const std::string& name) {
     return later;
   const auto [found, is_new] = lanes_.try_emplace(id);
   lane& queue = found->second;
-  if (is_new) queue.round = ++last_round_;
+  if (is_new) {
+    queue.round = ++last_round_;
+    queue.slots = id.kind == turn_kind::call ? slots_for_sends : slots_for_turns;
+  }
   if (queue.waiting.size() >= max_waiting_names) return later;
   if (queue.names.insert(name).second) queue.waiting.push_back(name);
   return time_point::max();
 }
 
-// What was set since the last wake waits for the next, so that no timer keeps its key busy by itself.
-time_point deliveries::review_timers(const key_entry& key) {
-  time_point next = time_point::max();
-  if (key.awaits_timer) return next;
-  for (const auto& [name, timer] : key.state.timers) {
-    const time_point due = next_run_of(timer);
-    next = std::min(
-        next, due >= last_wake_
-                  ? due
-                  : enqueue({turn_kind::timer, record_of(timer.attempts, timer.reason)}, key.name));
-  }
-  return next;
-}
-
 // Removals wait for the next tick, so that one write takes many.
-time_point deliveries::review_outbox(const key_entry& key) {
+time_point deliveries::review_outbox(const stored_key& key) {
   const time_point now = parts_.context.now;
   key_outbox& outbox = key.claim->outbox;
   time_point next = outbox.has_changes() ? now : time_point::max();
   for (const key_outbox::receiver* target : outbox.free_receivers())
     next =
         std::min(next, target->retry > now ? target->retry : enqueue(lane_of(*target), key.name));
-  if (!key.awaits_upkeep && outbox.is_held_up(keys_.outbox_window()))
+  if (!key.awaits_upkeep && !key.has_write() && outbox.is_held_up(keys_.outbox_window()))
     next = std::min(next, enqueue({turn_kind::upkeep}, key.name));
   return next;
 }
 
-void deliveries::review(key_entry& key) {
-  if (key.is_dropped || !key.claim) return;
-  const time_point next = review_timers(key);
-  schedule_.set(key.name, std::min(next, at_next_tick(review_outbox(key))));
+void deliveries::review(stored_key& key) {
+  if (!key.is_serving()) return;
+  time_point next = review_outbox(key);
+  if (key.due && !key.awaits_timer) {
+    const record history = record_of(key.due->attempts, key.due->has_reason);
+    next = std::min(next, enqueue({turn_kind::timer, history}, key.name));
+  }
+  set_review(key.name, at_next_tick(next));
+}
+
+void deliveries::set_review(const std::string& name, time_point due) {
+  if (due == time_point::max()) {
+    if (auto former = reviews_.extract(name)) schedule_.remove(former.mapped());
+    return;
+  }
+  auto& [kept_name, planned] = *reviews_.try_emplace(name).first;
+  planned.name = &kept_name;
+  schedule_.set(planned, planned.due = due);
   request_wake();
 }
+
+time_point deliveries::review_of(const std::string& name) const {
+  const auto found = reviews_.find(name);
+  return found == reviews_.end() ? time_point::max() : found->second.due;
+}
+
+bool deliveries::may_plan() const { return schedule_.size() < keys_.size() + max_waiting_names; }
 
 // A wake takes what was due before it.
 time_point deliveries::at_next_tick(time_point due) const {
@@ -108,8 +119,8 @@ void deliveries::request_wake() const {
 }
 
 void deliveries::review_later(const std::string& name) {
-  if (schedule_.size() < keys_.size() + max_waiting_names || keys_.entries().find(name))
-    schedule_.bring_forward(name, parts_.context.now + lane_period);
+  if (may_plan() || keys_.find(name))
+    set_review(name, std::min(review_of(name), parts_.context.now + lane_period));
 }
 
 void deliveries::add(const std::string& name, const due_key& found) {
@@ -120,17 +131,15 @@ void deliveries::add(const std::string& name, const due_key& found) {
   const cluster_context& context = parts_.context;
   for (const auto& [scale, due_ms] : found.timers_ms) {
     const time_point due = context.clock.local_time(due_ms, scale, context.now);
-    if (due <= context.now + 2 * search_period &&
-        schedule_.size() < keys_.size() + max_waiting_names)
-      schedule_.bring_forward(name, due);
+    if (due <= context.now + 2 * search_period && may_plan())
+      set_review(name, std::min(review_of(name), due));
   }
-  request_wake();
 }
 
-void deliveries::forget(const std::string& name) {
-  const bool precedes_search = schedule_.due_of(name) < parts_.context.now + 2 * search_period;
-  if (!precedes_search || schedule_.size() >= keys_.size() + max_waiting_names)
-    schedule_.set(name, time_point::max());
+void deliveries::forget(const std::string& name, time_point next_timer) {
+  const time_point due = std::min(review_of(name), next_timer);
+  const bool precedes_search = due < parts_.context.now + 2 * search_period;
+  set_review(name, precedes_search && may_plan() ? due : time_point::max());
 }
 
 void deliveries::review_lanes() {
@@ -156,17 +165,16 @@ void deliveries::tick() {
 
 void deliveries::wake() {
   const time_point now = last_wake_ = parts_.context.now;
-  while (const std::optional<std::string> name = schedule_.next(now - duration(1))) {
-    const auto key = keys_.entries().find(*name);
-    if (!key || !key->claim) {
-      std::ignore = enqueue({turn_kind::timer}, *name);  // Its claim shows what is due.
+  while (const planned_review* const due = schedule_.take_due(now - duration(1))) {
+    const std::string name = std::move(reviews_.extract(*due->name).key());
+    const key_ptr key = keys_.find(name);
+    if (!key || !key->is_serving()) {
+      std::ignore = enqueue({turn_kind::timer}, name);  // Its claim shows what is due.
       continue;
     }
     review(*key);
-    // The commit of a timer takes the changes along.
-    if (key->claim->outbox.has_changes() &&
-        (now == last_tick_ || first_due(key->state.timers) > now))
-      std::ignore = enqueue({turn_kind::upkeep}, *name);
+    if (key->claim->outbox.has_changes() && !key->has_write())
+      std::ignore = enqueue({turn_kind::upkeep}, name);
   }
   request_wake();
   begin_waiting();
@@ -176,8 +184,7 @@ void deliveries::begin_waiting() {
   if (std::exchange(is_beginning_, true)) return;
   for (bool has_begun = true; std::exchange(has_begun, false);) {
     for (auto& [id, queue] : lanes_) {
-      const std::size_t slots = id.kind == turn_kind::call ? slots_for_sends : slots_for_turns;
-      if (queue.waiting.empty() || queue.open + queue.failed + queue.withheld >= slots) continue;
+      if (queue.waiting.empty() || queue.open + queue.failed >= queue.slots) continue;
       if (id.kind == turn_kind::call && !has_lately_seen_store(parts_.context)) {
         check_store();
         continue;
@@ -216,34 +223,40 @@ void deliveries::release(const slot& taken, bool has_failed) {
 }
 
 // A send holds its receiving key while it waits for a worker, and so delays each call to that key.
-void deliveries::pace(const lane_id& id, const wire::ServiceLoad& receiver, duration elapsed) {
+void deliveries::pace(const lane_id& id, const wire::ServiceLoad& receiver, duration elapsed,
+                      bool has_succeeded) {
   const auto found = lanes_.find(id);
   if (found == lanes_.end()) return;
-  std::size_t& withheld = found->second.withheld;
-  if (elapsed > max_send_wait && receiver.calls() > 2 * receiver.workers()) {
-    withheld = std::min(withheld + 1, slots_for_sends - min_slots_for_sends);
-  } else if (withheld > 0) {
-    --withheld;
+  std::size_t& slots = found->second.slots;
+  const bool is_slow = elapsed > max_send_wait;
+  // The sends of all lanes share the slots of the node with its callers.
+  const std::size_t most = std::clamp<std::size_t>(parts_.context.settings.max_calls / 16,
+                                                   slots_for_sends, max_slots_for_sends);
+  if (is_slow && receiver.calls() > 2 * receiver.workers()) {
+    slots = std::max(std::min(slots, slots_for_sends + 1) - 1, min_slots_for_sends);
+  } else if (slots < slots_for_sends || (!is_slow && has_succeeded && slots < most)) {
+    ++slots;
   }
 }
 
 void deliveries::begin(const lane_id& id, const std::string& name) {
-  if (!keys_.entries().find(name)) {
+  if (!keys_.find(name)) {
     if (!keys_.owns(name)) return;
     // Keys that push each other out of the memory would never finish.
-    if (keys_.size() >= keys_.limits().max_keys && keys_.entries().by_use.front()->is_delivering())
+    if (keys_.size() >= keys_.limits().max_keys && keys_.least_used().is_delivering())
       return review_later(name);
   }
   const auto key = keys_.use(name);
   if (!key) return review_later(name);
-  const bool may_send = key->claim && parts_.context.now < key->claim->trusted_until;
+  const bool may_send = key->is_serving() && parts_.context.now < key->claim->trusted_until;
   if (id.kind == turn_kind::call && may_send) return begin_send(id, key);
   begin_turn(id, key);
 }
 
-void deliveries::begin_turn(const lane_id& id, const std::shared_ptr<key_entry>& key) {
+void deliveries::begin_turn(const lane_id& id, const key_ptr& key) {
   const bool is_timer = id.kind == turn_kind::timer;
-  bool key_entry::*const awaits = is_timer ? &key_entry::awaits_timer : &key_entry::awaits_upkeep;
+  bool stored_key::*const awaits =
+      is_timer ? &stored_key::awaits_timer : &stored_key::awaits_upkeep;
   if (std::exchange((*key).*awaits, true)) return;
   // The key owns this request, so a strong pointer would leak both if the table ends first.
   auto done = [this, awaits, weak_key = std::weak_ptr(key),
@@ -253,49 +266,22 @@ void deliveries::begin_turn(const lane_id& id, const std::shared_ptr<key_entry>&
     const auto served = weak_key.lock();
     if (!served) return;
     (*served).*awaits = false;
-    if (served->is_dropped || reply.misrouted() || is_caused_by(failure_cause::store, problem))
+    if (reply.misrouted() || is_caused_by(failure_cause::store, problem) ||
+        (!served->is_serving() && problem))
       return review_later(served->name);
     review(*served);
     // It was loaded for a send, and might leave the memory again during another wait.
-    if (served->claim && next_receiver(taken.id, *served) != nullptr && lanes_.contains(taken.id))
+    if (served->is_serving() && next_receiver(taken.id, *served) != nullptr &&
+        lanes_.contains(taken.id))
       lanes_.at(taken.id).waiting.push_front(served->name);
   };
-  keys_.submit_own(key, is_timer ? turn_kind::timer : turn_kind::upkeep, std::move(done));
-}
-
-std::optional<std::string> deliveries::prepare_timer(const key_entry& key,
-                                                     waiting_request& request) const {
-  const time_point now = parts_.context.now;
-  const auto first = std::ranges::min_element(
-      key.state.timers, {}, [](const auto& named) { return next_run_of(named.second); });
-  if (first == key.state.timers.end() || next_run_of(first->second) > now) return std::nullopt;
-  request.deadline = now + std::max(work_attempt_time, time_limit(keys_.limits().deadline).value);
-  request.call.set_service(keys_.service());
-  request.call.set_key(key.name);
-  request.call.set_payload(first->second.request);
-  set_origin(request.call, {.source = detail::call_origin::kind::timer,
-                            .is_repeated = !first->second.reason.empty()});
-  return first->first;
-}
-
-void deliveries::fail_timer(key_entry& key, const std::string& name, const error& problem) {
-  const cluster_context& context = parts_.context;
-  detail::key_timer& timer = key.state.timers.at(name);
-  const timer_fate fate = note_failure(timer, problem, context.now, keys_.limits().give_up_after);
-  if (const std::string_view event_name = log_event_for(timer, fate); !event_name.empty())
-    context.log.warn(event_name, {{"service", keys_.service()}, {"reason", problem.text}});
-  if (!key.claim) return;
-  if (fate != timer_fate::comes_again || timer.attempts == lasting_failures)
-    key.claim->outbox.mark_as_changed();
-  if (fate == timer_fate::dead_letter) {
-    key.claim->outbox.add_dead_letter(encode_parked(timer_to_wire(name, timer, context)),
-                                      context.wall_clock_ms());
-  }
-  if (fate != timer_fate::comes_again) key.state.timers.erase(name);
+  keys_.add_request(
+      key, std::make_shared<stored_request>(stored_request{
+               .kind = is_timer ? turn_kind::timer : turn_kind::upkeep, .done = std::move(done)}));
 }
 
 // The one that has waited longest for its attempt.
-key_outbox::receiver* deliveries::next_receiver(const lane_id& id, const key_entry& key) const {
+key_outbox::receiver* deliveries::next_receiver(const lane_id& id, const stored_key& key) const {
   const auto rank = [](const key_outbox::receiver* each) {
     return std::pair(each->retry, each->first().position());
   };
@@ -308,39 +294,68 @@ key_outbox::receiver* deliveries::next_receiver(const lane_id& id, const key_ent
   return next;
 }
 
-void deliveries::begin_send(const lane_id& id, const std::shared_ptr<key_entry>& key) {
+void deliveries::begin_send(const lane_id& id, const key_ptr& key) {
   key_outbox::receiver* target = next_receiver(id, *key);
   if (target == nullptr) return;
   target->is_open = true;
-  const key_outbox::send& first = target->first();
-  outbox_call prepared = make_outbox_call(parts_, keys_.service(), key->name, first);
-  auto done = [this, taken = acquire(id), receiver = prepared.receiver, start = parts_.context.now,
-               sent = open_send{key,
-                                key->claim->fencing,
-                                {first.service(), first.key()},
-                                first.position()}](const wire::Reply& reply) {
-    release(taken, !reply.error_code().empty());
-    pace(taken.id, reply.load(), parts_.context.now - start);
-    end_send(sent, reply, is_refusal_by(receiver, error_in(reply)));
+  // What has failed goes alone, so that it is known which one fails.
+  const std::size_t max_count =
+      id.history == record::untried ? std::min(target->batch_size, max_batch_sends) : 1;
+  const std::vector<const key_outbox::send*> sends =
+      key->claim->outbox.next_sends(*target, max_count);
+  outbox_call prepared = make_outbox_call(parts_, keys_.service(), key->name, sends);
+  open_send sent{key, {sends[0]->service(), sends[0]->key()}, prepared.receiver};
+  for (std::size_t index = 0; index < prepared.count; ++index)
+    sent.positions.push_back(sends[index]->position());
+  auto done = [this, taken = acquire(id), start = parts_.context.now,
+               sent = std::move(sent)](const wire::Reply& reply) {
+    const bool has_failed = !reply.error_code().empty() || reply.batch().has_failure();
+    release(taken, has_failed);
+    pace(taken.id, reply.load(), parts_.context.now - start, !has_failed);
+    end_sends(sent, reply);
     begin_waiting();
   };
   if (prepared.problem) return done(rejected(prepared.problem));
   review(*key);
   set_origin(prepared.call, {.source = detail::call_origin::kind::outbox,
                              .is_repeated = id.history != record::untried});
-  parts_.calls.start(
-      {.call = std::move(prepared.call),
-       .deadline = parts_.context.now + std::max(work_attempt_time, prepared.deadline),
-       .done = std::move(done),
-       .has_one_attempt = true});
+  const duration time = std::max(work_attempt_time, prepared.deadline) +
+                        (prepared.count > 1 ? batch_reply_time : duration{0});
+  parts_.calls.start({.call = std::move(prepared.call),
+                      .deadline = parts_.context.now + time,
+                      .done = std::move(done),
+                      .has_one_attempt = true});
 }
 
-void deliveries::end_send(const open_send& sent, const wire::Reply& reply, bool is_refusal) {
-  key_entry& key = *sent.key;
-  if (!key.claim) return review_later(key.name);
+// An error of a whole batch is no word on its first send.
+void deliveries::end_sends(const open_send& sent, const wire::Reply& reply) {
+  stored_key& key = *sent.key;
+  if (!key.is_serving()) return review_later(key.name);
+  const wire::BatchOutcome& outcome = reply.batch();
+  const std::size_t tried = std::size_t{outcome.succeeded()} + (outcome.has_failure() ? 1 : 0);
+  if (sent.positions.size() == 1) {
+    end_send(sent, 0, reply, is_refusal_by(sent.receiver, error_in(reply)));
+  } else if (tried == 0 || tried > sent.positions.size()) {
+    const error unfit{errc::internal, "its receiver has confirmed other sends than it was given"};
+    end_send(sent, 0, reply.error_code().empty() ? failure(unfit) : reply, false);
+  } else {
+    if (key_outbox::receiver* target = key.claim->outbox.find(sent.target, sent.positions[0]))
+      target->batch_size = tried < sent.positions.size() ? 2 * tried : SIZE_MAX;
+    for (std::size_t index = 0; index < tried; ++index) {
+      const wire::Reply& own =
+          index < outcome.succeeded() ? wire::Reply::default_instance() : outcome.failure();
+      end_send(sent, index, own, is_refusal_by(sent.receiver, error_in(own)));
+    }
+  }
+  review(key);
+}
+
+void deliveries::end_send(const open_send& sent, std::size_t index, const wire::Reply& reply,
+                          bool is_refusal) {
+  stored_key& key = *sent.key;
   key_outbox& outbox = key.claim->outbox;
-  key_outbox::receiver* target = outbox.find(sent.target, sent.position);
-  if (target == nullptr || key.claim->fencing != sent.fencing) return;
+  key_outbox::receiver* target = outbox.find(sent.target, sent.positions[index]);
+  if (target == nullptr) return;
   const cluster_context& context = parts_.context;
   const error problem = error_in(reply);
   const auto warn = [&](std::string_view event_name) {
@@ -366,7 +381,6 @@ void deliveries::end_send(const open_send& sent, const wire::Reply& reply, bool 
     target->retry = context.now + pause_after(failures, problem);
     report_failed_send(keys_.troubles(), key, *target, problem, warn);
   }
-  review(key);
 }
 
 }  // namespace troupe::cluster

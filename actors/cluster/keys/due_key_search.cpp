@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "actors/cluster/keys/key_lease.hpp"
+#include "actors/cluster/keys/stored_keys.hpp"
 
 namespace troupe::cluster {
 
@@ -46,7 +47,7 @@ void due_key_search::add(due_key found) {
   };
   if (std::ranges::any_of(found.timers_ms, is_outdated))
     expects_outdated_ = found.needs_upkeep = true;
-  if (const auto key = keys_.entries().find(name); key && key->claim) {
+  if (const auto key = keys_.find(name); key && key->is_serving()) {
     if (key->claim->fencing >= found.fencing) return;
     key->claim->trusted_until = {};  // Another node has had the key since.
     found.needs_upkeep = true;

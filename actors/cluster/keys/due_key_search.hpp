@@ -2,15 +2,17 @@
 
 #include <string>
 
-#include "actors/cluster/keys/key_table.hpp"
+#include "actors/cluster/cluster_parts.hpp"
 
 namespace troupe::cluster {
+
+class stored_keys;
 
 /// Finds the stored keys of this node that have work in the near future, and passes them to `deliveries`.
 /// It repeats that, because a former owner may add work after the search that follows a change of the owners.
 class due_key_search {
  public:
-  due_key_search(cluster_parts parts, key_table& keys) : parts_(parts), keys_(keys) {}
+  due_key_search(cluster_parts parts, stored_keys& keys) : parts_(parts), keys_(keys) {}
 
   /// The next search begins as soon as possible.
   void hurry() noexcept { next_search_ = {}; }
@@ -26,7 +28,7 @@ class due_key_search {
   void add(due_key found);
 
   cluster_parts parts_;
-  key_table& keys_;
+  stored_keys& keys_;
   time_point next_search_;
   time_point next_page_;               // `time_point::max()` while one is read
   std::optional<std::string> cursor_;  // during a search

@@ -1,6 +1,6 @@
 #include "actors/cluster/keys/inherited_timers.hpp"
 
-#include "actors/cluster/keys/timer_schedule.hpp"
+#include "actors/cluster/keys/timer_encoding.hpp"
 
 namespace troupe::cluster {
 

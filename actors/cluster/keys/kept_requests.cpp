@@ -139,6 +139,12 @@ request_identity::request_identity(const wire::Call& call)
   request_hash = hash_of_message(call.payload(), max_depth);
 }
 
+std::array<request_identity::mark, 3> request_identity::marks() const {
+  return {sent.sequence() == 0 ? mark() : mark(sent.sender(), sent.sequence()),
+          mark(key_high, key_low),
+          sent.outbox().empty() ? mark() : mark(stable_hash(sent.outbox()), 0)};
+}
+
 std::string kept_requests::page::row_name() const {
   return concat(
       {is_large ? large_row_prefix : page_row_prefix, std::to_string(number % (full_pages + 1))});
@@ -356,13 +362,17 @@ void kept_requests::erase_responses() {
   }
 }
 
-key_rows kept_requests::record(const request_identity& identity, const wire::Reply& reply,
-                               std::int64_t now_ms, bool erases) {
-  key_rows rows;
+void kept_requests::forget_old(std::int64_t now_ms, key_rows& rows) {
   while (!pages_.empty() && pages_.front().written_ms < now_ms - retention.count()) {
     rows[pages_.front().row_name()] = "";
     pages_.erase(pages_.begin());
   }
+  trim_large(now_ms - retention.count(), rows);
+}
+
+void kept_requests::record(const request_identity& identity, const wire::Reply& reply,
+                           std::int64_t now_ms, bool erases, key_rows& rows) {
+  forget_old(now_ms, rows);
   const error problem = error_in(reply);
   const bool is_final = !problem || verdict_on(problem).is_kept;
   if (is_final && identity.sent.sequence() != 0) {
@@ -389,9 +399,12 @@ key_rows kept_requests::record(const request_identity& identity, const wire::Rep
     erase_responses();
     for (const page& erased : pages_) rows[erased.row_name()] = erased.row();
   }
+}
+
+void kept_requests::save(std::int64_t now_ms, key_rows& rows) {
+  forget_old(now_ms, rows);
   senders_.set_version(kept_requests_version);
   rows[senders_row] = senders_.SerializeAsString();
-  return rows;
 }
 
 std::size_t kept_requests::bytes() const {

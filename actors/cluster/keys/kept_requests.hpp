@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <optional>
 #include <string>
 #include <vector>
@@ -15,6 +16,10 @@ struct request_identity {
 
   /// Whether the request is a send that this error ends for good.
   [[nodiscard]] bool is_refused_send(const error& problem) const;
+
+  /// Two requests that share one of these must not be open at the same time. Missing ones are zeros.
+  using mark = std::pair<std::uint64_t, std::uint64_t>;
+  [[nodiscard]] std::array<mark, 3> marks() const;
 
   wire::Identity sent;
   bool has_dead_letters = false;  // Its sender keeps what is refused, which older releases do not.
@@ -56,10 +61,12 @@ class kept_requests {
   [[nodiscard]] std::optional<wire::Reply> find(const request_identity& identity) const;
   /// Whether the send must run. If not, only its row can say.
   [[nodiscard]] bool is_surely_new_send(const wire::Identity& identity) const;
-  /// Keeps a response or a refusal. Returns the rows to write, at least one. With `erases`, no response stays.
-  [[nodiscard]] key_rows record(const request_identity& identity, const wire::Reply& reply,
-                                std::int64_t now_ms, bool erases);
-  /// Tags the result of `record` with the time at which all rows of the key may be deleted.
+  /// Keeps a response or a refusal, and puts the rows to write into `rows`. With `erases`, no response stays.
+  void record(const request_identity& identity, const wire::Reply& reply, std::int64_t now_ms,
+              bool erases, key_rows& rows);
+  /// Completes these rows for a write. There is at least one then.
+  void save(std::int64_t now_ms, key_rows& rows);
+  /// Tags the result of `save` with the time at which all rows of the key may be deleted.
   void mark_as_vacant(key_rows& rows, std::int64_t now_ms) const;
   /// If the key has no rows, they may have expired. It then refuses retries that could be from before that.
   void allow_for_expiry(std::int64_t now_ms);
@@ -84,6 +91,7 @@ class kept_requests {
                                                                 const request_identity& identity);
   void add_large(const request_identity& identity, const wire::Reply& reply, std::int64_t now_ms,
                  key_rows& rows);
+  void forget_old(std::int64_t now_ms, key_rows& rows);
   /// Forgets those that were written earlier, or are beyond the limits.
   void trim_large(std::int64_t min_written_ms, key_rows& rows);
   void add_to_sender(const wire::Identity& identity, wire::KeptRequests::Request kept);

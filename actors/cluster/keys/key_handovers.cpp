@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "actors/cluster/keys/key_rows.hpp"
-#include "actors/cluster/keys/timer_schedule.hpp"
+#include "actors/cluster/keys/timer_encoding.hpp"
 
 namespace troupe::cluster {
 namespace {
@@ -32,16 +32,31 @@ void to_single_handover(wire::Call& call) {
 
 }  // namespace
 
+std::vector<wire::KeyHandover> take_handovers(wire::Call& call) {
+  std::vector<wire::KeyHandover> all(std::make_move_iterator(call.mutable_handovers()->begin()),
+                                     std::make_move_iterator(call.mutable_handovers()->end()));
+  if (!all.empty()) return all;
+  wire::KeyHandover& moved = all.emplace_back();
+  moved.set_key(call.key());
+  moved.set_state(call.payload());
+  moved.set_timers(call.handover_timers());
+  moved.set_version(call.handover_version());
+  moved.set_repeated(call.handover_repeated());
+  return all;
+}
+
 void key_handovers::keep_if(const std::function<bool(const std::string&)>& still_leaves) {
   std::erase_if(leaving_, std::not_fn(still_leaves));
 }
 
 void key_handovers::reset() {
   leaving_.clear();
+  displaced_.clear();
   ++resets_;
 }
 
-std::optional<wire::KeyHandover> key_handovers::read(const std::string& key, bool may_leave) {
+std::optional<wire::KeyHandover> key_handovers::read(const std::string& key, bool may_leave,
+                                                     bool makes_room) {
   std::optional<wire::KeyHandover> moved;
   const auto begin = [&](const key_record& record, key_admission& admission) {
     if (admission.is_on_its_way(key)) return;
@@ -49,7 +64,7 @@ std::optional<wire::KeyHandover> key_handovers::read(const std::string& key, boo
     moved->set_repeated(admission.begin_handover(key));
   };
   bool has_ended = false;
-  memory_->edit_now(key, [&](const key_record& record) {
+  const key_editor copy = [&](const key_record& record) {
     has_ended = !record.bytes;
     if (!record.bytes) return key_edit::remove;
     if (may_leave) memory_->with_admission(std::bind_front(begin, std::cref(record)));
@@ -58,8 +73,15 @@ std::optional<wire::KeyHandover> key_handovers::read(const std::string& key, boo
     moved->set_state(*record.bytes);
     moved->set_timers(encode_work(service_, timers_to_wire(record.timers, parts_.context)));
     moved->set_life(record.life);
-    return key_edit::none;
-  });
+    if (!makes_room) return key_edit::none;
+    displaced_.try_emplace(key, record);
+    return key_edit::remove;
+  };
+  if (const auto found = displaced_.find(key); found != displaced_.end()) {
+    copy(found->second);
+  } else {
+    memory_->edit_now(key, copy);
+  }
   if (has_ended) leaving_.erase(key);
   return moved;
 }
@@ -68,7 +90,8 @@ void key_handovers::add_to_batch(const std::string& key, bool needs_store,
                                  std::vector<batch>& batches) {
   const provider* const successor = owner_of(key, parts_.directory.find(service_)->owners);
   std::optional<wire::KeyHandover> moved =
-      read(key, successor != nullptr && (!needs_store || stores_keys(*successor)));
+      read(key, successor != nullptr && (!needs_store || stores_keys(*successor)),
+           successor != nullptr && successor->node->is_self && stores_keys(*successor));
   if (!moved || successor == nullptr) return;
   auto open = std::ranges::find_if(batches, [successor](const batch& each) {
     return each.call.handovers_size() > 0 && each.bytes < max_batch_bytes &&
@@ -130,7 +153,8 @@ void key_handovers::finish(const std::vector<std::string>& keys, const wire::Rep
   for (const std::string& key : keys) {
     const bool has_moved = reply.error_code().empty() && !refused.contains(key);
     if (has_moved) {
-      if (!memory_->edit_now(key, [](key_record&) { return key_edit::remove; }))
+      if (displaced_.erase(key) == 0 &&
+          !memory_->edit_now(key, [](key_record&) { return key_edit::remove; }))
         memory_->clear(key);
       leaving_.erase(key);
       parts_.context.count(event::key_moved);

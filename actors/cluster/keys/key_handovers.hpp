@@ -1,5 +1,6 @@
 #pragma once
 
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -10,7 +11,7 @@
 namespace troupe::cluster {
 
 /// Brings the keys in memory that belong to other nodes to their owners, in batches. A key leaves when it is idle, and stays
-/// here until its new owner has confirmed it.
+/// here until its new owner has confirmed it. One that this node itself will store leaves its place in the memory before.
 class key_handovers {
  public:
   /// With this many keys that wait, it needs no more.
@@ -44,7 +45,8 @@ class key_handovers {
   };
 
   /// `nullopt` if the key must wait, or has nothing to hand over.
-  [[nodiscard]] std::optional<wire::KeyHandover> read(const std::string& key, bool may_leave);
+  [[nodiscard]] std::optional<wire::KeyHandover> read(const std::string& key, bool may_leave,
+                                                      bool makes_room);
   void add_to_batch(const std::string& key, bool needs_store, std::vector<batch>& batches);
   void send(batch full);
   void finish(const std::vector<std::string>& keys, const wire::Reply& reply);
@@ -54,9 +56,13 @@ class key_handovers {
   const std::unique_ptr<key_memory>& memory_;
   const std::function<void()> on_progress_;
   std::set<std::string> leaving_;
-  std::size_t bytes_ = 0;  // under way
-  std::string last_key_;   // The keys take turns, so that one owner that fails holds up no other.
+  std::map<std::string, key_record> displaced_;  // those of them that have left the memory
+  std::size_t bytes_ = 0;                        // under way
+  std::string last_key_;  // The keys take turns, so that one owner that fails holds up no other.
   std::uint64_t resets_ = 0;
 };
+
+/// The keys that a handover brings. Older releases send one in a call.
+[[nodiscard]] std::vector<wire::KeyHandover> take_handovers(wire::Call& call);
 
 }  // namespace troupe::cluster

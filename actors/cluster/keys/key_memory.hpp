@@ -1,7 +1,8 @@
 #pragma once
 
 #include "actors/cluster/keys/key_admission.hpp"
-#include "actors/cluster/keys/key_set.hpp"
+#include "actors/cluster/keys/pending_entry.hpp"
+#include "actors/cluster/replies.hpp"
 
 namespace troupe::cluster {
 
@@ -9,8 +10,63 @@ namespace troupe::cluster {
 struct key_record {
   std::optional<std::string> bytes = {};
   detail::key_timers timers = {};
-  std::uint64_t version = 0;  // counts the changes of the state
-  std::uint64_t life = 0;     // see `Life`; 0 unless it is watched
+  std::uint64_t version = 0;          // counts the changes of the state
+  std::uint64_t life = 0;             // see `Life`; 0 unless it is watched
+  std::shared_ptr<void> worker = {};  // only for `loaded_key::use`
+};
+
+/// The request that has a key, and the requests that wait for it or for the key.
+struct key_waits {
+  std::uint64_t hold = 0;  // see `KeyHold.serial`; 0 if no request runs
+  std::vector<wire::KeyHold> waiters = {};
+};
+
+struct key_summary {
+  const std::string& name;
+  bool has_state = false;
+  bool is_stored = false;
+  std::size_t waiting = 0;
+  duration busy_time{0};
+  const detail::key_timers* timers = nullptr;  // null if it has none
+};
+using key_visitor = std::function<void(const key_summary&)>;
+/// Visits each key that is there all the time, and then calls its second argument, which may be at once.
+using key_scan = std::function<void(key_visitor, std::function<void()>)>;
+using work_filter = std::function<bool(const pending_entry&, bool is_stored)>;
+
+/// How a message has left a stored key.
+struct key_turn {
+  bool holds_key = false;     // until `loaded_key::release`
+  bool was_released = false;  // by its handler
+  key_state changed = {};     // It has no bytes after a failure.
+  bool goes_on = false;       // It has just released the key, and its reply is yet to come.
+};
+using turn_callback = std::function<void(wire::Reply&&, key_turn&&)>;
+
+/// A stored key in the memory of this node, for one claim. Its end fails the output that no `confirm` has let out.
+/// Only `confirm` may call back before it returns.
+class loaded_key : public interface {
+ public:
+  /// The reply is `misrouted` if the memory has lost the key before its turn.
+  virtual void call(arriving_call&& arriving, turn_callback done) = 0;
+  /// Its next timer gets a turn, and then `key_load::on_timer_end` is called. It and `use` return false if the key is lost.
+  [[nodiscard]] virtual bool ring() = 0;
+  /// Takes the key between two messages and soon, until `release`. `done` gets false if it is lost.
+  virtual void hold(std::function<void(bool)> done) = 0;
+  /// Calls the function while the key is locked. It may change the record only while the key is held.
+  [[nodiscard]] virtual bool use(const std::function<void(key_record&)>& function) = 0;
+  virtual void release() = 0;
+  /// The key is lost from now on, and its messages end. Its destructor does the same.
+  virtual void clear() = 0;
+  /// The store has this version. What handlers have sent on it leaves before `done` is called.
+  virtual void confirm(std::uint64_t version, std::function<void()> done) = 0;
+};
+
+struct key_load {
+  key_record record;
+  std::function<void(bool)> done;  // It gets false if a key in memory has the name.
+  std::function<void(std::uint32_t attempts, bool has_reason)> on_due_timer;
+  turn_callback on_timer_end;  // Unless it holds the key, no timer was due.
 };
 
 enum class key_edit : std::uint8_t {
@@ -40,7 +96,8 @@ struct key_slice {
 };
 
 /// The keys of one service in the memory of this node. They have their mailboxes and timers, and need the cluster only to
-/// learn which of them may run.
+/// learn which of them may run, and for commits. A function that takes the name of a key does not see a stored one, but for
+/// those about waiters.
 class key_memory : public interface {
  public:
   /// The reply is `misrouted` unless the key is admitted. This and `edit_in_turn` call `done` after they have returned.
@@ -51,6 +108,8 @@ class key_memory : public interface {
                             std::function<void(bool)> done) = 0;
   /// Returns false if the key is busy. If that is about to move, its waiting sends get little more time.
   virtual bool edit_now(const std::string& key, const key_editor& edit) = 0;
+  [[nodiscard]] virtual std::unique_ptr<loaded_key> load(const std::string& key,
+                                                         key_load stored) = 0;
   /// `use` must not use this object.
   virtual void with_admission(const std::function<void(key_admission&)>& use) = 0;
   /// Keys that were admitted must ask again.
@@ -65,12 +124,13 @@ class key_memory : public interface {
   /// `nullopt` if it has no state.
   [[nodiscard]] virtual std::optional<std::uint64_t> version_of(const std::string& key) = 0;
   [[nodiscard]] virtual detail::key_timers timers_of(const std::string& key) = 0;
+  /// Without the stored ones.
   [[nodiscard]] virtual std::size_t size() = 0;
   /// `visit` must not use this object.
   virtual void for_each(key_slice slice, const key_visitor& visit) = 0;
 
-  /// See these two of `key_set`.
   [[nodiscard]] virtual key_waits waits_at(const std::string& /*key*/) { return {}; }
+  /// Fails the call that waits at the key for this request. Returns false if there is none.
   virtual bool reject_waiter(const std::string& /*key*/, const wire::KeyHold& /*waiter*/,
                              const error& /*reason*/) {
     return false;
@@ -81,5 +141,17 @@ class key_memory : public interface {
   /// `read` is called soon after a key was wanted, or has got a waiter.
   virtual void call_at_urgent_news(std::function<void()> read) = 0;
 };
+
+[[nodiscard]] inline bool is_same_hold(const wire::KeyHold& a, const wire::KeyHold& b) {
+  return a.serial() == b.serial() && a.key() == b.key() && a.service() == b.service();
+}
+
+[[nodiscard]] inline error moving_key() {
+  return {errc::unavailable, "the key is on its way to another node"};
+}
+
+[[nodiscard]] inline bool is_failure_of_key(const error& problem) {
+  return problem && verdict_on(problem).counts_against != blame::nobody;
+}
 
 }  // namespace troupe::cluster

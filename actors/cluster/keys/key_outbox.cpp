@@ -264,8 +264,9 @@ error key_outbox::refill_from(backlog& queue, const std::vector<std::string>& na
   for (; has_backlog_rows(queue); queue.set_first(queue.first() + 1)) {
     const std::string name = backlog_row(queue.id(), queue.first());
     if (!std::ranges::binary_search(names, name)) break;
-    const auto row = rows.find(name);
-    if (row == rows.end()) continue;  // An operator has dropped it.
+    const key_rows& source = added_rows_.contains(name) ? added_rows_ : rows;
+    const auto row = source.find(name);
+    if (row == source.end()) continue;  // An operator has dropped it.
     const auto parked = decode_parked(row->second);
     if (!parked) return parked.error();
     const send& request = parked->send();
@@ -325,6 +326,18 @@ std::vector<key_outbox::receiver*> key_outbox::free_receivers() {
     if (!target.is_open && !target.window.empty() &&
         target.window.front().commit <= confirmed_commits_)
       found.push_back(&target);
+  }
+  return found;
+}
+
+std::vector<const key_outbox::send*> key_outbox::next_sends(const receiver& target,
+                                                            std::size_t max_count) const {
+  std::vector<const send*> found;
+  for (const waiting_send& each : target.window) {
+    if (found.size() == max_count || each.commit > confirmed_commits_ ||
+        each.request.epoch() != target.first().epoch())
+      break;
+    found.push_back(&each.request);
   }
   return found;
 }

@@ -34,6 +34,7 @@ class key_outbox {
   struct receiver {
     std::list<waiting_send> window = {};
     backlog rest = {};
+    std::size_t batch_size = SIZE_MAX;  // of its next attempt, at most
     // These are about the first send.
     time_point retry = {};
     std::uint32_t failures = 0;
@@ -66,7 +67,7 @@ class key_outbox {
 
   /// The names of the next rows of those backlogs that can move on.
   [[nodiscard]] std::vector<std::string> rows_to_read(window_size room) const;
-  /// Takes what the store has of these. After an error the outbox must be read anew.
+  /// Takes what the store has of these, which no write may have changed since the read began. After an error the outbox must be read anew.
   [[nodiscard]] error refill(const std::vector<std::string>& names, const key_rows& rows,
                              window_size room);
 
@@ -79,6 +80,9 @@ class key_outbox {
 
   /// Those whose first send may leave at their time. They are valid until the next change.
   [[nodiscard]] std::vector<receiver*> free_receivers();
+  /// For one of these: its first send, and those that may leave with it.
+  [[nodiscard]] std::vector<const send*> next_sends(const receiver& target,
+                                                    std::size_t max_count) const;
   /// Returns null unless the first send of that receiver has this position.
   [[nodiscard]] receiver* find(const address& target, std::uint64_t position);
 

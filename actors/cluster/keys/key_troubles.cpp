@@ -24,7 +24,7 @@ error circle_error(const wire::Order& search) {
 
 }  // namespace
 
-void key_troubles::begin_search(key_set& keys, const std::string& key,
+void key_troubles::begin_search(key_memory& keys, const std::string& key,
                                 const wire::KeyHold& waiter) {
   const std::uint64_t hold = keys.waits_at(key).hold;
   if (hold == 0) return;
@@ -48,7 +48,7 @@ void key_troubles::send_search(wire::Order search, const wire::KeyHold& next) {
 }
 
 // Edge chasing, from a key to those that wait for it (Chandy, Misra, Haas, "Distributed Deadlock Detection", 1983).
-void key_troubles::find_circle(key_set& keys, const wire::Order& search) {
+void key_troubles::find_circle(key_memory& keys, const wire::Order& search) {
   const wire::KeyHold& last = *search.path().rbegin();
   const key_waits waits = keys.waits_at(last.key());
   if (waits.hold != last.serial()) return;
@@ -83,7 +83,7 @@ void key_troubles::forget_old_failures() {
   });
 }
 
-void key_troubles::find_worst(key_set& keys, std::size_t count,
+void key_troubles::find_worst(const key_scan& scan, std::size_t count,
                               std::function<void(std::vector<key_report>)> done) const {
   struct ranking {
     std::size_t count = 0;
@@ -101,7 +101,7 @@ void key_troubles::find_worst(key_set& keys, std::size_t count,
     }
   };
   const auto found = std::make_shared<ranking>(ranking{count, failing_});
-  keys.scan(
+  scan(
       [found](const key_summary& key) {
         auto failed = found->unlisted.extract(key.name);
         key_report report = failed ? std::move(failed.mapped()) : key_report{key.name};

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "actors/cluster/cluster_parts.hpp"
-#include "actors/cluster/keys/key_set.hpp"
+#include "actors/cluster/keys/key_memory.hpp"
 
 namespace troupe::cluster {
 
@@ -28,12 +28,12 @@ class key_troubles {
   void forget(const std::string& key) { failing_.erase(key); }
   void forget_old_failures();
   /// By their failures and waiting requests, and then by their busy time.
-  void find_worst(key_set& keys, std::size_t count,
+  void find_worst(const key_scan& scan, std::size_t count,
                   std::function<void(std::vector<key_report>)> done) const;
 
   /// For a call that waits for the key, while the request `waiter` waits for that call.
-  void begin_search(key_set& keys, const std::string& key, const wire::KeyHold& waiter);
-  void find_circle(key_set& keys, const wire::Order& search);
+  void begin_search(key_memory& keys, const std::string& key, const wire::KeyHold& waiter);
+  void find_circle(key_memory& keys, const wire::Order& search);
 
  private:
   void send_search(wire::Order search, const wire::KeyHold& next);

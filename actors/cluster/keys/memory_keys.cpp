@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "actors/cluster/keys/key_rows.hpp"
+#include "actors/cluster/keys/timer_encoding.hpp"
 #include "actors/cluster/keys/timer_rules.hpp"
-#include "actors/cluster/keys/timer_schedule.hpp"
 
 namespace troupe::cluster {
 namespace {
@@ -118,7 +118,7 @@ void memory_keys::execute_order(const std::string& name, const wire::Order& orde
 void memory_keys::forget_work(const work_filter& is_chosen, std::function<void()> done) {
   if (!has_timers_) return done();
   const auto orders = std::make_shared<std::map<std::string, wire::Order>>();
-  scan(
+  scanner(0)(
       [this, orders, is_chosen](const key_summary& key) {
         if (key.timers == nullptr) return;
         for (const auto& [name, timer] : *key.timers) {
@@ -136,13 +136,34 @@ void memory_keys::forget_work(const work_filter& is_chosen, std::function<void()
       });
 }
 
-key_slice memory_keys::first_slice() const {
-  return {.count = static_cast<std::uint32_t>(std::bit_ceil(size() / keys_in_slice + 1))};
+key_slice memory_keys::first_slice(std::size_t stored) const {
+  return {.count =
+              static_cast<std::uint32_t>(std::bit_ceil((size() + stored) / keys_in_slice + 1))};
 }
 
-void memory_keys::scan(key_visitor visit, std::function<void()> done) {
-  scans_.push_back({first_slice(), std::move(visit), std::move(done)});
-  scan_slice();
+key_scan memory_keys::scanner(std::size_t stored) {
+  return [this, stored](key_visitor visit, std::function<void()> done) {
+    scans_.push_back({first_slice(stored), std::move(visit), std::move(done)});
+    scan_slice();
+  };
+}
+
+void memory_keys::list(const wire::Call& call, std::size_t stored, reply_callback done) {
+  const std::size_t limit = std::clamp<std::size_t>(call.order().limit(), 1, 1000);
+  const auto names = std::make_shared<std::set<std::string>>();
+  scanner(stored)(
+      [names, after = call.key(), limit](const key_summary& key) {
+        if (!key.has_state || key.name <= after ||
+            (names->size() == limit && key.name > *names->rbegin()))
+          return;
+        names->insert(key.name);
+        if (names->size() > limit) names->erase(std::prev(names->end()));
+      },
+      [names, done = std::move(done)] {
+        wire::Reply reply;
+        for (const std::string& name : *names) reply.add_keys(name);
+        done(std::move(reply));
+      });
 }
 
 void memory_keys::scan_slice() {
@@ -175,7 +196,7 @@ void memory_keys::read_news() {
     if (news.has_failed_timer) troubled_.insert(name);
     if (!news.log_event.empty())
       parts_.context.log.warn(news.log_event, {{"service", service_}, {"reason", news.reason}});
-    for (const wire::KeyHold& waiter : news.waiters) troubles_.begin_search(*this, name, waiter);
+    for (const wire::KeyHold& waiter : news.waiters) troubles_.begin_search(*memory_, name, waiter);
   }
   review_troubled(2 * (troubled_.size() - troubled_before));
 }
@@ -362,7 +383,9 @@ void memory_keys::begin_search() {
 void memory_keys::search_slice() {
   if (!search_) return;
   std::vector<std::string> names;
-  memory_->for_each(*search_, [&](const key_summary& key) { names.push_back(key.name); });
+  memory_->for_each(*search_, [&](const key_summary& key) {
+    if (!key.is_stored) names.push_back(key.name);
+  });
   if (++search_->index == search_->count) search_.reset();
   for (std::string& name : names) {
     if (is_discarding_) {

@@ -13,7 +13,7 @@
 namespace troupe::cluster {
 
 /// What a cluster adds to keys whose only copy is in memory: it decides which of them run on this node, and moves the others.
-/// Their messages and timers are the matter of the `key_memory`.
+/// Their messages and timers are the matter of the `key_memory`. It owns that, and so also finds the troubles of stored keys.
 ///
 /// When the owners change, each node hands over the keys that are no longer its own, and then announces that it has
 /// settled. A node begins a new key only when all others have settled or have said that they lack it (`key_fetches`), so a
@@ -23,12 +23,14 @@ namespace troupe::cluster {
 ///
 /// If another member stores the keys, this one hands all over and then stores, too. If that member is lost meanwhile,
 /// this one stores at once, and hands the rest over to the new owners, of which it is one.
-class memory_keys final : public key_set {
+class memory_keys {
  public:
   memory_keys(cluster_parts parts, const std::string& service, absences& witnesses);
-  ~memory_keys() override { close(); }
+  ~memory_keys() { close(); }
+  memory_keys(const memory_keys&) = delete;
+  memory_keys& operator=(const memory_keys&) = delete;
 
-  /// Replaces the former one, whose keys end. It is null if the service stores its keys.
+  /// Replaces the former one, whose keys end.
   void set_memory(std::unique_ptr<key_memory> memory, bool has_timers);
   /// Learns what messages have done.
   void read_news();
@@ -57,17 +59,18 @@ class memory_keys final : public key_set {
   }
   [[nodiscard]] std::size_t size() const;
 
-  void submit(arriving_call&& arriving, reply_callback done) override;
-  void forget_work(const work_filter& is_chosen, std::function<void()> done) override;
-  void scan(key_visitor visit, std::function<void()> done) override;
-  [[nodiscard]] key_waits waits_at(const std::string& key) override {
-    return memory_ ? memory_->waits_at(key) : key_waits();
-  }
-  bool reject_waiter(const std::string& key, const wire::KeyHold& waiter,
-                     const error& reason) override {
-    return memory_ && memory_->reject_waiter(key, waiter, reason);
-  }
-  [[nodiscard]] key_troubles& troubles() override { return troubles_; }
+  /// For a message, a handover, or an order about the key of the call. May call `done` before it returns.
+  void submit(arriving_call&& arriving, reply_callback done);
+  /// For an erasure: drops the chosen timers. May call `done` before it returns.
+  void forget_work(const work_filter& is_chosen, std::function<void()> done);
+
+  // These include the stored keys, of which there are `stored` in the memory.
+  [[nodiscard]] key_scan scanner(std::size_t stored);
+  /// Executes LIST_KEYS.
+  void list(const wire::Call& call, std::size_t stored, reply_callback done);
+  /// Null while the node does not run the service.
+  [[nodiscard]] key_memory* memory() const noexcept { return memory_.get(); }
+  [[nodiscard]] key_troubles& troubles() noexcept { return troubles_; }
 
  private:
   struct open_scan {
@@ -87,7 +90,7 @@ class memory_keys final : public key_set {
   void close();
   void continue_check();
   void discard_all();
-  [[nodiscard]] key_slice first_slice() const;
+  [[nodiscard]] key_slice first_slice(std::size_t stored = 0) const;
   void scan_slice();
   void begin_search();
   void search_slice();

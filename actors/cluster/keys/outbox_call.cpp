@@ -45,6 +45,37 @@ result<provider> find_receiver_of(service_directory& directory, const wire::KeyT
   return *receiver;
 }
 
+// Any other receiver would get a whole batch again after a lost reply.
+std::size_t count_for_batch(const cluster_parts& parts, const wire::Offer& receiver,
+                            std::span<const wire::KeyTimers::Send* const> sends) {
+  if (receiver.kind() != wire::Offer::KEYED_IN_STORE ||
+      !std::ranges::all_of(parts.directory.find(receiver.service())->providers,
+                           &wire::Offer::knows_send_batches, &provider::offer))
+    return 1;
+  const std::size_t max_bytes =
+      std::min<std::size_t>(max_bytes_of_sends, parts.context.settings.message_limit_bytes / 4);
+  std::size_t count = 0;
+  for (std::size_t bytes = 0; count < sends.size(); ++count) {
+    const wire::KeyTimers::Send& send = *sends[count];
+    bytes += send.request().size() + send.type().size() + bytes_of_send_ids;
+    if (bytes > max_bytes || (send.type() != sends[0]->type() && !takes_named_messages(receiver)))
+      break;
+  }
+  return std::max<std::size_t>(count, 1);
+}
+
+void add_batch(wire::Call& call, const wire::Offer& receiver,
+               std::span<const wire::KeyTimers::Send* const> sends, rng& random) {
+  wire::SendBatch& batch = *call.mutable_batch();
+  batch.set_signature(call.signature());
+  call.set_signature("sends");
+  for (const wire::KeyTimers::Send* send : sends) {
+    add_send(batch, {.payload = payload_for(receiver, *send), .request_id = random() | 1U});
+    batch.add_outbox_positions(send->position());
+    batch.add_outbox_depths(send->depth());
+  }
+}
+
 }  // namespace
 
 std::string outbox_name_of(const std::string& lease) {
@@ -53,18 +84,25 @@ std::string outbox_name_of(const std::string& lease) {
 }
 
 outbox_call make_outbox_call(const cluster_parts& parts, const std::string& service,
-                             const std::string& key, const wire::KeyTimers::Send& send) {
+                             const std::string& key,
+                             std::span<const wire::KeyTimers::Send* const> sends) {
+  const wire::KeyTimers::Send& send = *sends.front();
   const result<provider> receiver = find_receiver_of(parts.directory, send);
   if (!receiver) return {.problem = receiver.error()};
   outbox_call prepared{
-      .deadline = time_limit(std::chrono::milliseconds(receiver->offer->deadline_ms())).value};
+      .deadline = time_limit(std::chrono::milliseconds(receiver->offer->deadline_ms())).value,
+      .count = sends.size() == 1 ? 1 : count_for_batch(parts, *receiver->offer, sends)};
   wire::Call& call = prepared.call;
   call.set_service(send.service());
   call.set_signature(receiver->offer->signature());
   call.set_key(send.key());
-  call.set_payload(payload_for(*receiver->offer, send));
   call.set_caller(service);
-  call.set_request_id(parts.context.random() | 1U);
+  if (prepared.count > 1) {
+    add_batch(call, *receiver->offer, sends.first(prepared.count), parts.context.random);
+  } else {
+    call.set_payload(payload_for(*receiver->offer, send));
+    call.set_request_id(parts.context.random() | 1U);
+  }
   wire::Identity& identity = *call.mutable_identity();
   identity.set_outbox(outbox_name_of(lease_of(service, key)));
   identity.set_outbox_position(send.position());

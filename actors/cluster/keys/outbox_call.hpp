@@ -1,10 +1,11 @@
 #pragma once
 
+#include <span>
 #include <string>
 
 #include "actors/cluster/cluster_parts.hpp"
 
-// How a send travels to its receiver, and what the reply means.
+// How sends travel to their receiver, and what the reply means.
 
 namespace troupe::cluster {
 
@@ -18,13 +19,14 @@ struct outbox_call {
   error problem = {};  // There is no call then.
   wire::Call call = {};
   receiver_kind receiver = receiver_kind::plain;
-  duration deadline{0};  // of the receiving service, if it has told it
+  duration deadline{0};   // of the receiving service, if it has told it
+  std::size_t count = 1;  // of the sends that it brings
 };
 
-/// For a send of this key of this service.
+/// For the next sends of this key of this service to one receiver. It takes the first, and those behind it that fit.
 [[nodiscard]] outbox_call make_outbox_call(const cluster_parts& parts, const std::string& service,
                                            const std::string& key,
-                                           const wire::KeyTimers::Send& send);
+                                           std::span<const wire::KeyTimers::Send* const> sends);
 /// The name by which receivers know the outbox of the key with this lease.
 [[nodiscard]] std::string outbox_name_of(const std::string& lease);
 

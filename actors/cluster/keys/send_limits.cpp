@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include "messages/failure_rules.hpp"
+
 namespace troupe::cluster {
 namespace {
 
@@ -25,6 +27,17 @@ error full_outbox(const key_outbox& outbox, std::string text) {
 }
 
 }  // namespace
+
+error check_state_size(const key_state& state, std::size_t other_bytes,
+                       const cluster_section& settings) {
+  constexpr std::size_t bytes_per_timer = 9;  // The least that its encoding adds.
+  std::size_t bytes = state.bytes->size() + other_bytes;
+  for (const auto& [name, timer] : state.timers)
+    bytes += name.size() + timer.request.size() + bytes_per_timer;
+  for (const detail::key_send& send : state.sends) bytes += send.key.size() + send.request.size();
+  if (bytes <= settings.message_limit_bytes / 2) return {};
+  return {errc::too_large, "the state of the key would exceed half of cluster.message_limit_bytes"};
+}
 
 error send_limits::check(const key_outbox& outbox, const key_state& state) const {
   if (state.sends.empty()) return {};

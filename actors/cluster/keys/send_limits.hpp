@@ -1,6 +1,7 @@
 #pragma once
 
-#include "actors/cluster/keys/key_table.hpp"
+#include "actors/cluster/keys/key_limits.hpp"
+#include "actors/cluster/keys/key_outbox.hpp"
 
 namespace troupe::cluster {
 

@@ -1,110 +1,112 @@
 #include "actors/cluster/keys/stored_keys.hpp"
 
-#include "actors/cluster/keys/timer_rules.hpp"
-
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
 #include <utility>
 
 #include "actors/cluster/keys/key_lease.hpp"
+#include "actors/cluster/keys/key_orders.hpp"
+#include "actors/cluster/keys/timer_encoding.hpp"
 #include "actors/cluster/store_watch.hpp"
 
 namespace troupe::cluster {
 namespace {
 
-// A former owner must not repeat a send after the rows by which its receiver knows it have expired.
-constexpr duration claim_trust_time = vacant_key_retention / 6;
-
-// Callers must be able to tell a slow store from a slow handler.
-error as_error_of_store(error reason) {
-  if (reason.code == errc::deadline_exceeded)
-    reason = {errc::unavailable, "the store did not respond in time"};
-  if (verdict_on(reason).is_final)
-    reason.code = errc::unavailable;  // It is no word on the request.
-  reason.may_have_run = true;
-  return caused_by(failure_cause::store, std::move(reason));
+error over_limit(std::string text, duration retry_after = {}) {
+  return caused_by(failure_cause::limit, {errc::overloaded, std::move(text), retry_after});
 }
 
-wire::Reply unconfirmed_by_store(const error& reason) {
-  wire::Reply reply = failure(as_error_of_store(reason));
-  reply.set_commit_unknown(true);
-  return reply;
-}
-
-const char* reason_for_fence(std::uint64_t generation, const cluster_context& context) {
-  return generation == context.store_generation
-             ? "another node has claimed the key during the request"
-             : new_generation_text;
-}
-
-store_request write_without_state() {
-  return {.kind = store_request::action::write_key, .keeps_state = true};
-}
-
-bool stems_from_pending_work(const waiting_request& request) {
+request_ptr request_for(arriving_call&& arriving, reply_callback done) {
   using source = detail::call_origin::kind;
-  const source origin = origin_in(request.call).source;
-  return request.kind != turn_kind::call || origin == source::timer || origin == source::outbox;
+  const source origin = origin_in(arriving.call).source;
+  request_identity identity(arriving.call);
+  return std::make_shared<stored_request>(
+      stored_request{.arrived = std::move(arriving),
+                     .done = std::move(done),
+                     .identity = std::move(identity),
+                     .is_accepted = origin == source::timer || origin == source::outbox,
+                     .is_background = origin != source::caller});
 }
 
-bool has_unsaved_work(const key_entry& key) { return key.claim && key.claim->outbox.has_changes(); }
-
-// A retry of the runtime may read again, but the other identities must be recorded.
-bool needs_no_commit(const key_entry& key, const key_state& after, const wire::Identity& identity) {
-  const auto is_same_timer = [](const auto& a, const auto& b) {
-    return a.first == b.first && a.second.due == b.second.due &&
-           a.second.request == b.second.request && a.second.period == b.second.period;
-  };
-  return after.was_only_read && after.is_unchanged && key.state.bytes && after.sends.empty() &&
-         identity.outbox().empty() && identity.idempotency_key().empty() &&
-         std::ranges::equal(after.timers, key.state.timers, is_same_timer);
+bool may_shed(const stored_request& request) {
+  return request.kind == turn_kind::call && request.arrived.call.priority() != wire::Call::URGENT;
 }
 
-void save_work_of(key_entry& key, const std::string& service, const cluster_context& context,
-                  store_request& write) {
-  key_claim& claimed = *key.claim;
-  std::string row =
-      claimed.outbox.save(service, claimed.inherited.to_wire(key.state.timers, context), write);
-  if (row.empty() && !key.state.bytes)
-    claimed.requests.mark_as_vacant(write.rows, context.wall_clock_ms());
-  if (std::exchange(claimed.has_work_row, !row.empty()) || !row.empty())
-    write.timers = std::move(row);
+bool has_open_twin(const stored_key& key, const stored_request& request) {
+  return !request.arrived.follows_accepted &&
+         std::ranges::any_of(request.identity.marks(),
+                             [&](const auto& mark) { return key.open_marks.contains(mark); });
 }
 
-// One row stays, because only a written row is fenced. The rows of a key without a state may be changed by a sweep.
-void leave_out_unchanged_rows(key_entry& key, store_request& write) {
-  key_claim& claimed = *key.claim;
-  const bool has_new_work = !write.timers || claimed.work_row.replace(*write.timers);
-  const bool has_new_senders =
-      claimed.senders_row.replace(write.rows.at(kept_requests::senders_row));
-  if (!key.state.bytes) return;
-  if (!has_new_work) write.timers.reset();
-  if (!has_new_senders && (!write.keeps_state || write.timers || write.rows.size() > 1))
-    write.rows.erase(kept_requests::senders_row);
+bool is_vacant(const stored_key& key) {
+  return key.is_serving() && !key.is_busy() && !key.claim->has_state && key.claim->outbox.is_idle();
+}
+
+std::vector<pending_entry> work_in_memory_of(const std::string& service, const stored_key& key,
+                                             const cluster_context& context) {
+  std::vector<pending_entry> entries;
+  if (!key.is_serving()) return entries;
+  detail::key_timers timers;
+  std::ignore = key.memory->use([&](const key_record& record) { timers = record.timers; });
+  for (const auto& [name, timer] : timers)
+    entries.push_back(entry_of(service, key.name, timer_to_wire(name, timer, context)));
+  for (const auto& [address, target] : key.claim->outbox.receivers()) {
+    for (const auto& each : target.window)
+      entries.push_back(entry_of(service, key.name, each.request));
+  }
+  return entries;
 }
 
 }  // namespace
 
+stored_keys::stored_keys(cluster_parts parts, std::string service, const call_slots& slots,
+                         memory_keys& in_memory)
+    : parts_(parts), service_(std::move(service)), slots_(slots), in_memory_(in_memory) {}
+
+// A key may outlive this object in a callback, but its memory and the callbacks of its requests must not.
+stored_keys::~stored_keys() {
+  for (const key_ptr& key : by_use_) *key = {};
+}
+
+void stored_keys::configure(key_limits limits) {
+  drop_all();
+  limits_ = std::move(limits);
+}
+
+bool stored_keys::owns(const std::string& key) const {
+  const auto* placement = parts_.directory.find(service_);
+  const provider* found = placement == nullptr ? nullptr : owner_of(key, placement->owners);
+  return found != nullptr && found->node->is_self && stores_keys(*found);
+}
+
+bool stored_keys::others_have_settled() const {
+  const auto* placement = parts_.directory.find(service_);
+  return placement != nullptr && placement->others_have_settled;
+}
+
+error stored_keys::check_owner(const stored_key& key) const {
+  return owns(key.name) ? parts_.members.check_writing() : moving_key();
+}
+
 key_outbox::window_size stored_keys::outbox_window() const {
+  const std::size_t max_bytes = parts_.context.settings.message_limit_bytes;
   // `send_limits` keeps a key below these bytes, so no backlog begins.
-  if (has_older_member_)
-    return {SIZE_MAX, 4 * std::size_t{parts().context.settings.message_limit_bytes}};
+  if (has_older_member_) return {SIZE_MAX, 4 * max_bytes};
   constexpr std::uint32_t min_sends = 64;
-  return {std::max(limits().max_outbox, min_sends),
-          parts().context.settings.message_limit_bytes / 2};
+  return {std::max(limits_.max_outbox, min_sends), max_bytes / 2};
 }
 
 void stored_keys::apply_placement(bool has_older_member) {
   if (!std::exchange(has_older_member_, has_older_member) && has_older_member) {
-    for (const entry_ptr& key : entries().by_use) work().review(*key);  // Their backlogs return.
+    for (const key_ptr& key : by_use_) deliveries_.review(*key);  // Their backlogs return.
   }
-  const auto* placement = parts().directory.find(service());
+  const auto* placement = parts_.directory.find(service_);
   const std::uint64_t hash = placement == nullptr ? 0 : placement->hash;
   if (std::exchange(placement_hash_, hash) == hash) return;
   search_.hurry();
-  if (parts().context.clock.knows_outdated_scale()) search_.find_outdated_timers();
-  for (const entry_ptr& key : entries().copy()) {
+  if (parts_.context.clock.knows_outdated_scale()) search_.find_outdated_timers();
+  for (const key_ptr& key : std::vector(by_use_.begin(), by_use_.end())) {
     if (!owns(key->name)) advance(key);
   }
 }
@@ -114,417 +116,366 @@ void stored_keys::forget_all() {
   search_.hurry();
 }
 
+void stored_keys::forget_work(const work_filter& is_chosen) {
+  for (const key_ptr& key : std::vector(by_use_.begin(), by_use_.end())) {
+    bool has_chosen = false;
+    for (const pending_entry& entry : work_in_memory_of(service_, *key, parts_.context))
+      has_chosen |= is_chosen(entry, true);
+    if (!has_chosen) continue;
+    drop(key);
+    deliveries_.review_later(key->name);
+  }
+}
+
 void stored_keys::apply_clock() {
-  for (const entry_ptr& key : entries().by_use) {
-    if (!key->state.timers.empty()) work().add(key->name, {.lease = {}, .needs_upkeep = true});
+  for (const key_ptr& key : by_use_) {
+    if (key->is_serving() && key->claim->has_work_row)
+      deliveries_.add(key->name, {.lease = {}, .needs_upkeep = true});
   }
   search_.find_outdated_timers();
 }
 
 void stored_keys::tick() {
   constexpr std::size_t max_kept_bytes = 256U << 20U;
-  const auto is_idle = [this](const key_entry& key) {
-    return limits().idle_time > duration{0} && !key.is_delivering() &&
-           parts().context.now - key.used >= limits().idle_time;
+  const auto is_idle = [this](const stored_key& key) {
+    return limits_.idle_time > duration{0} && !key.is_delivering() &&
+           parts_.context.now - key.used >= limits_.idle_time;
   };
-  const auto& by_use = entries().by_use;
-  while (!by_use.empty() && !by_use.front()->is_busy &&
-         (kept_bytes_ > max_kept_bytes || is_idle(*by_use.front())))
-    drop(by_use.front());
-  troubles().forget_old_failures();
+  while (!by_use_.empty() && !least_used().is_busy() &&
+         (kept_bytes_ > max_kept_bytes || is_idle(least_used())))
+    drop(by_use_.front());
   search_.tick();
-  work().tick();
+  deliveries_.tick();
 }
 
-error stored_keys::check_serving(const key_entry& key) {
-  if (!owns(key.name)) return moving_key();
-  if (auto problem = parts().members.check_writing()) return problem;
-  const bool gets_state =
-      !key.claim || (!key.waiting.empty() && key.waiting.front().call.handovers_size() > 0);
-  return gets_state || key.state.bytes || others_have_settled() ? error{} : moving_key();
+void stored_keys::count_kept_bytes(stored_key& key) {
+  kept_bytes_ -= std::exchange(key.counted_bytes,
+                               key.claim->requests.bytes() + key.claim->outbox.window_bytes());
+  kept_bytes_ += key.counted_bytes;
 }
 
-void stored_keys::drop_unless_needed(const entry_ptr& key) {
-  const bool has_content = key->state.bytes || key->state.worker || !key->state.timers.empty() ||
-                           (key->claim && !key->claim->outbox.is_idle());
-  if (!has_content || check_serving(*key)) drop(key);
+key_ptr stored_keys::find(std::string_view name) const {
+  const auto found = by_name_.find(name);
+  return found == by_name_.end() ? nullptr : found->second;
 }
 
-void stored_keys::on_drop(key_entry& key) { end_claim(key); }
-
-void stored_keys::count_kept_bytes(key_claim& claimed) {
-  kept_bytes_ -= std::exchange(claimed.counted_bytes,
-                               claimed.requests.bytes() + claimed.outbox.window_bytes());
-  kept_bytes_ += claimed.counted_bytes;
+key_ptr stored_keys::use(const std::string& name, bool ignores_limit) {
+  key_ptr key = find(name);
+  // The lease of a vacant key may have expired.
+  if (key && is_vacant(*key) && parts_.context.now >= key->claim->trusted_until)
+    drop(std::exchange(key, nullptr));
+  if (!key) {
+    const bool is_full = size() >= limits_.max_keys;
+    if (is_full && !least_used().is_busy()) {
+      drop(by_use_.front());
+    } else if (is_full && !ignores_limit) {
+      return nullptr;
+    }
+    key = std::make_shared<stored_key>(stored_key{name});
+    key->position = by_use_.insert(by_use_.end(), key);
+    by_name_.emplace(key->name, key);
+  }
+  by_use_.splice(by_use_.end(), by_use_, key->position);
+  key->used = parts_.context.now;
+  return key;
 }
 
-void stored_keys::end_claim(key_entry& key) {
-  if (key.claim) kept_bytes_ -= key.claim->counted_bytes;
-  key.claim.reset();
-  key.state = {};
+void stored_keys::drop_all() {
+  while (!by_use_.empty()) drop(by_use_.front());
 }
 
-error stored_keys::load(key_entry& key, store_response stored, time_point start) {
-  const cluster_context& context = parts().context;
-  const auto pending = decode_work(stored.rows["timers"]);
-  if (!pending) return pending.error();
-  auto requests = kept_requests::read(stored.rows);
-  if (!requests) return requests.error();
-  if (stored.fencing > 1) requests->allow_for_expiry(context.wall_clock_ms());
-  key.state = {.bytes = std::move(stored.value), .timers = timers_from_wire(*pending, context)};
-  key.claim = std::make_unique<key_claim>(key_claim{
-      .fencing = stored.fencing,
-      .requests = *std::move(requests),
-      .outbox =
-          key_outbox(*pending, stored.fencing, context.wall_clock_ms(), context.store_generation),
-      .inherited = inherited_timers(*pending, context),
-      .trusted_until = start + claim_trust_time,
-      .has_work_row = pending->version() != 0});
-  count_kept_bytes(*key.claim);
-  work().review(key);
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the argument may be an element that is erased
+void stored_keys::drop(key_ptr key, const std::string& reason) {
+  if (key->reached == stored_key::stage::ended) return;
+  time_point next_timer = time_point::max();
+  const bool is_known =
+      key->is_serving() && key->claim->version == key->claim->committed_version &&
+      key->memory->use([&](const key_record& record) { next_timer = first_due(record.timers); });
+  deliveries_.forget(key->name, next_timer);
+  if (key->is_serving() && key->claim->has_work_row && (!is_known || key->has_commit()))
+    deliveries_.review_later(key->name);
+  key->reached = stored_key::stage::ended;
+  by_use_.erase(key->position);
+  by_name_.erase(key->name);
+  kept_bytes_ -= key->counted_bytes;
+  if (key->memory) key->memory->clear();
+  if (key->running != key_commit::need::write) key->memory.reset();
+  key->arrivals.splice(key->arrivals.begin(), key->repetitions);
+  commits_.abandon(*key, reason);
+  if (const request_ptr timer = std::exchange(key->ringing, nullptr))
+    answer(*key, timer, misrouted(reason));
+  for (const request_ptr& request : std::exchange(key->arrivals, {}))
+    request->done(misrouted(reason));
+}
+
+void stored_keys::submit(arriving_call&& arriving, reply_callback done) {
+  const wire::Call& call = arriving.call;
+  if (call.handover_version() != 0 || call.handovers_size() > 0)
+    return adopt_all(std::move(arriving.call), arriving.deadline, std::move(done));
+  const key_ptr key = use(call.key());
+  if (key) return add_request(key, request_for(std::move(arriving), std::move(done)));
+  limits_.count_rejection();
+  done(rejected(
+      over_limit(concat({"the service '", service_, "' has as many keys as max_keys allows"}))));
+}
+
+void stored_keys::adopt_all(wire::Call&& call, time_point deadline, reply_callback done) {
+  const auto adopt = [&](wire::KeyHandover moved, reply_callback adopted) {
+    // The limit does not hold for a handover, or its state would be lost. The cluster as a whole stays bounded.
+    const key_ptr key = use(moved.key(), true);
+    arriving_call arriving{.call = {}, .deadline = deadline};
+    arriving.call.set_priority(wire::Call::URGENT);
+    *arriving.call.add_handovers() = std::move(moved);
+    key->arrivals.push_front(request_for(std::move(arriving), std::move(adopted)));
+    advance(key);
+  };
+  if (call.handovers().empty())
+    return adopt(std::move(take_handovers(call).front()), std::move(done));
+  struct progress {
+    int open;
+    reply_callback done;
+    wire::Reply reply = {};
+  };
+  const auto batch = std::make_shared<progress>(progress{call.handovers_size(), std::move(done)});
+  for (wire::KeyHandover& moved : *call.mutable_handovers()) {
+    auto count = [batch, name = moved.key()](const wire::Reply& reply) {
+      if (error_in(reply)) batch->reply.add_keys(name);
+      if (--batch->open == 0) batch->done(std::move(batch->reply));
+    };
+    adopt(std::move(moved), std::move(count));
+  }
+}
+
+void stored_keys::add_request(const key_ptr& key, request_ptr request) {
+  const std::size_t waiting = key->arrivals.size() + key->repetitions.size();
+  if (waiting > 0 && may_shed(*request) &&
+      !slots_.is_fair(waiting, waiting * request->arrived.call.payload().size())) {
+    return reject(*key, *request,
+                  over_limit("as many requests wait for this key as may (cluster.max_calls)",
+                             std::chrono::milliseconds(100)));
+  }
+  // No twin may come between two sends of a batch, of which the second rests on the first.
+  key->arrivals.insert(
+      request->arrived.follows_accepted ? key->arrivals.begin() : key->arrivals.end(), request);
+  advance(key);
+}
+
+void stored_keys::reject(const stored_key& key, const stored_request& request,
+                         const error& reason) {
+  troubles().count_failure(key.name, reason.code);
+  if (request.kind == turn_kind::call && request.identity.sent.outbox().empty())
+    limits_.count_rejection();
+  request.done(rejected(reason));
+}
+
+void stored_keys::close(stored_key& key, stored_request& request) {
+  if (!std::exchange(request.is_open, false)) return;
+  for (const request_identity::mark& mark : request.identity.marks()) {
+    if (mark != request_identity::mark()) key.open_marks.erase(key.open_marks.find(mark));
+  }
+  --key.open;
+  key.arrivals.splice(key.arrivals.begin(), key.repetitions);
+}
+
+void stored_keys::answer(stored_key& key, const request_ptr& request, wire::Reply&& reply) {
+  close(key, *request);
+  if (key.holder == request) key.holder.reset();
+  std::exchange(request->done, {})(std::move(reply));
+}
+
+// Between two turns a key that belongs elsewhere stays held, so that the rest of its mailbox goes back.
+void stored_keys::advance(const key_ptr& key) {
+  if (key->reached == stored_key::stage::ended && !key->has_write()) key->memory.reset();
+  admit_arrivals(key);
+  if (key->reached == stored_key::stage::unclaimed) return drop(key);
+  if (key->is_serving()) commits_.begin(key);
+  const bool may_go_on = key->is_held && !key->holder;
+  if (!key->is_serving() || (!may_go_on && key->open > 0)) return;
+  if (const error problem = check_owner(*key)) {
+    if (!key->has_commit()) drop(key, problem.text);
+    return;
+  }
+  if (!key->is_busy() && !key->claim->has_record && key->claim->outbox.is_idle()) return drop(key);
+  if (!may_go_on) return;
+  key->is_held = false;
+  key->memory->release();
+}
+
+void stored_keys::admit_arrivals(const key_ptr& key) {
+  using stage = stored_key::stage;
+  while (!key->arrivals.empty() && (key->is_serving() || key->reached == stage::unclaimed)) {
+    const error problem = check_owner(*key);
+    if (!problem && !key->is_serving()) return claim(key);
+    const request_ptr request = std::move(key->arrivals.front());
+    key->arrivals.pop_front();
+    problem ? request->done(misrouted(problem.text)) : admit(key, request);
+  }
+}
+
+void stored_keys::claim(const key_ptr& key) {
+  key->reached = stored_key::stage::loading;
+  auto claimed = [this, key, start = parts_.context.now](result<store_response> response) {
+    if (key->reached == stored_key::stage::ended) return;
+    const error problem = response ? load(key, *std::move(response), start) : response.error();
+    if (!problem) return;
+    const std::list<request_ptr> failed = std::exchange(key->arrivals, {});
+    drop(key);
+    for (const request_ptr& request : failed) reject(*key, *request, as_error_of_store(problem));
+  };
+  parts_.context.store.execute(
+      {.kind = store_request::action::claim_key, .lease = lease_of(service_, key->name)},
+      then_advance(key, std::move(claimed)));
+}
+
+error stored_keys::load(const key_ptr& key, store_response stored, time_point start) {
+  key_load order;
+  result<key_claim> claim = key_claim::load(std::move(stored), parts_.context, order.record);
+  if (!claim) return claim.error();
+  if (in_memory_.memory() == nullptr) return moving_key();
+  key->claim = std::make_unique<key_claim>(*std::move(claim));
+  key->claim->trusted_until = start + key_commits::claim_trust_time;
+  order.done = then_advance(key, [this, key](bool is_loaded) {
+    if (key->reached == stored_key::stage::ended) return;
+    if (!is_loaded) return drop(key, moving_key().text);
+    key->reached = stored_key::stage::serving;
+    count_kept_bytes(*key);
+    deliveries_.review(*key);
+  });
+  // The key owns these two.
+  order.on_due_timer = [this, weak = std::weak_ptr(key)](std::uint32_t attempts, bool has_reason) {
+    const key_ptr alive = weak.lock();
+    if (!alive) return;
+    alive->due = {attempts, has_reason};
+    deliveries_.review(*alive);
+    deliveries_.begin_waiting();
+  };
+  order.on_timer_end = [this, weak = std::weak_ptr(key)](wire::Reply&& reply, key_turn&& turn) {
+    const key_ptr alive = weak.lock();
+    if (!alive || !alive->ringing) return;
+    commits_.end_turn(alive, std::exchange(alive->ringing, {}), std::move(reply), std::move(turn));
+    advance(alive);
+    deliveries_.begin_waiting();
+  };
+  key->memory = in_memory_.memory()->load(key->name, std::move(order));
   return {};
 }
 
-void stored_keys::claim(const entry_ptr& key) {
-  end_claim(*key);
-  key->is_busy = true;
-  const auto claimed = [this, key, start = parts().context.now](result<store_response> response) {
-    if (key->is_dropped) return;
-    if (const error problem =
-            response ? load(*key, *std::move(response), start) : response.error()) {
-      while (!key->waiting.empty())
-        reject(*key, key->waiting.take(key->waiting.begin()), as_error_of_store(problem));
-    }
-    key->is_busy = false;
-    advance(key);
-  };
-  parts().context.store.execute(
-      {.kind = store_request::action::claim_key, .lease = lease_of(service(), key->name)},
-      then_deliver(claimed));
+// The handler gets less time, so that its commit ends by the deadline.
+error stored_keys::check_time(stored_request& request) const {
+  if (request.kind != turn_kind::call) return {};
+  const duration commit_time = commits_.usual_time();
+  const duration remaining = request.arrived.deadline - parts_.context.now;
+  if (remaining <= duration{0}) {
+    return caused_by(failure_cause::limit,
+                     {errc::deadline_exceeded, "earlier requests for the key took too long"});
+  }
+  if (may_shed(request) && remaining < commit_time)
+    return over_limit("the store could not confirm the request by its deadline", commit_time);
+  request.arrived.deadline -= std::min(2 * commit_time, std::max(commit_time / 2, remaining / 4));
+  return {};
 }
 
-bool stored_keys::ends_without_handler(const entry_ptr& key, const waiting_request& request,
-                                       const request_identity& identity) {
-  const cluster_context& context = parts().context;
-  const std::uint64_t of_sender = identity.sent.store_generation();
-  if (of_sender != 0 && of_sender != context.store_generation) {
-    // Either node may be the one that has not noticed. The sender tries again.
-    key->is_busy = true;
-    confirm_generation(key, rejected(as_error_of_store({errc::unavailable, new_generation_text})),
-                       {request.done});
-    return true;
+void stored_keys::admit(const key_ptr& key, const request_ptr& request) {
+  const wire::Call& call = request->arrived.call;
+  if (!key->claim->has_state && call.handovers().empty() && !others_have_settled())
+    return request->done(misrouted(moving_key().text));
+  if (request->arrived.cancel.stop_requested())
+    return request->done(rejected({errc::cancelled, "the call was cancelled"}));
+  if (has_open_twin(*key, *request)) return key->repetitions.push_back(request);
+  ++key->open;
+  request->is_open = true;
+  for (const request_identity::mark& mark : request->identity.marks()) {
+    if (mark != request_identity::mark()) key->open_marks.insert(mark);
   }
-  std::optional<wire::Reply> kept = key->claim->requests.find(identity);
-  if (!kept) return false;
-  if (kept->not_run() || context.store_generation == 0) {
-    request.done(*std::move(kept));
-  } else {
-    key->is_busy = true;
-    confirm_generation(key, *std::move(kept), {request.done});
-  }
-  return true;
-}
-
-void stored_keys::begin_turn(const entry_ptr& key) {
-  const time_point now = parts().context.now;
-  // The lease of a vacant key may have expired.
-  if (!key->claim ||
-      (!key->state.bytes && key->claim->outbox.is_idle() && now >= key->claim->trusted_until))
-    return claim(key);
-  if (inherited_timers& inherited = key->claim->inherited;
-      inherited.needs_update(parts().context.clock) &&
-      inherited.update(key->state.timers, parts().context))
-    key->claim->outbox.mark_as_changed();
-  waiting_request request = key->waiting.take(key->waiting.begin());
-  request_identity identity(request.call);
-  if (ends_without_handler(key, request, identity)) return;
-  const duration commit_time =
-      now - last_commit_ < std::chrono::seconds(1) ? commit_time_.get() : duration{0};
-  const duration remaining = request.deadline - now;
-  if (key_queue::may_shed(request) && remaining < commit_time) {
+  if (request->kind != turn_kind::call) return run_own(key, request);
+  if (answers_without_handler(key, request)) return;
+  if (const error problem = check_time(*request)) {
     return reject(
-        *key, request,
-        caused_by(failure_cause::limit,
-                  {errc::overloaded, "the store could not confirm the request by its deadline",
-                   commit_time}));
+        *key,
+        {.done = std::bind_front(answer, std::ref(*key), request), .identity = request->identity},
+        problem);
   }
-  request.deadline -= std::min(2 * commit_time, std::max(commit_time / 2, remaining / 4));
-  const bool is_accepted = stems_from_pending_work(request);
-  turn current{.done = std::move(request.done),
-               .identity = std::move(identity),
-               .is_awaited = request.kind == turn_kind::call,
-               .is_accepted = is_accepted};
-  key->is_busy = true;
-  if (request.kind == turn_kind::upkeep) return keep_up(key, current);
-  if (request.call.handovers_size() > 0)
-    return store_handover(key, request.call.handovers(0), current);
-  if (request.call.has_order()) return execute_order(key, request.call.order(), current);
-  const wire::Identity& sent = current.identity.sent;
-  if (sent.outbox().empty() || key->claim->requests.is_surely_new_send(sent))
-    return execute(key, std::move(request), std::move(current));
-  execute_unless_delivered(key, std::move(request), current);
+  if (!is_message(call))
+    return hold(key, request, [this, key, request] { execute_order(*this, key, request); });
+  const wire::Identity& sent = request->identity.sent;
+  const bool is_new = sent.outbox().empty() || request->arrived.follows_accepted ||
+                      key->claim->requests.is_surely_new_send(sent);
+  is_new ? run(key, request) : run_unless_delivered(key, request);
 }
 
-error stored_keys::check_writing(const key_entry& key) const {
-  if (key.is_dropped) return {errc::unavailable, "the node has lost the key during the request"};
-  return parts().members.check_writing();
-}
-
-// If another owner changes the rows after this read, the commit is fenced.
-void stored_keys::read_rows(const entry_ptr& key, std::vector<std::string> names,
-                            const turn& current, std::function<void(const key_rows&)> proceed) {
-  auto receive = [this, key, current,
-                  proceed = std::move(proceed)](const result<store_response>& response) {
-    if (const error problem = check_writing(*key))
-      return end_turn(key, current, misrouted(problem.text));
-    if (!response) return end_turn(key, current, rejected(as_error_of_store(response.error())));
-    proceed(response->rows);
-  };
-  parts().context.store.execute({.kind = store_request::action::read_rows,
-                                 .lease = lease_of(service(), key->name),
-                                 .names = std::move(names)},
-                                then_deliver(std::move(receive)));
-}
-
-void stored_keys::execute_unless_delivered(const entry_ptr& key, waiting_request request,
-                                           const turn& current) {
-  auto proceed = [this, key, current, request = std::move(request)](const key_rows& rows) mutable {
-    auto reply =
-        kept_requests::find_send(current.identity.sent, rows.empty() ? "" : rows.begin()->second);
-    if (!reply) return execute(key, std::move(request), current);
-    // The retention of a vacant key begins again, because further attempts may be under way.
-    if (!key->state.bytes)
-      return write(key, write_without_state(), *std::move(reply), {current.done});
-    end_turn(key, current, *std::move(reply));
-  };
-  read_rows(key, {kept_requests::outbox_row(current.identity.sent)}, current, std::move(proceed));
-}
-
-void stored_keys::keep_up(const entry_ptr& key, const turn& current) {
-  key_outbox& outbox = key->claim->outbox;
-  if (outbox.is_held_up(outbox_window()) || parts().context.now >= key->claim->trusted_until)
-    outbox.mark_as_changed();
-  const std::vector<std::string> names = outbox.rows_to_read(outbox_window());
-  if (names.empty()) return commit(key, {}, {}, current);
-  read_rows(key, names, current, [this, key, names, current](const key_rows& rows) {
-    const error problem = key->claim->outbox.refill(names, rows, outbox_window());
-    if (!problem) return write(key, write_without_state(), {}, current);
-    end_claim(*key);
-    end_turn(key, current, rejected(as_error_of_store(problem)));
-  });
-}
-
-void stored_keys::execute_order(const entry_ptr& key, const wire::Order& order,
-                                const turn& current) {
-  if (order.kind() == wire::Order::RESET_KEY) {
-    if (auto refusal = check_change(*key, {.bytes = std::string(), .is_erased = true}, current))
-      return end_turn(key, current, *std::move(refusal));
-    troubles().forget(key->name);
-    key->claim->outbox.clear();
-    key->state = {};
-    return write(key, {.kind = store_request::action::erase_key, .erases_letters = true}, {},
-                 current);
-  }
-  if (has_older_member_ && order.kind() == wire::Order::RETRY_WORK &&
-      key->claim->outbox.window_bytes() >= parts().context.settings.message_limit_bytes) {
-    return end_turn(
-        key, current,
-        rejected({errc::overloaded,
-                  "the key has too many sends for an older member; replay the rest later"}));
-  }
-  read_rows(
-      key, {order.ids().begin(), order.ids().end()}, current,
-      [this, key, order, current](const key_rows& rows) {
-        wire::Reply reply;
-        for (const std::string& id : order.ids()) {
-          if (std::ranges::count(reply.keys(), id) == 0 && steer(*key, order.kind(), id, rows))
-            reply.add_keys(id);
-        }
-        write(key, write_without_state(), std::move(reply), {current.done});
-      });
-}
-
-bool stored_keys::steer(key_entry& key, wire::Order::Kind order, const std::string& id,
-                        const key_rows& rows) {
-  key_outbox& outbox = key.claim->outbox;
-  const bool drops = order == wire::Order::DROP_WORK;
-  const auto parked = decode_parked(rows.contains(id) ? rows.at(id) : "");
-  if (!id.starts_with(dead_letter_prefix)) {
-    const key_outbox::send* send =
-        parked && id.starts_with(backlog_prefix) ? &parked->send() : nullptr;
-    return steer_timer(key.state.timers, order, id, parts().context.now) ||
-           (drops ? outbox.drop(id, send) : outbox.retry(id, send));
-  }
-  if (!parked) return false;
-  outbox.delete_row(id);
-  if (drops) return true;
-  if (parked->has_send()) {
-    add_send(*key.claim, parked->send(), 0);
+bool stored_keys::answers_without_handler(const key_ptr& key, const request_ptr& request) {
+  const std::uint64_t generation = parts_.context.store_generation;
+  const std::uint64_t of_sender = request->identity.sent.store_generation();
+  // Either node may be the one that has not noticed. The sender tries again.
+  const bool is_from_other_generation = of_sender != 0 && of_sender != generation;
+  std::optional<wire::Reply> reply =
+      is_from_other_generation
+          ? rejected(as_error_of_store({errc::unavailable, new_generation_text}))
+          : key->claim->requests.find(request->identity);
+  if (!reply) return false;
+  if (is_from_other_generation || (!reply->not_run() && generation != 0)) {
+    commits_.confirm_generation(key, request, *std::move(reply));
   } else {
-    const std::string& name = parked->timer().name();
-    const std::string free_name = key.state.timers.contains(name) ? concat({name, " ", id}) : name;
-    key.state.timers[free_name] = {.due = parts().context.now,
-                                   .request = parked->timer().request(),
-                                   .period = duration(parked->timer().period_ns())};
+    answer(*key, request, *std::move(reply));
   }
   return true;
 }
 
-void stored_keys::adopt(const entry_ptr& key, wire::KeyHandover moved, time_point deadline,
-                        reply_callback done) {
-  waiting_request request{.call = {}, .deadline = deadline, .done = std::move(done)};
-  request.call.set_priority(wire::Call::URGENT);
-  *request.call.add_handovers() = std::move(moved);
-  key->waiting.push_front(std::move(request));
+void stored_keys::hold(const key_ptr& key, const request_ptr& request,
+                       std::function<void()> proceed) {
+  key->memory->hold(
+      then_advance(key, [this, key, request, proceed = std::move(proceed)](bool is_held) {
+        if (!is_held) drop(key);
+        if (!key->is_serving()) return answer(*key, request, misrouted(moving_key().text));
+        key->is_held = true;
+        key->holder = request;
+        proceed();
+      }));
 }
 
-// A handover may come twice, so it never replaces what is stored.
-void stored_keys::store_handover(const entry_ptr& key, const wire::KeyHandover& moved,
-                                 const turn& current) {
-  if (key->state.bytes && !moved.repeated()) {
-    parts().context.log.warn(
-        "keys_dropped",
-        {{"service", service()}, {"keys", "1"}, {"reason", "the store has a state already"}});
+// A running handler has a copy of the timers, so a correction of the clock must wait for it.
+void stored_keys::run_own(const key_ptr& key, const request_ptr& request) {
+  if (key->claim->inherited.needs_update(parts_.context.clock)) {
+    return hold(key, request, [this, key, request] {
+      key->holder.reset();
+      if (key->memory->use(
+              [&](key_record& record) { key->claim->apply_clock(record, parts_.context); }))
+        return run_own(key, request);
+      drop(key);
+      answer(*key, request, misrouted(moving_key().text));
+    });
   }
-  if (key->state.bytes) return end_turn(key, current, {});
-  auto pending = decode_work(moved.timers());
-  if (!pending) return end_turn(key, current, failure(pending.error()));
-  key_state state{.bytes = moved.state(), .timers = timers_from_wire(*pending, parts().context)};
-  for (const wire::KeyTimers::Timer& timer : pending->timers()) {
-    if (!timer.dead()) continue;
-    key->claim->outbox.add_dead_letter(encode_parked(timer), timer.due_ms());
-    state.timers.erase(timer.name());
-  }
-  commit(key, {}, std::move(state), current);
+  if (request->kind == turn_kind::upkeep) return commits_.keep_up(key, request);
+  key->due.reset();
+  key->ringing = request;
+  if (!key->memory->ring()) drop(key);
 }
 
-std::optional<wire::Reply> stored_keys::check_change(const key_entry& key, const key_state& state,
-                                                     const turn& current) {
-  const cluster_section& settings = parts().context.settings;
-  if (auto problem = check_state_size(state, 0, settings)) return failure(problem);
-  // A handover that comes again would undo it.
-  if (state.is_erased && !others_have_settled())
-    return failure({errc::unavailable, "no key can be erased while the keys move into the store"});
-  const send_limits rules{.limits = limits(),
-                          .settings = settings,
-                          .is_accepted = current.is_accepted,
-                          .depth = current.identity.sent.outbox_depth()};
-  const error problem = rules.check(key.claim->outbox, state);
-  const bool is_full = current.is_accepted && is_caused_by(failure_cause::limit, problem);
-  if (current.is_accepted && !state.sends.empty())
-    key.claim->full_size = is_full ? key.claim->outbox.size() : UINT64_MAX;
-  if (!problem) return std::nullopt;
-  wire::Reply reply = failure(problem);
-  const auto lacks_room = [](const auto& named) { return named.second.lacks_room; };
-  reply.set_backlog_full(is_full && std::ranges::any_of(key.claim->outbox.receivers(), lacks_room));
-  return reply;
-}
-
-// A position has only the low half of the fencing number.
-void stored_keys::add_send(key_claim& claimed, key_outbox::send request,
-                           std::uint32_t depth) const {
-  const std::int64_t now_ms = parts().context.wall_clock_ms();
-  request.set_epoch(claimed.requests.own_epoch(now_ms) + (claimed.fencing >> 32U));
-  request.set_depth(depth + 1);
-  request.set_sent_ms(now_ms);
-  request.set_scale(parts().context.clock.scale());
-  request.clear_reason();
-  claimed.outbox.add(std::move(request), outbox_window());
-}
-
-// An error may follow from the state, too. So it waits for a write, which shows that the state was the latest.
-void stored_keys::commit(const entry_ptr& key, wire::Reply&& reply, key_state state,
-                         const turn& current) {
-  if (current.identity.is_refused_send(error_in(reply))) reply.set_not_run(false);
-  const bool must_write = current.is_awaited ? !reply.not_run() : has_unsaved_work(*key);
-  if (!state.bytes && !must_write) return end_turn(key, current, std::move(reply));
-  if (const error problem = check_writing(*key))
-    return end_turn(key, current, uncommitted(problem.text));
-  if (needs_no_commit(*key, state, current.identity.sent)) {
-    key->state.worker = std::move(state.worker);
-    return confirm_claim(key, std::move(reply), current);
-  }
-  store_request request = write_without_state();
-  if (!state.bytes) return write(key, std::move(request), std::move(reply), current);
-  for (detail::key_send& each : std::exchange(state.sends, {})) {
-    if (each.is_cancellation) {
-      key->claim->outbox.cancel({each.service, each.key});
-    } else {
-      add_send(*key->claim, send_to_wire(std::move(each)), current.identity.sent.outbox_depth());
-    }
-  }
-  request.keeps_state = state.is_unchanged && (key->state.bytes || state.timers.empty());
-  if (request.keeps_state) state.bytes = std::move(key->state.bytes);
-  if (state.is_erased) {
-    request.kind = store_request::action::erase_key;
-    state = {};
-  }
-  key->state = std::move(state);
-  write(key, std::move(request), std::move(reply), current);
-}
-
-// While no other node has claimed the key, the state that was read is the latest.
-void stored_keys::confirm_claim(const entry_ptr& key, wire::Reply&& reply, const turn& current) {
-  auto receive = [this, key, current, fencing = key->claim->fencing,
-                  reply = std::move(reply)](const result<store_response>& response) mutable {
-    if (!response && response.error().code == errc::fenced)
-      return end_turn(key, current, uncommitted(response.error().text));
-    if (!response) return end_turn(key, current, unconfirmed_by_store(response.error()));
-    if (response->fencing == fencing) return end_turn(key, current, std::move(reply));
-    end_claim(*key);
-    work().review_later(key->name);
-    end_turn(key, current, uncommitted("another node has claimed the key during the request"));
+// If another owner changes the row after this read, the commit is fenced.
+void stored_keys::run_unless_delivered(const key_ptr& key, const request_ptr& request) {
+  auto proceed = [this, key, request](const result<store_response>& response) {
+    if (!key->is_serving()) return answer(*key, request, misrouted(moving_key().text));
+    if (!response) return answer(*key, request, rejected(as_error_of_store(response.error())));
+    const key_rows& rows = response->rows;
+    auto reply =
+        kept_requests::find_send(request->identity.sent, rows.empty() ? "" : rows.begin()->second);
+    if (!reply) return run(key, request);
+    if (key->claim->has_state) return answer(*key, request, *std::move(reply));
+    // The retention of a vacant key begins again, because further attempts may be under way.
+    key_commits::add(*key, key_commit::need::write, request, *std::move(reply));
   };
-  parts().context.store.execute(
-      {.kind = store_request::action::read_fencing, .lease = lease_of(service(), key->name)},
-      then_deliver(std::move(receive)));
+  parts_.context.store.execute({.kind = store_request::action::read_rows,
+                                .lease = lease_of(service_, key->name),
+                                .names = {kept_requests::outbox_row(request->identity.sent)}},
+                               then_advance(key, std::move(proceed)));
 }
 
-// For a reply that rests on earlier commits, which no later owner can undo.
-void stored_keys::confirm_generation(const entry_ptr& key, wire::Reply&& reply,
-                                     const turn& current) {
-  auto receive = [this, key, current,
-                  reply = std::move(reply)](const result<store_response>& response) mutable {
-    if (!response) {
-      const error& problem = response.error();
-      reply =
-          problem.code == errc::fenced ? misrouted(problem.text) : unconfirmed_by_store(problem);
-    }
-    end_turn(key, current, std::move(reply));
-  };
-  parts().context.store.execute(generation_check(), then_deliver(std::move(receive)));
-}
-
-void stored_keys::write(const entry_ptr& key, store_request request, wire::Reply&& reply,
-                        const turn& current) {
-  const cluster_context& context = parts().context;
-  key_claim& claimed = *key->claim;
-  request.lease = lease_of(service(), key->name);
-  request.fencing = claimed.fencing;
-  if (!request.keeps_state) request.value = key->state.bytes.value_or("");
-  request.rows = claimed.requests.record(current.identity, reply, context.wall_clock_ms(),
-                                         request.kind == store_request::action::erase_key);
-  save_work_of(*key, service(), context, request);
-  const bool has_work = request.timers.has_value();
-  leave_out_unchanged_rows(*key, request);
-  count_kept_bytes(claimed);
-  auto written = [this, key, current, start = context.now, has_work,
-                  generation = context.store_generation,
-                  reply = std::move(reply)](const result<store_response>& response) mutable {
-    if (response) commit_time_.record((last_commit_ = parts().context.now) - start);
-    if (response && key->claim) {
-      key->claim->outbox.confirm();
-      key->claim->trusted_until = start + claim_trust_time;
-      work().review(*key);
-    }
-    if (response) return end_turn(key, current, std::move(reply));
-    end_claim(*key);
-    if (has_work || response.error().code == errc::fenced) work().review_later(key->name);
-    if (response.error().code == errc::fenced)
-      return end_turn(key, current, uncommitted(reason_for_fence(generation, parts().context)));
-    end_turn(key, current, unconfirmed_by_store(response.error()));
-  };
-  context.store.execute(std::move(request), then_deliver(std::move(written)));
+void stored_keys::run(const key_ptr& key, const request_ptr& request) {
+  arriving_call& arrived = request->arrived;
+  key->memory->call({std::move(arrived.call), arrived.deadline, arrived.cancel},
+                    then_advance(key, [this, key, request](wire::Reply&& reply, key_turn&& turn) {
+                      commits_.end_turn(key, request, std::move(reply), std::move(turn));
+                    }));
 }
 
 }  // namespace troupe::cluster

@@ -1,23 +1,38 @@
 #pragma once
 
 #include <string>
-#include <vector>
+#include <unordered_map>
 
+#include "actors/cluster/keys/deliveries.hpp"
 #include "actors/cluster/keys/due_key_search.hpp"
-#include "actors/cluster/keys/key_table.hpp"
-#include "actors/cluster/keys/send_limits.hpp"
+#include "actors/cluster/keys/key_commits.hpp"
+#include "actors/cluster/keys/key_limits.hpp"
+#include "actors/cluster/keys/memory_keys.hpp"
 
 namespace troupe::cluster {
 
-/// Keys whose state is in the store.
+/// What a cluster adds to the keys of one service whose state is in the store: it claims a key, lets no request into its
+/// mailbox that has run before, and ends its claim (docs/decisions/0093-stored-keys-use-the-one-mailbox.md).
 ///
-/// The first request claims the key, which raises its fencing number. Each response waits for a write with that number,
-/// so a former owner can neither change the state nor serve a stale one. That write also has the timers, the outbox
-/// and the kept requests. If it fails, the claim ends, because only a new one shows what the store has.
-class stored_keys final : public key_table {
+///   submit -> claim -> admit -> mailbox -> handler -> key_commits -> answer
+///
+/// It lives as long as its node's cluster, because callbacks refer to it.
+class stored_keys {
  public:
-  using key_table::key_table;
+  /// `in_memory` has the mailboxes.
+  stored_keys(cluster_parts parts, std::string service, const call_slots& slots,
+              memory_keys& in_memory);
+  ~stored_keys();
+  stored_keys(const stored_keys&) = delete;
+  stored_keys& operator=(const stored_keys&) = delete;
 
+  /// Drops all keys.
+  void configure(key_limits limits);
+  void drop_all();
+  /// See `memory_keys::submit`.
+  void submit(arriving_call&& arriving, reply_callback done);
+  /// For an erasure: a key with chosen work is read anew.
+  void forget_work(const work_filter& is_chosen);
   /// To be called after records have changed.
   void apply_placement(bool has_older_member);
   /// The store may lack what the keys in memory have, and have work that they have finished.
@@ -26,48 +41,78 @@ class stored_keys final : public key_table {
   void apply_clock();
   /// Drops idle keys, and finds and runs pending work.
   void tick();
+  [[nodiscard]] std::size_t size() const noexcept { return by_name_.size(); }
+  [[nodiscard]] deliveries& work() noexcept { return deliveries_; }
 
-  [[nodiscard]] key_outbox::window_size outbox_window() const override;
+  // The rest is for its parts.
+  /// Null unless it is in the memory.
+  [[nodiscard]] key_ptr find(std::string_view name) const;
+  /// Returns null if there is no room for a new key.
+  [[nodiscard]] key_ptr use(const std::string& name, bool ignores_limit = false);
+  [[nodiscard]] const stored_key& least_used() const { return *by_use_.front(); }
+  void add_request(const key_ptr& key, request_ptr request);
+  /// For a request that was admitted. `advance` must follow.
+  static void answer(stored_key& key, const request_ptr& request, wire::Reply&& reply);
+  /// The request no longer counts as open, which may precede its answer.
+  static void close(stored_key& key, stored_request& request);
+  /// Does what the key can do now.
+  void advance(const key_ptr& key);
+  void drop(key_ptr key, const std::string& reason = "the key has moved");
+  void count_kept_bytes(stored_key& key);
+  void forget_troubles_of(const std::string& name) {
+    in_memory_.read_news();
+    troubles().forget(name);
+  }
+
+  /// For a callback about the key that never comes at once.
+  template <class Callback>
+  auto then_advance(const key_ptr& key, Callback callback) {
+    return [this, key, callback = std::move(callback)](auto&&... results) mutable {
+      callback(std::forward<decltype(results)>(results)...);
+      advance(key);
+      deliveries_.begin_waiting();
+    };
+  }
+
+  [[nodiscard]] bool owns(const std::string& key) const;
+  [[nodiscard]] bool others_have_settled() const;
+  /// What an outbox may have in memory.
+  [[nodiscard]] key_outbox::window_size outbox_window() const;
+  [[nodiscard]] bool has_older_member() const noexcept { return has_older_member_; }
+  [[nodiscard]] const cluster_parts& parts() const noexcept { return parts_; }
+  [[nodiscard]] const std::string& service() const noexcept { return service_; }
+  [[nodiscard]] const key_limits& limits() const noexcept { return limits_; }
+  [[nodiscard]] key_troubles& troubles() noexcept { return in_memory_.troubles(); }
+  [[nodiscard]] key_commits& commits() noexcept { return commits_; }
 
  private:
-  [[nodiscard]] error check_serving(const key_entry& key) override;
-  void begin_turn(const entry_ptr& key) override;
-  [[nodiscard]] std::optional<wire::Reply> check_change(const key_entry& key,
-                                                        const key_state& state,
-                                                        const turn& current) override;
-  void commit(const entry_ptr& key, wire::Reply&& reply, key_state state,
-              const turn& current) override;
-  void adopt(const entry_ptr& key, wire::KeyHandover moved, time_point deadline,
-             reply_callback done) override;
-  void drop_unless_needed(const entry_ptr& key) override;
-  void on_drop(key_entry& key) override;
+  void adopt_all(wire::Call&& call, time_point deadline, reply_callback done);
+  [[nodiscard]] error check_owner(const stored_key& key) const;
+  void admit_arrivals(const key_ptr& key);
+  void claim(const key_ptr& key);
+  [[nodiscard]] error load(const key_ptr& key, store_response stored, time_point start);
+  void reject(const stored_key& key, const stored_request& request, const error& reason);
+  [[nodiscard]] error check_time(stored_request& request) const;
+  void admit(const key_ptr& key, const request_ptr& request);
+  [[nodiscard]] bool answers_without_handler(const key_ptr& key, const request_ptr& request);
+  void hold(const key_ptr& key, const request_ptr& request, std::function<void()> proceed);
+  void run_own(const key_ptr& key, const request_ptr& request);
+  void run_unless_delivered(const key_ptr& key, const request_ptr& request);
+  void run(const key_ptr& key, const request_ptr& request);
 
-  void claim(const entry_ptr& key);
-  void confirm_claim(const entry_ptr& key, wire::Reply&& reply, const turn& current);
-  void confirm_generation(const entry_ptr& key, wire::Reply&& reply, const turn& current);
-  [[nodiscard]] bool ends_without_handler(const entry_ptr& key, const waiting_request& request,
-                                          const request_identity& identity);
-  [[nodiscard]] error load(key_entry& key, store_response stored, time_point start);
-  void end_claim(key_entry& key);
-  void count_kept_bytes(key_claim& claimed);
-  [[nodiscard]] error check_writing(const key_entry& key) const;
-  void read_rows(const entry_ptr& key, std::vector<std::string> names, const turn& current,
-                 std::function<void(const key_rows&)> proceed);
-  void execute_unless_delivered(const entry_ptr& key, waiting_request request, const turn& current);
-  void keep_up(const entry_ptr& key, const turn& current);
-  void execute_order(const entry_ptr& key, const wire::Order& order, const turn& current);
-  [[nodiscard]] bool steer(key_entry& key, wire::Order::Kind order, const std::string& id,
-                           const key_rows& rows);
-  void store_handover(const entry_ptr& key, const wire::KeyHandover& moved, const turn& current);
-  void add_send(key_claim& claimed, key_outbox::send request, std::uint32_t depth) const;
-  void write(const entry_ptr& key, store_request request, wire::Reply&& reply, const turn& current);
-
-  std::size_t kept_bytes_ = 0;  // of all kept requests
+  cluster_parts parts_;
+  const std::string service_;
+  const call_slots& slots_;
+  memory_keys& in_memory_;
+  key_limits limits_;
+  std::unordered_map<std::string_view, key_ptr> by_name_;
+  std::list<key_ptr> by_use_;   // the least recently used one first
+  std::size_t kept_bytes_ = 0;  // of all claims
   std::uint64_t placement_hash_ = 0;
   bool has_older_member_ = false;  // that could not read a backlog
-  usual_time commit_time_;
-  time_point last_commit_;
-  due_key_search search_{parts(), *this};
+  key_commits commits_{*this};
+  deliveries deliveries_{parts_, *this};
+  due_key_search search_{parts_, *this};
 };
 
 }  // namespace troupe::cluster

@@ -36,18 +36,28 @@ class arrived_call final : public detail::remote_request,
     // A notice has no ids yet.
     if (!request.id) service_->client->host().assign_ids(request.id, request.trace);
     error problem = attributes_ ? detail::check_attributes(attributes_) : error();
-    const auto cell = service_->actors()->directory().find_or_add(std::string(call().key()));
-    const detail::delivery outcome =
-        problem ? detail::delivery::rejected
-                : (call().needs_state() ? post_notice(*cell, request, problem)
-                                        : submit(*cell, request, problem));
+    const auto cell = arrived_.stored
+                          ? arrived_.stored->cell
+                          : service_->actors()->directory().find_or_add(std::string(call().key()));
+    const bool is_notice = call().needs_state() && !arrived_.stored;
+    const detail::delivery outcome = problem ? detail::delivery::rejected
+                                             : (is_notice ? post_notice(*cell, request, problem)
+                                                          : submit(*cell, request, problem));
     if (outcome == detail::delivery::left_to_cluster) finish(misrouted(moving_key().text));
     if (outcome == detail::delivery::rejected) end(detail::not_run(std::move(problem)));
   }
 
   // The next send of its node waits for the reply.
   void on_release() const override {
+    if (arrived_.stored) arrived_.stored->note_release();
     if (call().one_way()) finish({});
+  }
+  [[nodiscard]] const detail::key_committer* committer() const override {
+    return arrived_.stored ? arrived_.stored->committer.get() : nullptr;
+  }
+  [[nodiscard]] bool needs_state() const override { return call().needs_state(); }
+  void take_turn(key_state* changed) const override {
+    arrived_.stored->turn = changed != nullptr ? std::move(*changed) : key_state();
   }
   [[nodiscard]] bool may_wait_behind(std::size_t calls) const override {
     return slots_->is_fair(calls, calls * call().payload().size());
@@ -67,7 +77,7 @@ class arrived_call final : public detail::remote_request,
     request.content = detail::enclose<detail::remote_request>(content_, shared_from_this());
     detail::key_callback respond = std::bind_front(&arrived_call::end, shared_from_this());
     const detail::delivery outcome = cell.keys().requests().call(cell, request, respond, problem);
-    if (outcome == detail::delivery::accepted && call().has_awaited_by() && service_->keys)
+    if (outcome == detail::delivery::accepted && call().has_awaited_by() && service_->all_keys)
       service_->keys_in_cluster->report_wait(cell, call().awaited_by());
     return outcome;
   }
@@ -86,11 +96,12 @@ class arrived_call final : public detail::remote_request,
   void end(const detail::any_result& response) {
     error problem = response ? error() : response.error();
     if (!problem && !payload_) problem = take_response(*response);
+    const bool holds_key = arrived_.stored && arrived_.stored->turn;
     if (has_ended_) {
       if (problem) service_->client->losses()->count(problem);
       return;
     }
-    if (problem && service_->keys && has_lost_receiver(problem))
+    if (problem && service_->all_keys && !holds_key && has_lost_receiver(problem))
       return finish(misrouted(std::move(problem.text)));
     const auto reply =
         make_recycled<wire::Reply>(problem || !payload_ ? SIZE_MAX : payload_->size());

@@ -4,18 +4,31 @@
 #include "runtime/cluster/recycled.hpp"
 
 namespace troupe::detail {
+struct key_cell;
 struct keyed_request;
+class key_committer;
 }  // namespace troupe::detail
 
 namespace troupe::cluster {
+
+/// A call to a stored key, and what becomes of it.
+struct stored_call : interface {
+  /// Its handler has released the key. It is called on any thread, also after the reply.
+  virtual void note_release() = 0;
+
+  std::shared_ptr<detail::key_cell> cell;
+  std::shared_ptr<const detail::key_committer> committer;
+  std::optional<key_state> turn;  // if it holds the key
+};
 
 struct call_for_mailbox {
   recycled<wire::Call> call;
   time_point deadline;
   std::stop_token cancel;
+  std::shared_ptr<stored_call> stored = {};
 };
 
-/// Puts a call or a single send from another node into the mailbox of its key or spawned actor, behind those that the service
+/// Puts a call or a single send from another node, or for a stored key, into the mailbox of its key or spawned actor, behind those that the service
 /// has got before. `done` is called on a thread of the pool. `slots` are those of which the call has one.
 void call_mailbox(std::shared_ptr<const local_service> service,
                   std::shared_ptr<const call_slots> slots, call_for_mailbox&& arriving,

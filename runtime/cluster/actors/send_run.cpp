@@ -45,14 +45,14 @@ class send_run final : public std::enable_shared_from_this<send_run> {
   void begin_next() {
     const time_point now = service_->client->now();
     const int index = series_.first + succeeded_;
-    if (index == series_.sends->batch.sends_size() || (succeeded_ > 0 && now > last_start_))
+    if (index == count_of(series_.sends->batch) || (succeeded_ > 0 && now > last_start_))
       return finish(std::nullopt);
-    const wire::SendBatch::Send& send = series_.sends->batch.sends(index);
-    detail::any_result content = decode(service_->codecs.request, send.payload());
+    const batched_send send = send_at(series_.sends->batch, index);
+    detail::any_result content = decode(service_->codecs.request, payload_.assign(send.payload));
     if (!content) return finish(rejected(content.error()));
     detail::outgoing_request request{.content = *std::move(content),
                                      .deadline = now + series_.time,
-                                     .id = {send.request_id()},
+                                     .id = {send.request_id},
                                      .trace = trace_in(send),
                                      .attributes = attributes_,
                                      .sent = now,
@@ -91,7 +91,7 @@ class send_run final : public std::enable_shared_from_this<send_run> {
 
   // Behind a standing queue, each batch would end with its first send.
   void allow_for_wait() {
-    if (series_.sends->batch.sends_size() == 1) return;
+    if (count_of(series_.sends->batch) == 1) return;
     const time_point latest = last_start_ + batch_reply_time - std::chrono::seconds(1);
     last_start_ = std::min(latest, service_->client->now() + incoming_sends::max_batch_time);
   }
@@ -109,6 +109,7 @@ class send_run final : public std::enable_shared_from_this<send_run> {
   const detail::shared_attributes attributes_ = attributes_of(series_.sends->call, {});
   const detail::call_origin origin_ = origin_in(series_.sends->call);
   series_callback done_;
+  std::string payload_;  // Its memory serves all sends.
   time_point last_start_ = series_.last_start;
   int succeeded_ = 0;
   std::atomic<int> steps_ = 0;  // that `go_on` has yet to finish

@@ -2,14 +2,35 @@
 
 #include <troupe/time_limit.hpp>
 
+#include "actors/cluster/keys/key_outbox.hpp"
 #include "actors/cluster/keys/timer_rules.hpp"
 #include "runtime/service/keys/key_cell.hpp"
 
 namespace troupe::cluster {
 
-error clustered_keys::check(const key_state& changed) {
+error clustered_keys::check(const key_state& changed, bool is_stored) {
+  if (!has_success_.load(std::memory_order_relaxed)) has_success_ = true;
+  if (is_stored) return {};
   if (!changed.sends.empty()) return missing_outbox();
   return changed.bytes ? check_state_size(changed, 0, settings_) : error{};
+}
+
+void clustered_keys::note_failed_attempt(const std::string& key) {
+  const std::lock_guard hold(lock_);
+  if (has_success_.exchange(false)) {
+    had_success_ = true;
+    failed_keys_.clear();
+  }
+  if (failed_keys_.size() < self_ejection::min_failures) failed_keys_.insert(stable_hash(key));
+}
+
+void clustered_keys::pass_outcomes(self_ejection& ejection) {
+  const std::lock_guard hold(lock_);
+  const bool ends_with_success = has_success_.exchange(false);
+  if (std::exchange(had_success_, false) || ends_with_success) ejection.record_success();
+  for (const std::uint64_t key : std::exchange(failed_keys_, {})) {
+    if (!ends_with_success) ejection.record_failure(key);
+  }
 }
 
 void clustered_keys::report(const std::string& key, const error& problem) {

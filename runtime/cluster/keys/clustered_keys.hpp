@@ -2,6 +2,7 @@
 
 #include "actors/cluster/keys/key_memory.hpp"
 #include "runtime/cluster/cluster_hub.hpp"
+#include "runtime/cluster/self_ejection.hpp"
 #include "runtime/service/keys/key_setup.hpp"
 
 namespace troupe::cluster {
@@ -16,7 +17,8 @@ class clustered_keys final : public detail::key_cluster {
         request_type_(request_type),
         give_up_after_(give_up_after) {}
 
-  [[nodiscard]] error check(const key_state& changed) override;
+  [[nodiscard]] error check(const key_state& changed, bool is_stored) override;
+  void note_failed_attempt(const std::string& key) override;
   void report(const std::string& key, const error& problem) override;
   void report_wait(const detail::key_cell& cell, const detail::keyed_request& waiter) override;
   void report_wait(const detail::key_cell& cell, const wire::KeyHold& waiter);
@@ -32,6 +34,8 @@ class clustered_keys final : public detail::key_cluster {
   void set_rules(key_admission::rules next);
   void with_admission(const std::function<void(key_admission&)>& use);
   [[nodiscard]] std::map<std::string, key_news> take_news();
+  /// Tells it of the latest success since the last time, and of the failures after that.
+  void pass_outcomes(self_ejection& ejection);
   /// `wake` is called on any thread, and once between two calls of `take_news`. See `key_memory::call_at_urgent_news`.
   void call_at_urgent_news(std::function<void()> wake);
 
@@ -46,6 +50,9 @@ class clustered_keys final : public detail::key_cluster {
   key_admission admission_;
   bool knows_owners_ = false;
   std::map<std::string, key_news> news_;
+  std::atomic<bool> has_success_ = false;  // after all of `failed_keys_`
+  bool had_success_ = false;               // before them
+  std::set<std::uint64_t> failed_keys_;    // their hashes
   std::function<void()> wake_;
   bool has_woken_ = false;
 };

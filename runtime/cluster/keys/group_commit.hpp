@@ -39,6 +39,7 @@ class group_commit {
   void submit(store_request request, duration max_wait, lease_store::callback done);
   /// Begins a commit if one may run. To be called now and then, so that a stall is noticed.
   void advance();
+  [[nodiscard]] std::size_t open() const noexcept { return open_commits_.size(); }
 
  private:
   struct pending_write {

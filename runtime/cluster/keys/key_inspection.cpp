@@ -33,7 +33,7 @@ void add_stored_work(const std::string& lease, const wire::KeyTimers& stored, ti
 
 void add_timers_in_memory(const std::string& owner, const detail::key_cell& key, time_point now,
                           detail::background_work& found) {
-  if (!key.has_timers()) return;
+  if (!key.has_timers() || key.is_stored()) return;
   for (const auto& [name, timer] : key.extras->timers) {
     if (timer.retry == time_point::max()) {
       found.dead_letters.push_back(timer.request);

@@ -27,6 +27,7 @@ void replace_state(key_cell& cell, const key_record& record, key_effects& effect
 
 void apply_editor(const key_editor& edit, key_cell& cell, key_effects& effects,
                   const std::shared_ptr<const cluster_hub>& hub) {
+  if (key_record none; cell.is_stored()) return void(edit(none));
   const detail::life_mark* const mark = detail::key_watches::mark_of(cell);
   detail::key_extras& extras = cell.more();
   key_record record{.bytes = std::move(extras.bytes),
@@ -44,25 +45,6 @@ void apply_editor(const key_editor& edit, key_cell& cell, key_effects& effects,
   cell.keys().lifecycle().end(cell, {reason, false}, effects);
 }
 
-/// Tells the actor whether a command has run, when that is destroyed.
-class command_outcome {
- public:
-  command_outcome(caf::actor_addr actor, std::function<void(bool)> done)
-      : actor_(std::move(actor)), done_(std::move(done)) {}
-  ~command_outcome() {
-    post_to(actor_,
-            {[done = std::move(done_), outcome = has_run](cluster_state&) { done(outcome); }});
-  }
-  command_outcome(const command_outcome&) = delete;
-  command_outcome& operator=(const command_outcome&) = delete;
-
-  bool has_run = false;
-
- private:
-  const caf::actor_addr actor_;
-  std::function<void(bool)> done_;
-};
-
 /// Null unless the request of another key waits for the call.
 std::unique_ptr<wire::KeyHold> waiter_of(const key_request& call) {
   if (const auto request = call.awaiting.lock()) return key_hold_of(*request);
@@ -72,12 +54,9 @@ std::unique_ptr<wire::KeyHold> waiter_of(const key_request& call) {
 
 class node_memory final : public key_memory {
  public:
-  node_memory(const local_service& service, std::shared_ptr<const cluster_hub> hub,
-              caf::actor_addr actor, local_actors& actors)
-      : keys_(service.keys),
-        shared_(service.keys_in_cluster),
+  node_memory(stored_key_home home, std::shared_ptr<const cluster_hub> hub, local_actors& actors)
+      : home_(std::make_shared<stored_key_home>(std::move(home))),
         hub_(std::move(hub)),
-        actor_(std::move(actor)),
         actors_(actors) {}
 
   void call(arriving_call&& arriving, reply_callback done) override {
@@ -99,6 +78,9 @@ class node_memory final : public key_memory {
       apply_editor(edit, cell, effects, hub_);
     }});
   }
+  [[nodiscard]] std::unique_ptr<loaded_key> load(const std::string& key, key_load stored) override {
+    return load_stored_key(home_, key, std::move(stored));
+  }
   void with_admission(const std::function<void(key_admission&)>& use) override {
     shared_->with_admission(use);
   }
@@ -111,20 +93,20 @@ class node_memory final : public key_memory {
   void clear(const std::string& key) override { detail::clear_key(*keys_, key); }
   [[nodiscard]] bool exists(const std::string& key) override {
     bool is_found = false;
-    detail::inspect_key(*keys_, key, [&](const key_cell& /*cell*/) { is_found = true; });
+    detail::inspect_key(*keys_, key, [&](const key_cell& cell) { is_found = !cell.is_stored(); });
     return is_found;
   }
   [[nodiscard]] std::optional<std::uint64_t> version_of(const std::string& key) override {
     std::optional<std::uint64_t> version;
     detail::inspect_key(*keys_, key, [&](const key_cell& cell) {
-      if (cell.has_bytes()) version = cell.extras->version;
+      if (cell.has_bytes() && !cell.is_stored()) version = cell.extras->version;
     });
     return version;
   }
   [[nodiscard]] detail::key_timers timers_of(const std::string& key) override {
     detail::key_timers timers;
     detail::inspect_key(*keys_, key, [&](const key_cell& cell) {
-      if (cell.has_timers()) timers = cell.extras->timers;
+      if (cell.has_timers() && !cell.is_stored()) timers = cell.extras->timers;
     });
     return timers;
   }
@@ -136,6 +118,7 @@ class node_memory final : public key_memory {
       if (!cell.exists()) return;
       visit({.name = cell.name,
              .has_state = cell.has_bytes(),
+             .is_stored = cell.is_stored(),
              .waiting = cell.mailbox.waiting(),
              .busy_time = cell.extras ? cell.extras->busy_time : duration{0},
              .timers = cell.has_timers() ? &cell.extras->timers : nullptr});
@@ -200,19 +183,20 @@ class node_memory final : public key_memory {
     return calls;
   }
 
-  const std::shared_ptr<detail::local_keys> keys_;
-  const std::shared_ptr<clustered_keys> shared_;
+  const std::shared_ptr<const stored_key_home> home_;
+  const std::shared_ptr<detail::local_keys> keys_ = home_->service->all_keys;
+  const std::shared_ptr<clustered_keys> shared_ = home_->service->keys_in_cluster;
+  const caf::actor_addr actor_ = home_->actor;
   const std::shared_ptr<const cluster_hub> hub_;
-  const caf::actor_addr actor_;
   local_actors& actors_;
 };
 
 }  // namespace
 
-std::unique_ptr<key_memory> make_node_memory(const local_service& service,
+std::unique_ptr<key_memory> make_node_memory(stored_key_home home,
                                              std::shared_ptr<const cluster_hub> hub,
-                                             caf::actor_addr actor, local_actors& actors) {
-  return std::make_unique<node_memory>(service, std::move(hub), std::move(actor), actors);
+                                             local_actors& actors) {
+  return std::make_unique<node_memory>(std::move(home), std::move(hub), actors);
 }
 
 }  // namespace troupe::cluster

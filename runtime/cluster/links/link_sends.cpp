@@ -58,7 +58,7 @@ void link_sends::send(std::uint64_t address, std::shared_ptr<pending_call> group
   request->has_one_attempt = true;
   request->done = [this, open = open_batch{target->way, address, std::move(group), id, deadline,
                                            target->for_batches,
-                                           static_cast<std::size_t>(batch.sends_size())}](
+                                           static_cast<std::size_t>(count_of(batch))}](
                       wire::Reply&& reply) mutable { receive(open, std::move(reply)); };
   const auto call = std::make_shared<pending_call>(std::move(request), batches_);
   if (!target->way->calls().start(call, *target))

@@ -48,9 +48,7 @@ bool link_server::serve(wire::Frame& frame, link_work& work) {
                                           .slot = slot,
                                           .is_one_way = call.one_way(),
                                           .is_cancellable = call.cancellable()}](
-                  wire::Reply&& reply, const auto&... /*state*/) {
-    respond(served, std::move(reply));
-  };
+                  wire::Reply&& reply) { respond(served, std::move(reply)); };
   std::stop_token cancel = call.cancellable() ? watch_cancellation(call.id()) : std::stop_token();
   recycled<wire::Call> owned(frame.unsafe_arena_release_call(), {work.frame_bytes});
   if (is_batch) {
@@ -69,8 +67,7 @@ bool link_server::serve(wire::Frame& frame, link_work& work) {
   // To decode the request is code of the program.
   work.add([service = std::move(service), kept = std::shared_ptr<wire::Call>(std::move(owned)),
             deadline, cancel = std::move(cancel), done = std::move(done)]() mutable {
-    service->execute(std::move(*kept), deadline, {}, {.cancel = std::move(cancel)},
-                     std::move(done));
+    service->execute(std::move(*kept), deadline, {.cancel = std::move(cancel)}, std::move(done));
   });
   return true;
 }

@@ -52,6 +52,9 @@ struct keyed_options {
   // Sends that wait for the keys in the memory of one node, at least 2; one key may have half of them. Further ones
   // get `overloaded`. It is also the number of watches. The default is 250,000.
   std::optional<std::uint32_t> max_messages = {};
+  // The next request of a stored key runs while the last is being committed. Its response, and what it sends or calls
+  // through handles, wait for that commit. Leave it off if a handler has I/O of its own. It needs `recovery = store`.
+  std::optional<bool> pipelined_commits = {};
 
   TROUPE_BINDS(keyed_options, recovery, max_keys, idle_time, service, max_timers, max_outbox)
 };
@@ -330,7 +333,7 @@ class key_context {
     send_encoded(
         {service_name, key, detail::codec_of<Request>().message_name, detail::serialize(request)});
   }
-  /// Removes the requests for this receiver from the outbox. One that is under way may still arrive.
+  /// Removes the requests for this receiver from the outbox. Those that are under way may still arrive.
   void cancel_sends(const std::string& service_name, const std::string& key) const {
     send_encoded({service_name, key, {}, {}, true});
   }

@@ -3,10 +3,12 @@
 #include <troupe/handler.hpp>
 
 #include <atomic>
+#include <map>
 #include <memory>
 #include <string>
 
 #include "messages/failure_rules.hpp"
+#include "runtime/service/calls/output_gate.hpp"
 
 // What services know of keys, so that the trouble of one key stays with it.
 
@@ -56,6 +58,8 @@ class isolating_worker : public any_worker {
   virtual void discard(std::uint64_t open_request_key) = 0;
   /// Ends the handler, whose actor is stopped, and keeps the object. Has no effect on one that has ended.
   virtual void abort(std::uint64_t open_request_key) = 0;
+
+  std::map<std::uint64_t, unconfirmed_state> unconfirmed;  // of its open requests, by their keys
 };
 
 struct suspended_handler {

@@ -12,8 +12,9 @@
 #include "runtime/routing/call_spans.hpp"
 #include "runtime/service/calls/caller_list.hpp"
 #include "runtime/service/calls/dispatcher.hpp"
-#include "runtime/service/fault_seam.hpp"
+#include "runtime/service/calls/held_output.hpp"
 #include "runtime/service/calls/keyed_work.hpp"
+#include "runtime/service/fault_seam.hpp"
 #include "runtime/service/service_id.hpp"
 
 namespace troupe::detail {
@@ -145,7 +146,9 @@ const std::string* key_of(const any_value& request) {
 
 void hosted_client::send(outgoing_request request, std::function<void(any_result)> done) {
   const bool is_outermost = !std::exchange(is_sending, true);
-  if (auto problem = try_send(request, done)) {
+  if (is_output_held()) [[unlikely]] {
+    hold_call(*this, std::move(request), std::move(done));
+  } else if (auto problem = try_send(request, done)) {
     deliver_rejection(done, problem, home_->log);
   }
   if (!is_outermost) return;
@@ -170,6 +173,7 @@ error hosted_client::post(any_value&& message, const shared_attributes& attribut
                           send_mode mode) {
   std::shared_ptr<lost_messages> lost = losses();
   if (!lost) return service_client::post(std::move(message), attributes, mode);
+  if (is_output_held()) return hold_send(*this, std::move(message), attributes, mode);
   const bool may_wait = mode == send_mode::if_room;
   if (may_wait && !has_room_for_sender()) return not_run(no_room(false));
   outgoing_request request = request_for_send(std::move(message), attributes);
@@ -433,6 +437,9 @@ std::shared_ptr<service_call> routed_service_client::make_begun_call(
 any_result hosted_client::call(outgoing_request request) {
   if (auto problem = host().check_blocking()) return not_run(std::move(problem));
   const auto deadline = request.deadline;
+  if (is_output_held()) [[unlikely]] {
+    if (error problem = await_commit(host(), deadline)) return problem;
+  }
   const auto response = std::make_shared<awaited_value<any_result>>();
   std::function<void(any_result)> done = [response](any_result value) {
     response->set(std::move(value));

@@ -117,6 +117,7 @@ class hosted_client : public service_client {
     return std::clamp<duration>(deadline(), std::chrono::minutes(1), std::chrono::years(1));
   }
 
+  [[nodiscard]] virtual std::shared_ptr<service_client> shared_self() = 0;
   [[nodiscard]] duration deadline() const noexcept { return home_->deadline; }
   [[nodiscard]] service_host& host() const noexcept { return *home_->host; }
 
@@ -132,10 +133,13 @@ class hosted_client : public service_client {
 };
 
 /// A client that has its own `client_home`.
-class standalone_client : public hosted_client {
+class standalone_client : public hosted_client,
+                          public std::enable_shared_from_this<standalone_client> {
  public:
   standalone_client(std::shared_ptr<service_host> its_host, duration its_deadline, logger log)
       : hosted_client(&own_home_), own_home_{std::move(its_host), its_deadline, std::move(log)} {}
+
+  [[nodiscard]] std::shared_ptr<service_client> shared_self() final { return shared_from_this(); }
 
  private:
   const client_home own_home_;

@@ -74,8 +74,10 @@ void add_key_gauges(telemetry::metrics& metrics, const std::string& service,
     };
     metrics.observable_gauge(name, help, value, {{"service", service}});
   };
-  add("troupe_service_keys", "Keys whose state is only in the memory of this node",
-      [](local_keys& all) { return all.lifecycle().alive(); });
+  if (!keys->setup().stores()) {
+    add("troupe_service_keys", "Keys whose state is only in the memory of this node",
+        [](local_keys& all) { return all.lifecycle().alive(); });
+  }
   add("troupe_service_key_messages", "Messages that wait in the mailboxes of keys",
       [](local_keys& all) { return all.turns().waiting(); });
 }
@@ -83,7 +85,7 @@ void add_key_gauges(telemetry::metrics& metrics, const std::string& service,
 std::shared_ptr<local_keys> open_keys(service_definition& definition,
                                       const service_connections& connections,
                                       std::shared_ptr<routed_service_client> runners) {
-  if (!definition.keys || definition.keys->options.recovery != key_recovery::empty) return nullptr;
+  if (!definition.keys) return nullptr;
   const tree_parts& parts = connections.host->parts();
   std::vector<std::string> worker_paths;
   for (std::uint32_t number = 1; connections.calls && number <= definition.options.workers;

@@ -1,5 +1,6 @@
 #include "runtime/service/keys/key_cell.hpp"
 
+#include "runtime/service/calls/held_output.hpp"
 #include "runtime/service/keys/key_client.hpp"
 #include "runtime/service/keys/local_keys.hpp"
 
@@ -29,8 +30,16 @@ const log_context& ids_of_sender() noexcept {
   return count_lost_send(cell, std::move(problem), mode);
 }
 
+[[gnu::noinline]] error hold_moved(key_cell& cell, void* content,
+                                   const value_operations& operations,
+                                   const shared_attributes& attributes, send_mode mode) {
+  return hold_send(cell, operations.share(content), attributes, mode);
+}
+
 inline error post_to_cell(key_cell& cell, void* content, const value_operations& operations,
                           const shared_attributes& attributes, send_mode mode) {
+  if (is_output_held()) [[unlikely]]
+    return hold_moved(cell, content, operations, attributes, mode);
   const message_kind kind = mode == send_mode::if_alive ? message_kind::notice : message_kind::send;
   key_message* const message =
       make_message(kind, ids_of_sender(), attributes, content, operations).release();
@@ -67,7 +76,7 @@ error key_cell::post(any_value&& message, const shared_attributes& attributes, s
 [[gnu::hot, gnu::flatten]] bool key_cell::try_post(void* message,
                                                    const value_operations& operations) {
   const log_context& ids = ids_of_sender();
-  if (!ids.request) return false;
+  if (!ids.request || unconfirmed_scope::of_thread != nullptr) return false;
   key_message* const fresh =
       make_message(message_kind::send, ids, nullptr, message, operations).release();
   if (keys().turns().try_accept(*this, *fresh, message_kind::send, true)) return true;
@@ -88,7 +97,9 @@ error key_cell::try_send(outgoing_request& request, key_callback& done) {
 [[gnu::hot]] std::shared_ptr<suspension::state> key_cell::send_awaited(planned_call& call,
                                                                        task_frame& frame) {
   const call_context& context = frame.context();
-  if (keys().is_restricted() || call.attributes || !context.id()) return nullptr;
+  if (keys().is_restricted() || call.attributes || !context.id() ||
+      unconfirmed_scope::of_thread != nullptr)
+    return nullptr;
   shared_attributes attributes = context.nested_attributes();
   if (attributes != context.scope()->as_caller && check_attributes(attributes)) return nullptr;
   return keys().requests().await({std::move(call.client), this}, std::move(call.request),

@@ -15,10 +15,23 @@ class local_keys;
 
 using watch_list = std::list<std::shared_ptr<key_watch>>;
 
+/// Makes a key a stored one, for one claim of its cluster. That commits each turn, and then frees the key; see
+/// stored_cell.hpp. Both functions may be called under the lock of the key.
+class key_committer : public interface {
+ public:
+  /// The timer waits for `ring_stored_key`, because commits are scarce.
+  virtual void note_due_timer(const key_timer& timer) = 0;
+  /// `changed` may be null. Without `holds_key`, no timer was due.
+  virtual void end_timer(const error& problem, key_state* changed, bool holds_key) = 0;
+
+  std::shared_ptr<output_gate> gate;  // with `pipelined_commits`
+};
+
 /// What most keys without `save` never need.
 struct key_extras {
   std::optional<std::string> bytes;
-  std::uint64_t version = 0;  // counts the changes of the state
+  std::uint64_t version = 0;                 // counts the changes of the state
+  std::shared_ptr<key_committer> committer;  // of a stored key
   duration busy_time{0};
   const void* borrower =
       nullptr;  // the lane that holds the key without a request; see `in_place_run`
@@ -39,16 +52,19 @@ struct key_alarm : scheduled_item {
 ///
 ///   idle -> ready -> running -> idle or ready again
 ///                       +-> held -> likewise
+///                             +-> committing -> likewise
 ///   whenever it is free and paused: parked -> running -> likewise, or parked again
 enum class key_phase : std::uint8_t {
-  idle,     // Its mailbox is empty.
-  ready,    // It is listed in a `ready_keys`.
-  running,  // One thread has claimed it, and alone may use its `worker` without the lock.
-  held,     // `holder` has its state, or a lane has borrowed it.
-  parked    // see `key_supervisor`
+  idle,        // Its mailbox is empty.
+  ready,       // It is listed in a `ready_keys`.
+  running,     // One thread has claimed it, and alone may use its `worker` without the lock.
+  held,        // `holder` has its state, or a lane has borrowed it.
+  committing,  // It is stored, and its cluster has it.
+  parked       // see `key_supervisor`
 };
 
-/// One key in memory, and the client that its handles point at. It stays in the `key_directory` while it has a handle, a
+/// One key in memory, and the client that its handles point at. Its state is unsaved (`worker`), saved (also `bytes`) or
+/// stored (also a `committer`). It stays in the `key_directory` while it has a handle, a
 /// state, a message or a watch, so the handle of a named key outlasts its lives.
 ///
 /// Any thread may call its functions as a client. `lock` guards the members that follow it. It is never held while code of
@@ -73,6 +89,9 @@ struct key_cell final : hosted_client, std::enable_shared_from_this<key_cell> {
                                 const any_value& notice) override;
   void unwatch_key(const std::shared_ptr<service_client>& watcher) override;
   [[nodiscard]] std::shared_ptr<key_cell> key_in_memory() override { return shared_from_this(); }
+  [[nodiscard]] std::shared_ptr<service_client> shared_self() override {
+    return shared_from_this();
+  }
   [[nodiscard]] std::shared_ptr<service_client> spawn(spawn_order& order) override;
   [[nodiscard]] service_address address() const override;
   void count_rejection() override;
@@ -83,6 +102,8 @@ struct key_cell final : hosted_client, std::enable_shared_from_this<key_cell> {
   // These need the lock.
   [[nodiscard]] bool is_busy() const noexcept { return phase != key_phase::idle; }
   [[nodiscard]] bool has_bytes() const noexcept { return extras && extras->bytes; }
+  /// Then it is alive until its cluster clears it, also without a state.
+  [[nodiscard]] bool is_stored() const noexcept { return extras && extras->committer; }
   [[nodiscard]] bool has_timers() const noexcept { return extras && !extras->timers.empty(); }
   /// Otherwise only handles keep the cell.
   [[nodiscard]] bool exists() const noexcept {
@@ -109,7 +130,7 @@ struct key_cell final : hosted_client, std::enable_shared_from_this<key_cell> {
   bool is_cleared : 1 = false;  // while it was running; that thread drops its state
   bool is_paused : 1 = false;   // see `key_supervisor`
   bool is_closed : 1 = false;   // It was spawned, and takes no more messages.
-  bool awaits_timer = false;    // Its mailbox has the message for one.
+  bool awaits_timer = false;    // Its mailbox has the message for one, or will get it.
   detail::mailbox mailbox;
   std::shared_ptr<service_client>
       self;  // while it exists or is listed; it does not change while the key is running
@@ -117,7 +138,7 @@ struct key_cell final : hosted_client, std::enable_shared_from_this<key_cell> {
   key_request* holder = nullptr;
   std::unique_ptr<key_extras> extras;
   time_point used;  // the end of its latest turn
-  usual_turn_time turn_time;
+  usual_time turn_time;
   // Up to 48 bytes at the end share a cache line with the count of references to the next cell, which another thread may
   // run. So no usual message uses what follows. Only the first two need the lock.
   std::unique_ptr<key_life> life;

@@ -13,7 +13,7 @@ bool is_fit_key(const std::string& key) noexcept {
   return {errc::too_large, "a key has at most 512 bytes"};
 }
 
-class key_client final : public hosted_client {
+class key_client final : public hosted_client, public std::enable_shared_from_this<key_client> {
  public:
   enum class target : std::uint8_t {
     unfit_key,    // Each of its messages gets the error.
@@ -55,6 +55,9 @@ class key_client final : public hosted_client {
   }
   [[nodiscard]] service_address address() const override { return keys_->address(); }
 
+  [[nodiscard]] std::shared_ptr<service_client> shared_self() override {
+    return shared_from_this();
+  }
   void count_rejection() override { keys_->parts().runners->count_rejection(); }
   [[nodiscard]] std::shared_ptr<lost_messages> losses() const override {
     return keys_->parts().runners->losses();

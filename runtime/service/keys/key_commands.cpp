@@ -5,24 +5,6 @@
 namespace troupe::detail {
 namespace {
 
-error cleared_key() { return {errc::unavailable, "the node has lost the key"}; }
-
-/// Calls `change(effects)` under the lock of the cell.
-template <class Change>
-void change_off_links(std::shared_ptr<key_cell> cell, const Change& change) {
-  key_effects effects;
-  {
-    const std::lock_guard hold(cell->lock);
-    change(effects);
-  }
-  if (!effects.worker && !effects.ended_actor && !effects.rare &&
-      effects.destination == key_destination::none)
-    return;
-  run_off_links([cell = std::move(cell), kept = std::make_shared<key_effects>(std::move(effects))] {
-    cell->keys().turns().apply(*cell, *kept);
-  });
-}
-
 std::vector<std::shared_ptr<key_request>> waiting_remote_calls(const key_cell& cell) {
   std::vector<std::shared_ptr<key_request>> found;
   for (key_message* next = cell.mailbox.first(); next != nullptr; next = next->next) {
@@ -34,6 +16,24 @@ std::vector<std::shared_ptr<key_request>> waiting_remote_calls(const key_cell& c
 }
 
 }  // namespace
+
+error cleared_key() { return {errc::unavailable, "the node has lost the key"}; }
+
+void apply_off_links(const std::shared_ptr<key_cell>& cell, key_effects& effects) {
+  if (!effects.worker && !effects.ended_actor && !effects.rare &&
+      effects.destination == key_destination::none)
+    return;
+  run_off_links([cell, kept = std::make_shared<key_effects>(std::move(effects))] {
+    cell->keys().turns().apply(*cell, *kept);
+  });
+}
+
+void push_command(const std::shared_ptr<key_cell>& cell, key_command command) {
+  owned_message message = make_message(message_kind::command, to_any(std::move(command)));
+  change_off_links(cell, [&](key_effects& effects) {
+    if (!cell->keys().closure()) cell->keys().turns().push(*cell, std::move(message), effects);
+  });
+}
 
 bool run_if_idle(local_keys& keys, const std::string& key, const key_command& command) {
   bool is_idle = false;
@@ -92,8 +92,9 @@ void clear_keys(local_keys& keys) { keys.clear(cleared_key(), run_off_links); }
 void clear_key(local_keys& keys, const std::string& key) {
   const std::shared_ptr<key_cell> cell = keys.directory().find(key);
   if (!cell) return;
-  change_off_links(
-      cell, [&](key_effects& effects) { keys.turns().clear(*cell, cleared_key(), effects); });
+  change_off_links(cell, [&](key_effects& effects) {
+    if (!cell->is_stored()) keys.turns().clear(*cell, cleared_key(), effects);
+  });
 }
 
 }  // namespace troupe::detail

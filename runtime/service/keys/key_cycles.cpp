@@ -43,7 +43,7 @@ std::optional<request_list> waiters_of(const key_request& request) {
 
 error cycle_from(const std::vector<searched_key>& searched, std::size_t first) {
   const auto name_at = [&](std::size_t index) {
-    const key_cell& cell = *request_in_memory(*searched[index].request)->cell;
+    const key_cell& cell = *request_of(*searched[index].request).cell;
     return concat({cell.keys().name(), " '", cell.name, "'"});
   };
   std::string names = name_at(0);
@@ -62,11 +62,10 @@ error cycle_from(const std::vector<searched_key>& searched, std::size_t first) {
   std::vector<searched_key> searched{{waiter}};
   std::set<const keyed_request*> seen;
   for (std::size_t index = 0; index < std::min(searched.size(), max_searched_keys); ++index) {
-    const key_request* const request = request_in_memory(*searched[index].request);
-    const std::optional<request_list> waiters =
-        request != nullptr ? waiters_of(*request) : std::nullopt;
+    const key_request& request = request_of(*searched[index].request);
+    const std::optional<request_list> waiters = waiters_of(request);
     if (!waiters) continue;
-    if (request->cell.get() == &target) return cycle_from(searched, index);
+    if (request.cell.get() == &target) return cycle_from(searched, index);
     for (const std::weak_ptr<const keyed_request>& each : *waiters) {
       std::shared_ptr<const keyed_request> next = each.lock();
       if (next && seen.insert(next.get()).second) searched.push_back({std::move(next), index});

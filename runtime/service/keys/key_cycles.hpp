@@ -10,8 +10,7 @@ namespace troupe::detail {
 inline void note_waiter(key_request& call, const std::shared_ptr<const keyed_request>& waiter) {
   call.awaiting = waiter;
   ++waiter->open_key_calls;
-  if (key_request* const request = request_in_memory(*waiter))
-    request->has_awaited_key.store(true, std::memory_order_relaxed);
+  request_of(*waiter).has_awaited_key.store(true, std::memory_order_relaxed);
 }
 
 /// `waiter` has begun to wait for `target`. Returns an error with the names of the keys if the holder of that waits for

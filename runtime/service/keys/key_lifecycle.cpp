@@ -77,7 +77,8 @@ void key_lifecycle::store(key_cell& cell, key_state& state, const key_end& loss,
 }
 
 void key_lifecycle::release(key_cell& cell, const key_end& reason, key_effects& effects) {
-  if (std::exchange(cell.is_alive, false)) alive_.add(pool_thread_index(system_), -1);
+  if (std::exchange(cell.is_alive, false) && !cell.is_stored())
+    alive_.add(pool_thread_index(system_), -1);
   if (cell.phase != key_phase::running && cell.worker) effects.worker = std::move(cell.worker);
   if (cell.extras || cell.alarm) end_extras(cell, reason, effects);
 }
@@ -113,6 +114,7 @@ void key_lifecycle::forget_object(key_cell& cell, const key_end& reason, key_eff
 }
 
 [[gnu::noinline]] void key_lifecycle::rest(key_cell& cell, key_effects& effects) {
+  if (cell.is_stored() && (cell.awaits_timer || !cell.has_timers())) return;
   if (cell.has_timers()) {
     const time_point due = next_run(*first_timer(cell));
     return set_alarm(

@@ -3,11 +3,11 @@
 #include <stop_token>
 #include <vector>
 
+#include "actors/base/timer_schedule.hpp"
 #include "messages/span.hpp"
 #include "runtime/service/keys/key_life.hpp"
 #include "runtime/service/keys/key_runner.hpp"
 #include "runtime/service/keys/mailbox.hpp"
-#include "runtime/service/keys/timer_schedule.hpp"
 
 namespace troupe::detail {
 
@@ -43,9 +43,7 @@ struct key_request : keyed_request, mailbox_call, scheduled_item {
 
   key_request(message_kind its_kind, const log_context& its_ids,
               const shared_attributes& its_attributes) noexcept
-      : mailbox_call(its_kind, its_ids, its_attributes) {
-    is_in_memory = true;
-  }
+      : mailbox_call(its_kind, its_ids, its_attributes) {}
 
   /// For a call that is timed after all. A wait that is shorter than the error of `sent` does not count.
   void correct_start(time_point now, duration max_error) noexcept {
@@ -62,6 +60,8 @@ struct key_request : keyed_request, mailbox_call, scheduled_item {
   any_value response;
   std::weak_ptr<const keyed_request> awaiting;  // the request of a key that waits for it
   std::unique_ptr<cancellation> on_cancel;
+
+  std::unique_ptr<unconfirmed_state> unconfirmed;  // see `output_gate`
 
   // For an attempt that a lane has begun.
   const std::string* worker = nullptr;  // its path
@@ -90,6 +90,7 @@ struct key_request : keyed_request, mailbox_call, scheduled_item {
 
   bool is_item = false;
   bool took_key = false;      // Otherwise it waits, or its lane runs it in place.
+  bool is_stored = false;     // The key that it took is.
   bool is_open_work = false;  // It counts in `key_activity`.
   std::atomic<stage> reached = stage::in_transit;
   std::atomic<progress> handler = progress::not_begun;
@@ -108,11 +109,9 @@ struct awaited_request : key_request {
   std::uint64_t open_request_key = 0;
 };
 
-/// Null for a request to a stored key.
-[[nodiscard]] inline key_request* request_in_memory(const keyed_request& request) noexcept {
+[[nodiscard]] inline key_request& request_of(const keyed_request& request) noexcept {
   // Only its envelope is constant.
-  return request.is_in_memory ? const_cast<key_request*>(static_cast<const key_request*>(&request))
-                              : nullptr;
+  return const_cast<key_request&>(static_cast<const key_request&>(request));
 }
 
 }  // namespace troupe::detail

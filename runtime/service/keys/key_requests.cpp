@@ -35,11 +35,44 @@ error check_saved_response(const keyed_response* keyed, const key_request& reque
     return problem;
   const key_state& state = keyed->state;
   if (state.bytes) {
-    if (error problem = cluster != nullptr ? cluster->check(state) : check_no_outbox(state.sends))
+    if (error problem = cluster != nullptr ? cluster->check(state, request.is_stored)
+                                           : check_no_outbox(state.sends))
       return problem;
   }
   const auto* const remote = envelope_of<remote_request>(request.request);
   return remote != nullptr ? remote->take_response(keyed->response) : error();
+}
+
+// A repetition, a version that the caller has named and the error of another service say nothing about this node.
+bool may_be_fault_of_node(const key_request& request, const error& problem) {
+  return !request.origin.is_repeated && or_defaults(request.attributes).version.empty() &&
+         !problem.is_passed_on && evidence_in(problem) == call_outcome::failed;
+}
+
+/// For a stored key that the request has taken. Returns false if that has no state for a notice.
+[[gnu::noinline]] bool begin_stored_turn(key_request& request) {
+  const key_extras& extras = *request.cell->extras;
+  request.is_stored = true;
+  if (const auto& gate = extras.committer->gate; gate && gate->holds(extras.version))
+    request.unconfirmed =
+        std::make_unique<unconfirmed_state>(unconfirmed_state{gate, extras.version});
+  return extras.bytes || request.is_timer ||
+         !envelope_of<remote_request>(request.request)->needs_state();
+}
+
+/// The key stays as it is, and waits for its cluster.
+[[gnu::noinline]] void end_stored_turn(key_request& request, const error& problem,
+                                       key_state* changed, time_point now) {
+  key_cell& cell = *request.cell;
+  if (request.is_timer && problem) cell.keys().setup().cluster->report(cell.name, problem);
+  const std::lock_guard hold(cell.lock);
+  if (cell.holder != &request) return;
+  cell.holder = nullptr;
+  cell.phase = key_phase::committing;
+  cell.used = request.start;
+  cell.extras->busy_time += now - request.start;
+  if (request.is_timer) return cell.extras->committer->end_timer(problem, changed, true);
+  envelope_of<remote_request>(request.request)->take_turn(changed);
 }
 
 void report_release(const any_value& content) {
@@ -236,9 +269,9 @@ bool key_requests::take_key(key_request& request) {
   }
   if (setup.saves() && !request.is_timer)
     request.release = [this, &request] {
+      const unconfirmed_scope outside(nullptr);
       const any_value content = request.request;
-      free_key(request, nullptr);
-      report_release(content);
+      if (free_key(request, nullptr)) report_release(content);
     };
   count_as_open(request);
   cell_lock hold(cell.lock);
@@ -256,11 +289,21 @@ bool key_requests::take_key(key_request& request) {
   keys_.lifecycle().lend(cell, request.state);
   request.has_state = request.state.worker || request.state.bytes;
   if (cell.extras && cell.extras->deferred_calls > 0) admit_answer(request);
-  if (timer == nullptr) return true;
-  request.origin.is_repeated = timer->second.attempts > 0 || !timer->second.reason.empty();
-  pass_timer(request.state.timers, std::string(timer->first), keys_.now());
+  if (cell.is_stored() && !begin_stored_turn(request)) [[unlikely]] {
+    hold.unlock();
+    finish(request, not_run(unwanted_notice()));
+    return false;
+  }
+  return timer == nullptr || take_timer(request, *timer, hold);
+}
+
+bool key_requests::take_timer(key_request& request, const key_timers::value_type& timer,
+                              cell_lock& hold) {
+  const key_setup& setup = keys_.setup();
+  request.origin.is_repeated = timer.second.attempts > 0 || !timer.second.reason.empty();
+  pass_timer(request.state.timers, std::string(timer.first), keys_.now());
   if (!setup.cluster) return true;
-  const std::string bytes = timer->second.request;
+  const std::string bytes = timer.second.request;
   hold.unlock();
   any_result content = setup.cluster->decode_timer(bytes);
   if (!content) {
@@ -298,6 +341,7 @@ void key_requests::defer(key_request& call) {
 }
 
 void key_requests::route(key_request& request) {
+  const unconfirmed_scope outside(nullptr);  // The handler of another request may have made way.
   deadlines_.remove(request);
   request.reached = stage::routed;
   keys_.parts().runners->send(
@@ -382,7 +426,9 @@ void key_requests::finish(key_request& request, any_result&& response) {
                   [](const auto& named) { return named.second.period > duration{0}; });
   }
   key_effects effects;
-  const bool responds = !request.took_key || give_back_key(request, response, keys_.now(), effects);
+  // The timer of a key that the cluster has cleared is no lost message.
+  const bool responds = request.took_key ? give_back_key(request, response, keys_.now(), effects)
+                                         : !(request.is_timer && keys_.setup().cluster);
   const bool had_permit = keys_.permits().give_back(request);
   keys_.turns().notify(effects);  // Notices go before the response.
   if (responds) respond(request, std::move(response));
@@ -415,15 +461,20 @@ bool key_requests::give_back_saved_key(key_request& request, any_result& respons
   error problem = response ? check_saved_response(keyed, request, cluster) : response.error();
   // NOLINTNEXTLINE(clang-analyzer-core.CallAndMessage): null is a problem
   key_state* const state = !problem && keyed->state.bytes ? &keyed->state : nullptr;
-  cell_lock hold(cell.lock);
-  const bool has_key = cell.holder == &request;
-  // The timer of a key that the cluster has cleared is no lost message.
-  const bool comes_again =
-      problem && request.is_timer &&
-      (has_key ? keys_.lifecycle().retry_timer(cell, problem, now) : cluster != nullptr);
-  if (state != nullptr && !has_key && !request.is_released) problem = lost_key();
-  free_key(request, state, now, effects);
-  hold.unlock();
+  if (problem && cluster != nullptr && may_be_fault_of_node(request, problem))
+    cluster->note_failed_attempt(cell.name);
+  bool comes_again = request.is_timer;
+  if (request.is_stored) {
+    end_stored_turn(request, problem, state, now);
+  } else {
+    const std::lock_guard hold(cell.lock);
+    const bool has_key = cell.holder == &request;
+    comes_again =
+        problem && request.is_timer &&
+        (has_key ? keys_.lifecycle().retry_timer(cell, problem, now) : cluster != nullptr);
+    if (state != nullptr && !has_key && !request.is_released) problem = lost_key();
+    free_key(request, state, now, effects);
+  }
   if (problem) {
     response = std::move(problem);
   } else {
@@ -441,7 +492,7 @@ void key_requests::free_key(key_request& request, key_state* changed, time_point
   if (changed != nullptr) {
     keys_.lifecycle().store(cell, *changed, request.failure ? *request.failure : key_end(),
                             effects);
-  } else if (!cell.has_bytes()) {
+  } else if (!cell.has_bytes() && !cell.is_stored()) {
     keys_.lifecycle().end(cell, {}, effects);
   }
   if (cell.extras) {
@@ -451,13 +502,15 @@ void key_requests::free_key(key_request& request, key_state* changed, time_point
   keys_.turns().advance(cell, effects);
 }
 
-[[gnu::noinline]] void key_requests::free_key(key_request& request, key_state* changed) {
+[[gnu::noinline]] bool key_requests::free_key(key_request& request, key_state* changed) {
   const time_point now = keys_.now();
   key_effects effects;
   cell_lock hold(request.cell->lock);
+  const bool had_key = request.cell->holder == &request;
   free_key(request, changed, now, effects);
   hold.unlock();
   keys_.turns().apply(*request.cell, effects);
+  return had_key;
 }
 
 void key_requests::end_handler(key_request& request) {
@@ -515,7 +568,8 @@ void key_requests::interrupt_waiting(key_request& request, const error& reason) 
   key_effects effects;
   // A key that has begun only for this call has no state.
   const bool is_between_objects = cell.is_paused || (cell.life && cell.life->restarts);
-  if (!request.is_waiting && !is_between_objects && !cell.worker && !cell.has_bytes())
+  if (!request.is_waiting && !is_between_objects && !cell.worker && !cell.has_bytes() &&
+      !cell.is_stored())
     keys_.lifecycle().end(cell, {}, effects);
   if (cell.is_paused && cell.phase == key_phase::ready) keys_.turns().advance(cell, effects);
   hold.unlock();

@@ -65,6 +65,9 @@ class key_requests {
   [[nodiscard]] bool submit(key_request& call, const std::shared_ptr<const keyed_request>& waiter,
                             delivery& outcome, error& problem);
   void check_accepted(key_request& call, const std::shared_ptr<const keyed_request>& waiter);
+  /// Continues `take_key`, and may release the lock.
+  [[nodiscard]] bool take_timer(key_request& request, const key_timers::value_type& timer,
+                                cell_lock& hold);
   /// These two need the lock of the cell.
   void admit_answer(key_request& request) const;
   void end_deferral(key_request& call);
@@ -81,7 +84,8 @@ class key_requests {
                                          key_effects& effects);
   /// Needs the lock of the cell. `changed` may be null; see `key_lifecycle::store`.
   void free_key(key_request& request, key_state* changed, time_point now, key_effects& effects);
-  void free_key(key_request& request, key_state* changed);
+  /// Returns whether the request had its key.
+  bool free_key(key_request& request, key_state* changed);
   void respond(key_request& request, any_result&& response);
   void deliver_answer(key_request& request);
   void note_outcome(const key_cell& cell, const key_request* call, const error& problem) const;
@@ -92,8 +96,7 @@ class key_requests {
 
   local_keys& keys_;
   request_deadlines deadlines_;
-  alignas(cache_line_bytes) std::atomic<std::uint64_t> last_hold_ =
-      1ULL << 63U;  // Stored keys count their own from 0.
+  alignas(cache_line_bytes) std::atomic<std::uint64_t> last_hold_ = 0;
 };
 
 /// What the router gets for it.

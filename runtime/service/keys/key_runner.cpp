@@ -97,10 +97,10 @@ bool outlasts_handler(const key_cell& cell) {
          (cell.life && cell.life->children.first() != nullptr);
 }
 
-bool has_waited_past_stop(const key_request* request) {
-  if (request == nullptr || request->reached != key_request::stage::routed) return false;
-  const std::lock_guard hold(request->cell->lock);
-  return request->cell->is_ending();
+bool has_waited_past_stop(const key_request& request) {
+  if (request.reached != key_request::stage::routed) return false;
+  const std::lock_guard hold(request.cell->lock);
+  return request.cell->is_ending();
 }
 
 class key_runner final : public isolating_worker {
@@ -115,18 +115,20 @@ class key_runner final : public isolating_worker {
 
   [[nodiscard]] std::optional<any_result> handle(const any_value& content, call_context& context,
                                                  const make_late_response& later) override {
-    const keyed_request& job = job_in(content);
+    key_request& request = request_of(job_in(content));
     attempt current{content};
-    if (has_waited_past_stop(request_in_memory(job)))
+    if (has_waited_past_stop(request))
       return caused_by(failure_cause::ended_actor, {errc::unavailable, "the actor has ended"});
     if (!setup_.saves) {
-      current.unsaved = request_in_memory(job);
+      current.unsaved = &request;
       if (auto first = key_request::progress::not_begun;
           !current.unsaved->handler.compare_exchange_strong(first, key_request::progress::begun))
         return error{errc::unavailable, "the request has begun or ended before"};
     }
     try {
-      return run(current, context, later);
+      if (request.unconfirmed) [[unlikely]]
+        return run_behind_gate(current, *request.unconfirmed, context, later);
+      return run(current, context, later, nullptr);
     } catch (...) {
       if (current.session) current.session->is_over = true;
       if (current.unsaved == nullptr) throw;
@@ -160,13 +162,24 @@ class key_runner final : public isolating_worker {
     worker_timer expiry = {};
   };
 
+  [[gnu::noinline]] std::optional<any_result> run_behind_gate(attempt& current,
+                                                              unconfirmed_state seen,
+                                                              call_context& context,
+                                                              const make_late_response& later) {
+    const unconfirmed_scope gated(&seen);
+    std::optional<any_result> response = run(current, context, later, &seen);
+    if (open_.contains(context.open_request_key())) unconfirmed[context.open_request_key()] = seen;
+    return response;
+  }
+
   std::optional<any_result> run(attempt& current, call_context& context,
-                                const make_late_response& later) {
+                                const make_late_response& later, unconfirmed_state* seen) {
     const keyed_request& job = job_in(current.content);
     job.depends_on_key.store(false, std::memory_order_relaxed);
     const bool is_new = !job.state.bytes && (setup_.saves || !job.state.worker);
     current.worker = worker_for(job);
     current.session = session_for(current);
+    if (seen != nullptr) seen->session = current.session;
     current.has_begun_key = is_new && setup_.worker.has_start_hook;
     if (setup_.saves) note_first_state(current);
     context.set_key(current.session);
@@ -264,11 +277,10 @@ class key_runner final : public isolating_worker {
   [[gnu::noinline]] void suspend(attempt& current, const call_context& context) {
     const std::uint64_t id = context.open_request_key();
     const std::shared_ptr<worker_scope>& scope = context.scope();
-    if (key_request* const request = request_in_memory(job_in(current.content))) {
-      key_cell& cell = *request->cell;
-      cell.keys().permits().suspend(*request);
-      if (cell.is_spawned) key_supervisor::note_suspension(cell, {scope, this, id});
-    }
+    key_request& request = request_of(job_in(current.content));
+    key_cell& cell = *request.cell;
+    cell.keys().permits().suspend(request);
+    if (cell.is_spawned) key_supervisor::note_suspension(cell, {scope, this, id});
     const bool is_coroutine = std::exchange(current.worker, {})->has_open_tasks();
     if (!setup_.saves) {
       current.session->is_suspended_coroutine = is_coroutine;
@@ -303,6 +315,7 @@ class key_runner final : public isolating_worker {
   void end(std::uint64_t id, bool keeps_state) {
     const auto node = open_.extract(id);
     if (!node) return;
+    if (!unconfirmed.empty()) unconfirmed.erase(id);
     attempt& ended = node.mapped();
     ended.expiry.cancel();
     ended.session->is_over = true;

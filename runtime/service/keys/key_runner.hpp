@@ -10,7 +10,7 @@
 
 namespace troupe::detail {
 
-/// A request to a keyed service, with all that its key has.
+/// What a runner gets of a `key_request`: the message, with all that its key has.
 struct keyed_request : key_envelope {
   std::string service;     // its name in the cluster; empty if the key stays on its node
   std::uint64_t hold = 0;  // tells this request from the others that have had the key
@@ -20,7 +20,6 @@ struct keyed_request : key_envelope {
   std::function<void()> release;  // frees the key; it may be empty
   mutable std::atomic<bool> is_worker_taken = false;
   mutable std::atomic<bool> is_released = false;
-  bool is_in_memory = false;  // It is a `key_request`.
 };
 
 struct keyed_response {
@@ -53,7 +52,7 @@ struct key_runner_setup {
 /// The supervised worker behind a keyed service. Each request brings the worker of its key along, and the
 /// response takes it back. A worker of another version is replaced by one that is restored from its state.
 ///
-/// Without `save` it takes only a `key_request`, begins each once at most, and changes its state in place. An exception,
+/// Without `save` it begins each request once at most, and changes its state in place. An exception,
 /// or the end of the runner during a handler, is a failure of the key.
 [[nodiscard]] std::unique_ptr<any_worker> make_key_runner(key_runner_setup setup);
 

@@ -10,12 +10,14 @@ service_definition define_keys(const std::string& name, const service_codecs& co
                                key_setup keys) {
   const keyed_options& options = keys.options;
   if (options.max_keys == 0) throw std::invalid_argument("max_keys: at least 1");
-  if (keys.max_messages() < 2) throw std::invalid_argument("max_messages: at least 2");
+  if (options.max_messages.value_or(2) < 2) throw std::invalid_argument("max_messages: at least 2");
   if (options.max_sends_in_row == 0U) throw std::invalid_argument("max_sends_in_row: at least 1");
   if (options.give_up_after && *options.give_up_after <= duration{0})
     throw std::invalid_argument("give_up_after: it must be above 0");
   if (options.max_outbox > 0 && options.recovery != key_recovery::store)
     throw std::invalid_argument("max_outbox: it needs recovery = store");
+  if (options.pipelined_commits.value_or(false) && !keys.stores())
+    throw std::invalid_argument("pipelined_commits: it needs recovery = store");
   const auto setup = std::make_shared<const key_setup>(std::move(keys));
   return {.name = name,
           .options = setup->options.service,

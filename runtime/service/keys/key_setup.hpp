@@ -7,12 +7,15 @@
 namespace troupe::detail {
 
 struct key_cell;
+class key_committer;
 
 /// What a cluster adds to the keys in the memory of one node. Thread-safe.
 class key_cluster : public interface {
  public:
-  /// Whether a key may have this state.
-  [[nodiscard]] virtual error check(const key_state& changed) = 0;
+  /// A handler has succeeded. Returns whether its key may have this state, which for a stored one is decided later.
+  [[nodiscard]] virtual error check(const key_state& changed, bool is_stored) = 0;
+  /// A first attempt at a message has failed, and the service on this node may be to blame.
+  virtual void note_failed_attempt(const std::string& key) = 0;
   /// A message has failed.
   virtual void report(const std::string& key, const error& problem) = 0;
   /// A call for which the request of another key waits has entered the mailbox.
@@ -32,7 +35,7 @@ class key_cluster : public interface {
   virtual void note_end(const std::string& key, std::uint64_t version) = 0;
 };
 
-/// The envelope of a request from another node.
+/// The envelope of a request from another node, or for a stored key.
 class remote_request : public interface {
  public:
   /// Its handler has called `release`.
@@ -44,10 +47,16 @@ class remote_request : public interface {
   [[nodiscard]] virtual bool continues_batch() const { return false; }
   /// For a key with `save`. After an error, the request changes nothing.
   [[nodiscard]] virtual error take_response(const any_value& /*response*/) const { return {}; }
+
+  // For a stored key, which takes only the requests of its present committer.
+  [[nodiscard]] virtual const key_committer* committer() const { return nullptr; }
+  [[nodiscard]] virtual bool needs_state() const { return false; }
+  /// Precedes the response if the key is `committing`. `changed` may be null.
+  virtual void take_turn(key_state* /*changed*/) const {}
 };
 
 struct key_setup {
-  keyed_options options;  // With `recovery = store`, the service has only runners.
+  keyed_options options;
   key_runner_setup runners;
   suspension_test suspends = nullptr;
   bool uses_all_threads = false;
@@ -57,7 +66,10 @@ struct key_setup {
 
   [[nodiscard]] bool saves() const noexcept { return runners.saves; }
   [[nodiscard]] const keyed_class& worker() const noexcept { return runners.worker; }
-  [[nodiscard]] std::size_t max_messages() const { return options.max_messages.value_or(250'000); }
+  [[nodiscard]] bool stores() const noexcept { return options.recovery == key_recovery::store; }
+  [[nodiscard]] std::size_t max_messages() const {
+    return (stores() ? std::nullopt : options.max_messages).value_or(250'000);
+  }
 };
 
 /// Throws std::invalid_argument for options that cannot hold.

@@ -29,7 +29,7 @@ class key_supervisor {
 
   /// Whether `end` must decide. Otherwise the object of the key may simply be dropped.
   [[nodiscard]] bool is_for(const key_cell& cell) const noexcept {
-    return cell.life || is_for_all_;
+    return (cell.life || is_for_all_) && !cell.is_stored();
   }
   /// See `key_lifecycle::end`. If that pauses a key that is free, `key_turns::advance` must follow.
   void end(key_cell& cell, const key_end& reason, key_effects& effects);

@@ -1,6 +1,7 @@
 #include "runtime/service/keys/key_turns.hpp"
 
 #include "runtime/service/keys/local_keys.hpp"
+#include "runtime/service/keys/stored_cell.hpp"
 
 namespace troupe::detail {
 namespace {
@@ -159,14 +160,40 @@ void move_to_next_gap(mailbox& box) {
   box.move_last_behind(*earlier);
 }
 
-// An outbox has one send under way to each key, and would deliver only one for each pass through a standing queue.
-void take_turns(mailbox& box) {
+// An outbox has one send under way to each key, and would deliver only one for each pass through a standing queue. Returns
+// the message that it goes behind, or null if it overtakes none.
+key_message* place_of_outbox_send(const mailbox& box, time_point now) {
   constexpr duration max_standing_time = std::chrono::milliseconds(100);
-  key_message& added = *box.last();
-  if (call_of(added).sent - box.calls()->list.first()->sent <= max_standing_time) return;
-  key_message* earlier = box.before(added);
+  mailbox_call* oldest = box.calls() != nullptr ? box.calls()->list.first() : nullptr;
+  while (oldest != nullptr && is_from_outbox(*oldest)) oldest = oldest->next_call;
+  if (oldest == nullptr || now - oldest->sent <= max_standing_time) return nullptr;
+  key_message* earlier = box.last();
   while (earlier != nullptr && !is_from_outbox(*earlier)) earlier = box.before(*earlier);
-  box.move_last_behind(earlier != nullptr ? *earlier->next : *box.first());
+  key_message* const place = earlier != nullptr ? earlier->next : box.first();
+  return place == box.last() ? nullptr : place;
+}
+
+key_message* overtaken_place(const key_cell& cell, key_message& message) {
+  if (cell.mailbox.calls() == nullptr || !cell.keys().setup().cluster || !is_from_outbox(message))
+    return nullptr;
+  return place_of_outbox_send(cell.mailbox, call_of(message).sent);
+}
+
+// Its wait is that for the messages ahead of it. To shed calls behind it would not shorten that, and its outbox tries again.
+error check_overtaking_send(const key_cell& cell, const key_message& place,
+                            const key_request& send) {
+  std::size_t ahead = 1;
+  for (const key_message* each = cell.mailbox.first(); each != &place; each = each->next) ++ahead;
+  return would_wait_too_long(cell.mailbox, send, ahead, cell.turn_time.mean(), send.sent)
+             ? overloaded_key()
+             : error();
+}
+
+bool passes_gate(key_cell& cell, key_message& message) {
+  if (!cell.is_stored())
+    return cell.keys().gate().admits(cell, message.kind != message_kind::notice);
+  const remote_request* const remote = remote_part_of(message);
+  return remote != nullptr && is_stored_by(cell, remote->committer());
 }
 
 }  // namespace
@@ -174,8 +201,7 @@ void take_turns(mailbox& box) {
 [[gnu::noinline]] delivery key_turns::accept(key_cell& cell, owned_message& message,
                                              bool sender_waits, error& problem) {
   cell_lock hold(cell.lock);
-  if (keys_.setup().cluster && !keys_.gate().admits(cell, message->kind != message_kind::notice))
-    return delivery::left_to_cluster;
+  if (keys_.setup().cluster && !passes_gate(cell, *message)) return delivery::left_to_cluster;
   key_effects effects;
   key_lifecycle& lifecycle = keys_.lifecycle();
   const bool is_idle = !cell.is_busy();
@@ -200,12 +226,14 @@ void take_turns(mailbox& box) {
 
 void key_turns::enqueue(key_cell& cell, owned_message message, bool goes_first,
                         key_effects& effects) {
-  if (goes_first) keys_.lifecycle().begin(cell);
-  goes_first ? cell.mailbox.push(*message, false)
-             : bounds_.push(cell.mailbox, *message, keys_.thread());
-  if (!goes_first && keys_.setup().cluster) {
-    if (is_from_outbox(*message)) take_turns(cell.mailbox);
-    if (continues_batch(*message)) move_to_next_gap(cell.mailbox);
+  if (goes_first) {
+    keys_.lifecycle().begin(cell);
+    cell.mailbox.push(*message, false);
+  } else {
+    key_message* const place = overtaken_place(cell, *message);
+    bounds_.push(cell.mailbox, *message, keys_.thread());
+    if (place != nullptr) cell.mailbox.move_last_behind(*place);
+    if (keys_.setup().cluster && continues_batch(*message)) move_to_next_gap(cell.mailbox);
   }
   keep(cell);
   mark_as_queued(*message.release());
@@ -228,6 +256,10 @@ error key_turns::find_room(key_cell& cell, key_message& message, bool sender_wai
     return overloaded_key("as many messages wait for the key or its service as may (max_messages)");
   if (!message.is_call()) return {};
   const key_request& call = call_of(message);
+  const key_message* const place = overtaken_place(cell, message);
+  const bool overtakes = place != nullptr;
+  if (error problem = overtakes ? check_overtaking_send(cell, *place, call) : error())
+    return problem;
   for (;;) {
     error problem;
     if (is_outside && !bounds_.has_room_for_outside(cell.mailbox, call)) {
@@ -235,7 +267,8 @@ error key_turns::find_room(key_cell& cell, key_message& message, bool sender_wai
           overloaded_key("as many calls wait for the key or its service as may (waiting_limit)");
     } else if (!has_room_in_cluster(cell, call, keys_.setup())) {
       problem = overloaded_key("as many requests wait for this key as may (cluster.max_calls)");
-    } else if (would_wait_too_long(cell.mailbox, call, cell.turn_time.mean(), call.sent)) {
+    } else if (!overtakes &&
+               would_wait_too_long(cell.mailbox, call, cell.turn_time.mean(), call.sent)) {
       problem = overloaded_key();
     }
     mailbox_call* const excess = problem ? make_room_for(cell.mailbox, call, call.sent) : nullptr;
@@ -384,7 +417,10 @@ owned_message key_turns::take_timer(key_cell& cell) {
   cell.awaits_timer = false;
   owned_message taken = remove(cell, *cell.mailbox.first());
   const key_timers::value_type* const timer = keys_.lifecycle().due_timer(cell);
-  if (timer == nullptr) return nullptr;  // An earlier message has cancelled it.
+  if (timer == nullptr) {  // An earlier message has cancelled it.
+    if (cell.is_stored()) cell.extras->committer->end_timer({}, nullptr, false);
+    return nullptr;
+  }
   *static_cast<any_value*>(storage_of(*taken)) = timer->second.message;
   return taken;
 }
@@ -421,20 +457,30 @@ void key_turns::leave(key_cell& cell) {
   if (const key_message* const first = cell.mailbox.first();
       first != nullptr && first->kind == message_kind::command) [[unlikely]]
     run_commands(cell, effects);
+  if (cell.phase == key_phase::committing) return;
   if (cell.is_paused) return key_supervisor::park(cell, effects);
-  if (cell.has_timers() && !cell.awaits_timer && lifecycle.due_timer(cell) != nullptr &&
-      keys_.admits(cell)) {
-    cell.awaits_timer = true;
-    bounds_.push(cell.mailbox, *make_message(message_kind::timer, nullptr).release(),
-                 keys_.thread());
-  }
+  if (cell.has_timers() && !cell.awaits_timer) add_due_timer(cell);
   if (cell.mailbox.first() == nullptr) return lifecycle.rest(cell, effects);
   effects.destination = make_ready(cell);
 }
 
+void key_turns::add_due_timer(key_cell& cell) {
+  const key_timers::value_type* const timer = keys_.lifecycle().due_timer(cell);
+  if (timer == nullptr || !keys_.admits(cell)) return;
+  if (!cell.is_stored()) return push_timer(cell);
+  cell.awaits_timer = true;
+  cell.extras->committer->note_due_timer(timer->second);
+}
+
+void key_turns::push_timer(key_cell& cell) {
+  cell.awaits_timer = true;
+  bounds_.push(cell.mailbox, *make_message(message_kind::timer, nullptr).release(), keys_.thread());
+}
+
 [[gnu::noinline]] void key_turns::run_commands(key_cell& cell, key_effects& effects) {
   for (key_message* first = cell.mailbox.first();
-       first != nullptr && first->kind == message_kind::command && !cell.is_paused;
+       first != nullptr && first->kind == message_kind::command && !cell.is_paused &&
+       cell.phase != key_phase::committing;
        first = cell.mailbox.first()) {
     effects.more().commands.push_back(remove(cell, *first));
     static_cast<const key_command*>(content_of(*first))->run(cell, effects);
@@ -447,7 +493,7 @@ void key_turns::leave(key_cell& cell) {
   while (key_message* const first = cell.mailbox.first()) {
     const bool is_own = first->kind == message_kind::timer || first->kind == message_kind::notice;
     effects.reject(cell, remove(cell, *first),
-                   is_own && cell.is_closed ? unwanted_notice() : reason);
+                   is_own && (cell.is_closed || cell.is_stored()) ? unwanted_notice() : reason);
   }
   cell.awaits_timer = false;
 }

@@ -31,6 +31,9 @@ class key_turns {
   /// Adds a command beyond all bounds, behind the first message and earlier commands.
   void push(key_cell& cell, owned_message message, key_effects& effects);
 
+  /// Adds the message for the next timer. It needs the lock, and `advance` must follow for a key that is free.
+  void push_timer(key_cell& cell);
+
   /// For a key that has left a ready queue. After true it is `running`, and the caller has its lock.
   [[nodiscard]] static bool claim(const ready_key& key);
   /// Removes the first message of a running key. Returns null if there is none to run.
@@ -75,6 +78,7 @@ class key_turns {
   [[nodiscard]] key_destination list_for_calls(key_cell& cell) const;
   void list(key_cell& cell, key_destination destination, lane_slot* near);
   [[nodiscard]] owned_message take_timer(key_cell& cell);
+  void add_due_timer(key_cell& cell);
   void run_commands(key_cell& cell, key_effects& effects);
   void notify_rarely(key_effects::rare_effects& effects);
 

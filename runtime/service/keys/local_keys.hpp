@@ -107,7 +107,9 @@ class local_keys final : public client_home,
     return is_restricted_.load(std::memory_order_relaxed);
   }
   /// Whether the key runs on this node. Needs the lock of the cell.
-  [[nodiscard]] bool admits(key_cell& cell) const { return !setup().cluster || gate_.admits(cell); }
+  [[nodiscard]] bool admits(key_cell& cell) const {
+    return !setup().cluster || cell.is_stored() || gate_.admits(cell);
+  }
   [[nodiscard]] std::size_t thread() const noexcept { return pool_thread_index(system_); }
   [[nodiscard]] time_point now() const { return host->now(); }
 

@@ -9,12 +9,12 @@ constexpr duration key_overload_memory = std::chrono::seconds(1);
 
 }  // namespace
 
-bool would_wait_too_long(const mailbox& box, const mailbox_call& call, duration turn_time,
-                         time_point now) {
+bool would_wait_too_long(const mailbox& box, const mailbox_call& call, std::size_t ahead,
+                         duration turn_time, time_point now) {
   const waiting_calls* const calls = box.calls();
   if (calls == nullptr || !call.may_be_shed()) return false;
   const duration remaining = call.deadline - now;
-  const duration wait = turn_time * static_cast<duration::rep>(calls->all);
+  const duration wait = turn_time * static_cast<duration::rep>(ahead);
   if (now < calls->overloaded_until) return wait > remaining / 2;
   return wait > remaining && now - calls->list.first()->sent > remaining / 4;
 }

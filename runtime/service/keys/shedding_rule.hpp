@@ -1,7 +1,6 @@
 #pragma once
 
-#include <algorithm>
-
+#include "actors/base/usual_time.hpp"
 #include "runtime/service/keys/mailbox.hpp"
 
 // Which calls a hot key gives up (docs/guides/keys.md#keys-in-trouble). A burst may use its whole deadline. Under lasting
@@ -11,31 +10,14 @@
 
 namespace troupe::detail {
 
-/// How long a message usually keeps its key: a moving average that one slow turn does not raise.
-class usual_turn_time {
- public:
-  usual_turn_time() = default;
-  explicit usual_turn_time(duration time) noexcept
-      : mean_(static_cast<float>(time.count())), last_(mean_) {}
-
-  void record(duration time) noexcept {
-    const auto sample = static_cast<float>(time.count());
-    mean_ += (std::min(sample, last_) - mean_) / 4;
-    last_ = sample;
-  }
-  [[nodiscard]] duration mean() const noexcept {
-    return duration{static_cast<duration::rep>(mean_)};
-  }
-
- private:
-  // In nanoseconds. Each key has them, so they are small.
-  float mean_ = 0;
-  float last_ = 0;
-};
-
-/// Whether a new call would wait too long behind those in the mailbox.
+/// Whether a new call would wait too long behind this many of those in the mailbox.
 [[nodiscard]] bool would_wait_too_long(const mailbox& box, const mailbox_call& call,
-                                       duration turn_time, time_point now);
+                                       std::size_t ahead, duration turn_time, time_point now);
+/// The same behind all.
+[[nodiscard]] inline bool would_wait_too_long(const mailbox& box, const mailbox_call& call,
+                                              duration turn_time, time_point now) {
+  return box.calls() != nullptr && would_wait_too_long(box, call, box.calls()->all, turn_time, now);
+}
 
 /// For a call that has found no room. Notes the overload, and returns the call that must make room for it: the newest of
 /// the caller that has the most, if that has more than its own would. Null means that the new call is rejected.

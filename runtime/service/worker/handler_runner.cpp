@@ -118,6 +118,15 @@ struct screened_run {
   return run.screen.handle(run.worker, job, context, run.now, later);
 }
 
+[[gnu::noinline]] void run_behind_gate(worker_screen& screen, const isolating_worker& worker,
+                                       std::uint64_t key, const std::function<void()>& work) {
+  const auto found = worker.unconfirmed.find(key);
+  if (found == worker.unconfirmed.end()) return screen.run(key, work);
+  const unconfirmed_state seen = found->second;  // The work may end its request.
+  const unconfirmed_scope gated(&seen);
+  screen.run(key, work);
+}
+
 }  // namespace
 
 handler_runner::handler_runner(service_worker_actor::pointer self, worker_dependencies deps)
@@ -152,6 +161,7 @@ handler_runner::handler_runner(service_worker_actor::pointer self, worker_depend
     const site_scope constructing(site_);
     const auto alone = ending_.exclude_others();
     worker_ = make(context);
+    isolating_ = dynamic_cast<isolating_worker*>(worker_.get());
     if (!context.stop.stop_requested() && context.heir.take_loss()) {
       context.log.warn(
           "worker_state_lost",
@@ -239,6 +249,7 @@ handler_runner::~handler_runner() {
   responses_.open().answer_due(time_point::max(), reason);
   const auto end_worker = [this] {
     const auto alone = ending_.exclude_others();
+    isolating_ = nullptr;
     worker_.reset();
     scope_->posts.close();
   };
@@ -263,7 +274,7 @@ caf::error handler_runner::report_isolated_crash(request_id request) const {
                                             bool is_of_request) {
   const std::exception_ptr thrown = std::current_exception();
   const bool drains = std::exchange(scope_->has_failed_task, false) && calls_;
-  auto* const isolating = is_of_request ? dynamic_cast<isolating_worker*>(worker_.get()) : nullptr;
+  auto* const isolating = is_of_request ? isolating_ : nullptr;
   // The supervisor logs only the reason of an end.
   const bool is_logged = isolating != nullptr || ending_.has_begun();
   responses_.open().answer(
@@ -286,7 +297,7 @@ caf::error handler_runner::report_isolated_crash(request_id request) const {
   constexpr duration period = std::chrono::milliseconds(10);
   const std::size_t others =
       responses_.open().size() - (responses_.open().deadline_of(failed_key) ? 1 : 0);
-  if (others == 0 || dynamic_cast<isolating_worker*>(worker_.get()) != nullptr) return false;
+  if (others == 0 || isolating_ != nullptr) return false;
   const bool may_recur = failed.origin.source != call_origin::kind::caller &&
                          queue_->awaited_calls >= others && ending_.may_make_way();
   if (!failed.origin.is_admitted && !may_recur) return false;
@@ -342,6 +353,8 @@ void handler_runner::run_later_work(std::uint64_t key, const std::function<void(
   try {
     const running_handler running(
         *this, now, std::max(responses_.open().deadline_of(key).value_or(now), now + timer_time_));
+    if (isolating_ != nullptr && !isolating_->unconfirmed.empty()) [[unlikely]]
+      return run_behind_gate(screen_, *isolating_, key, work);
     screen_.run(key, work);
   } catch (...) {
     fail(key, {}, key != 0);

@@ -10,6 +10,8 @@
 
 namespace troupe::detail {
 
+class isolating_worker;
+
 /// The scope of a worker, as its coroutines know it.
 class task_scope : public worker_scope {
  public:
@@ -90,7 +92,8 @@ class handler_runner {
   timer_table timers_;
   bool has_started_ = false;
   std::unique_ptr<any_worker> worker_;
-  std::function<void()> create_;  // until the thread of the worker runs
+  isolating_worker* isolating_ = nullptr;  // that worker, if it is one
+  std::function<void()> create_;           // until the thread of the worker runs
   bool repeats_begun_requests_;
   const std::shared_ptr<dispatcher> calls_;
   const duration drain_time_;

@@ -21,8 +21,8 @@ class remembered : public testing::Test {
   void record(const wire::Call& call, const std::string& response, bool erases = false) {
     wire::Reply reply;
     reply.set_payload(response);
-    for (const auto& [name, row] : kept.record(request_identity(call), reply, now_ms, erases))
-      rows[name] = row;
+    kept.record(request_identity(call), reply, now_ms, erases, rows);
+    kept.save(now_ms, rows);
   }
   /// What the next owner does with the call.
   [[nodiscard]] std::string again(const wire::Call& call) const {

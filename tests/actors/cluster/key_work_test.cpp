@@ -147,12 +147,12 @@ TEST(a_receiver, needs_no_read_only_for_a_later_send_of_a_recent_sender) {
     return identity;
   };
   kept_requests kept;
-  std::ignore = kept.record(send(0, 10), {}, 1, false);
+  key_rows rows;
+  kept.record(send(0, 10), {}, 1, false, rows);
   EXPECT_TRUE(kept.is_surely_new_send(send(0, 11).sent));
   EXPECT_FALSE(kept.is_surely_new_send(send(0, 10).sent));
   EXPECT_FALSE(kept.is_surely_new_send(send(1, 11).sent));
-  for (int sender = 1; sender <= 16; ++sender)
-    std::ignore = kept.record(send(sender, 1), {}, 1, false);
+  for (int sender = 1; sender <= 16; ++sender) kept.record(send(sender, 1), {}, 1, false, rows);
   EXPECT_FALSE(kept.is_surely_new_send(send(0, 11).sent));
 }
 
@@ -164,8 +164,8 @@ TEST(a_receiver, repeats_its_refusal_and_orders_sends_by_their_epochs_if_both_ha
     call.mutable_identity()->set_outbox_position(position);
     return request_identity(call);
   };
-  const key_rows rows =
-      kept_requests().record(send(5, 10), failure({errc::bad_input, "no"}), 1, false);
+  key_rows rows;
+  kept_requests().record(send(5, 10), failure({errc::bad_input, "no"}), 1, false, rows);
   const auto again = [&](std::uint64_t epoch, std::uint64_t position) -> std::string {
     const auto reply =
         kept_requests::find_send(send(epoch, position).sent, rows.at("requests-from/o"));

@@ -1,4 +1,4 @@
-// When stored keys and singletons leave a node that fails them, and when they stay.
+// When keys and singletons leave a node that fails them, and when they stay.
 
 #include <troupe/cluster_simulation.hpp>
 
@@ -43,7 +43,7 @@ class failing_owner : public testing::TestWithParam<int> {
       if (keys_ == 0) {
         cluster.add_singleton<tally_worker>("tally", {}, make);
       } else {
-        cluster.add_keyed<tally_worker>("tally", {.recovery = key_recovery::store}, make);
+        cluster.add_keyed<tally_worker>("tally", {.recovery = recovery_}, make);
       }
     });
     ASSERT_EQ(failures_in(3s), 0);
@@ -88,6 +88,7 @@ class failing_owner : public testing::TestWithParam<int> {
   std::string health_page() { return world_.request("n1", {.path = "/health"})->body; }
 
   int keys_ = GetParam();
+  key_recovery recovery_ = key_recovery::store;
   int calls_ = 0;
   errc code_ = errc::internal;
   std::set<std::string> broken_;
@@ -167,6 +168,44 @@ TEST_P(busy_owner, keeps_its_state_while_a_long_call_makes_others_miss_their_dea
 }
 
 INSTANTIATE_TEST_SUITE_P(singleton, busy_owner, testing::Values(0));
+
+class failing_memory : public failing_owner {
+ protected:
+  failing_memory() { recovery_ = key_recovery::empty; }
+};
+
+TEST_P(failing_memory, hands_its_keys_over_with_their_states_and_gets_them_back) {
+  start(3);
+  EXPECT_EQ(failures_in(3s), 0);
+  broken_ = {"n1"};
+  EXPECT_GT(failures_in(5s), 0);
+  EXPECT_EQ(failures_in(20s), 0);
+  EXPECT_TRUE(contains(health_page(), "n1 is ejected from 'tally'"));
+  EXPECT_EQ(cluster_->handle("n1").view().keys, 0U);
+  broken_.clear();
+  EXPECT_EQ(failures_in(15s), 0);
+  EXPECT_GT(cluster_->handle("n1").view().keys, 0U);
+}
+
+TEST_P(failing_memory, keeps_its_keys_if_they_fail_on_each_node) {
+  start(3);
+  broken_ = {"n1", "n2", "n3"};
+  EXPECT_EQ(failures_in(20s), 200);
+  EXPECT_FALSE(contains(health_page(), "is ejected"));
+}
+
+TEST_P(failing_memory, keeps_its_keys_while_a_long_call_makes_others_miss_their_deadlines) {
+  start(3);
+  tally request;
+  request.set_value(20);
+  cluster_->service<tally, tally>("n1", "tally", "long")
+      .call(request, 1min, [](const result<tally>&) {});
+  EXPECT_GT(failures_in(25s), 5);
+  for (const char* node : {"n1", "n2", "n3"})
+    EXPECT_FALSE(contains(world_.request(node, {.path = "/health"})->body, "is ejected"));
+}
+
+INSTANTIATE_TEST_SUITE_P(all, failing_memory, testing::Values(60));
 
 class failing_keys : public failing_owner {};
 

@@ -85,10 +85,10 @@ void run_member(std::string_view mode, std::span<char*> settings) {
   const result<loaded_options> loaded = load_options(request);
   if (!loaded) throw std::invalid_argument(loaded.error().text);
   cluster_node member(loaded->values, request.modules);
-  member.add_keyed<bank_account>("accounts", {.recovery = key_recovery::store});
+  member.add_keyed<bank_account>("accounts", stored_options());
   member.add_keyed<bank_account>(
       "carts", {.recovery = mode == "store" ? key_recovery::store : key_recovery::empty});
-  member.add_keyed<reminder>("reminders", {.recovery = key_recovery::store, .max_timers = 1});
+  member.add_keyed<reminder>("reminders", stored_options(1));
   if (mode.starts_with("shop-")) install_shop(member, mode == "shop-1" ? 1 : 2);
   if (!request.modules.empty()) count_records(member);
   call_as_ordered(member);

@@ -246,6 +246,7 @@ def main():
         parser.add_argument(f"--{name}", type=int, default=default, help=f"({default})")
     parser.add_argument("--unprotected", action="store_true",
                         help="expect a violation: faults without idempotency keys, failover to an asynchronous standby")
+    parser.add_argument("--pipelined", action="store_true", help="the stored keys have `pipelined_commits`")
     parser.add_argument("--recovery", choices=["empty", "store"], default="empty", help="of the keys after the restart")
     parser.add_argument("--release", type=pathlib.Path, help="an installed copy of the old release; otherwise it is built")
     parser.add_argument("--commit", help="of the old release for `rollback`; otherwise it is the last one")
@@ -253,6 +254,8 @@ def main():
     parser.add_argument("--program-folder", type=pathlib.Path, default=ROOT / "build/release/bin")
     arguments = parser.parse_args()
     enter_own_namespaces()
+    if arguments.pipelined:
+        os.environ["PIPELINED_COMMITS"] = "1"
     random.seed(arguments.seed)
     folder = pathlib.Path(tempfile.mkdtemp(prefix="troupe-keys-"))
     folder.chmod(0o711)

@@ -5,7 +5,19 @@
 #include <google/protobuf/struct.pb.h>
 #include <google/protobuf/wrappers.pb.h>
 
+#include <cstdlib>
+
 namespace troupe {
+
+/// With PIPELINED_COMMITS in the environment it has that option, unless its release lacks it.
+inline keyed_options stored_options(std::uint32_t max_timers = 0, std::uint32_t max_outbox = 0) {
+  keyed_options options{
+      .recovery = key_recovery::store, .max_timers = max_timers, .max_outbox = max_outbox};
+#ifndef TROUPE_LAST_RELEASE
+  options.pipelined_commits = std::getenv("PIPELINED_COMMITS") != nullptr;
+#endif
+  return options;
+}
 
 /// The worker of each service of the shop in shop_trials.py. A request is `steps` times a price, plus a step. Each key adds
 /// up the prices for each step, and the price 0 reads that sum.
@@ -76,11 +88,9 @@ inline void install_shop(cluster_handle& members, int release) {
   const topic<shop_clerk::number> shipments(members, "shipments", {.stored = true});
   for (const std::string name : {"traders", "parcels", "journals", "points"}) {
     if (name == "points" && release == 1) continue;
-    members.add_keyed<shop_clerk>(
-        name, {.recovery = key_recovery::store, .max_timers = 1, .max_outbox = 100},
-        [=](const std::string&) {
-          return shop_clerk{name, release, shipments};
-        });
+    members.add_keyed<shop_clerk>(name, stored_options(1, 100), [=](const std::string&) {
+      return shop_clerk{name, release, shipments};
+    });
   }
 }
 

@@ -7,6 +7,7 @@
 #include <future>
 
 #include "runtime/cluster/keys/store_requests.hpp"
+#include "runtime/store/leases.hpp"
 #include "tests/runtime/store/store_fixture.hpp"
 
 namespace troupe::cluster {
@@ -216,6 +217,27 @@ class keys_in_postgresql : public store::store_fixture {
  protected:
   keys_in_postgresql() : store_fixture(true) {}
 };
+
+TEST_F(keys_in_postgresql, pass_the_trigger_of_the_fence_only_outside_of_a_group) {
+  std::vector<troupe::store::leased_value> values;
+  for (const char* key : {"a", "b", "c", "d", "e"}) {
+    ASSERT_TRUE(store.acquire(key, "node", 1h));
+    values.push_back({{key, 1}, "state", {"1"}});
+  }
+  const auto fence_calls = [](troupe::store::sql_connection& link) {
+    return link
+        .select<int>("SELECT coalesce(pg_stat_get_xact_function_calls('troupe_fence'::regproc), 0)")
+        .at(0);
+  };
+  ASSERT_FALSE(store.transaction([&](troupe::store::sql_connection& link) {
+    link.execute_script("SET LOCAL track_functions = 'pl'");
+    troupe::store::write_leased_values(link, values);
+    EXPECT_EQ(fence_calls(link), 5);
+    troupe::store::replace_values(link, {}, values);
+    EXPECT_EQ(fence_calls(link), 5);
+  }));
+  EXPECT_EQ(sql("UPDATE troupe_values SET fencing = 2").error().code, errc::fenced);
+}
 
 TEST_F(keys_in_postgresql, go_on_while_the_commit_of_another_waits_for_a_lock) {
   options chosen;

@@ -11,5 +11,5 @@ troupe_test(actor_lives_test SOURCES actor_lives_test.cpp LIBRARIES troupe_runti
 troupe_test(virtual_service_test SOURCES service_parts_test.cpp service_requests_test.cpp group_members_test.cpp
   service_workers_test.cpp tasks_and_actors_test.cpp service_combinations_test.cpp coroutine_test.cpp cancellation_test.cpp
   call_path_test.cpp batches_test.cpp worker_pool_test.cpp may_have_run_test.cpp stream_test.cpp accepted_work_test.cpp
-  member_telemetry_test.cpp compute_gate_test.cpp sends_test.cpp
+  member_telemetry_test.cpp compute_gate_test.cpp output_gate_test.cpp sends_test.cpp
   LIBRARIES troupe_runtime)

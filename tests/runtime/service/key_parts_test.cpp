@@ -7,12 +7,12 @@
 #include <deque>
 #include <set>
 
+#include "actors/base/timer_schedule.hpp"
 #include "runtime/service/keys/key_names.hpp"
 #include "runtime/service/keys/lane_timing.hpp"
 #include "runtime/service/keys/mailbox_bounds.hpp"
 #include "runtime/service/keys/ready_keys.hpp"
 #include "runtime/service/keys/shedding_rule.hpp"
-#include "runtime/service/keys/timer_schedule.hpp"
 #include "runtime/service/policies/success_tally.hpp"
 
 namespace troupe::detail {
@@ -160,8 +160,8 @@ TEST(the_last_message_of_a_mailbox, can_overtake) {
   EXPECT_EQ(box.last(), nullptr);
 }
 
-TEST(the_usual_turn_time, rises_only_with_the_second_slow_turn) {
-  usual_turn_time time(1us);
+TEST(the_usual_time, rises_only_with_the_second_slow_turn) {
+  usual_time time(1us);
   time.record(5us);
   EXPECT_EQ(time.mean(), 1us);
   time.record(5us);

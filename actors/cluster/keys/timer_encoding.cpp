@@ -1,22 +1,8 @@
-#include "actors/cluster/keys/timer_schedule.hpp"
+#include "actors/cluster/keys/timer_encoding.hpp"
 
 #include <algorithm>
 
 namespace troupe::cluster {
-
-void timer_schedule::set(const std::string& key, time_point due) {
-  if (const auto former = by_key_.extract(key)) by_time_.erase({former.mapped(), key});
-  if (due == time_point::max()) return;
-  by_key_.emplace(key, due);
-  by_time_.emplace(due, key);
-}
-
-std::optional<std::string> timer_schedule::next(time_point now) {
-  if (by_time_.empty() || by_time_.begin()->first > now) return std::nullopt;
-  std::string key = by_time_.begin()->second;
-  set(key, time_point::max());
-  return key;
-}
 
 time_point first_due(const detail::key_timers& timers) {
   time_point due = time_point::max();

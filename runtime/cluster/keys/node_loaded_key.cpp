@@ -1,0 +1,177 @@
+#include "runtime/cluster/keys/node_loaded_key.hpp"
+
+#include "runtime/cluster/actors/arrived_call.hpp"
+#include "runtime/node/scheduler.hpp"
+#include "runtime/service/keys/key_commands.hpp"
+#include "runtime/service/keys/stored_cell.hpp"
+
+namespace troupe::cluster {
+namespace {
+
+using detail::key_cell;
+using detail::key_effects;
+
+/// Passes the timers of one key to the cluster's actor.
+class posting_committer final : public detail::key_committer,
+                                public std::enable_shared_from_this<posting_committer> {
+ public:
+  posting_committer(caf::actor_addr actor, key_load& stored)
+      : actor_(std::move(actor)),
+        on_due_timer_(std::move(stored.on_due_timer)),
+        on_timer_end_(std::move(stored.on_timer_end)) {}
+
+  void note_due_timer(const detail::key_timer& timer) override {
+    post_to(actor_, {[self = shared_from_this(), attempts = timer.attempts,
+                      has_reason = !timer.reason.empty()](cluster_state&) {
+              self->on_due_timer_(attempts, has_reason);
+            }});
+  }
+  void end_timer(const error& problem, key_state* changed, bool holds_key) override {
+    const auto turn = std::make_shared<key_turn>(key_turn{.holds_key = holds_key});
+    if (changed != nullptr) turn->changed = std::move(*changed);
+    post_to(actor_, {[self = shared_from_this(), problem, turn](cluster_state&) {
+              self->on_timer_end_(problem ? failure(problem) : wire::Reply(), std::move(*turn));
+            }});
+  }
+
+  std::atomic<bool> has_ended = false;  // The key must not begin any more.
+
+ private:
+  const caf::actor_addr actor_;
+  const std::function<void(std::uint32_t, bool)> on_due_timer_;
+  const turn_callback on_timer_end_;
+};
+
+/// Passes the end of one call to the cluster's actor.
+class posting_call final : public stored_call, public std::enable_shared_from_this<posting_call> {
+ public:
+  posting_call(const stored_key_home& home, turn_callback done)
+      : actor_(home.actor), done_(std::move(done)) {}
+
+  void note_release() override {
+    is_released_ = true;
+    post_to(actor_, {[self = shared_from_this()](cluster_state&) {
+              if (self->done_) self->done_({}, {.goes_on = true});
+            }});
+  }
+  void finish(wire::Reply&& reply) {
+    reply_ = std::move(reply);
+    post_to(actor_, {[self = shared_from_this()](cluster_state&) {
+              std::exchange(self->done_, {})(std::move(self->reply_),
+                                             {self->turn.has_value(), self->is_released_,
+                                              std::move(self->turn).value_or(key_state())});
+            }});
+  }
+
+ private:
+  const caf::actor_addr actor_;
+  turn_callback done_;  // belongs to the actor
+  wire::Reply reply_;
+  std::atomic<bool> is_released_ = false;
+};
+
+void exchange_record(key_cell& cell, key_record& record) noexcept {
+  cell.worker.swap(record.worker);
+  cell.extras->bytes.swap(record.bytes);
+  cell.extras->timers.swap(record.timers);
+  std::swap(cell.extras->version, record.version);
+}
+
+class node_loaded_key final : public loaded_key {
+ public:
+  node_loaded_key(std::shared_ptr<const stored_key_home> home, const std::string& key,
+                  key_load stored)
+      : home_(std::move(home)),
+        cell_(home_->service->all_keys->directory().find_or_add(std::string(key))),
+        committer_(std::make_shared<posting_committer>(home_->actor, stored)) {
+    if (home_->service->limits.pipelined_commits)
+      committer_->gate = std::make_shared<detail::output_gate>();
+    run_in_turn(std::move(stored.done),
+                [committer = committer_,
+                 record = std::make_shared<key_record>(std::move(stored.record))](key_cell& cell) {
+                  if (committer->has_ended || !detail::begin_stored_key(cell, committer))
+                    return false;
+                  exchange_record(cell, *record);
+                  return true;
+                });
+  }
+  ~node_loaded_key() override {
+    node_loaded_key::clear();
+    if (const auto& gate = committer_->gate; gate && gate->close())
+      home_->service->arrivals->run([gate] { gate->drain(); });
+  }
+  node_loaded_key(const node_loaded_key&) = delete;
+  node_loaded_key& operator=(const node_loaded_key&) = delete;
+
+  void call(arriving_call&& arriving, turn_callback done) override {
+    auto stored = std::make_shared<posting_call>(*home_, std::move(done));
+    stored->cell = cell_;
+    stored->committer = committer_;
+    // The call keeps it.
+    auto on_actor = [posting = stored.get()](wire::Reply&& reply) {
+      posting->finish(std::move(reply));
+    };
+    recycled<wire::Call> call(std::make_unique<wire::Call>(std::move(arriving.call)).release());
+    call_mailbox(home_->service, home_->slots,
+                 {std::move(call), arriving.deadline, arriving.cancel, std::move(stored)},
+                 on_actor);
+  }
+
+  [[nodiscard]] bool ring() override { return detail::ring_stored_key(cell_, *committer_); }
+
+  void hold(std::function<void(bool)> done) override {
+    run_in_turn(std::move(done), [committer = committer_](key_cell& cell) {
+      if (!detail::is_stored_by(cell, committer.get())) return false;
+      cell.phase = detail::key_phase::committing;
+      cell.used = cell.keys().now();
+      return true;
+    });
+  }
+
+  [[nodiscard]] bool use(const std::function<void(key_record&)>& function) override {
+    key_record record;
+    const std::lock_guard hold(cell_->lock);
+    if (!detail::is_stored_by(*cell_, committer_.get())) return false;
+    exchange_record(*cell_, record);
+    function(record);
+    exchange_record(*cell_, record);
+    return true;
+  }
+
+  void release() override { detail::release_stored_key(cell_, *committer_); }
+
+  void clear() override {
+    if (!committer_->has_ended.exchange(true)) detail::clear_stored_key(cell_, *committer_);
+  }
+
+  void confirm(std::uint64_t version, std::function<void()> done) override {
+    const std::shared_ptr<detail::output_gate>& gate = committer_->gate;
+    if (!gate || !gate->confirm(version)) return done();
+    home_->service->arrivals->run([gate, actor = home_->actor, done = std::move(done)]() mutable {
+      gate->drain();
+      post_to(actor, {[done = std::move(done)](cluster_state&) { done(); }});
+    });
+  }
+
+ private:
+  void run_in_turn(std::function<void(bool)> done, std::function<bool(key_cell&)> command) const {
+    detail::push_command(
+        cell_,
+        {[command = std::move(command),
+          outcome = std::make_shared<command_outcome>(home_->actor, std::move(done))](
+             key_cell& cell, key_effects& /*effects*/) { outcome->has_run = command(cell); }});
+  }
+
+  const std::shared_ptr<const stored_key_home> home_;
+  const std::shared_ptr<key_cell> cell_;
+  const std::shared_ptr<posting_committer> committer_;
+};
+
+}  // namespace
+
+std::unique_ptr<loaded_key> load_stored_key(std::shared_ptr<const stored_key_home> home,
+                                            const std::string& key, key_load stored) {
+  return std::make_unique<node_loaded_key>(std::move(home), key, std::move(stored));
+}
+
+}  // namespace troupe::cluster
