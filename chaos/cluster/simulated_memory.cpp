@@ -13,8 +13,9 @@ class simulated_memory::stored_key final : public cluster::loaded_key {
   stored_key(const stored_key&) = delete;
   stored_key& operator=(const stored_key&) = delete;
 
-  void call(cluster::arriving_call&& arriving, cluster::turn_callback done) override {
-    memory_.push(key_, {std::move(arriving), std::move(done)});
+  void call(std::shared_ptr<const cluster::arriving_call> arriving,
+            cluster::turn_callback done) override {
+    memory_.push(key_, {*arriving, std::move(done)});
   }
   [[nodiscard]] bool ring() override {
     memory_.reply_later(on_timer_end_, {});

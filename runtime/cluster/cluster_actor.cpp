@@ -12,6 +12,8 @@
 #include "runtime/cluster/cluster_driver.hpp"
 #include "runtime/cluster/last_words.hpp"
 #include "runtime/cluster/links/socket_network.hpp"
+#include "runtime/cluster/pending_call.hpp"
+#include "runtime/cluster/postponed_jobs.hpp"
 #include "runtime/node/scheduler.hpp"
 
 namespace troupe::cluster {
@@ -58,11 +60,15 @@ class broker_state {
   // CAF does not catch the exceptions of all handlers of a broker.
   template <class Action>
   void run(const Action& action) try {
+    reply_jobs replies;
+    const postponed_jobs::scope postponing(jobs_);
     const auto delay = driver_.run(now(), action);
-    // Under load, the frames of several messages share one system call.
+    // Under load, the frames and jobs of several messages share their system calls.
     constexpr unsigned max_batch = 16;
-    if (++runs_ % max_batch == 0 || self_.mailbox().blocked() || self_.mailbox().empty())
+    if (++runs_ % max_batch == 0 || self_.mailbox().blocked() || self_.mailbox().empty()) {
       sockets_.flush();
+      jobs_.flush();
+    }
     if (delay) self_.delayed_send(&self_, *delay, tick_atom::value);
   } catch (...) {
     self_.quit(crash_error(std::current_exception(), {}, false));
@@ -70,6 +76,7 @@ class broker_state {
 
   caf::io::broker& self_;
   const std::shared_ptr<cluster_hub> hub_;
+  postponed_jobs jobs_;
   socket_network sockets_;
   cluster_driver driver_;
   std::optional<last_words> last_words_;

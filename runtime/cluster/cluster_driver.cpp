@@ -218,8 +218,9 @@ void cluster_driver::execute(wire::Call&& call, time_point deadline, call_contro
 }
 
 std::unique_ptr<key_memory> cluster_driver::memory_of(const std::string& name) {
-  return make_node_memory({desired_->services.at(name), links_.home()->served_slots, actor_}, hub_,
-                          actors_);
+  return make_node_memory(std::make_shared<stored_key_home>(desired_->services.at(name),
+                                                            links_.home()->served_slots, actor_),
+                          hub_, actors_);
 }
 
 void cluster_driver::set_lease(const std::string& name, std::uint64_t fencing,
@@ -266,15 +267,15 @@ void cluster_driver::review() {
   key_claims_.advance();
 }
 
-void cluster_driver::commit_group(std::vector<store_request> writes, lease_store::callback done) {
+void cluster_driver::commit_group(group_commit::group writes, lease_store::callback done) {
   hub_->has_used_keys = true;
   const auto shared = hub_->store.implementation();
   hub_->store_threads.run<store_response>(
       2 * shared->settings.timeout,
       [shared, owner = owner_, writes = std::move(writes)] {
-        return writes.front().kind == store_request::action::claim_key
-                   ? claim_keys_in(shared->pool, writes, owner)
-                   : write_keys_in(shared->pool, writes);
+        return writes->front().kind == store_request::action::claim_key
+                   ? claim_keys_in(shared->pool, *writes, owner)
+                   : write_keys_in(shared->pool, *writes);
       },
       on_actor(std::move(done)));
 }

@@ -62,7 +62,7 @@ class cluster_driver final : private local_services, private lease_store {
   void publish(time_point time);
   [[nodiscard]] std::vector<std::string> ejections(time_point time) const;
   [[nodiscard]] std::size_t max_stalled_commits(const group_commit& other) const;
-  void commit_group(std::vector<store_request> writes, lease_store::callback done);
+  void commit_group(group_commit::group writes, lease_store::callback done);
   template <class Callback>
   auto on_actor(Callback done);
 

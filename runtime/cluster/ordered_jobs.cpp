@@ -1,6 +1,6 @@
 #include "runtime/cluster/ordered_jobs.hpp"
 
-#include "runtime/node/scheduler.hpp"
+#include "runtime/cluster/postponed_jobs.hpp"
 
 namespace troupe::cluster {
 
@@ -9,7 +9,7 @@ void ordered_jobs::run(std::function<void()> job) {
   jobs_.push_back(std::move(job));
   if (jobs_.size() > 1) return;
   hold.unlock();
-  detail::run_off_links(std::bind_front(&ordered_jobs::run_all, shared_from_this()));
+  postponed_jobs::run(std::bind_front(&ordered_jobs::run_all, shared_from_this()));
 }
 
 void ordered_jobs::run_all() {

@@ -5,6 +5,25 @@
 
 namespace troupe::cluster {
 
+reply_jobs::~reply_jobs() {
+  of_thread = outer_;
+  flush();
+}
+
+void reply_jobs::run(std::function<void()> reply) {
+  constexpr std::size_t max_replies = 16;  // Other threads of the pool may take the rest.
+  if (of_thread == nullptr) return detail::run_off_links(std::move(reply));
+  of_thread->replies_.push_back(std::move(reply));
+  if (of_thread->replies_.size() == max_replies) of_thread->flush();
+}
+
+void reply_jobs::flush() {
+  if (replies_.empty()) return;
+  detail::run_off_links([replies = std::exchange(replies_, {})]() mutable {
+    for (std::function<void()>& reply : replies) std::exchange(reply, {})();
+  });
+}
+
 pending_call::pending_call(recycled<call_request> started,
                            std::shared_ptr<detail::open_request_count> open)
     : request(*started),
@@ -33,7 +52,7 @@ void pending_call::complete_off_links(wire::Reply&& reply) {
     std::exchange(done, {})(std::move(*reply));
     open->remove();
   };
-  chunks_ ? chunks_->run(std::move(job)) : detail::run_off_links(std::move(job));
+  chunks_ ? chunks_->run(std::move(job)) : reply_jobs::run(std::move(job));
 }
 
 call_request pending_call::take_for(const caf::actor_addr& actor) {

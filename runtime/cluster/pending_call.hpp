@@ -9,6 +9,25 @@
 
 namespace troupe::cluster {
 
+/// While it exists, the replies that this thread gives to calls share jobs of the pool, as those of one read of a link do.
+class reply_jobs {
+ public:
+  reply_jobs() noexcept : outer_(std::exchange(of_thread, this)) {}
+  ~reply_jobs();
+  reply_jobs(const reply_jobs&) = delete;
+  reply_jobs& operator=(const reply_jobs&) = delete;
+
+  /// Like `run_off_links`.
+  static void run(std::function<void()> reply);
+
+ private:
+  void flush();
+
+  static inline constinit thread_local reply_jobs* of_thread = nullptr;
+  reply_jobs* const outer_;
+  std::vector<std::function<void()>> replies_;
+};
+
 /// Gives a call of this node its reply, even if its link or the cluster's actor ends with it. One thread has it at a time.
 class pending_call : public std::enable_shared_from_this<pending_call> {
  public:

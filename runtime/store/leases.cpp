@@ -22,13 +22,18 @@ void require_owner(const sql_rows& changed, const std::string& name) {
 }
 
 // Both return the rows of an INSERT, and add its parameters.
-std::string as_value_list(const std::vector<leased_value>& values,
+std::string as_value_list(const std::vector<leased_value>& values, dialect language,
                           std::vector<sql_value>& parameters) {
   std::string list = "VALUES ";
+  parameters.reserve(parameters.size() + 4 * values.size());
   for (const leased_value& row : values) {
-    list += concat(
-        {&row == values.data() ? "(" : ", (", parameter_list(parameters.size() + 1, 4), ")"});
-    parameters.insert(parameters.end(), {row.term.name, row.key, row.value, number_of(row.term)});
+    list += &row == values.data() ? "(" : ", (";
+    list += language == dialect::sqlite ? "?,?,?,?" : parameter_list(parameters.size() + 1, 4);
+    list += ')';
+    parameters.emplace_back(row.term.name);
+    parameters.emplace_back(row.key);
+    parameters.emplace_back(row.value);
+    parameters.emplace_back(number_of(row.term));
   }
   return list;
 }
@@ -98,7 +103,8 @@ void upsert_values(sql_connection& connection, std::vector<leased_value> values,
   const bool uses_arrays =
       connection.language() == dialect::postgresql && values.size() > max_listed_values;
   statement += "INSERT INTO troupe_values (lease, key, value, fencing) ";
-  statement += uses_arrays ? as_arrays(values, parameters) : as_value_list(values, parameters);
+  statement += uses_arrays ? as_arrays(values, parameters)
+                           : as_value_list(values, connection.language(), parameters);
   if (uses_arrays && shared == in_transaction::no) statement += fence_condition(values, parameters);
   statement +=
       " ON CONFLICT (lease, key) DO UPDATE SET value = excluded.value, fencing = excluded.fencing";

@@ -45,7 +45,9 @@ class sqlite_connection final : public sql_connection {
   sqlite_connection(const std::string& file, duration timeout,
                     std::function<std::int64_t()> clock_ms)
       : clock_ms_(std::move(clock_ms)),
-        database_(file, SQLite::OPEN_READWRITE | SQLite::OPEN_CREATE, whole_milliseconds(timeout)) {
+        // One thread has a connection at a time.
+        database_(file, SQLite::OPEN_READWRITE | SQLite::OPEN_CREATE | SQLite::OPEN_NOMUTEX,
+                  whole_milliseconds(timeout)) {
     // SQLite does not wait for a process that switches a new file to WAL at the same moment. The empty
     // transaction does.
     const auto deadline = std::chrono::steady_clock::now() + timeout;
@@ -83,11 +85,12 @@ class sqlite_connection final : public sql_connection {
     int number = 0;
     for (const auto& value : values) {
       if (const auto* binary = std::get_if<blob>(&value)) {
-        statement.bind(++number, binary->bytes.data(), static_cast<int>(binary->bytes.size()));
+        statement.bindNoCopy(++number, binary->bytes.data(),
+                             static_cast<int>(binary->bytes.size()));
       } else if (const auto* integer = std::get_if<std::int64_t>(&value)) {
         statement.bind(++number, *integer);
       } else {
-        statement.bind(++number, std::get<std::string>(value));
+        statement.bindNoCopy(++number, std::get<std::string>(value));
       }
     }
     std::vector<std::string> row;

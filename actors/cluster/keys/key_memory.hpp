@@ -48,7 +48,7 @@ using turn_callback = std::function<void(wire::Reply&&, key_turn&&)>;
 class loaded_key : public interface {
  public:
   /// The reply is `misrouted` if the memory has lost the key before its turn.
-  virtual void call(arriving_call&& arriving, turn_callback done) = 0;
+  virtual void call(std::shared_ptr<const arriving_call> arriving, turn_callback done) = 0;
   /// Its next timer gets a turn, and then `key_load::on_timer_end` is called. It and `use` return false if the key is lost.
   [[nodiscard]] virtual bool ring() = 0;
   /// Takes the key between two messages and soon, until `release`. `done` gets false if it is lost.

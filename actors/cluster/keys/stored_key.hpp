@@ -19,8 +19,8 @@ enum class turn_kind : std::uint8_t {
 /// A request to a stored key, from its arrival to its reply.
 struct stored_request {
   turn_kind kind = turn_kind::call;
-  arriving_call arrived = {.call = {},
-                           .deadline = time_point::max()};  // The mailbox takes its call.
+  arriving_call arrived = {
+      .call = {}, .deadline = time_point::max()};  // It does not change once it is in the mailbox.
   reply_callback done = {};
   request_identity identity = {};
   bool is_accepted = true;  // It stems from a timer or a send, which was confirmed long ago.

@@ -471,8 +471,7 @@ void stored_keys::run_unless_delivered(const key_ptr& key, const request_ptr& re
 }
 
 void stored_keys::run(const key_ptr& key, const request_ptr& request) {
-  arriving_call& arrived = request->arrived;
-  key->memory->call({std::move(arrived.call), arrived.deadline, arrived.cancel},
+  key->memory->call({request, &request->arrived},
                     then_advance(key, [this, key, request](wire::Reply&& reply, key_turn&& turn) {
                       commits_.end_turn(key, request, std::move(reply), std::move(turn));
                     }));

@@ -20,7 +20,9 @@ class arrived_call final : public detail::remote_request,
         arrived_(std::move(arriving)),
         done_(std::move(done)) {}
 
-  [[nodiscard]] const wire::Call& call() const noexcept { return *arrived_.call; }
+  [[nodiscard]] const wire::Call& call() const noexcept {
+    return arrived_.stored ? arrived_.stored->arrived->call : *arrived_.call;
+  }
 
   void begin() {
     detail::any_result content = decode(service_->codecs.request, call().payload());
@@ -112,7 +114,9 @@ class arrived_call final : public detail::remote_request,
   }
 
   void finish(wire::Reply&& reply) const {
-    if (!has_ended_.exchange(true)) std::exchange(done_, {})(std::move(reply));
+    if (has_ended_.exchange(true)) return;
+    if (arrived_.stored) return arrived_.stored->finish(std::move(reply));
+    std::exchange(done_, {})(std::move(reply));
   }
 
   const std::shared_ptr<const local_service> service_;
@@ -136,6 +140,15 @@ void call_mailbox(std::shared_ptr<const local_service> service,
                                                          std::move(arriving), std::move(done))] {
     arrived->begin();
   });
+}
+
+void begin_stored_call(std::shared_ptr<const local_service> service,
+                       std::shared_ptr<const call_slots> slots, std::shared_ptr<stored_call> call) {
+  const arriving_call& arrived = *call->arrived;
+  std::make_shared<arrived_call>(
+      std::move(service), std::move(slots),
+      call_for_mailbox{nullptr, arrived.deadline, arrived.cancel, std::move(call)}, nullptr)
+      ->begin();
 }
 
 const wire::KeyHold* remote_waiter_of(const detail::keyed_request& request) {

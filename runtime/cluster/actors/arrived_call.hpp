@@ -11,11 +11,13 @@ class key_committer;
 
 namespace troupe::cluster {
 
-/// A call to a stored key, and what becomes of it.
+/// A call to a stored key, and what becomes of it. Its functions are called on any thread.
 struct stored_call : interface {
-  /// Its handler has released the key. It is called on any thread, also after the reply.
+  /// Its handler has released the key. That may follow the reply.
   virtual void note_release() = 0;
+  virtual void finish(wire::Reply&& reply) = 0;
 
+  std::shared_ptr<const arriving_call> arrived;
   std::shared_ptr<detail::key_cell> cell;
   std::shared_ptr<const detail::key_committer> committer;
   std::optional<key_state> turn;  // if it holds the key
@@ -25,14 +27,17 @@ struct call_for_mailbox {
   recycled<wire::Call> call;
   time_point deadline;
   std::stop_token cancel;
-  std::shared_ptr<stored_call> stored = {};
+  std::shared_ptr<stored_call> stored = {};  // in place of `call`
 };
 
-/// Puts a call or a single send from another node, or for a stored key, into the mailbox of its key or spawned actor, behind those that the service
+/// Puts a call or a single send from another node into the mailbox of its key or spawned actor, behind those that the service
 /// has got before. `done` is called on a thread of the pool. `slots` are those of which the call has one.
 void call_mailbox(std::shared_ptr<const local_service> service,
                   std::shared_ptr<const call_slots> slots, call_for_mailbox&& arriving,
                   reply_callback done);
+/// The same for a stored key, on a thread of the pool.
+void begin_stored_call(std::shared_ptr<const local_service> service,
+                       std::shared_ptr<const call_slots> slots, std::shared_ptr<stored_call> call);
 
 /// Null unless it is such a call, and the request of another key waits for it.
 [[nodiscard]] const wire::KeyHold* remote_waiter_of(const detail::keyed_request& request);

@@ -7,6 +7,8 @@ namespace troupe::cluster {
 namespace {
 
 constexpr std::size_t bytes_per_row = 64;
+// In one group of all writes, the node and the store would take turns instead of working side by side.
+constexpr std::size_t bytes_per_write = 1024;
 constexpr std::size_t bytes_per_claim = 4096;  // What it will read is unknown.
 constexpr std::size_t min_early_writes = 64;
 
@@ -18,7 +20,7 @@ std::size_t bytes_of_key_write(const store_request& request) {
 
 std::size_t bytes_in_group(const store_request& request) {
   if (request.kind == store_request::action::claim_key) return bytes_per_claim;
-  return bytes_of_key_write(request) + bytes_per_row + request.lease.size();
+  return bytes_of_key_write(request) + bytes_per_write + request.lease.size();
 }
 
 }  // namespace
@@ -40,14 +42,14 @@ bool group_commit::may_begin() const {
 
 void group_commit::advance() {
   while (!waiting_.empty() && may_begin()) {
-    if (waiting_.front().deadline > deps_.now()) return commit(take_group());
+    if (waiting_.front().deadline > deps_.now()) return commit_next();
     const lease_store::callback done = std::move(waiting_.front().done);
     waiting_.pop_front();
     done(error{errc::unavailable, "earlier requests to the store took too long"});
   }
 }
 
-std::vector<group_commit::pending_write> group_commit::take_group() {
+void group_commit::commit_next() {
   std::unordered_set<std::string_view> keys;
   std::size_t bytes = 0;
   auto end = waiting_.begin();
@@ -58,41 +60,49 @@ std::vector<group_commit::pending_write> group_commit::take_group() {
         !keys.insert(next.lease).second)
       break;
   }
-  std::vector<pending_write> writes(std::move_iterator(waiting_.begin()), std::move_iterator(end));
+  const auto writes = std::make_shared<std::vector<store_request>>();
+  std::vector<lease_store::callback> callbacks;
+  writes->reserve(keys.size());
+  callbacks.reserve(keys.size());
+  for (auto next = waiting_.begin(); next != end; ++next) {
+    writes->push_back(std::move(next->request));
+    callbacks.push_back(std::move(next->done));
+  }
   waiting_.erase(waiting_.begin(), end);
-  return writes;
+  commit(writes, std::move(callbacks));
 }
 
-void group_commit::commit(std::vector<pending_write> writes) {
-  std::vector<store_request> requests;
-  requests.reserve(writes.size());
-  for (const pending_write& write : writes) requests.push_back(write.request);
+void group_commit::commit(const group& writes, std::vector<lease_store::callback> callbacks) {
   const auto open = open_commits_.insert(open_commits_.end(), deps_.now());
-  deps_.commit(std::move(requests),
-               [this, open, writes = std::move(writes)](const result<store_response>& response) {
-                 finish(writes, response);
-                 open_commits_.erase(open);
-                 advance();
-               });
+  deps_.commit(writes, [this, open, writes,
+                        callbacks = std::move(callbacks)](const result<store_response>& response) {
+    finish(writes, callbacks, response);
+    open_commits_.erase(open);
+    advance();
+  });
 }
 
-void group_commit::finish(std::span<const pending_write> writes,
+void group_commit::finish(const group& writes, const std::vector<lease_store::callback>& callbacks,
                           const result<store_response>& response) {
   // The store does not say which key is fenced. After any other error the group may be written.
-  if (writes.size() > 1 && !response && response.error().code == errc::fenced) {
-    const auto middle = writes.begin() + std::ssize(writes) / 2;
-    commit({writes.begin(), middle});
-    return commit({middle, writes.end()});
+  if (writes->size() > 1 && !response && response.error().code == errc::fenced) {
+    const auto commit_part = [&](std::ptrdiff_t first, std::ptrdiff_t end) {
+      commit(std::make_shared<std::vector<store_request>>(writes->begin() + first,
+                                                          writes->begin() + end),
+             {callbacks.begin() + first, callbacks.begin() + end});
+    };
+    commit_part(0, std::ssize(callbacks) / 2);
+    return commit_part(std::ssize(callbacks) / 2, std::ssize(callbacks));
   }
   // A large group gains little by waiting, so the store works on it during these responses.
   if (response && open_commits_.size() == 1 && waiting_.size() >= min_early_writes &&
       waiting_.front().deadline > deps_.now())
-    commit(take_group());
-  for (std::size_t index = 0; index < writes.size(); ++index) {
+    commit_next();
+  for (std::size_t index = 0; index < callbacks.size(); ++index) {
     if (response && !response->of_group.empty()) {
-      writes[index].done(response->of_group.at(index));
+      callbacks[index](response->of_group.at(index));
     } else {
-      writes[index].done(response);
+      callbacks[index](response);
     }
   }
 }

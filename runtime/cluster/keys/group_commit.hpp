@@ -3,7 +3,7 @@
 #include <deque>
 #include <functional>
 #include <list>
-#include <span>
+#include <memory>
 #include <vector>
 
 #include "actors/cluster/cluster_context.hpp"
@@ -22,9 +22,11 @@ class group_commit {
   static constexpr std::size_t max_group_bytes = 256U << 10U;
   static constexpr std::size_t max_write_bytes = 64U << 10U;
 
+  using group = std::shared_ptr<const std::vector<store_request>>;
+
   struct dependencies {
     /// Commits all writes or none, and calls back once, after it has returned.
-    std::function<void(std::vector<store_request>, lease_store::callback)> commit;
+    std::function<void(group, lease_store::callback)> commit;
     std::function<time_point()> now;
     /// How many commits may stall before the writes wait for them.
     std::function<std::size_t()> max_stalled = [] { return 0; };
@@ -49,9 +51,10 @@ class group_commit {
   };
 
   [[nodiscard]] bool may_begin() const;
-  [[nodiscard]] std::vector<pending_write> take_group();
-  void commit(std::vector<pending_write> writes);
-  void finish(std::span<const pending_write> writes, const result<store_response>& response);
+  void commit_next();
+  void commit(const group& writes, std::vector<lease_store::callback> callbacks);
+  void finish(const group& writes, const std::vector<lease_store::callback>& callbacks,
+              const result<store_response>& response);
 
   const dependencies deps_;
   std::deque<pending_write> waiting_;

@@ -43,28 +43,31 @@ class posting_committer final : public detail::key_committer,
 };
 
 /// Passes the end of one call to the cluster's actor.
-class posting_call final : public stored_call, public std::enable_shared_from_this<posting_call> {
+class posting_call final : public stored_call,
+                           public stored_key_home::ended_turn,
+                           public std::enable_shared_from_this<posting_call> {
  public:
-  posting_call(const stored_key_home& home, turn_callback done)
-      : actor_(home.actor), done_(std::move(done)) {}
+  posting_call(std::shared_ptr<stored_key_home> home, turn_callback done)
+      : home_(std::move(home)), done_(std::move(done)) {}
 
+  void begin() { begin_stored_call(home_->service, home_->slots, shared_from_this()); }
   void note_release() override {
     is_released_ = true;
-    post_to(actor_, {[self = shared_from_this()](cluster_state&) {
+    post_to(home_->actor, {[self = shared_from_this()](cluster_state&) {
               if (self->done_) self->done_({}, {.goes_on = true});
             }});
   }
-  void finish(wire::Reply&& reply) {
+  void finish(wire::Reply&& reply) override {
     reply_ = std::move(reply);
-    post_to(actor_, {[self = shared_from_this()](cluster_state&) {
-              std::exchange(self->done_, {})(std::move(self->reply_),
-                                             {self->turn.has_value(), self->is_released_,
-                                              std::move(self->turn).value_or(key_state())});
-            }});
+    home_->post(shared_from_this());
+  }
+  void report() override {
+    std::exchange(done_, {})(
+        std::move(reply_), {turn.has_value(), is_released_, std::move(turn).value_or(key_state())});
   }
 
  private:
-  const caf::actor_addr actor_;
+  const std::shared_ptr<stored_key_home> home_;
   turn_callback done_;  // belongs to the actor
   wire::Reply reply_;
   std::atomic<bool> is_released_ = false;
@@ -79,8 +82,7 @@ void exchange_record(key_cell& cell, key_record& record) noexcept {
 
 class node_loaded_key final : public loaded_key {
  public:
-  node_loaded_key(std::shared_ptr<const stored_key_home> home, const std::string& key,
-                  key_load stored)
+  node_loaded_key(std::shared_ptr<stored_key_home> home, const std::string& key, key_load stored)
       : home_(std::move(home)),
         cell_(home_->service->all_keys->directory().find_or_add(std::string(key))),
         committer_(std::make_shared<posting_committer>(home_->actor, stored)) {
@@ -103,18 +105,12 @@ class node_loaded_key final : public loaded_key {
   node_loaded_key(const node_loaded_key&) = delete;
   node_loaded_key& operator=(const node_loaded_key&) = delete;
 
-  void call(arriving_call&& arriving, turn_callback done) override {
-    auto stored = std::make_shared<posting_call>(*home_, std::move(done));
+  void call(std::shared_ptr<const arriving_call> arriving, turn_callback done) override {
+    auto stored = std::make_shared<posting_call>(home_, std::move(done));
+    stored->arrived = std::move(arriving);
     stored->cell = cell_;
     stored->committer = committer_;
-    // The call keeps it.
-    auto on_actor = [posting = stored.get()](wire::Reply&& reply) {
-      posting->finish(std::move(reply));
-    };
-    recycled<wire::Call> call(std::make_unique<wire::Call>(std::move(arriving.call)).release());
-    call_mailbox(home_->service, home_->slots,
-                 {std::move(call), arriving.deadline, arriving.cancel, std::move(stored)},
-                 on_actor);
+    home_->service->arrivals->run([stored = std::move(stored)] { stored->begin(); });
   }
 
   [[nodiscard]] bool ring() override { return detail::ring_stored_key(cell_, *committer_); }
@@ -162,14 +158,31 @@ class node_loaded_key final : public loaded_key {
              key_cell& cell, key_effects& /*effects*/) { outcome->has_run = command(cell); }});
   }
 
-  const std::shared_ptr<const stored_key_home> home_;
+  const std::shared_ptr<stored_key_home> home_;
   const std::shared_ptr<key_cell> cell_;
   const std::shared_ptr<posting_committer> committer_;
 };
 
 }  // namespace
 
-std::unique_ptr<loaded_key> load_stored_key(std::shared_ptr<const stored_key_home> home,
+void stored_key_home::post(std::shared_ptr<ended_turn> turn) {
+  std::unique_lock hold(lock_);
+  std::shared_ptr<turn_list> list = open_list_.lock();
+  const bool is_first = !list;
+  if (is_first) open_list_ = list = std::make_shared<turn_list>();
+  list->push_back(std::move(turn));
+  hold.unlock();
+  if (!is_first) return;
+  post_to(actor, {[self = shared_from_this(), list](cluster_state&) {
+            {
+              const std::lock_guard closing(self->lock_);
+              self->open_list_.reset();
+            }
+            for (std::shared_ptr<ended_turn>& each : *list) std::exchange(each, {})->report();
+          }});
+}
+
+std::unique_ptr<loaded_key> load_stored_key(std::shared_ptr<stored_key_home> home,
                                             const std::string& key, key_load stored) {
   return std::make_unique<node_loaded_key>(std::move(home), key, std::move(stored));
 }

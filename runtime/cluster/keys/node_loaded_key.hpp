@@ -24,15 +24,35 @@ class command_outcome {
   std::function<void(bool)> done_;
 };
 
-/// Where the stored keys of a service are, and who gets their callbacks.
-struct stored_key_home {
-  std::shared_ptr<const local_service> service;
-  std::shared_ptr<const call_slots> slots;  // of which each call has one
-  caf::actor_addr actor;
+/// Where the stored keys of a service are, and the way of their turns back to the cluster's actor.
+/// Thread-safe. It has a mutex so that the turns which end while that actor is busy share one message.
+class stored_key_home : public std::enable_shared_from_this<stored_key_home> {
+ public:
+  class ended_turn : public interface {
+   public:
+    virtual void report() = 0;
+  };
+
+  stored_key_home(std::shared_ptr<const local_service> its_service,
+                  std::shared_ptr<const call_slots> its_slots, caf::actor_addr its_actor)
+      : service(std::move(its_service)), slots(std::move(its_slots)), actor(std::move(its_actor)) {}
+
+  /// The actor calls `report`, unless it ends before.
+  void post(std::shared_ptr<ended_turn> turn);
+
+  const std::shared_ptr<const local_service> service;
+  const std::shared_ptr<const call_slots> slots;  // of which each call has one
+  const caf::actor_addr actor;
+
+ private:
+  using turn_list = std::vector<std::shared_ptr<ended_turn>>;
+
+  std::mutex lock_;
+  std::weak_ptr<turn_list> open_list_;  // Its message owns it.
 };
 
 /// See `key_memory::load`.
-[[nodiscard]] std::unique_ptr<loaded_key> load_stored_key(
-    std::shared_ptr<const stored_key_home> home, const std::string& key, key_load stored);
+[[nodiscard]] std::unique_ptr<loaded_key> load_stored_key(std::shared_ptr<stored_key_home> home,
+                                                          const std::string& key, key_load stored);
 
 }  // namespace troupe::cluster

@@ -54,10 +54,9 @@ std::unique_ptr<wire::KeyHold> waiter_of(const key_request& call) {
 
 class node_memory final : public key_memory {
  public:
-  node_memory(stored_key_home home, std::shared_ptr<const cluster_hub> hub, local_actors& actors)
-      : home_(std::make_shared<stored_key_home>(std::move(home))),
-        hub_(std::move(hub)),
-        actors_(actors) {}
+  node_memory(std::shared_ptr<stored_key_home> home, std::shared_ptr<const cluster_hub> hub,
+              local_actors& actors)
+      : home_(std::move(home)), hub_(std::move(hub)), actors_(actors) {}
 
   void call(arriving_call&& arriving, reply_callback done) override {
     actors_.call(std::move(arriving), std::move(done));
@@ -183,7 +182,7 @@ class node_memory final : public key_memory {
     return calls;
   }
 
-  const std::shared_ptr<const stored_key_home> home_;
+  const std::shared_ptr<stored_key_home> home_;
   const std::shared_ptr<detail::local_keys> keys_ = home_->service->all_keys;
   const std::shared_ptr<clustered_keys> shared_ = home_->service->keys_in_cluster;
   const caf::actor_addr actor_ = home_->actor;
@@ -193,7 +192,7 @@ class node_memory final : public key_memory {
 
 }  // namespace
 
-std::unique_ptr<key_memory> make_node_memory(stored_key_home home,
+std::unique_ptr<key_memory> make_node_memory(std::shared_ptr<stored_key_home> home,
                                              std::shared_ptr<const cluster_hub> hub,
                                              local_actors& actors) {
   return std::make_unique<node_memory>(std::move(home), std::move(hub), actors);

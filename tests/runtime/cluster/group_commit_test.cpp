@@ -42,7 +42,7 @@ struct held_commits {
   codes responses;
   std::deque<std::pair<std::vector<store_request>, lease_store::callback>> open;
   group_commit writes{{.commit = [this](const auto& requests,
-                                        const auto& done) { open.emplace_back(requests, done); },
+                                        const auto& done) { open.emplace_back(*requests, done); },
                        .now = [this] { return now; },
                        .max_stalled = [this] { return max_stalled; }}};
 };
@@ -107,8 +107,8 @@ TEST_F(commit_groups, a_large_group_begins_before_the_responses_of_the_one_befor
 
 TEST_F(commit_groups, a_group_has_up_to_256_kib_and_each_of_its_writes_up_to_64_kib) {
   store_request large = key_write("a", std::string(65'536, 'x'));
-  // A write counts 64 bytes and its name more.
-  for (const char* key : {"a", "b", "c", "d"}) submit(key_write(key, large.value.substr(65)));
+  // A write counts 1 KiB and its name more.
+  for (const char* key : {"a", "b", "c", "d"}) submit(key_write(key, large.value.substr(1025)));
   submit(key_write("e", "x"));
   finish();
   EXPECT_EQ(running().size(), 4U);
