@@ -21,7 +21,8 @@ bool is_own_send(const call_request& request, const wire::Call& call) {
 // What may have run has no place in the order any more, and what waits for certain members must not hold up the rest.
 bool keeps_order_of_key(const open_call& open) {
   const wire::Call& call = open.frame.call();
-  if (call.key().empty() || call.has_order() || open.losses > 0 || !open.rejected_by.empty())
+  const bool has_lost_node = open.losses > 0 && open.wait_reason.cause != failure_cause::store;
+  if (call.key().empty() || call.has_order() || has_lost_node || !open.rejected_by.empty())
     return false;
   return (call.has_batch() && call.one_way()) ||
          (!open.request.has_one_attempt && open.fixed_target.empty());

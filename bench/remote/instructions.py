@@ -16,7 +16,7 @@ LIMITS = {
     "calls": 0.6,
     "calls_keys": 0.65,
     "sends": 0.7,
-    "sends_key": 0.88,
+    "sends_key": 0.82,
     "sends_keys": 3.0,
 }
 WARM_UP_MESSAGES, MESSAGES, ROUNDS = 1000, 4000, 3

@@ -331,7 +331,6 @@ class program_generator {
 // Lower seeds name programs in tests and in the known failures, which stay as they are.
 program draw_program(std::uint64_t seed) {
   constexpr std::uint64_t first_with_store_faults = 402'000;
-  constexpr std::uint64_t first_with_commit_options = 408'200;
   program_generator generator(seed);
   program drawn = generator.with_actors(generator.draw());
   if (seed >= first_with_store_faults) drawn = generator.with_store_fault(std::move(drawn));

@@ -7,6 +7,27 @@
 #include "actors/cluster/store_watch.hpp"
 
 namespace troupe::cluster {
+namespace {
+
+// While an upgrade changes the service, a part of its state may be outside the store.
+bool is_being_changed(const wire::Offer& own, const wire::Offer& other) {
+  return other.kind() != own.kind() || other.signature() != own.signature() ||
+         other.empties_memory();
+}
+
+const wire::ServiceLoad* report_of(const member& node, const std::string& service) {
+  if (node.is_self || !node.link) return nullptr;
+  const auto& reports = node.link->heartbeat.service_loads();
+  const auto report = std::ranges::find(reports, service, &wire::ServiceLoad::service);
+  return report == reports.end() ? nullptr : &*report;
+}
+
+bool can_take_state(const member& node, bool is_in_store, const membership& members) {
+  return node.is_reachable() && !node.record.draining() &&
+         (is_in_store ? reaches_shared_store(node, members) : node.is_up());
+}
+
+}  // namespace
 
 self_ejection::watched_call self_ejection::record_start(const wire::Call& call) {
   ++open_calls_;
@@ -54,9 +75,9 @@ std::optional<time_point> self_ejection::ask_for_early_calls() {
   return failing_since_;
 }
 
-void self_ejection::set_early_calls(time_point asked, std::uint64_t count) {
+void self_ejection::set_early_calls(time_point failing_since, std::uint64_t count) {
   next_question_ = context_.now + witness_intervals * context_.interval;
-  if (asked == failing_since_) open_early_calls_ = count;
+  if (failing_since == failing_since_) open_early_calls_ = count;
 }
 
 bool self_ejection::review() {
@@ -86,17 +107,11 @@ bool self_ejection::has_relief() const {
     const auto& offers = node.record.offers();
     const auto offer = std::ranges::find(offers, offer_.service(), &wire::Offer::service);
     if (node.is_gone() || offer == offers.end()) continue;
-    // While an upgrade changes the service, a part of its state may be outside the store.
-    if (offer->kind() != offer_.kind() || offer->signature() != offer_.signature() ||
-        offer->empties_memory())
-      return false;
-    if (node.is_self || !node.link) continue;
-    const auto& reports = node.link->heartbeat.service_loads();
-    const auto report = std::ranges::find(reports, offer_.service(), &wire::ServiceLoad::service);
-    if (report == reports.end()) continue;
+    if (is_being_changed(offer_, *offer)) return false;
+    const wire::ServiceLoad* const report = report_of(node, offer_.service());
+    if (report == nullptr) continue;
     if (report->failing()) return false;
-    is_found |= node.is_reachable() && !node.record.draining() &&
-                (is_in_store ? reaches_shared_store(node, members_) : node.is_up());
+    is_found |= can_take_state(node, is_in_store, members_);
   }
   return is_found;
 }

@@ -43,7 +43,7 @@ class self_ejection {
   void record_failure(std::uint64_t subject);
   /// Returns a time if the ejection waits only for the messages that were running then. `set_early_calls` must follow.
   [[nodiscard]] std::optional<time_point> ask_for_early_calls();
-  void set_early_calls(time_point asked, std::uint64_t count);
+  void set_early_calls(time_point failing_since, std::uint64_t count);
 
   /// To be called at least once in each interval. Returns whether `is_ejected` has changed.
   [[nodiscard]] bool review();

@@ -35,6 +35,10 @@ void report_failed_send(key_troubles& troubles, stored_key& key, key_outbox::rec
   if (has_doubled) warn("outbox_request_failed");
 }
 
+void adapt_batch_size(key_outbox::receiver* target, std::size_t tried, std::size_t sent) {
+  if (target != nullptr) target->batch_size = tried < sent ? 2 * tried : SIZE_MAX;
+}
+
 }  // namespace
 
 // Only the reason outlasts a claim.
@@ -339,8 +343,8 @@ void deliveries::end_sends(const open_send& sent, const wire::Reply& reply) {
     const error unfit{errc::internal, "its receiver has confirmed other sends than it was given"};
     end_send(sent, 0, reply.error_code().empty() ? failure(unfit) : reply, false);
   } else {
-    if (key_outbox::receiver* target = key.claim->outbox.find(sent.target, sent.positions[0]))
-      target->batch_size = tried < sent.positions.size() ? 2 * tried : SIZE_MAX;
+    adapt_batch_size(key.claim->outbox.find(sent.target, sent.positions[0]), tried,
+                     sent.positions.size());
     for (std::size_t index = 0; index < tried; ++index) {
       const wire::Reply& own =
           index < outcome.succeeded() ? wire::Reply::default_instance() : outcome.failure();

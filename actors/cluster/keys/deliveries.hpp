@@ -5,10 +5,10 @@
 #include <set>
 #include <string>
 
-#include "actors/base/timer_schedule.hpp"
 #include "actors/cluster/cluster_parts.hpp"
 #include "actors/cluster/keys/outbox_call.hpp"
 #include "actors/cluster/keys/stored_key.hpp"
+#include "messages/timer_schedule.hpp"
 
 namespace troupe::cluster {
 

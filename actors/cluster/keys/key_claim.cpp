@@ -27,12 +27,14 @@ result<key_claim> key_claim::load(store_response stored, const cluster_context& 
   if (!kept) return kept.error();
   if (stored.fencing > 1) kept->allow_for_expiry(context.wall_clock_ms());
   record = {.bytes = std::move(stored.value), .timers = timers_from_wire(*pending, context)};
+  key_outbox outbox(*pending, stored.fencing, context.wall_clock_ms(), context.store_generation);
+  inherited_timers inherited(*pending, context);
+  const bool has_work_row = pending->version() != 0;
   key_claim claim{.fencing = stored.fencing,
                   .requests = *std::move(kept),
-                  .outbox = key_outbox(*pending, stored.fencing, context.wall_clock_ms(),
-                                       context.store_generation),
-                  .inherited = inherited_timers(*pending, context),
-                  .has_work_row = pending->version() != 0};
+                  .outbox = std::move(outbox),
+                  .inherited = std::move(inherited),
+                  .has_work_row = has_work_row};
   claim.apply_clock(record, context);
   claim.note_record(record);
   return claim;

@@ -37,7 +37,9 @@ bool has_only_read(const key_record& before, const key_state& after,
 }
 
 // A key that stays as it began needs no state, unless it has timers.
-void take_state(key_claim& claim, key_record& record, key_state& state) {
+void take_state(key_claim& claim, key_record& record, key_state& state, bool is_read) {
+  record.worker.swap(state.worker);
+  if (is_read) return;
   if (state.is_erased) {
     record.bytes.reset();
     claim.changes.erases = true;
@@ -49,9 +51,24 @@ void take_state(key_claim& claim, key_record& record, key_state& state) {
   record.version = ++claim.version;
 }
 
+void take_sends(key_claim& claim, key_state& state, std::uint32_t depth, const stored_keys& keys) {
+  for (detail::key_send& each : state.sends) {
+    if (each.is_cancellation) {
+      claim.outbox.cancel({each.service, each.key});
+    } else {
+      claim.add_send(send_to_wire(std::move(each)), depth, keys.outbox_window(),
+                     keys.parts().context);
+    }
+  }
+}
+
 bool has_caller(const stored_request& request, const error& problem, time_point now) {
   return request.kind == turn_kind::call && !request.arrived.cancel.stop_requested() &&
          (problem.code != errc::deadline_exceeded || now < request.arrived.deadline);
+}
+
+const char* reason_of_fence(std::uint64_t generation, const cluster_context& context) {
+  return generation == context.store_generation ? claimed_elsewhere : new_generation_text;
 }
 
 void answer_all(stored_key& key, key_commit& ended) {
@@ -169,8 +186,7 @@ void key_commits::accept(const key_ptr& key, const request_ptr& request, wire::R
     if (problem && request->kind == turn_kind::timer)
       event_name = fail_timer(claim, record.timers, problem);
     is_read = has_state && has_only_read(record, state, request->identity.sent);
-    if (has_state) record.worker.swap(state.worker);
-    if (has_state && !is_read) take_state(claim, record, state);
+    if (has_state) take_state(claim, record, state, is_read);
     claim.apply_clock(record, context);
     claim.note_record(record);
   };
@@ -184,14 +200,7 @@ void key_commits::accept(const key_ptr& key, const request_ptr& request, wire::R
   const bool must_write =
       has_caller(*request, problem, context.now) ? !reply.not_run() : claim.outbox.has_changes();
   if (!has_state && !must_write) return stored_keys::answer(*key, request, std::move(reply));
-  for (detail::key_send& each : state.sends) {
-    if (each.is_cancellation) {
-      claim.outbox.cancel({each.service, each.key});
-    } else {
-      claim.add_send(send_to_wire(std::move(each)), request->identity.sent.outbox_depth(),
-                     keys_.outbox_window(), context);
-    }
-  }
+  take_sends(claim, state, request->identity.sent.outbox_depth(), keys_);
   await_write(*key, request, std::move(reply), state.is_erased);
   if (!problem && keys_.limits().pipelined_commits && request->arrived.on_accepted)
     request->arrived.on_accepted();
@@ -318,12 +327,12 @@ void key_commits::write(const key_ptr& key) {
                      const result<store_response>& response) {
     key->running = need::nothing;
     if (!response) {
-      fail(key, *ended, response.error(),
-           generation == context.store_generation ? claimed_elsewhere : new_generation_text);
+      fail(key, *ended, response.error(), reason_of_fence(generation, context));
       if (has_work) keys_.work().review_later(key->name);
       return;
     }
-    commit_time_.record((last_commit_ = context.now) - start);
+    // All writes that have waited for the same stall are one sample.
+    if (start >= last_commit_) commit_time_.record((last_commit_ = context.now) - start);
     key->claim->committed_version = version;
     key->claim->outbox.confirm();
     key->claim->trusted_until = start + claim_trust_time;

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "actors/base/usual_time.hpp"
 #include "actors/cluster/keys/stored_key.hpp"
+#include "messages/usual_time.hpp"
 
 namespace troupe::cluster {
 

@@ -255,8 +255,9 @@ void stored_keys::add_request(const key_ptr& key, request_ptr request) {
                              std::chrono::milliseconds(100)));
   }
   // No twin may come between two sends of a batch, of which the second rests on the first.
-  key->arrivals.insert(
-      request->arrived.follows_accepted ? key->arrivals.begin() : key->arrivals.end(), request);
+  const auto place =
+      request->arrived.follows_accepted ? key->arrivals.begin() : key->arrivals.end();
+  key->arrivals.insert(place, std::move(request));
   advance(key);
 }
 
@@ -395,8 +396,10 @@ void stored_keys::admit(const key_ptr& key, const request_ptr& request) {
         {.done = std::bind_front(answer, std::ref(*key), request), .identity = request->identity},
         problem);
   }
-  if (!is_message(call))
+  if (!is_message(call)) {
+    // NOLINTNEXTLINE(clang-analyzer-cplusplus.NewDeleteLeaks): it loses track of a std::function
     return hold(key, request, [this, key, request] { execute_order(*this, key, request); });
+  }
   const wire::Identity& sent = request->identity.sent;
   const bool is_new = sent.outbox().empty() || request->arrived.follows_accepted ||
                       key->claim->requests.is_surely_new_send(sent);
@@ -436,6 +439,7 @@ void stored_keys::hold(const key_ptr& key, const request_ptr& request,
 // A running handler has a copy of the timers, so a correction of the clock must wait for it.
 void stored_keys::run_own(const key_ptr& key, const request_ptr& request) {
   if (key->claim->inherited.needs_update(parts_.context.clock)) {
+    // NOLINTNEXTLINE(clang-analyzer-cplusplus.NewDeleteLeaks): it loses track of a std::function
     return hold(key, request, [this, key, request] {
       key->holder.reset();
       if (key->memory->use(

@@ -95,15 +95,16 @@ class arrived_call final : public detail::remote_request,
     return outcome;
   }
 
+  [[nodiscard]] bool holds_stored_key() const { return arrived_.stored && arrived_.stored->turn; }
+
   void end(const detail::any_result& response) {
     error problem = response ? error() : response.error();
     if (!problem && !payload_) problem = take_response(*response);
-    const bool holds_key = arrived_.stored && arrived_.stored->turn;
     if (has_ended_) {
       if (problem) service_->client->losses()->count(problem);
       return;
     }
-    if (problem && service_->all_keys && !holds_key && has_lost_receiver(problem))
+    if (problem && service_->all_keys && !holds_stored_key() && has_lost_receiver(problem))
       return finish(misrouted(std::move(problem.text)));
     const auto reply =
         make_recycled<wire::Reply>(problem || !payload_ ? SIZE_MAX : payload_->size());

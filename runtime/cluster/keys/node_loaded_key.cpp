@@ -97,6 +97,7 @@ class node_loaded_key final : public loaded_key {
                   return true;
                 });
   }
+  // NOLINTNEXTLINE(bugprone-exception-escape): only if the memory is used up
   ~node_loaded_key() override {
     node_loaded_key::clear();
     if (const auto& gate = committer_->gate; gate && gate->close())

@@ -23,17 +23,26 @@ class key_callers {
     const std::hash<std::string> hash;
     const std::size_t key_hash = hash(*key);
     latest_.resize(slots);
-    auto& [known_key, caller] = latest_[key_hash % slots];
-    if (is_background) return known_key == key_hash ? caller : 0;
-    known_key = key_hash;
-    caller = hash(job.attributes->caller);
+    entry& first = latest_[key_hash % slots];
+    entry& second = latest_[(key_hash % slots) ^ 1U];
+    entry* found = first.key == key_hash ? &first : nullptr;
+    if (second.key == key_hash) found = &second;
+    if (is_background) return found != nullptr ? found->caller : 0;
+    const std::size_t caller = hash(job.attributes->caller);
+    // A caller with many keys pushes out its own.
+    if (found == nullptr) found = first.caller == 0 || first.caller == caller ? &first : &second;
+    *found = {key_hash, caller};
     return 0;
   }
 
  private:
+  struct entry {
+    std::size_t key = 0;
+    std::size_t caller = 0;
+  };
   static constexpr std::size_t slots = 4096;
 
-  std::vector<std::pair<std::size_t, std::size_t>> latest_;
+  std::vector<entry> latest_;
 };
 
 }  // namespace troupe::detail

@@ -74,7 +74,7 @@ void add_key_gauges(telemetry::metrics& metrics, const std::string& service,
     };
     metrics.observable_gauge(name, help, value, {{"service", service}});
   };
-  if (!keys->setup().stores()) {
+  if (!keys || !keys->setup().stores()) {
     add("troupe_service_keys", "Keys whose state is only in the memory of this node",
         [](local_keys& all) { return all.lifecycle().alive(); });
   }

@@ -20,6 +20,15 @@ key_timers::iterator first_timer(key_cell& cell) {
   return std::ranges::min_element(cell.extras->timers, {}, next_run);
 }
 
+end_reason reason_of_rest(const key_cell& cell) {
+  return cell.is_alive ? end_reason::expired : end_reason::absent;
+}
+
+// The cluster ends a stored key, and says when its due timer runs.
+bool is_left_to_cluster(const key_cell& cell) {
+  return cell.is_stored() && (cell.awaits_timer || !cell.has_timers());
+}
+
 }  // namespace
 
 key_lifecycle::key_lifecycle(std::string service, const key_setup& setup, service_host& host,
@@ -114,11 +123,11 @@ void key_lifecycle::forget_object(key_cell& cell, const key_end& reason, key_eff
 }
 
 [[gnu::noinline]] void key_lifecycle::rest(key_cell& cell, key_effects& effects) {
-  if (cell.is_stored() && (cell.awaits_timer || !cell.has_timers())) return;
+  if (is_left_to_cluster(cell)) return;
   if (cell.has_timers()) {
     const time_point due = next_run(*first_timer(cell));
-    return set_alarm(
-        cell, cell.keys().admits(cell) ? due : std::max(due, host_.now() + pause_at_gate), effects);
+    const time_point earliest = cell.keys().admits(cell) ? due : host_.now() + pause_at_gate;
+    return set_alarm(cell, std::max(due, earliest), effects);
   }
   if (cell.is_alive) {
     const duration idle_time = setup_.options.idle_time;
@@ -128,8 +137,7 @@ void key_lifecycle::forget_object(key_cell& cell, const key_end& reason, key_eff
       return set_alarm(cell, deadline_after(now, left), effects);
     if (!cell.keys().admits(cell)) return set_alarm(cell, now + pause_at_gate, effects);
   }
-  const end_reason reason = cell.is_alive ? end_reason::expired : end_reason::absent;
-  if (!cell.is_closed) end(cell, {reason}, effects);
+  if (!cell.is_closed) end(cell, {reason_of_rest(cell)}, effects);
   if (cell.is_paused) return key_supervisor::park(cell, effects);
   cell.turn_time = {};
   if (cell.listed_in == 0 && cell.self) effects.pin = std::move(cell.self);

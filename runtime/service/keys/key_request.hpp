@@ -3,8 +3,8 @@
 #include <stop_token>
 #include <vector>
 
-#include "actors/base/timer_schedule.hpp"
 #include "messages/span.hpp"
+#include "messages/timer_schedule.hpp"
 #include "runtime/service/keys/key_life.hpp"
 #include "runtime/service/keys/key_runner.hpp"
 #include "runtime/service/keys/mailbox.hpp"

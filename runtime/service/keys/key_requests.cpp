@@ -44,9 +44,11 @@ error check_saved_response(const keyed_response* keyed, const key_request& reque
 }
 
 // A repetition, a version that the caller has named and the error of another service say nothing about this node.
-bool may_be_fault_of_node(const key_request& request, const error& problem) {
-  return !request.origin.is_repeated && or_defaults(request.attributes).version.empty() &&
-         !problem.is_passed_on && evidence_in(problem) == call_outcome::failed;
+void report_failed_attempt(const key_request& request, const error& problem, key_cluster* cluster) {
+  if (cluster != nullptr && !request.origin.is_repeated &&
+      or_defaults(request.attributes).version.empty() && !problem.is_passed_on &&
+      evidence_in(problem) == call_outcome::failed)
+    cluster->note_failed_attempt(request.cell->name);
 }
 
 /// For a stored key that the request has taken. Returns false if that has no state for a notice.
@@ -58,6 +60,10 @@ bool may_be_fault_of_node(const key_request& request, const error& problem) {
         std::make_unique<unconfirmed_state>(unconfirmed_state{gate, extras.version});
   return extras.bytes || request.is_timer ||
          !envelope_of<remote_request>(request.request)->needs_state();
+}
+
+inline bool begin_turn(key_request& request) {
+  return !request.cell->is_stored() || begin_stored_turn(request);
 }
 
 /// The key stays as it is, and waits for its cluster.
@@ -289,7 +295,7 @@ bool key_requests::take_key(key_request& request) {
   keys_.lifecycle().lend(cell, request.state);
   request.has_state = request.state.worker || request.state.bytes;
   if (cell.extras && cell.extras->deferred_calls > 0) admit_answer(request);
-  if (cell.is_stored() && !begin_stored_turn(request)) [[unlikely]] {
+  if (!begin_turn(request)) [[unlikely]] {
     hold.unlock();
     finish(request, not_run(unwanted_notice()));
     return false;
@@ -461,8 +467,7 @@ bool key_requests::give_back_saved_key(key_request& request, any_result& respons
   error problem = response ? check_saved_response(keyed, request, cluster) : response.error();
   // NOLINTNEXTLINE(clang-analyzer-core.CallAndMessage): null is a problem
   key_state* const state = !problem && keyed->state.bytes ? &keyed->state : nullptr;
-  if (problem && cluster != nullptr && may_be_fault_of_node(request, problem))
-    cluster->note_failed_attempt(cell.name);
+  if (problem) report_failed_attempt(request, problem, cluster);
   bool comes_again = request.is_timer;
   if (request.is_stored) {
     end_stored_turn(request, problem, state, now);

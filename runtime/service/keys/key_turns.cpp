@@ -300,8 +300,11 @@ inline key_destination key_turns::make_ready(key_cell& cell) const {
   const waiting_calls* const calls = cell.mailbox.calls();
   const bool is_admitted =
       first == message_kind::admitted_call || (calls != nullptr && calls->admitted > 0);
-  if (is_admitted ||
-      (!keys_.needs_permits() && keys_.scheduler().shared().calls() < max_ready_calls_))
+  // The router must see the callers of a stored key, since its background work waits in their turn; see `key_callers`.
+  const shared_attributes& attributes = cell.mailbox.first()->attributes;
+  const bool is_named = attributes && cell.is_stored() && !attributes->caller.empty();
+  if (is_admitted || (!is_named && !keys_.needs_permits() &&
+                      keys_.scheduler().shared().calls() < max_ready_calls_))
     return list_in(cell, ready_queue::calls);
   cell.phase = key_phase::running;
   return key_destination::router;

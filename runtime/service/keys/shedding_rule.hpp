@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/base/usual_time.hpp"
+#include "messages/usual_time.hpp"
 #include "runtime/service/keys/mailbox.hpp"
 
 // Which calls a hot key gives up (docs/guides/keys.md#keys-in-trouble). A burst may use its whole deadline. Under lasting

@@ -170,6 +170,32 @@ TEST_P(pipelined_commits, a_failed_commit_fails_the_responses_sends_and_calls_th
   EXPECT_EQ(heard_, texts{});
 }
 
+TEST_P(commits_of_keys, calls_keep_their_order_when_the_commit_of_the_first_is_repeated) {
+  attempts_ = 4;
+  start_keys([this](const note& request, call_context& /*context*/) -> task<success> {
+    begun_ += request.text;
+    co_return success{};
+  });
+  std::string expected;
+  for (char name = 'a'; name < 'k'; ++name) {
+    const std::string key(1, name);
+    ASSERT_EQ(ask("keys", key, "0"), "0");
+    expected += "01234 ";
+  }
+  fail_writes_of("01");
+  world_->at(250ms, [this] { repair_store(); });
+  after_ = [&] {
+    std::string states;
+    for (char name = 'a'; name < 'k'; ++name) states += ask("keys", {name}) + " ";
+    EXPECT_EQ(states, expected);
+  };
+  uses_of_store("100ms", 5s, [this] {
+    for (char name = 'a'; name < 'k'; ++name) {
+      for (const char* text : {"1", "2", "3", "4"}) begin({name}, text);
+    }
+  });
+}
+
 TEST_P(pipelined_commits, a_request_that_has_released_its_key_shows_no_state_that_is_lost) {
   attempts_ = 1;
   start_keys([](const note& request, call_context& context) -> task<success> {

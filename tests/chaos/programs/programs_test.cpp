@@ -18,8 +18,10 @@ std::set<std::string> all_drawn_features() {
   std::set<std::string> features;
   for (std::uint64_t seed = 1; seed <= 5000; ++seed)
     features.merge(features_of(draw_program(seed)));
-  for (std::uint64_t seed = first_with_families; seed < first_with_families + 100; ++seed)
-    features.merge(features_of(draw_program(seed)));
+  for (const std::uint64_t first : {first_with_families, first_with_commit_options}) {
+    for (std::uint64_t seed = first; seed < first + 100; ++seed)
+      features.merge(features_of(draw_program(seed)));
+  }
   return features;
 }
 
@@ -239,6 +241,14 @@ TEST(drawn_programs, keep_the_rules_with_all_that_families_do) {
   }
 }
 
+// Each key has a caller before the trouble, and no handler sleeps. See `items_wait_out_of_turn` in the known failures.
+program draw_with_called_keys(std::uint64_t seed) {
+  program drawn = draw_program_without_actors(seed);
+  for (operation& each : drawn.operations) each.sleep = {};
+  for (load_plan& each : drawn.loads) each.keys = 4;
+  return drawn;
+}
+
 struct past_failure {
   const char* name;
   std::uint64_t seed;
@@ -285,7 +295,7 @@ constexpr auto past_failures = std::to_array<past_failure>({
     {"cancellations_open_gate", 10057},
     {"own_calls_pass_gate", 30310},
     {"sends_hold_key", 40231},
-    {"items_hold_key", 41086},
+    {"items_hold_key", 41086, draw_with_called_keys},
     {"caller_fills_bulkhead", 40801},
     {"events_open_breaker", 43546},
     {"events_open_breaker", 43809},

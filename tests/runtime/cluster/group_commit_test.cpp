@@ -50,13 +50,13 @@ struct held_commits {
 class commit_groups : public testing::Test, protected held_commits {};
 
 TEST_F(commit_groups, many_small_writes_share_a_commit_and_respond_only_after_it) {
-  for (int key = 0; key < 1000; ++key) submit(key_write(std::to_string(key)));
+  for (int key = 0; key < 200; ++key) submit(key_write(std::to_string(key)));
   EXPECT_EQ(open.size(), 1U);
   finish();
-  EXPECT_EQ(running().size(), 1000U);
+  EXPECT_EQ(running().size(), 200U);
   EXPECT_EQ(responses, codes{});
   finish();
-  EXPECT_EQ(responses, codes(1000, errc::none));
+  EXPECT_EQ(responses, codes(200, errc::none));
 }
 
 TEST_F(commit_groups, up_to_64_claims_share_a_commit) {

@@ -7,7 +7,7 @@
 #include <deque>
 #include <set>
 
-#include "actors/base/timer_schedule.hpp"
+#include "messages/timer_schedule.hpp"
 #include "runtime/service/keys/key_names.hpp"
 #include "runtime/service/keys/lane_timing.hpp"
 #include "runtime/service/keys/mailbox_bounds.hpp"
