@@ -173,6 +173,16 @@ std::function<duration()> system_clock_of(
 
 }  // namespace
 
+// The factory of stored keys may keep the hub, as that of a topic does.
+// NOLINTNEXTLINE(bugprone-exception-escape): only if the memory is used up
+cluster_module::~cluster_module() {
+  hub_->desired.update([](desired_state& desired) {
+    std::erase_if(desired.services, [](const auto& named) {
+      return named.second->offer.kind() == wire::Offer::KEYED_IN_STORE;
+    });
+  });
+}
+
 cluster_module::cluster_module(const module_context& node)
     : cluster_handle(*this),
       parts_(node.runtime->parts),

@@ -19,6 +19,9 @@ class cluster_module final : public node_module,
  public:
   /// Binds the port and reads the certificate. Throws std::runtime_error if that fails.
   explicit cluster_module(const module_context& node);
+  ~cluster_module() override;
+  cluster_module(const cluster_module&) = delete;
+  cluster_module& operator=(const cluster_module&) = delete;
 
   /// The outermost group. Throws std::logic_error before `add_services`.
   [[nodiscard]] group& services() const;
