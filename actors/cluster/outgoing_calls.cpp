@@ -28,6 +28,16 @@ bool keeps_order_of_key(const open_call& open) {
          (!open.request.has_one_attempt && open.fixed_target.empty());
 }
 
+// The reply of a stored key waits for its commit, so a slow store looks like a slow member from here.
+error missed_deadline(const open_call& open, service_directory& directory) {
+  const auto* placement = directory.find(open.frame.call().service());
+  const bool is_stored =
+      placement != nullptr && std::ranges::any_of(placement->providers, stores_keys);
+  return {errc::deadline_exceeded,
+          concat({open.attempts.front().target, " did not respond in time",
+                  is_stored ? "; the key may be busy, or its store slow or locked" : ""})};
+}
+
 }  // namespace
 
 // Ids begin at a random number, so that a reply to a predecessor of this node matches no call.
@@ -345,8 +355,7 @@ void outgoing_calls::wake() {
       try_extra_attempt(open, open.request.hedge_budget);
       set_due(open, open.request.deadline);
     } else if (!open.attempts.empty() && !(open.sequence && open.losses > 0 && open.pauses > 0)) {
-      finish(open, failure({errc::deadline_exceeded,
-                            concat({open.attempts.front().target, " did not respond in time"})}));
+      finish(open, failure(missed_deadline(open, directory_)));
     } else if (open.pauses > 0) {
       finish(open, failure(caused_by(open.wait_reason.cause,
                                      {errc::unavailable, open.wait_reason.text})));

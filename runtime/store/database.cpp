@@ -22,6 +22,13 @@ std::string without_address(std::string message, const std::string& file, bool i
   return message;
 }
 
+// SQLite has one connection, so a write that waits for the lock holds up reads too.
+error no_free_connection(std::string_view system) {
+  std::string text = "no connection to the database was free within store.timeout";
+  if (system == "sqlite") text += "; another process may hold the lock of the store's file";
+  return {errc::unavailable, std::move(text)};
+}
+
 }  // namespace
 
 // The span has no statement, because a program may have written values into it.
@@ -51,7 +58,7 @@ error database::run_on_connection(const std::function<void(sql_connection&)>& wo
   if (!has_room) {
     ++status_.failures;
     ++exhausted_;
-    return {errc::unavailable, "no connection to the database was free within store.timeout"};
+    return no_free_connection(settings_.system);
   }
   ++in_use_;
   std::unique_ptr<sql_connection> connection;

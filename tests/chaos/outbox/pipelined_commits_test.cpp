@@ -3,6 +3,7 @@
 
 #include "runtime/store/shared_state.hpp"
 #include "tests/chaos/outbox/outbox_fixture.hpp"
+#include "tests/support/contains.hpp"
 
 namespace troupe::outbox_tests {
 namespace {
@@ -194,6 +195,40 @@ TEST_P(commits_of_keys, calls_keep_their_order_when_the_commit_of_the_first_is_r
       for (const char* text : {"1", "2", "3", "4"}) begin({name}, text);
     }
   });
+}
+
+TEST_P(commits_of_keys, one_stall_is_not_the_usual_time_of_a_commit_however_many_keys_it_holds_up) {
+  start_keys(accept);
+  for (char name = 'a'; name < 'k'; ++name) ASSERT_EQ(ask("keys", {name}, "0"), "0");
+  world_->inject("store_stall", "delay: 1600ms, from: 100ms, lasts: 50ms");
+  int open_calls = 10;
+  std::string hurried;
+  const auto hurry_after_last = [&](const result<note>& stalled) {
+    EXPECT_TRUE(stalled);
+    if (--open_calls > 0) return;
+    cluster_->service<note, note>("n1", "keys", "a")
+        .call({"2"}, 200ms, [&](const result<note>& response) {
+          hurried = response ? response->text : response.error().text;
+        });
+  };
+  world_->at(110ms, [&] {
+    for (char name = 'a'; name < 'k'; ++name)
+      cluster_->service<note, note>("n1", "keys", {name}).call({"1"}, 10s, hurry_after_last);
+  });
+  play(5s, [] {});
+  EXPECT_EQ(hurried, "012");
+}
+
+TEST_P(commits_of_keys, a_call_that_ends_during_a_stalled_commit_names_the_store) {
+  start_keys(accept);
+  ASSERT_EQ(ask("keys", "a", "0"), "0");
+  error problem;
+  uses_of_store("1600ms", 3s, [&] {
+    cluster_->service<note, note>("n1", "keys", "a")
+        .call({"1"}, 500ms, [&](const result<note>& response) { problem = response.error(); });
+  });
+  EXPECT_EQ(problem.code, errc::deadline_exceeded);
+  EXPECT_PRED2(contains, problem.text, "store");
 }
 
 TEST_P(pipelined_commits, a_request_that_has_released_its_key_shows_no_state_that_is_lost) {
@@ -397,6 +432,38 @@ TEST_P(commits_of_keys, reads_of_a_key_do_not_hold_up_its_backlog) {
     for (int reader = 0; reader < 4; ++reader) read_until(senders.for_key("a"), ends);
   });
   EXPECT_EQ(arrived, 200U);
+}
+
+// The call of "q" finds the service idle, so only its caller's name takes it through the router. Nobody has called "u".
+TEST_F(outbox_fixture, a_send_waits_in_the_turn_of_the_caller_that_its_key_had_before_an_overload) {
+  std::string served;
+  const acting_key::script work = [&](const note& /*send*/,
+                                      call_context& context) -> task<success> {
+    served += this_key(context).name();
+    context.simulated_cost(200ms);
+    co_return success{};
+  };
+  start(1, [&](group& /*node*/, cluster_handle& members) {
+    keyed_options options{.recovery = key_recovery::store};
+    options.service.workers = 1;
+    members.add_keyed<acting_key>("keys", options, [&](const std::string& /*key*/) {
+      return acting_key{{}, &work};
+    });
+    add_scripted_keys(members, 100, [](const note& receivers, const key_context& key) {
+      for (const char name : receivers.text) key.send("keys", {name}, note{"x"});
+      return error{};
+    });
+  });
+  ASSERT_TRUE((cluster_->service<note, note>("n1", "keys", "q")
+                   .with_attributes({.caller = "quiet"})
+                   .call({}, 1min)));
+  ask("senders", "a", "ABCDEFGHIJKLMNOPQRST");
+  wait(2500ms);
+  ask("senders", "a", "uq");
+  wait(20s);
+  ASSERT_EQ(served.size(), 22U) << served;
+  EXPECT_LT(served.find('q'), 20U) << served;
+  EXPECT_GE(served.find('u'), 20U) << served;
 }
 
 TEST_F(outbox_fixture, pipelined_commits_need_the_store) {

@@ -249,6 +249,15 @@ TEST(store, a_lease_ends_exactly_at_its_time_by_the_clock_of_the_database) {
   EXPECT_EQ(acquire_lease(*connection, "job", "b", 5s), 2U);
 }
 
+TEST(store, a_call_that_finds_the_connection_to_sqlite_in_use_names_the_lock) {
+  database pool(
+      {.connect = [] { return open_sqlite(":memory:", 1s); }, .timeout = 1ms, .system = "sqlite"});
+  error problem;
+  ASSERT_FALSE(pool.run([&](sql_connection&) { problem = pool.run([](sql_connection&) {}); }));
+  EXPECT_EQ(problem.code, errc::unavailable);
+  EXPECT_PRED2(contains, problem.text, "the lock of the store's file");
+}
+
 TEST(store, a_full_snapshot_forgets_what_it_has_not_seen_for_the_longest_time) {
   snapshot last_seen(3000);
   for (const auto* name : {"a", "b", "a", "c"})
