@@ -7,7 +7,7 @@ troupe_library(troupe_cluster_tls SOURCES tls.cpp certificates.cpp LIBRARIES tro
 
 # The cluster as a module of a node, and its public interface.
 troupe_actor_library(troupe_cluster
-  SOURCES node_addresses.cpp pending_call.cpp cluster_actor.cpp local_service.cpp cluster_hub.cpp
+  SOURCES node_addresses.cpp pending_call.cpp cluster_actor.cpp cluster_thread.cpp local_service.cpp cluster_hub.cpp
           cluster_client.cpp cluster_metrics.cpp cluster_routes.cpp cluster_module.cpp cluster_api.cpp lease_slot.cpp
           cluster_driver.cpp simulated_actor.cpp hop_spans.cpp keys/clustered_keys.cpp keys/node_memory.cpp keys/node_loaded_key.cpp actors/arrived_call.cpp actors/send_run.cpp actors/node_actors.cpp actors/cluster_watches.cpp ordered_jobs.cpp paced_tasks.cpp
           links/link.cpp links/link_calls.cpp links/link_sends.cpp links/link_server.cpp links/link_set.cpp links/link_thread.cpp links/route_table.cpp

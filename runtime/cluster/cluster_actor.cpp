@@ -10,6 +10,7 @@
 #include <random>
 
 #include "runtime/cluster/cluster_driver.hpp"
+#include "runtime/cluster/cluster_thread.hpp"
 #include "runtime/cluster/last_words.hpp"
 #include "runtime/cluster/links/socket_network.hpp"
 #include "runtime/cluster/pending_call.hpp"
@@ -35,7 +36,7 @@ class broker_state {
 
   caf::behavior make_behavior() {
     using namespace caf::io;
-    if (hub_->addresses.listen) last_words_.emplace(self_);
+    if (hub_->addresses.listen) last_words_.emplace(self_, cluster_thread::loop_of(self_.system()));
     run([](cluster_state&) {});
     return {
         [this](const cluster_task& task) { run(task.run); },
@@ -87,7 +88,7 @@ class cluster_broker final : public caf::io::broker {
  public:
   cluster_broker(caf::actor_config& config, std::shared_ptr<cluster_hub> hub,
                  std::shared_ptr<telemetry::metrics> metrics, int listener)
-      : broker(config) {
+      : broker(config), loop_(config.host) {
     // Nodes with the same `node.seed` must still have different ids.
     std::random_device entropy;
     driver_.emplace(*this, std::move(hub), std::move(metrics),
@@ -106,9 +107,10 @@ class cluster_broker final : public caf::io::broker {
   }
 
   using broker::enqueue;
-  void enqueue(caf::mailbox_element_ptr element, caf::execution_unit* unit) override {
+  void enqueue(caf::mailbox_element_ptr element, caf::execution_unit* /*unit*/) override {
     hand_over(this);
-    broker::enqueue(std::move(element), unit);
+    // NOLINTNEXTLINE(bugprone-parent-virtual-call): the parent would choose the middleman's thread
+    caf::scheduled_actor::enqueue(std::move(element), loop_);
   }
   caf::invoke_message_result consume(caf::mailbox_element& element) override {
     take_over(this);
@@ -122,11 +124,12 @@ class cluster_broker final : public caf::io::broker {
     return driver_->make_behavior();
   }
 
+  caf::execution_unit* const loop_;
   std::optional<broker_state> driver_;
 };
 
 void load_io_module(caf::actor_system_config& config) {
-  config.load<caf::io::middleman>();
+  config.load<caf::io::middleman>().load<cluster_thread>();
   config.set("middleman.workers", 0);
   config.set("middleman.attach-utility-actors", true);
 }
@@ -152,7 +155,7 @@ int listening_socket::take() {
 caf::actor spawn_cluster_actor(caf::actor_system& system, std::shared_ptr<cluster_hub> hub,
                                std::shared_ptr<telemetry::metrics> metrics,
                                listening_socket* socket) {
-  caf::actor_config config(&system.middleman().backend());
+  caf::actor_config config(&cluster_thread::loop_of(system));
   return system.spawn_class<cluster_broker, caf::no_spawn_options>(
       config, std::move(hub), std::move(metrics), socket == nullptr ? -1 : socket->take());
 }

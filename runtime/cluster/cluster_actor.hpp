@@ -4,7 +4,7 @@
 
 namespace troupe::cluster {
 
-/// Loads CAF's I/O module, which the actor needs. It publishes nothing.
+/// Loads CAF's I/O module and the thread of the actor. It publishes nothing.
 void load_io_module(caf::actor_system_config& config);
 
 /// A socket that listens. It is closed with this object unless an actor has taken it.
@@ -26,7 +26,7 @@ class listening_socket {
   int descriptor_ = -1;
 };
 
-/// Spawns the actor that drives a `cluster_state`. It is a broker on CAF's I/O thread, so no load on the
+/// Spawns the actor that drives a `cluster_state`. It is a broker on the `cluster_thread`, so no load on the
 /// pool delays a heartbeat. Its links end with it. To other nodes, its restart looks
 /// like that of the whole node. `socket` is null for a cluster of one.
 [[nodiscard]] caf::actor spawn_cluster_actor(caf::actor_system& system,

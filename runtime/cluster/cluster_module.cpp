@@ -8,6 +8,7 @@
 #include "runtime/cluster/cluster_client.hpp"
 #include "runtime/cluster/cluster_metrics.hpp"
 #include "runtime/cluster/cluster_routes.hpp"
+#include "runtime/cluster/cluster_thread.hpp"
 #include "runtime/cluster/keys/pending_privacy.hpp"
 #include "runtime/cluster/simulated_actor.hpp"
 #include "runtime/cluster/store_monitor.hpp"
@@ -186,7 +187,8 @@ cluster_module::~cluster_module() {
 cluster_module::cluster_module(const module_context& node)
     : cluster_handle(*this),
       parts_(node.runtime->parts),
-      is_enabled_(node.actors.system().has_middleman() || node.runtime->tree.surroundings().links),
+      is_enabled_(cluster_thread::is_in(node.actors.system()) ||
+                  node.runtime->tree.surroundings().links),
       hub_(std::make_shared<cluster_hub>(parts_, detail::make_threaded_host(*node.runtime),
                                          node.find<durable_store>())) {
   hub_->system_clock_offset = system_clock_of(hub_->host, node.runtime->tree.surroundings().store);

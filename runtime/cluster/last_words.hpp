@@ -4,6 +4,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 #include <caf/io/broker.hpp>
+#include <caf/io/network/multiplexer.hpp>
 
 #include <array>
 #include <system_error>
@@ -16,11 +17,13 @@ namespace troupe::cluster {
 /// Its line arrives at the broker as the data of a connection.
 class last_words {
  public:
-  explicit last_words(caf::io::broker& links) {
+  last_words(caf::io::broker& links, caf::io::network::multiplexer& loop) {
     if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends_.data()) != 0)
       throw std::system_error(errno, std::generic_category(),
                               "the links cannot open a pair of sockets");
-    handle_ = links.add_scribe(ends_[0]);  // CAF closes this end.
+    caf::io::scribe_ptr reader = loop.new_scribe(ends_[0]);  // CAF closes this end.
+    handle_ = reader->hdl();
+    links.add_scribe(std::move(reader));
     links.configure_read(handle_, caf::io::receive_policy::at_most(1024));
     detail::send_last_words_to(ends_[1]);
   }
