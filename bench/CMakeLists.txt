@@ -21,6 +21,7 @@ troupe_program(bench_rollouts SOURCES bench_rollouts.cpp LIBRARIES troupe_rollou
 troupe_program(bench_tracing SOURCES bench_tracing.cpp LIBRARIES troupe_tracing)
 troupe_bench(remote_call)
 target_link_libraries(bench_remote_call PRIVATE CAF::openssl)
+troupe_program(bench_caf_node SOURCES bench_caf_node.cpp LIBRARIES troupe_bridge)
 troupe_bench(simulator)
 target_link_libraries(bench_simulator PRIVATE troupe_simulation troupe_chaos)
 

@@ -3,7 +3,7 @@
 cmake_minimum_required(VERSION 3.22)
 project(troupe_examples LANGUAGES CXX)
 
-find_package(troupe REQUIRED COMPONENTS alerts cluster discovery jobs kafka pipelines program protobuf rollouts simulation tracing)
+find_package(troupe REQUIRED COMPONENTS alerts bridge cluster discovery jobs kafka pipelines program protobuf rollouts simulation tracing)
 find_package(GTest REQUIRED)
 
 foreach(example first_service nested_calls chat caf_actors module)
@@ -46,3 +46,13 @@ target_link_libraries(teashop PRIVATE shop_messages troupe::protobuf
 
 add_executable(teashop_test teashop/teashop_test.cpp)
 target_link_libraries(teashop_test PRIVATE shop_messages troupe::protobuf troupe::simulation GTest::gtest_main)
+
+foreach(plain_program back_office till)
+  add_executable(${plain_program} caf_shop/${plain_program}.cpp)
+  target_link_libraries(${plain_program} PRIVATE CAF::io)
+  target_compile_features(${plain_program} PRIVATE cxx_std_20)
+endforeach()
+add_executable(pricing_node caf_shop/pricing_node.cpp)
+target_link_libraries(pricing_node PRIVATE troupe::bridge troupe::program)
+add_executable(pricing_node_test caf_shop/pricing_node_test.cpp)
+target_link_libraries(pricing_node_test PRIVATE troupe::simulation GTest::gtest_main)

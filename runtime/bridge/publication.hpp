@@ -2,47 +2,69 @@
 
 #include <unordered_map>
 
-#include "runtime/bridge/basp_system.hpp"
+#include "runtime/bridge/inbox.hpp"
+#include "runtime/service/calls/lost_messages.hpp"
 
 namespace troupe::bridge {
 
-/// Passes the requests of other nodes to a service. It keeps their senders, because the service may
-/// respond after the bridge has ended. To be used on the I/O thread.
-class publication {
+/// Passes the messages of CAF actors to an actor of Troupe. It keeps their senders, because the response may come after
+/// the actor system has ended. To be used on the I/O thread, except for `make`.
+class publication : public std::enable_shared_from_this<publication> {
  public:
-  publication(std::shared_ptr<basp_system> basp, detail::bridge_call call, duration deadline)
-      : basp_(std::move(basp)), call_(std::move(call)), deadline_(deadline) {}
+  struct rules {
+    duration deadline{0};  // of requests
+    bool responds_to_sends =
+        false;  // The sender of a message that is no request gets the value, as in CAF.
+  };
 
-  void receive(caf::mailbox_element& request) {
-    const std::uint64_t key = ++last_key_;
-    open_.emplace(key, detail::waiting_sender{request.sender, request.mid});
-    if (is_closed_) return close();
-    call_(request.move_content_to_message(), deadline_,
-          [this, basp = basp_, key](result<caf::message> response) {
-            basp->post([this, key, response = std::move(response)] { respond(key, response); });
-          });
-  }
+  /// Throws std::invalid_argument if a type is not registered.
+  [[nodiscard]] static std::shared_ptr<publication> make(std::shared_ptr<basp_system> basp,
+                                                         inbox& waiting, detail::caf_target target,
+                                                         const rules& its_rules);
+  publication(std::shared_ptr<basp_system> basp, inbox& waiting, detail::caf_target target,
+              const rules& its_rules);
 
-  void close() {
-    is_closed_ = true;
-    while (!open_.empty()) {
-      respond(open_.begin()->first, error{errc::stopping, "the bridge is stopping"});
-    }
-  }
+  /// It does not change before `end` or `close`.
+  [[nodiscard]] const caf::strong_actor_ptr& address() const noexcept { return address_; }
+
+  /// The address ends behind the responses to the open requests.
+  void end(caf::error reason);
+  /// The open requests get `stopping`.
+  void close();
 
  private:
-  void respond(std::uint64_t key, const result<caf::message>& response) {
-    const auto entry = open_.extract(key);
-    if (!entry) return;
-    entry.mapped().respond(response ? *response
-                                    : caf::make_message(to_caf_error(response.error())));
-  }
+  struct sender {
+    caf::strong_actor_ptr handle;
+    caf::message_id id;
+    std::vector<caf::strong_actor_ptr> stages;  // of a composition of actors
+  };
+  struct message {
+    std::shared_ptr<detail::service_client> receiver;
+    detail::any_value content;
+    std::optional<sender> waiting;  // for its response
+  };
+  class waiting_message;
+
+  void receive(caf::mailbox_element& element);
+  [[nodiscard]] result<message> read(caf::mailbox_element& element) const;
+  /// Returns false if there is no room for it.
+  [[nodiscard]] bool deliver(message& next, detail::send_mode mode);
+  void call(message& next);
+  void finish(std::uint64_t key, const result<caf::message>& response);
+  void respond(sender waiting, const result<caf::message>& response) const;
+  void count_loss(const error& reason) const;
+  void end_if_idle();
 
   const std::shared_ptr<basp_system> basp_;
-  const detail::bridge_call call_;
-  const duration deadline_;
-  std::unordered_map<std::uint64_t, detail::waiting_sender> open_;
+  inbox& inbox_;
+  const detail::caf_target target_;
+  const rules rules_;
+  const std::shared_ptr<detail::lost_messages> losses_;  // null if the target takes no sends
+  caf::strong_actor_ptr address_;
+  std::unordered_map<std::uint64_t, sender> open_;
   std::uint64_t last_key_ = 0;
+  std::size_t open_sends_ = 0;  // among them
+  std::optional<caf::error> end_reason_;
   bool is_closed_ = false;
 };
 

@@ -1,109 +1,89 @@
 #include "runtime/bridge/remote_link.hpp"
 
-#include <troupe/support/clean_text.hpp>
 #include <troupe/support/text.hpp>
 
 #include <system_error>
 
-#include "runtime/http/http_rules.hpp"
+#include "runtime/bridge/outgoing_calls.hpp"
 
 namespace troupe::bridge {
+namespace {
 
-void remote_link::call(caf::message request, time_point deadline, detail::bridge_callback done) {
-  const time_point now = std::chrono::steady_clock::now();
-  open_.sweep(now);
-  if (now < next_attempt_) {
-    return done(error{last_failure_.code, last_failure_.text, next_attempt_ - now});
+constexpr duration max_eager_pause = std::chrono::seconds(1);
+
+}  // namespace
+
+remote_link::remote_link(basp_system& basp, const bridge_address& address, rules its_rules)
+    : remote_link(basp, std::bind_front(&remote_link::connect, this, address),
+                  std::move(its_rules)) {}
+
+void remote_link::search() {
+  if (actor_ || is_closed_ || std::exchange(is_searching_, true)) return;
+  search_(std::bind_front(&remote_link::change, this));
+}
+
+void remote_link::use(user function, time_point deadline) {
+  if (actor_) return function(actor_);
+  const time_point now = basp_.system().clock().now();
+  if (error reason = problem(); reason && (rules_.is_eager || now < next_search_)) {
+    reason.retry_after = std::max(next_search_ - now, duration{0});
+    return function(std::move(reason));
   }
-  const std::uint64_t key = open_.add({std::move(done)}, deadline);
-  if (peer_) return send(key, std::move(request));
-  std::erase_if(unsent_, [this](const auto& entry) { return !open_.contains(entry.first); });
-  unsent_.emplace_back(key, std::move(request));
-  if (!std::exchange(is_connecting_, true)) connect();
+  while (!waiting_.empty() && waiting_.front().first < now) waiting_.pop_front();
+  waiting_.emplace_back(deadline, std::move(function));
+  search();
 }
 
 void remote_link::close() {
   connector_.request_stop();
-  disconnect({errc::stopping, "the bridge is stopping"});
-  self_ = nullptr;
+  actor_ = nullptr;
+  is_closed_ = true;
+  const result<caf::actor> stopping = error{errc::stopping, "the bridge is stopping"};
+  for (const auto& [deadline, function] : std::exchange(waiting_, {})) function(stopping);
 }
 
 void remote_link::join() {
   if (connector_.joinable()) connector_.join();
 }
 
-void remote_link::connect() {
+void remote_link::connect(const bridge_address& address, const user& done) {
+  const auto failure = [](std::string_view reason) {
+    return error{errc::unavailable, concat({"cannot connect: ", reason})};
+  };
   try {
-    connector_ = std::jthread([this](const std::stop_token& stop) {
-      basp_.post([this, found = basp_.connect(address_, stop)] { connected(found); });
+    connector_ = std::jthread([this, address, failure, done](const std::stop_token& stop) {
+      result<caf::actor> found = basp_.connect(address, stop);
+      if (!found) found = failure(found.error().text);
+      basp_.post([done, found] { done(found); });
     });
   } catch (const std::system_error& problem) {
-    connected(error{errc::unavailable, problem.what()});
+    done(failure(problem.what()));
   }
 }
 
-void remote_link::connected(const result<caf::actor>& found) {
-  is_connecting_ = false;
-  if (!found) {
-    next_attempt_ = std::chrono::steady_clock::now() + pause_;
-    last_failure_ = described(errc::unavailable, concat({"cannot connect: ", found.error().text}));
-    last_failure_.retry_after = pause_;
-    return disconnect(last_failure_);
+void remote_link::change(const result<caf::actor>& found) {
+  if (is_closed_) return;
+  const bool was_searching = std::exchange(is_searching_, false);
+  result<caf::actor> outcome = found;
+  if (found) {
+    actor_ = *found;
+    pause_ = rules_.pause;
+    actor_->attach_functor(
+        [this, basp = basp_.shared_from_this(), node = actor_.node()](const caf::error& end) {
+          basp->post([this, node, end] { change(end_of_actor(basp_, node, end)); });
+        });
+  } else {
+    actor_ = nullptr;
+    if (was_searching || rules_.is_eager) next_search_ = basp_.system().clock().now() + pause_;
+    outcome = error{found.error().code, found.error().text, pause_};
+    if (rules_.is_eager) {
+      basp_.post_after(pause_, [this] { search(); });
+      pause_ = std::min(2 * pause_, max_eager_pause);
+    }
   }
-  if (!self_) self_ = basp_.make_address([this](caf::mailbox_element& next) { receive(next); });
-  peer_ = *found;
-  peer_->attach_functor([this] {
-    basp_.post([this] {
-      disconnect(described(errc::unavailable,
-                           "the actor or the connection has ended; the request may have run"));
-    });
-  });
-  open_.sweep(std::chrono::steady_clock::now());
-  for (auto& [key, request] : std::exchange(unsent_, {})) {
-    if (open_.contains(key)) send(key, std::move(request));
-  }
-}
-
-void remote_link::send(std::uint64_t key, caf::message request) {
-  peer_->enqueue(self_, caf::make_message_id(key), std::move(request), nullptr);
-}
-
-void remote_link::receive(caf::mailbox_element& response) {
-  if (!response.mid.is_response()) return;
-  const std::uint64_t key = response.mid.request_id().integer_value();
-  caf::message content = response.move_content_to_message();
-  open_.answer(key, content.match_elements<caf::error>()
-                        ? result<caf::message>(translated(content.get_as<caf::error>(0)))
-                        : result<caf::message>(std::move(content)));
-}
-
-void remote_link::disconnect(const error& reason) {
-  peer_ = nullptr;
-  unsent_.clear();
-  while (const auto key = open_.first_due(time_point::max())) {
-    open_.answer(*key, result<caf::message>(reason));
-  }
-}
-
-error remote_link::described(errc code, std::string_view text) const {
-  constexpr std::size_t max_text_bytes = 1024;
-  return {code, concat({"the CAF node ", http::format_address(address_.host, address_.port), ": ",
-                        clean_text(text.substr(0, max_text_bytes))})};
-}
-
-// The code decides whether the breaker counts a failure. An error of the actor's own category is a
-// response of a node that works.
-error remote_link::translated(const caf::error& reason) const {
-  if (!reason) return described(errc::unavailable, "an error without a code");
-  if (reason.category() == errc_category && code_of(reason) <= errc::internal) {
-    const error original = to_error(reason);
-    return {original.code, described(original.code, original.text).text, original.retry_after};
-  }
-  const bool is_of_caf =
-      reason.category() == caf::atom("system") || reason.category() == caf::atom("exit");
-  const bool has_failed =
-      is_of_caf && reason != caf::sec::unexpected_message && reason != caf::sec::invalid_argument;
-  return described(has_failed ? errc::unavailable : errc::bad_input, basp_.system().render(reason));
+  problem_.set(found ? error() : outcome.error());
+  if (rules_.on_change) rules_.on_change(outcome);
+  for (const auto& [deadline, function] : std::exchange(waiting_, {})) function(outcome);
 }
 
 }  // namespace troupe::bridge

@@ -1,57 +1,62 @@
 #pragma once
 
-#include <troupe/module/open_requests.hpp>
+#include <troupe/published.hpp>
 
+#include <deque>
 #include <thread>
-#include <vector>
 
 #include "runtime/bridge/basp_system.hpp"
 
 namespace troupe::bridge {
 
-/// Sends requests to the actor that a plain node publishes. To be used on the I/O thread.
+/// Finds a CAF actor, and finds it again after a loss. To be used on the I/O thread, except for `problem` and `join`.
 ///
-///   idle --call--> connecting --found--> connected --the actor or the connection ends--> idle
-///                      `--failed--> idle, but calls are rejected for a pause
+///   idle --> searching --found--> connected --the actor or the connection ends--> idle
+///                `--failed--> idle, but users get the error for a pause
 ///
-/// CAF does not respond to requests whose connection has ended, so the link does. The service in front of
-/// it watches their deadlines; the link forgets expired ones at the next call.
+/// A lazy link searches when it is used, and its users wait for that. An eager one searches by itself, with growing pauses,
+/// and its users wait only for the first search.
 class remote_link {
  public:
-  remote_link(basp_system& basp, bridge_address address, duration pause)
-      : basp_(basp), address_(std::move(address)), pause_(pause) {}
+  using user = std::function<void(const result<caf::actor>&)>;
 
-  void call(caf::message request, time_point deadline, detail::bridge_callback done);
+  struct rules {
+    bool is_eager = false;
+    duration pause{0};
+    user on_change = {};  // after each loss and each search
+  };
+
+  /// `search` calls its argument once, on the I/O thread.
+  remote_link(basp_system& basp, std::function<void(user)> search, rules its_rules)
+      : basp_(basp), search_(std::move(search)), rules_(std::move(its_rules)) {}
+  /// Searches for the actor that is published at the address.
+  remote_link(basp_system& basp, const bridge_address& address, rules its_rules);
+
+  /// Begins a search, unless there is one or an actor.
+  void search();
+  /// Calls the function with the actor, or with the reason why there is none. It may be forgotten after its deadline.
+  void use(user function, time_point deadline = time_point::max());
+  /// Why there is no actor at the moment, if a search has failed or the actor was lost.
+  [[nodiscard]] error problem() const { return *problem_.get(); }
+
   void close();
   /// After `close`, and on another thread: waits until an attempt to connect has ended.
   void join();
 
  private:
-  struct open_call {
-    detail::bridge_callback done;
-
-    void deliver(result<caf::message> response) const { done(std::move(response)); }
-    void deliver(const caf::error& reason) const { done(to_error(reason)); }
-  };
-
-  void connect();
-  void connected(const result<caf::actor>& found);
-  void send(std::uint64_t key, caf::message request);
-  void receive(caf::mailbox_element& response);
-  void disconnect(const error& reason);
-  [[nodiscard]] error described(errc code, std::string_view text) const;
-  [[nodiscard]] error translated(const caf::error& reason) const;
+  void connect(const bridge_address& address, const user& done);
+  void change(const result<caf::actor>& found);
 
   basp_system& basp_;
-  const bridge_address address_;
-  const duration pause_;
-  open_requests<open_call> open_;  // Their keys are the ids of the messages.
-  std::vector<std::pair<std::uint64_t, caf::message>> unsent_;
-  caf::strong_actor_ptr self_;  // one for all requests, because BASP never forgets a sender
-  caf::actor peer_;
-  bool is_connecting_ = false;
-  error last_failure_;
-  time_point next_attempt_;
+  const std::function<void(user)> search_;
+  const rules rules_;
+  caf::actor actor_;
+  std::deque<std::pair<time_point, user>> waiting_;
+  published<error> problem_{error()};
+  time_point next_search_;
+  duration pause_ = rules_.pause;
+  bool is_searching_ = false;
+  bool is_closed_ = false;
   std::jthread connector_;  // DNS and the handshakes block.
 };
 

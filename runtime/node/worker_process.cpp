@@ -31,7 +31,10 @@ std::set<std::string> modules_of_worker(const std::vector<module_factory>& modul
   std::set<std::string> names{order_of_this_process().value().module, "cluster"};
   for (std::size_t known = 0; std::exchange(known, names.size()) != names.size();) {
     for (const module_factory& module : modules) {
-      if (!module.declaration || !names.contains(module.declaration->name)) continue;
+      if (!module.declaration) continue;
+      // The program looks it up in `main`. It opens nothing in a worker.
+      if (module.declaration->is_built_in && module.declaration->name == "caf") names.insert("caf");
+      if (!names.contains(module.declaration->name)) continue;
       names.insert(module.declaration->needs.begin(), module.declaration->needs.end());
       names.insert(module.declaration->uses.begin(), module.declaration->uses.end());
     }

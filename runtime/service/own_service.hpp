@@ -2,9 +2,11 @@
 
 #include <troupe/service.hpp>
 
+#include <atomic>
 #include <map>
 #include <mutex>
 #include <typeinfo>
+#include <vector>
 
 #include "runtime/shared/spin_lock.hpp"
 
@@ -28,6 +30,8 @@ class service_names {
     const auto found = services_.find(name);
     return found == services_.end() ? nullptr : found->second.lock();
   }
+  /// For a service, or for all below a group.
+  void mark_removed(const std::string& name) const;
 
   void set_cluster(std::shared_ptr<const actor_network> access) {
     const std::lock_guard hold(lock_);
@@ -69,12 +73,26 @@ class own_service {
     return client_.lock();
   }
 
+  void mark_removed() const noexcept { is_removed_ = true; }
+  [[nodiscard]] bool is_removed() const noexcept { return is_removed_; }
+
  private:
   const std::type_info* request_;
   const std::type_info* response_;
   const std::shared_ptr<const service_names> neighbours_;
   mutable spin_lock lock_;
   std::weak_ptr<service_client> client_;
+  mutable std::atomic<bool> is_removed_ = false;
 };
+
+inline void service_names::mark_removed(const std::string& name) const {
+  std::vector<std::shared_ptr<const own_service>> removed;  // They must not end under the lock.
+  const std::lock_guard hold(lock_);
+  for (auto next = services_.lower_bound(name);
+       next != services_.end() && next->first.starts_with(name); ++next) {
+    if (next->first.size() > name.size() && next->first[name.size()] != '/') continue;
+    if (const auto& service = removed.emplace_back(next->second.lock())) service->mark_removed();
+  }
+}
 
 }  // namespace troupe::detail

@@ -494,6 +494,7 @@ void supervised_group::remove(const std::string& name) {
     }
   }
   if (const auto problem = stop_member(name)) throw std::runtime_error(problem.text);
+  environment_.names->mark_removed(name_below_root(path_ + "/" + name));
   if (const auto versions = environment_.versions->keeper.lock())
     versions->member_removed(name_below_root(path_ + "/" + name));
   if (const auto& notify = environment_.observer->member_removed) notify(path_ + "/" + name);

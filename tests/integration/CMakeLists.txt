@@ -1,6 +1,7 @@
 add_subdirectory(exports)
 add_subdirectory(operations)
 add_subdirectory(cluster)
+add_subdirectory(caf)
 add_subdirectory(detection)
 add_subdirectory(inference)
 add_subdirectory(inputs)

@@ -15,8 +15,9 @@ constexpr std::string_view public_folder = "runtime/include/";
 
 bool may_show_caf(std::string_view path) {
   path.remove_prefix(public_folder.size());
-  return path == "troupe/caf.hpp" || path == "troupe/bridge.hpp" || path == "troupe/module.hpp" ||
-         path == "troupe/keeper.hpp" || path.starts_with("troupe/module/");
+  return path == "troupe/caf.hpp" || path == "troupe/bridge.hpp" || path == "troupe/caf_node.hpp" ||
+         path == "troupe/module.hpp" || path == "troupe/keeper.hpp" ||
+         path.starts_with("troupe/module/");
 }
 
 /// Such as "actors/apps/discovery/cache/x.hpp", or the generated "messages/discovery.pb.h".
@@ -54,8 +55,10 @@ violations public_headers(const source_tree& tree) {
            target + ": a public header includes only <troupe/...> and the standard library"});
     } else if (!may_show_caf(path) &&
                (is_caf || include_chain_to_caf(tree, path_of(include), seen))) {
-      found.push_back({location_of(path, include.line),
-                       target + ": only caf.hpp, bridge.hpp and the headers for modules show CAF"});
+      found.push_back(
+          {location_of(path, include.line),
+           target +
+               ": only caf.hpp, caf_node.hpp, bridge.hpp and the headers for modules show CAF"});
     }
   });
   return found;

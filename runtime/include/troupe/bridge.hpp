@@ -1,10 +1,11 @@
 #pragma once
 
 // Connects services with plain CAF nodes, over CAF's protocol BASP. A program that includes this
-// header links the target troupe::bridge. docs/guides/caf-bridge.md names the risks.
+// header links the target troupe::bridge. docs/guides/caf-bridge.md is the guide.
 
 #include <troupe/caf.hpp>
 
+#include <array>
 #include <chrono>
 #include <cstdint>
 #include <exception>
@@ -15,6 +16,7 @@
 #include <string>
 #include <tuple>
 #include <utility>
+#include <variant>
 
 namespace troupe {
 
@@ -68,12 +70,16 @@ template <class... Values>
 void require_caf_type(const caf::actor_system& system, std::uint16_t number,
                       const std::type_info& type);
 
+[[nodiscard]] error other_caf_types();
+
 /// Converts between a `T` and a message of CAF.
 template <class T, class Tuple = decltype(caf_values(std::declval<const T&>()))>
 struct caf_codec;
 
 template <class T, class... Values>
 struct caf_codec<T, std::tuple<Values...>> {
+  using values = caf::detail::type_list<Values...>;
+
   static void require_types([[maybe_unused]] const caf::actor_system& system) {
     (require_caf_type(system, caf::type_nr<Values>::value, typeid(Values)), ...);
   }
@@ -89,13 +95,12 @@ struct caf_codec<T, std::tuple<Values...>> {
     }
   }
 
+  [[nodiscard]] static bool matches(const caf::message& message) {
+    return message.empty() ? sizeof...(Values) == 0 : message.content().match_elements<Values...>();
+  }
+
   [[nodiscard]] static result<T> decode(const caf::message& message) {
-    if (message.empty() ? sizeof...(Values) > 0 : !message.content().match_elements<Values...>()) {
-      return error{
-          errc::bad_input,
-          "the message has other types than the service: use the same types on both nodes, "
-          "and register them under the same names"};
-    }
+    if (!matches(message)) return other_caf_types();
     try {
       return read(message, std::index_sequence_for<Values...>());
     } catch (const std::exception& problem) {  // `from_proto` may throw to reject a message.
@@ -116,6 +121,95 @@ struct caf_codec<T, std::tuple<Values...>> {
       return T(message.get_as<Values>(Index)...);
     }
   }
+};
+
+struct caf_request {
+  any_value content;
+  bool has_response = false;  // Its handler returns a value.
+};
+
+/// How an actor of Troupe takes the messages of CAF, whatever their types.
+struct caf_receiver {
+  void (*require_types)(const caf::actor_system& system);
+  result<caf_request> (*read_request)(const caf::message& message);
+  result<caf::message> (*write_response)(const any_value& response);
+};
+
+/// One message of an actor, and its response.
+template <class Message, class Response>
+struct caf_exchange {
+  using message = Message;
+  using response = Response;
+};
+
+/// The conversions for an actor whose `Request` and `Response` are those of its only exchange, or else `one_of` all.
+template <class Request, class Response, class... Exchange>
+struct caf_interface {
+  static void require_types(const caf::actor_system& system) {
+    (caf_codec<typename Exchange::message>::require_types(system), ...);
+    (caf_codec<typename Exchange::response>::require_types(system), ...);
+  }
+
+  static result<caf_request> read_request(const caf::message& message) {
+    constexpr std::array tests{&caf_codec<typename Exchange::message>::matches...};
+    constexpr std::array readers{&read<Exchange>...};
+    for (std::size_t index = 0; index < tests.size(); ++index) {
+      if (tests.at(index)(message)) return readers.at(index)(message);
+    }
+    return other_caf_types();
+  }
+
+  template <class Either>
+  static result<caf::message> write(const any_value& content) {
+    const auto encode = []<class T>(const T& value) { return caf_codec<T>::encode(value); };
+    const Either& value = *static_cast<const Either*>(content.get());
+    if constexpr (is_plain) {
+      return encode(value);
+    } else {
+      return std::visit(encode, value.value);
+    }
+  }
+
+  /// The position of a request among the exchanges.
+  static std::size_t index_of([[maybe_unused]] const any_value& request) {
+    if constexpr (is_plain) {
+      return 0;
+    } else {
+      return static_cast<const Request*>(request.get())->value.index();
+    }
+  }
+  static any_result read_response(std::size_t index, const caf::message& message) {
+    return std::array{&read_as<Response, typename Exchange::response>...}.at(index)(message);
+  }
+
+  static constexpr caf_receiver receiver{&require_types, &read_request, &write<Response>};
+
+ private:
+  static constexpr bool is_plain = (std::is_same_v<Request, typename Exchange::message> && ...);
+
+  template <class Either, class T>
+  static any_result read_as(const caf::message& message) {
+    result<T> value = caf_codec<T>::decode(message);
+    if (!value) return std::move(value).error();
+    return to_any<Either>(*std::move(value));
+  }
+  template <class Chosen>
+  static result<caf_request> read(const caf::message& message) {
+    any_result content = read_as<Request, typename Chosen::message>(message);
+    if (!content) return std::move(content).error();
+    return caf_request{*std::move(content), !std::is_same_v<typename Chosen::response, success>};
+  }
+};
+
+template <class Request, class Response>
+using caf_service = caf_interface<Request, Response, caf_exchange<Request, Response>>;
+
+/// An actor of Troupe that gets messages of CAF.
+struct caf_target {
+  std::shared_ptr<service_client> client;
+  shared_attributes attributes;
+  const caf_receiver* types = nullptr;
+  bool takes_key = false;  // as the first value of each message
 };
 
 }  // namespace detail
@@ -144,24 +238,17 @@ class caf_bridge {
 
   /// Publishes a service for `middleman().remote_actor<Handle>(host, port)`, and returns the port.
   /// Each request gets `deadline`, because CAF does not send its timeout. Errors arrive as
-  /// `to_caf_error` makes them.
+  /// `to_caf_error` makes them. A message that is no request is passed on like `service::send_when_ready`.
   ///
   /// Throws std::invalid_argument for a type that is not registered or an address beyond loopback
   /// without TLS, and std::runtime_error if the port cannot be opened.
   template <class Handle = caf::actor, class Request, class Response>
   std::uint16_t publish(const service<Request, Response>& target, const bridge_address& address,
                         duration deadline = std::chrono::seconds(1)) {
-    require_types<Request, Response>();
-    const auto call = [target](const caf::message& message, duration max_time,
-                               const detail::bridge_callback& done) {
-      result<Request> request = detail::caf_codec<Request>::decode(message);
-      if (!request) return done(std::move(request).error());
-      target.call(*std::move(request), max_time, [done](const result<Response>& response) {
-        if (!response) return done(response.error());
-        done(detail::caf_codec<Response>::encode(*response));
-      });
-    };
-    return publish_call(call, system().message_types<Handle>(), address, deadline);
+    using types = detail::caf_service<Request, Response>;
+    types::require_types(system());
+    return publish_target({target.client(), target.attributes(), &types::receiver},
+                          system().message_types<Handle>(), address, deadline);
   }
 
   /// Adds a service that sends each request to the actor that is published at `address`. The first
@@ -173,7 +260,7 @@ class caf_bridge {
   service<Request, Response> add_remote(group& parent, const std::string& name,
                                         const bridge_address& address,
                                         service_options options = service_options()) {
-    require_types<Request, Response>();
+    detail::caf_service<Request, Response>::require_types(system());
     options.retries.attempts = 1;
     options.retries.hedge_ratio = 0;
     const auto worker = [call = make_link(address)](const Request& request, call_context& context,
@@ -190,15 +277,9 @@ class caf_bridge {
   }
 
  private:
-  template <class Request, class Response>
-  void require_types() const {
-    detail::caf_codec<Request>::require_types(system());
-    detail::caf_codec<Response>::require_types(system());
-  }
-
   [[nodiscard]] const caf::actor_system& system() const;
-  std::uint16_t publish_call(detail::bridge_call call, std::set<std::string> signatures,
-                             const bridge_address& address, duration deadline);
+  std::uint16_t publish_target(detail::caf_target target, std::set<std::string> signatures,
+                               const bridge_address& address, duration deadline);
   [[nodiscard]] detail::bridge_call make_link(const bridge_address& address);
 
   struct parts;

@@ -22,6 +22,20 @@ troupe_executable(teashop SOURCES ${examples}/teashop/main.cpp ${examples}/teash
 troupe_executable(teashop_test SOURCES ${examples}/teashop/teashop_test.cpp ${examples}/teashop/services.hpp
   LIBRARIES teashop_messages troupe_simulation GTest::gtest_main)
 
+# The programs of docs/tutorials/caf.md.
+set(shop ${examples}/caf_shop)
+foreach(plain_program back_office till)
+  troupe_executable(${plain_program} SOURCES ${shop}/${plain_program}.cpp ${shop}/messages.hpp LIBRARIES CAF::io)
+  target_compile_features(${plain_program} PRIVATE cxx_std_20)
+endforeach()
+troupe_executable(pricing_node SOURCES ${shop}/pricing_node.cpp ${shop}/pricing.hpp LIBRARIES troupe_bridge troupe_program)
+troupe_executable(pricing_node_test SOURCES ${shop}/pricing_node_test.cpp ${shop}/pricing.hpp
+  LIBRARIES troupe_simulation GTest::gtest_main)
+add_test(NAME docs.tutorial_caf
+  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/tutorial.py ${PROJECT_SOURCE_DIR}/docs/tutorials/caf.md
+          $<TARGET_FILE:back_office> $<TARGET_FILE:till> $<TARGET_FILE:pricing_node> $<TARGET_FILE:pricing_node_test>)
+set_tests_properties(docs.tutorial_caf PROPERTIES LABELS integration TIMEOUT 300)
+
 add_test(NAME docs.the_code_of_the_guides_compiles COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/snippets.py
   ${CMAKE_CXX_COMPILER} -I${PROJECT_SOURCE_DIR}/runtime/include -I${CMAKE_CURRENT_BINARY_DIR})
 add_test(NAME docs.a_wrong_message_is_a_short_compile_error COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/wrong_messages_test.py

@@ -47,7 +47,7 @@ class Pages(unittest.TestCase):
 
     def test_the_reference_has_the_metrics_of_the_modules_and_no_others(self):
         """Modules define their metrics while they run, so the names are taken from their sources."""
-        sources = "".join(file.read_text("utf-8") for folder in ("modules", "apps")
+        sources = "".join(file.read_text("utf-8") for folder in ("modules", "apps", "bridge")
                           for file in (ROOT / "runtime" / folder).rglob("*.?pp"))
         defined = set(re.findall(r'(?:counter|gauge|latency|Name|add|set)\(\s*"(troupe_\w+)"', sources))
         page = (ROOT / "docs/reference/metrics.md").read_text("utf-8")
@@ -57,13 +57,14 @@ class Pages(unittest.TestCase):
         listed = re.findall(r"^\| `(\w+)`", page.split("## Other modules")[1], re.M)
         self.assertEqual([name for name in listed if f'"{name}"' not in sources], [])
 
-    def test_each_snippet_of_the_tutorial_stands_in_its_example(self):
-        files = [*ROOT.glob("docs/examples/teashop/*"), ROOT / "docs/examples/shop.proto"]
-        example = lines_of("".join(file.read_text() for file in files))
-        page = (ROOT / "docs/tutorials/service.md").read_text("utf-8")
-        snippets = re.findall(r"^```(?:cpp|yaml|proto)\n(.*?)^```", page, re.M | re.S)
-        self.assertTrue(snippets)
-        self.assertEqual([snippet for snippet in snippets if lines_of(snippet) not in example], [])
+    def test_each_snippet_of_a_tutorial_stands_in_its_example(self):
+        for name, folder in {"service": "teashop", "caf": "caf_shop"}.items():
+            files = [*ROOT.glob(f"docs/examples/{folder}/*"), ROOT / "docs/examples/shop.proto"]
+            example = lines_of("".join(file.read_text() for file in files))
+            page = (ROOT / f"docs/tutorials/{name}.md").read_text("utf-8")
+            snippets = re.findall(r"^```(?:cpp|yaml|proto)\n(.*?)^```", page, re.M | re.S)
+            self.assertTrue(snippets)
+            self.assertEqual([snippet for snippet in snippets if lines_of(snippet) not in example], [])
 
     def test_the_chat_room_of_the_guide_is_its_example(self):
         example = re.sub(r"^//.*", "", (ROOT / "docs/examples/chat.cpp").read_text(), flags=re.M)

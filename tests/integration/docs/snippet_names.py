@@ -8,6 +8,7 @@ COMMON = """
 #include <gtest/gtest.h>
 #include <troupe/alerts.hpp>
 #include <troupe/caf.hpp>
+#include <troupe/caf_node.hpp>
 #include <troupe/cluster.hpp>
 #include <troupe/cluster_simulation.hpp>
 #include <troupe/discovery.hpp>
@@ -48,6 +49,11 @@ OF_PAGE = {
     "alerts": "using payments = any_module; extern troupe::module_context node;",
     "anomalies": "extern troupe::duration elapsed;",
     "caf-bridge": "extern caf::actor_system& system; extern caf::actor tax_actor; extern caf::event_based_actor* self;",
+    "caf-nodes": """
+        struct tax_office { double operator()(const order&) const; }; struct listener { void operator()(const order&) const; };
+        struct account { void operator()(const std::tuple<caf::add_atom, int>&); }; extern troupe::actor_ref<listener> reader;
+        extern troupe::caf_node caf; extern troupe::cluster_node cluster; extern caf::actor accounts;
+        extern caf::event_based_actor* self;""",
     "cluster": "extern shop::Order order;",
     "coroutines": """
         struct fetcher { void get(std::string, troupe::reply<std::string>); } client;

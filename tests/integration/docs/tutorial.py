@@ -7,7 +7,7 @@ a line. Comments directly above a block say more:
     <!-- test: repeat -->          a node needs a moment, so each command is repeated until it prints this
     <!-- test: varies REGEX -->    what matches this differs from run to run
 
-A block of Python that begins with "# PATH.py" is saved there. The ports 7000 and 8080 are replaced by free ones.
+A block of Python that begins with "# PATH.py" is saved there. The ports 7000, 7100 to 7102 and 8080 are replaced by free ones.
 """
 import contextlib
 import os
@@ -89,8 +89,9 @@ def check(shell, command, shown, varying, repeats):
 
 
 def main(page, *programs):
-    ports = {"7000": str(free_port()), "8080": str(free_port())}
-    text = re.sub(r"(?<=127\.0\.0\.1:)(7000|8080)\b", lambda port: ports[port.group()], Path(page).read_text("utf-8"))
+    ports = {port: str(free_port()) for port in ("7000", "7100", "7101", "7102", "8080")}
+    text = re.sub(r"(?<=127\.0\.0\.1:)(7000|8080)\b|\b710[012]\b", lambda port: ports[port.group()],
+                  Path(page).read_text("utf-8"))
     steps = list(steps_of(text))
     assert steps, f"{page} has no commands"
     for command, *_ in steps:  # The default of --node is port 8080, where another node may run.

@@ -9,6 +9,7 @@
 #include <future>
 
 #include "runtime/cluster/certificates.hpp"
+#include "tests/runtime/bridge/numbered_sends.hpp"
 #include "tests/runtime/bridge/order.hpp"
 #include "tests/runtime/bridge/plain_node.hpp"
 #include "tests/support/contains.hpp"
@@ -203,6 +204,15 @@ TEST_P(with_and_without_tls, an_attempt_to_connect_ends_at_the_timeout_and_a_pau
   EXPECT_EQ(first.error().retry_after, 1h);
   mute.reset();  // Another attempt would fail for another reason.
   EXPECT_EQ(ask(echo), outcome_of(first));
+}
+
+TEST_P(with_and_without_tls, a_burst_of_sends_arrives_whole_and_in_order) {
+  caf_bridge bridge(settings);
+  const test::numbered_sends handler;
+  const plain_node plain(files);
+  ASSERT_EQ(plain.connect(bridge.publish(host.add_function("slow", handler), {})), "connected");
+  ASSERT_EQ(plain.execute("count 30000"), "sent");
+  EXPECT_EQ(handler.await(30'000), 30'000);
 }
 
 TEST_F(bridged, a_plain_node_calls_a_service_that_runs_on_another_member_of_the_cluster) {

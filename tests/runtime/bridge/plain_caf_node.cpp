@@ -45,6 +45,9 @@ class client {
     if (command == "await_down") return await_down();
     if (command == "kill") self_->send_exit(target_, caf::exit_reason::kill);
     if (command == "send") self_->send(target_, std::string(std::stoul(argument), 'x'));
+    if (command == "count") {
+      for (int number = 0; number < std::stoi(argument); ++number) caf::anon_send(target_, number);
+    }
     return "sent";
   }
 

@@ -47,6 +47,7 @@ class plain_node {
   plain_node& operator=(const plain_node&) = delete;
 
   [[nodiscard]] std::uint16_t port() const { return port_; }
+  void signal(int number) const { ::kill(process_, number); }
 
   void begin(std::string command) const {
     command += '\n';

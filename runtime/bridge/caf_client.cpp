@@ -1,0 +1,160 @@
+#include "runtime/bridge/caf_client.hpp"
+
+#include "runtime/service/calls/held_output.hpp"
+#include "runtime/service/keys/distant_watches.hpp"
+
+namespace troupe::bridge {
+namespace {
+
+constexpr std::size_t max_in_node = 250'000;  // of unsent messages, of open calls and of watches
+constexpr std::size_t max_unsent_of_waiting_sender = 1024;
+constexpr std::size_t full_buffer_bytes = 1U << 20U;
+constexpr std::size_t max_buffer_bytes = 256U << 20U;
+constexpr const char* watched_service = "!caf";  // No service has this name.
+
+error stopping() { return detail::not_run({errc::stopping, "the node is stopping"}); }
+
+/// Null unless the actor is a key that stays on its node.
+std::shared_ptr<detail::key_cell> resident_key(detail::service_client& actor) {
+  std::shared_ptr<detail::key_cell> cell = actor.key_in_memory();
+  return cell && !cell->keys().setup().cluster ? cell : nullptr;
+}
+
+}  // namespace
+
+caf_client::caf_client(std::shared_ptr<node_parts> parts, destination target,
+                       const detail::caf_sender& types)
+    : standalone_client(parts->host, parts->settings.deadline, parts->log),
+      parts_(std::move(parts)),
+      target_(std::move(target)),
+      types_(types) {
+  types.require_types(parts_->basp->system());
+}
+
+error caf_client::with_actor(remote_link::user function) {
+  const bool is_posted =
+      parts_->basp->post([this, alive = shared_from_this(), function = std::move(function)] {
+        parts_->use(target_, [alive, function](const auto& found) { function(found); });
+      });
+  return is_posted ? error() : stopping();
+}
+
+error caf_client::post(detail::any_value&& message, const detail::shared_attributes& attributes,
+                       detail::send_mode mode) {
+  if (detail::is_output_held())
+    return detail::hold_send(*this, std::move(message), attributes, mode);
+  const bool may_wait = mode == detail::send_mode::if_room;
+  error problem = begin_send(message, may_wait);
+  if (!problem) return problem;
+  if (!may_wait || problem.code != errc::overloaded) losses()->count(problem);
+  return detail::not_run(std::move(problem));
+}
+
+error caf_client::begin_send(const detail::any_value& message, bool may_wait) {
+  if (error problem = target_.link != nullptr ? target_.link->problem() : error())
+    return error_of_peer(target_.description(), std::move(problem));
+  if (parts_->unsent.value() >= max_in_node / (may_wait ? 2 : 1) ||
+      (may_wait && unsent_.value() >= max_unsent_of_waiting_sender))
+    return {errc::overloaded, "as many sends wait for CAF nodes as may: use send_when_ready"};
+  result<caf::message> encoded = types_.write_request(message);
+  if (!encoded) return std::move(encoded).error();
+  if (target_.is_group) encoded = caf::make_message(caf::forward_atom::value, *std::move(encoded));
+  return with_actor([this, content = *std::move(encoded),
+                     counted = std::make_shared<const unsent>(
+                         unsent{parts_->unsent.add(), unsent_.add(), may_wait})](
+                        const result<caf::actor>& receiver) { write(receiver, content, counted); });
+}
+
+void caf_client::write(const result<caf::actor>& receiver, const caf::message& message,
+                       const std::shared_ptr<const unsent>& counted) const {
+  const auto lose = [this](error reason) {
+    losses()->count(error_of_peer(target_.description(), std::move(reason)));
+  };
+  if (!receiver) return lose(receiver.error());
+  if ((*receiver)->getf(caf::abstract_actor::is_terminated_flag))
+    return lose(end_of_actor(*parts_->basp, receiver->node(), {}));
+  if (connection* const route = parts_->basp->connections().route_to(receiver->node())) {
+    const std::size_t bytes = route->wr_buf().size();
+    if (bytes >= max_buffer_bytes && !counted->has_waited)
+      return lose({errc::overloaded, "256 MiB wait for its connection: use send_when_ready"});
+    if (bytes >= full_buffer_bytes) route->stream().keep_until_written(counted);
+  }
+  parts_->basp->send(*caf::actor_cast<caf::abstract_actor*>(*receiver), nullptr,
+                     caf::make_message_id(), message);
+}
+
+error caf_client::try_send(detail::outgoing_request& request,
+                           std::function<void(detail::any_result)>& done) {
+  if (const auto permit = request.id ? host().enter_nested() : host().enter(); !permit)
+    return permit.error();
+  if (error problem = detail::check_attributes(request.attributes)) return problem;
+  if (target_.is_group) return {errc::bad_input, "a group gives no response: send to it"};
+  if (parts_->open_calls.value() >= max_in_node)
+    return {errc::overloaded, "a node has at most 250,000 open calls to CAF actors"};
+  result<caf::message> encoded = types_.write_request(request.content);
+  if (!encoded) return std::move(encoded).error();
+
+  using canceller = std::stop_callback<std::function<void()>>;
+  struct open_call {
+    std::function<void(detail::any_result)> done;
+    std::shared_ptr<const void> counted;
+    std::optional<canceller> on_cancel = {};
+  };
+  const auto call = std::make_shared<open_call>();
+  call->done = std::move(done);
+  call->counted = parts_->open_calls.add();
+  const auto respond = [this, alive = shared_from_this(), call,
+                        index = types_.index_of(request.content)](result<caf::message> response) {
+    call->on_cancel.reset();
+    detail::any_result value =
+        response ? types_.read_response(index, *response) : std::move(response).error();
+    if (response && !value) value = error_of_peer(target_.description(), value.error());
+    detail::deliver_response(std::move(call->done), std::move(value), parts_->log);
+  };
+  const bool is_posted = parts_->basp->post([this, call, respond, deadline = request.deadline,
+                                             attributes = request.attributes,
+                                             content = *std::move(encoded)] {
+    outgoing_calls& calls = parts_->calls;
+    const std::uint64_t key = calls.open(target_.description(), deadline, respond);
+    if (attributes && attributes->cancel.stop_possible()) {
+      call->on_cancel.emplace(attributes->cancel, [basp = parts_->basp, &calls, key] {
+        basp->post([&calls, key] { calls.fail(key, {errc::cancelled, "the call was cancelled"}); });
+      });
+    }
+    parts_->use(target_,
+                [&calls, key, content](const auto& found) { calls.send(key, found, content); });
+  });
+  if (is_posted) return {};
+  done = std::move(call->done);
+  return stopping();
+}
+
+error caf_client::watch_key(const std::shared_ptr<detail::service_client>& watcher,
+                            const detail::any_value& notice) {
+  caf_watch watch{.name = target_.name};
+  if (const std::shared_ptr<detail::key_cell> cell = resident_key(*watcher)) {
+    auto stand_in = detail::watch_stand_in(*cell, watched_service, target_.name, notice);
+    if (!stand_in) return std::move(stand_in).error();
+    watch.stand_in = *std::move(stand_in);
+  } else if (parts_->open_watches.value() >= max_in_node) {
+    return {errc::overloaded, "services and keys of a cluster watch at most 250,000 CAF actors"};
+  } else {
+    watch = {.name = target_.name,
+             .watcher = watcher,
+             .notice = notice,
+             .counted = parts_->open_watches.add()};
+  }
+  return with_actor([this, watch = std::move(watch)](const result<caf::actor>& watched) {
+    parts_->watches.add(watched, watch);
+  });
+}
+
+void caf_client::unwatch_key(const std::shared_ptr<detail::service_client>& watcher) {
+  if (const std::shared_ptr<detail::key_cell> cell = resident_key(*watcher))
+    return detail::unwatch_stand_ins(*cell, watched_service, target_.name);
+  std::ignore = with_actor([this, watcher](const result<caf::actor>& watched) {
+    parts_->watches.remove(watched, target_.name, *watcher);
+  });  // A node that has stopped has no watches.
+}
+
+}  // namespace troupe::bridge

@@ -1,0 +1,51 @@
+#pragma once
+
+#include <troupe/caf_node.hpp>
+
+#include "runtime/bridge/node_parts.hpp"
+#include "runtime/service/calls/service_client.hpp"
+
+namespace troupe::bridge {
+
+/// The client behind the `actor_ref` of a CAF actor or a group.
+class caf_client final : public detail::standalone_client {
+ public:
+  caf_client(std::shared_ptr<node_parts> parts, destination target,
+             const detail::caf_sender& types);
+
+  [[nodiscard]] error post(detail::any_value&& message, const detail::shared_attributes& attributes,
+                           detail::send_mode mode) override;
+  [[nodiscard]] error watch_key(const std::shared_ptr<detail::service_client>& watcher,
+                                const detail::any_value& notice) override;
+  void unwatch_key(const std::shared_ptr<detail::service_client>& watcher) override;
+
+  void count_rejection() override {}
+  [[nodiscard]] std::shared_ptr<detail::lost_messages> losses() const override {
+    return target_.losses;
+  }
+  [[nodiscard]] std::string_view key_name() const override { return target_.name; }
+  [[nodiscard]] detail::service_address address() const override { return {{}, parts_.get()}; }
+
+ private:
+  /// A send until its bytes are being written.
+  struct unsent {
+    std::shared_ptr<const void> in_node;
+    std::shared_ptr<const void> in_client;
+    bool has_waited = false;
+  };
+
+  [[nodiscard]] error try_send(detail::outgoing_request& request,
+                               std::function<void(detail::any_result)>& done) override;
+  [[nodiscard]] error begin_send(const detail::any_value& message, bool may_wait);
+  void write(const result<caf::actor>& receiver, const caf::message& message,
+             const std::shared_ptr<const unsent>& counted) const;
+  /// Calls the function on the I/O thread, with the actor and while this client exists.
+  [[nodiscard]] error with_actor(remote_link::user function);
+
+  const std::shared_ptr<node_parts> parts_;
+  const destination target_;
+  const detail::caf_sender& types_;
+  const counter unsent_;
+};
+
+}  // namespace troupe::bridge

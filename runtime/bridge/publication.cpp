@@ -1,0 +1,188 @@
+#include "runtime/bridge/publication.hpp"
+
+#include "runtime/service/calls/service_client.hpp"
+
+namespace troupe::bridge {
+namespace {
+
+// A send whose response is wanted is a call, and calls have less room than sends.
+constexpr std::size_t max_open_sends = 128;
+
+std::shared_ptr<detail::lost_messages> losses_of(const detail::service_client& client) {
+  const auto* const hosted = dynamic_cast<const detail::hosted_client*>(&client);
+  return hosted == nullptr ? nullptr : hosted->losses();
+}
+
+template <class... Integer>
+std::optional<std::string> key_in(const caf::message& content) {
+  if (content.empty()) return std::nullopt;
+  if (content.match_element<std::string>(0)) return content.get_as<std::string>(0);
+  std::optional<std::string> out;
+  ((content.match_element<Integer>(0) ? out = std::to_string(content.get_as<Integer>(0)) : out),
+   ...);
+  return out;
+}
+
+}  // namespace
+
+class publication::waiting_message final : public held_message {
+ public:
+  waiting_message(std::shared_ptr<publication> owner, message waiting, std::size_t size)
+      : held_message(std::string(waiting.receiver->key_name()), size),
+        owner_(std::move(owner)),
+        message_(std::move(waiting)) {}
+
+  bool try_deliver() override { return owner_->deliver(message_, detail::send_mode::if_room); }
+  void force() override { std::ignore = owner_->deliver(message_, detail::send_mode::plain); }
+  void drop() override {
+    const error reason{errc::overloaded,
+                       "the receiver has had no room for the messages of CAF actors for a minute, "
+                       "or 250,000 of them wait"};
+    if (!message_.waiting) return owner_->count_loss(reason);
+    owner_->respond(*std::move(message_.waiting), reason);
+  }
+
+ private:
+  const std::shared_ptr<publication> owner_;
+  message message_;
+};
+
+std::shared_ptr<publication> publication::make(std::shared_ptr<basp_system> basp, inbox& waiting,
+                                               detail::caf_target target, const rules& its_rules) {
+  target.types->require_types(basp->system());
+  auto out = std::make_shared<publication>(std::move(basp), waiting, std::move(target), its_rules);
+  out->address_ = out->basp_->make_address(std::bind_front(&publication::receive, out));
+  return out;
+}
+
+publication::publication(std::shared_ptr<basp_system> basp, inbox& waiting,
+                         detail::caf_target target, const rules& its_rules)
+    : basp_(std::move(basp)),
+      inbox_(waiting),
+      target_(std::move(target)),
+      rules_(its_rules),
+      losses_(losses_of(*target_.client)) {}
+
+void publication::receive(caf::mailbox_element& element) {
+  if (element.content().match_elements<caf::exit_msg>()) {
+    if (!address_) return;
+    return static_cast<caf::monitorable_actor*>(address_->get())
+        ->unlink_from(element.content().get_as<caf::exit_msg>(0).source);
+  }
+  result<message> next = read(element);
+  if (!next) return respond({element.sender, element.mid, {}}, next.error());
+  const held_messages::path way = inbox_.path_to(this);
+  if (!inbox_.has(way) && deliver(*next, detail::send_mode::if_room)) return;
+  inbox_.hold(way, std::make_unique<waiting_message>(shared_from_this(), *std::move(next),
+                                                     basp_->connections().current_frame().bytes));
+}
+
+result<publication::message> publication::read(caf::mailbox_element& element) const {
+  if (is_closed_) return error{errc::stopping, "the bridge is stopping"};
+  caf::message content = element.move_content_to_message();
+  message out{target_.client, nullptr, std::nullopt};
+  if (target_.takes_key) {
+    auto key = key_in<std::int16_t, std::int32_t, std::int64_t, std::uint16_t, std::uint32_t,
+                      std::uint64_t>(content);
+    if (!key) {
+      return error{errc::bad_input,
+                   "the service is keyed: begin the message with a std::string or an integer"};
+    }
+    out.receiver = target_.client->client_of_key(std::move(key));
+    if (!out.receiver) return error{errc::bad_input, "the service has no keys"};
+    content = content.drop(1);
+  }
+  result<detail::caf_request> request = target_.types->read_request(content);
+  if (!request) return std::move(request).error();
+  out.content = std::move(request->content);
+  const bool has_reader = element.sender || !element.stages.empty();
+  if (element.mid.is_request() || (has_reader && request->has_response && rules_.responds_to_sends))
+    out.waiting = {std::move(element.sender), element.mid, std::move(element.stages)};
+  return out;
+}
+
+bool publication::deliver(message& next, detail::send_mode mode) {
+  const bool may_wait = mode == detail::send_mode::if_room;
+  if (!next.waiting && losses_) {  // The receiver counts all other errors.
+    const error problem =
+        next.receiver->post(detail::any_value(next.content), target_.attributes, mode);
+    return !may_wait || problem.code != errc::overloaded;
+  }
+  const bool is_request = next.waiting && next.waiting->id.is_request();
+  if (may_wait && !is_request && open_sends_ >= max_open_sends) return false;
+  call(next);
+  return true;
+}
+
+void publication::call(message& next) {
+  const std::uint64_t key = ++last_key_;
+  const bool is_send =
+      !open_.emplace(key, std::move(next.waiting).value_or(sender())).first->second.id.is_request();
+  if (is_send) ++open_sends_;
+  const auto* const hosted = dynamic_cast<detail::hosted_client*>(next.receiver.get());
+  detail::outgoing_request request;
+  if (is_send && hosted != nullptr) {
+    request = hosted->request_for_send(std::move(next.content), target_.attributes);
+  } else {
+    const time_point now = next.receiver->now();
+    request = {.content = std::move(next.content),
+               .deadline = detail::deadline_after(now, rules_.deadline),
+               .attributes = target_.attributes,
+               .sent = now};
+  }
+  next.receiver->send(
+      std::move(request), [self = shared_from_this(), key](const detail::any_result& response) {
+        self->basp_->post([self, key,
+                           encoded = response ? self->target_.types->write_response(*response)
+                                              : result<caf::message>(response.error())] {
+          self->finish(key, encoded);
+        });
+      });
+}
+
+void publication::finish(std::uint64_t key, const result<caf::message>& response) {
+  auto entry = open_.extract(key);
+  if (!entry) return;
+  if (!entry.mapped().id.is_request()) --open_sends_;
+  respond(std::move(entry.mapped()), response);
+  end_if_idle();
+}
+
+// An error that a CAF actor has not asked for would end it.
+void publication::respond(sender waiting, const result<caf::message>& response) const {
+  if (!response && !waiting.id.is_request()) return count_loss(response.error());
+  const caf::message content =
+      response ? *response : caf::make_message(to_caf_error(response.error()));
+  if (response && !waiting.stages.empty()) {
+    const caf::strong_actor_ptr next = std::move(waiting.stages.back());
+    waiting.stages.pop_back();
+    if (next) basp_->send(*next->get(), waiting.handle, waiting.id, content, waiting.stages);
+  } else if (waiting.handle && waiting.id.is_request()) {
+    basp_->send(*waiting.handle->get(), nullptr, waiting.id.response_id(), content);
+  } else if (waiting.handle) {
+    basp_->send(*waiting.handle->get(), address_, waiting.id, content);
+  }
+}
+
+void publication::count_loss(const error& reason) const {
+  losses_ ? losses_->count(reason) : basp_->connections().settings().count_loss(reason);
+}
+
+void publication::end(caf::error reason) {
+  end_reason_ = std::move(reason);
+  end_if_idle();
+}
+
+void publication::end_if_idle() {
+  if (end_reason_ && address_ && open_.empty())
+    basp_system::end_address(std::exchange(address_, nullptr), *std::move(end_reason_));
+}
+
+void publication::close() {
+  is_closed_ = true;
+  while (!open_.empty())
+    finish(open_.begin()->first, error{errc::stopping, "the bridge is stopping"});
+  end(caf::exit_reason::user_shutdown);
+}
+
+}  // namespace troupe::bridge
