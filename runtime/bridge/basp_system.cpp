@@ -12,7 +12,6 @@
 #include <stdexcept>
 
 #include "runtime/http/http_rules.hpp"
-#include "runtime/node/scheduler.hpp"
 
 namespace troupe::bridge {
 namespace {
@@ -23,15 +22,12 @@ constexpr caf::timespan heartbeat_interval = std::chrono::milliseconds(200);
 class posting_address final : public caf::monitorable_actor {
  public:
   posting_address(caf::actor_config& config, std::shared_ptr<basp_system> owner,
-                  std::thread::id io_thread, basp_system::receiver receive)
-      : caf::monitorable_actor(config),
-        owner_(std::move(owner)),
-        io_thread_(io_thread),
-        receive_(std::move(receive)) {}
+                  basp_system::receiver receive)
+      : caf::monitorable_actor(config), owner_(std::move(owner)), receive_(std::move(receive)) {}
 
   // A message from a connection is taken at once, so that its receiver can pause that.
   void enqueue(caf::mailbox_element_ptr message, caf::execution_unit* /*context*/) override {
-    if (std::this_thread::get_id() == io_thread_) {
+    if (owner_->is_io_thread()) {
       connection_table::frame& frame = owner_->connections().current_frame();
       if (frame.source != nullptr && !std::exchange(frame.is_delivered, true))
         return receive_from(*frame.source, *message);
@@ -56,7 +52,6 @@ class posting_address final : public caf::monitorable_actor {
   }
 
   const std::shared_ptr<basp_system> owner_;
-  const std::thread::id io_thread_;
   const basp_system::receiver receive_;
 };
 
@@ -87,10 +82,7 @@ basp_system::basp_system(caf::actor_system& system, connection_settings settings
       broker_(*caf::actor_cast<caf::io::basp_broker*>(
           system.middleman().named_broker<caf::io::basp_broker>(caf::atom("BASP")))),
       connections_(std::make_shared<connection_table>(std::move(settings))) {
-  backend_.post([] {
-    net::block_sigpipe();
-    detail::mark_thread_as_shared();
-  });
+  backend_.post([] { net::block_sigpipe(); });
 }
 
 bool basp_system::post(function posted) {
@@ -164,23 +156,24 @@ result<caf::actor> basp_system::broker_of(caf::group target) const {
   return found;
 }
 
-void basp_system::send(caf::abstract_actor& receiver, const caf::strong_actor_ptr& sender,
+bool basp_system::send(caf::abstract_actor& receiver, const caf::strong_actor_ptr& sender,
                        caf::message_id id, const caf::message& content,
                        const std::vector<caf::strong_actor_ptr>& stages) const {
   const caf::node_id node = receiver.node();
-  if (node != system_.node() && !receiver.getf(caf::abstract_actor::is_terminated_flag)) {
-    if (sender && sender->node() == system_.node()) system_.registry().put(sender->id(), sender);
-    if (broker_.instance.dispatch(&backend_, sender, stages, node, receiver.id(), 0, id, content))
-      return;
+  if (node == system_.node()) {
+    receiver.enqueue(caf::make_mailbox_element(sender, id, stages, content), nullptr);
+    return true;
   }
-  receiver.enqueue(caf::make_mailbox_element(sender, id, stages, content), nullptr);
+  if (receiver.getf(caf::abstract_actor::is_terminated_flag)) return false;
+  if (sender && sender->node() == system_.node()) system_.registry().put(sender->id(), sender);
+  return broker_.instance.dispatch(&backend_, sender, stages, node, receiver.id(), 0, id, content);
 }
 
 caf::strong_actor_ptr basp_system::make_address(receiver receive) {
   caf::actor_config config;
   return caf::make_actor<posting_address, caf::strong_actor_ptr>(
       system_.next_actor_id(), system_.node(), &system_, config, shared_from_this(),
-      backend_.thread_id(), std::move(receive));
+      std::move(receive));
 }
 
 void basp_system::end_address(const caf::strong_actor_ptr& address, caf::error reason) {

@@ -2,6 +2,7 @@
 
 #include <mutex>
 #include <stop_token>
+#include <thread>
 
 #include "runtime/bridge/connection_table.hpp"
 
@@ -28,6 +29,9 @@ class basp_system : public std::enable_shared_from_this<basp_system> {
   /// Calls a last function on the I/O thread, and closes all ports and connections behind the messages that it sent.
   void close(const function& last);
   [[nodiscard]] bool is_open() const;
+  [[nodiscard]] bool is_io_thread() const noexcept {
+    return std::this_thread::get_id() == io_thread_;
+  }
 
   /// It is valid while this is open.
   [[nodiscard]] caf::actor_system& system() const noexcept { return system_; }
@@ -36,7 +40,9 @@ class basp_system : public std::enable_shared_from_this<basp_system> {
   [[nodiscard]] result<caf::actor> broker_of(caf::group target) const;
 
   /// For the I/O thread: like `enqueue`, but a message to another node is written at once, without the mailbox of the broker.
-  void send(caf::abstract_actor& receiver, const caf::strong_actor_ptr& sender, caf::message_id id,
+  /// Returns false if that node cannot be reached.
+  // NOLINTNEXTLINE(modernize-use-nodiscard): nobody waits for a response to such a node
+  bool send(caf::abstract_actor& receiver, const caf::strong_actor_ptr& sender, caf::message_id id,
             const caf::message& content,
             const std::vector<caf::strong_actor_ptr>& stages = {}) const;
 
@@ -71,6 +77,7 @@ class basp_system : public std::enable_shared_from_this<basp_system> {
 
   caf::actor_system& system_;
   multiplexer& backend_;
+  const std::thread::id io_thread_ = backend_.thread_id();
   caf::io::basp_broker& broker_;
   const std::shared_ptr<connection_table> connections_;
   mutable std::mutex

@@ -8,6 +8,7 @@
 #include <list>
 #include <stdexcept>
 
+#include "runtime/bridge/outgoing_calls.hpp"
 #include "runtime/bridge/publication.hpp"
 #include "runtime/bridge/remote_link.hpp"
 
@@ -66,7 +67,7 @@ struct caf_bridge::parts {
   std::shared_ptr<bridge::basp_system> basp;
   duration reconnect_pause;
   bridge::outgoing_calls calls{*basp};
-  bridge::inbox waiting{*basp, calls};
+  bridge::inbox waiting{*basp};
   std::mutex lock;  // for the two lists
   std::vector<std::shared_ptr<bridge::publication>> publications;
   std::list<bridge::remote_link> links;
@@ -86,7 +87,7 @@ caf_bridge::caf_bridge(const bridge_options& options) {
 
 caf_bridge::~caf_bridge() {
   parts_->basp->close([this] {
-    parts_->waiting.drain();
+    parts_->waiting.close();
     for (const auto& published : parts_->publications) published->close();
     parts_->calls.close();
     for (auto& link : parts_->links) link.close();
@@ -105,10 +106,17 @@ std::uint16_t caf_bridge::publish_target(detail::caf_target target,
   require(address.certificate_name.empty(),
           "publish cannot check certificate_name: it accepts every certificate of the CA");
   const std::lock_guard hold(parts_->lock);
-  const auto& published = parts_->publications.emplace_back(bridge::publication::make(
-      parts_->basp, parts_->waiting, std::move(target), {.deadline = deadline}));
-  return parts_->basp->publish(published->address(), std::move(signatures),
-                               {address.host, address.port});
+  const auto published = bridge::publication::make(parts_->basp, parts_->waiting, std::move(target),
+                                                   {.deadline = deadline});
+  try {
+    const std::uint16_t port = parts_->basp->publish(published->address(), std::move(signatures),
+                                                     {address.host, address.port});
+    parts_->publications.push_back(published);
+    return port;
+  } catch (...) {
+    published->close();  // No other thread knows it.
+    throw;
+  }
 }
 
 detail::bridge_call caf_bridge::make_link(const bridge_address& address) {

@@ -1,5 +1,6 @@
 #include "runtime/bridge/caf_client.hpp"
 
+#include "runtime/node/scheduler.hpp"
 #include "runtime/service/calls/held_output.hpp"
 #include "runtime/service/keys/distant_watches.hpp"
 
@@ -7,7 +8,7 @@ namespace troupe::bridge {
 namespace {
 
 constexpr std::size_t max_in_node = 250'000;  // of unsent messages, of open calls and of watches
-constexpr std::size_t max_unsent_of_waiting_sender = 1024;
+constexpr std::size_t max_unsent_of_waiting_sender = 256;
 constexpr std::size_t full_buffer_bytes = 1U << 20U;
 constexpr std::size_t max_buffer_bytes = 256U << 20U;
 constexpr const char* watched_service = "!caf";  // No service has this name.
@@ -54,33 +55,34 @@ error caf_client::begin_send(const detail::any_value& message, bool may_wait) {
   if (error problem = target_.link != nullptr ? target_.link->problem() : error())
     return error_of_peer(target_.description(), std::move(problem));
   if (parts_->unsent.value() >= max_in_node / (may_wait ? 2 : 1) ||
-      (may_wait && unsent_.value() >= max_unsent_of_waiting_sender))
+      (may_wait &&
+       (unsent_.value() >= max_unsent_of_waiting_sender || behind_full_buffer_.value() > 0)))
     return {errc::overloaded, "as many sends wait for CAF nodes as may: use send_when_ready"};
   result<caf::message> encoded = types_.write_request(message);
   if (!encoded) return std::move(encoded).error();
   if (target_.is_group) encoded = caf::make_message(caf::forward_atom::value, *std::move(encoded));
-  return with_actor([this, content = *std::move(encoded),
-                     counted = std::make_shared<const unsent>(
-                         unsent{parts_->unsent.add(), unsent_.add(), may_wait})](
-                        const result<caf::actor>& receiver) { write(receiver, content, counted); });
+  return with_actor([this, content = *std::move(encoded), in_node = parts_->unsent.add(),
+                     in_client = unsent_.add()](const result<caf::actor>& receiver) {
+    write(receiver, content, in_node);
+  });
 }
 
 void caf_client::write(const result<caf::actor>& receiver, const caf::message& message,
-                       const std::shared_ptr<const unsent>& counted) const {
+                       const std::shared_ptr<const void>& counted) const {
   const auto lose = [this](error reason) {
     losses()->count(error_of_peer(target_.description(), std::move(reason)));
   };
   if (!receiver) return lose(receiver.error());
-  if ((*receiver)->getf(caf::abstract_actor::is_terminated_flag))
-    return lose(end_of_actor(*parts_->basp, receiver->node(), {}));
-  if (connection* const route = parts_->basp->connections().route_to(receiver->node())) {
-    const std::size_t bytes = route->wr_buf().size();
-    if (bytes >= max_buffer_bytes && !counted->has_waited)
-      return lose({errc::overloaded, "256 MiB wait for its connection: use send_when_ready"});
-    if (bytes >= full_buffer_bytes) route->stream().keep_until_written(counted);
-  }
-  parts_->basp->send(*caf::actor_cast<caf::abstract_actor*>(*receiver), nullptr,
-                     caf::make_message_id(), message);
+  auto& actor = *caf::actor_cast<caf::abstract_actor*>(*receiver);
+  connection* const route = parts_->basp->connections().route_to(actor.node());
+  if (route != nullptr && route->wr_buf().size() >= max_buffer_bytes)
+    return lose({errc::overloaded, "256 MiB wait for its connection: use send_when_ready"});
+  if (actor.getf(caf::abstract_actor::is_terminated_flag) ||
+      !parts_->basp->send(actor, nullptr, caf::make_message_id(), message))
+    return lose(end_of_actor(*parts_->basp, actor.node(), {}));
+  if (route == nullptr || route->wr_buf().size() < full_buffer_bytes) return;
+  route->stream().keep_until_written(counted);
+  route->stream().keep_until_written(behind_full_buffer_.add());
 }
 
 error caf_client::try_send(detail::outgoing_request& request,
@@ -106,10 +108,14 @@ error caf_client::try_send(detail::outgoing_request& request,
   const auto respond = [this, alive = shared_from_this(), call,
                         index = types_.index_of(request.content)](result<caf::message> response) {
     call->on_cancel.reset();
-    detail::any_result value =
-        response ? types_.read_response(index, *response) : std::move(response).error();
-    if (response && !value) value = error_of_peer(target_.description(), value.error());
-    detail::deliver_response(std::move(call->done), std::move(value), parts_->log);
+    // The callback may stop the node, which waits for the I/O thread.
+    detail::run_on_pool(
+        parts_->basp->system(), [this, alive, call, index, response = std::move(response)] {
+          detail::any_result value =
+              response ? types_.read_response(index, *response) : response.error();
+          if (response && !value) value = error_of_peer(target_.description(), value.error());
+          detail::deliver_response(std::move(call->done), std::move(value), parts_->log);
+        });
   };
   const bool is_posted = parts_->basp->post([this, call, respond, deadline = request.deadline,
                                              attributes = request.attributes,

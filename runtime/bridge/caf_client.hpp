@@ -27,25 +27,19 @@ class caf_client final : public detail::standalone_client {
   [[nodiscard]] detail::service_address address() const override { return {{}, parts_.get()}; }
 
  private:
-  /// A send until its bytes are being written.
-  struct unsent {
-    std::shared_ptr<const void> in_node;
-    std::shared_ptr<const void> in_client;
-    bool has_waited = false;
-  };
-
   [[nodiscard]] error try_send(detail::outgoing_request& request,
                                std::function<void(detail::any_result)>& done) override;
   [[nodiscard]] error begin_send(const detail::any_value& message, bool may_wait);
   void write(const result<caf::actor>& receiver, const caf::message& message,
-             const std::shared_ptr<const unsent>& counted) const;
+             const std::shared_ptr<const void>& counted) const;
   /// Calls the function on the I/O thread, with the actor and while this client exists.
   [[nodiscard]] error with_actor(remote_link::user function);
 
   const std::shared_ptr<node_parts> parts_;
   const destination target_;
   const detail::caf_sender& types_;
-  const counter unsent_;
+  const counter unsent_;  // until the I/O thread has them
+  const counter behind_full_buffer_;
 };
 
 }  // namespace troupe::bridge

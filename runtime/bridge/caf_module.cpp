@@ -30,8 +30,9 @@ class caf_node_module final : public node_module, public caf_node {
   [[nodiscard]] std::vector<component_health> health_report() const override {
     return running_ ? running_->health_report() : std::vector<component_health>();
   }
-  void prepare_stop(time_point /*until*/) override {
-    if (running_) running_->basp->post([&waiting = running_->waiting] { waiting.drain(); });
+  // The other half of the time is for the modules that stop after this one.
+  void prepare_stop(time_point until) override {
+    if (running_) running_->deliver_waiting(until - (until - node_.now()) / 2);
   }
   // The requests that a node finishes while it stops may still call CAF actors.
   void release() override {
@@ -87,7 +88,8 @@ caf::strong_actor_ptr caf_node::address_of_peer(const std::string& name) const {
 std::uint16_t caf_node::publish_address(const caf::strong_actor_ptr& target,
                                         signatures_of signatures, std::uint16_t port) const {
   if (!runs(parts_)) return port;
-  if (!target) throw std::invalid_argument("a null handle cannot be published");
+  if (!target || target->node() != parts_->basp->system().node())
+    throw std::invalid_argument("only an actor of this node can be published, and no null handle");
   return parts_->basp->publish(target, signatures(parts_->basp->system()),
                                {parts_->settings.address, port});
 }

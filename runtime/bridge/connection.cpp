@@ -96,11 +96,13 @@ error connection::problem_of_message() {
 void connection::set_paused(bool is_paused) {
   is_paused_ = is_paused;
   if (is_paused || !std::exchange(has_left_loop_, false)) return;
-  const caf::io::scribe_ptr alive(this);
   stream_.activate(this);
   // `activate` does nothing if the loop has yet to remove the stream.
   stream_.backend().add(network::operation::read, stream_.fd(), &stream_);
-  stream_.handle_event(network::operation::read);  // It may have read ahead.
+  // The stream may have read ahead. If it left the loop before that has added it, the loop would never release it.
+  stream_.backend().post([this, alive = caf::io::scribe_ptr(this)] {
+    if (!detached() && !has_left_loop_) stream_.handle_event(network::operation::read);
+  });
 }
 
 // CAF's I/O thread does not end before all is written.

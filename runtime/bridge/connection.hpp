@@ -30,7 +30,7 @@ class connection final : public caf::io::scribe {
   /// For the message that the broker is delivering. CAF makes an empty message of one that it cannot read, so this reads it again.
   [[nodiscard]] error problem_of_message();
 
-  /// A pause begins after the bytes that the broker has asked for. Its end may deliver messages at once.
+  /// A pause begins after the bytes that the broker has asked for.
   void set_paused(bool is_paused);
   [[nodiscard]] bool is_paused() const noexcept { return is_paused_; }
 

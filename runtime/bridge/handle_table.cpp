@@ -76,9 +76,12 @@ caf::strong_actor_ptr handle_table::handle_of(detail::caf_target target) {
 
   std::unique_lock hold(lock_);
   if (is_closed_) return nullptr;
+  std::shared_ptr<const detail::own_service> local;
   if (names_ && (address.node == nullptr || address.node == node_))
-    service.local = names_->find(address.name);
-  handles& known = services_[service];
+    local = names_->find(address.name);
+  if (address.node != nullptr) service.local = local;
+  if (local) services_[service].local = local;
+  handles& known = services_[service].all;
   if (const auto found = known.find(handle); found != known.end()) return found->second->address();
   if (size_ == max_handles) {
     throw std::length_error(
@@ -110,7 +113,7 @@ void handle_table::end(const service_key& service, const handle_key& handle,
   std::unique_lock hold(lock_);
   const auto known = services_.find(service);
   if (known == services_.end()) return;
-  auto ended = known->second.extract(handle);
+  auto ended = known->second.all.extract(handle);
   if (!ended) return;
   --size_;
   hold.unlock();
@@ -128,9 +131,12 @@ void handle_table::end_removed(const std::function<std::optional<cluster_view>()
   std::unique_lock hold(lock_);
   for (auto next = services_.begin(); next != services_.end();) {
     const service_key& service = next->first;
-    const bool is_gone = service.local && service.local->is_removed() &&
+    // A handle of a cluster may be older than the service on this node.
+    auto& local = next->second.local;
+    if (!local && service.node == nullptr && names_) local = names_->find(service.name);
+    const bool is_gone = local && local->is_removed() &&
                          (service.node != nullptr || !is_offered(read_view(), service.name));
-    if (is_gone) size_ -= removed.emplace_back(std::move(next->second)).size();
+    if (is_gone) size_ -= removed.emplace_back(std::move(next->second.all)).size();
     next = is_gone ? services_.erase(next) : std::next(next);
   }
   hold.unlock();
@@ -143,10 +149,10 @@ void handle_table::close() {
   std::unique_lock hold(lock_);
   is_closed_ = true;
   names_ = nullptr;
-  const std::map<service_key, handles> all = std::exchange(services_, {});
+  const std::map<service_key, service_handles> all = std::exchange(services_, {});
   hold.unlock();
   for (const auto& [service, of_service] : all) {
-    for (const auto& [key, open] : of_service) open->close();
+    for (const auto& [key, open] : of_service.all) open->close();
   }
   for (const auto& ended : std::exchange(ending_, {})) ended->close();
 }

@@ -27,7 +27,8 @@ class handle_table : public std::enable_shared_from_this<handle_table> {
 
  private:
   struct service_key {
-    std::shared_ptr<const detail::own_service> local;  // null unless this node has it
+    std::shared_ptr<const detail::own_service>
+        local;  // for one of this node, which a later one does not replace
     std::string name;
     const void* node = nullptr;
 
@@ -44,6 +45,10 @@ class handle_table : public std::enable_shared_from_this<handle_table> {
     friend auto operator<=>(const handle_key&, const handle_key&) = default;
   };
   using handles = std::map<handle_key, std::shared_ptr<publication>>;
+  struct service_handles {
+    std::shared_ptr<const detail::own_service> local;  // null until this node has the service
+    handles all;
+  };
   class end_watcher;
 
   void end(const service_key& service, const handle_key& handle, const caf::error& reason);
@@ -55,7 +60,7 @@ class handle_table : public std::enable_shared_from_this<handle_table> {
   std::mutex lock_;  // Handlers ask for handles, and cannot wait for the I/O thread.
   std::shared_ptr<const detail::service_names> names_;
   const void* node_ = nullptr;
-  std::map<service_key, handles> services_;
+  std::map<service_key, service_handles> services_;
   std::size_t size_ = 0;
   bool is_closed_ = false;
   std::vector<std::shared_ptr<publication>> ending_;  // They have open requests.

@@ -5,50 +5,63 @@
 namespace troupe::bridge {
 
 void held_messages::add(const path& way, std::unique_ptr<held_message> message, time_point now) {
-  if (way.source == local_source && amount_of(local_source).messages >= max_messages)
+  if (const auto stuck = stuck_.find(way); stuck != stuck_.end()) {
+    const bool is_delivered = message->try_deliver();
+    if (!is_delivered && now - std::exchange(stuck->second, now) < max_wait) return message->drop();
+    stuck_.erase(stuck);
+    if (is_delivered) return;
+  }
+  if (way.source == local_source && amount_of(local_source).messages >= 2 * max_messages)
     return message->drop();
-  const auto [position, is_new] = queues_.try_emplace(way);
-  queue& waiting = position->second;
-  if (is_new) waiting.since = now;
   amount& total = amounts_[way.source];
   ++total.messages;
   total.bytes += message->bytes;
-  waiting.messages.push_back(std::move(message));
-  if (waiting.stuck_key) retry(way.source, waiting, now);
+  if (total.is_full() && !total.full_since) total.full_since = now;
+  queues_[way].push_back(std::move(message));
 }
 
 void held_messages::retry(time_point now) {
-  for (auto next = queues_.begin(); next != queues_.end();) {
-    queue& waiting = next->second;
-    retry(next->first.source, waiting, now);
-    const bool stays_stuck = waiting.stuck_key && now - waiting.since < max_wait;
-    next = waiting.messages.empty() && !stays_stuck ? queues_.erase(next) : std::next(next);
+  constexpr std::size_t max_refusals = 64;
+  auto next = queues_.lower_bound(next_);
+  for (std::size_t refusals = 0; refusals < std::min(max_refusals, queues_.size());) {
+    if (next == queues_.end()) next = queues_.begin();
+    const bool is_empty = deliver(next->first.source, next->second);
+    next = is_empty ? queues_.erase(next) : std::next(next);
+    if (!is_empty) ++refusals;
   }
+  next_ = next == queues_.end() ? path() : next->first;
+
+  std::erase_if(amounts_, [&](const auto& of_source) {
+    const std::optional<time_point>& since = of_source.second.full_since;
+    const bool is_stuck = since && now - *since >= max_wait;
+    if (is_stuck) drop_all(of_source.first, now);
+    return is_stuck || of_source.second.messages == 0;
+  });
 }
 
-void held_messages::retry(std::uint64_t source, queue& waiting, time_point now) {
-  for (; !waiting.messages.empty(); waiting.messages.pop_front()) {
-    held_message& first = *waiting.messages.front();
-    const bool is_delivered = first.try_deliver();
-    if (!is_delivered && !waiting.stuck_key) {
-      if (now - waiting.since < max_wait) return;
-      waiting.stuck_key = first.key;
-    }
-    if (!is_delivered) first.drop();
-    if (!waiting.stuck_key || waiting.stuck_key == first.key) {
-      waiting.since = now;
-      if (is_delivered) waiting.stuck_key.reset();
-    }
-    amount& total = amounts_.at(source);
-    total.bytes -= first.bytes;
-    if (--total.messages == 0) amounts_.erase(source);
+bool held_messages::deliver(std::uint64_t source, queue& waiting) {
+  amount& total = amounts_.at(source);
+  for (; !waiting.empty() && waiting.front()->try_deliver(); waiting.pop_front()) {
+    --total.messages;
+    total.bytes -= waiting.front()->bytes;
+    if (!total.is_full()) total.full_since.reset();
+  }
+  return waiting.empty();
+}
+
+void held_messages::drop_all(std::uint64_t source, time_point now) {
+  std::erase_if(stuck_, [&](const auto& stuck) { return now - stuck.second >= max_wait; });
+  for (auto next = queues_.lower_bound({source});
+       next != queues_.end() && next->first.source == source; next = queues_.erase(next)) {
+    for (const auto& message : next->second) message->drop();
+    stuck_[next->first] = now;
   }
 }
 
 void held_messages::force_all() {
   amounts_.clear();
   for (const auto& [way, waiting] : std::exchange(queues_, {})) {
-    for (const auto& message : waiting.messages) message->force();
+    for (const auto& message : waiting) message->force();
   }
 }
 
@@ -58,11 +71,8 @@ held_messages::amount held_messages::amount_of(std::uint64_t source) const {
 }
 
 // What a connection sends to a group of this node reaches the members from the local source.
-bool held_messages::must_pause(std::uint64_t source, bool awaits_responses) const {
-  if (amount_of(local_source).messages >= max_messages / 2) return true;
-  const amount total = amount_of(source);
-  return awaits_responses ? total.messages >= max_messages || total.bytes >= max_bytes
-                          : total.messages > 0;
+bool held_messages::must_pause(std::uint64_t source) const {
+  return amount_of(source).is_full() || amount_of(local_source).is_full();
 }
 
 }  // namespace troupe::bridge

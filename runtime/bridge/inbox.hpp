@@ -1,33 +1,39 @@
 #pragma once
 
+#include "runtime/bridge/basp_system.hpp"
 #include "runtime/bridge/held_messages.hpp"
-#include "runtime/bridge/outgoing_calls.hpp"
 
 namespace troupe::bridge {
 
 /// Retries the messages that wait for room, and pauses their connections. To be used on the I/O thread.
 class inbox {
  public:
-  inbox(basp_system& basp, const outgoing_calls& calls) : basp_(basp), calls_(calls) {}
+  explicit inbox(basp_system& basp) : basp_(basp) {}
 
   /// That of the message which is being received.
-  [[nodiscard]] held_messages::path path_to(const void* receiver) const {
+  [[nodiscard]] held_messages::path path_to(const void* receiver, std::string_view key) const {
     const connection* const source = basp_.connections().current_frame().source;
-    return {source == nullptr ? held_messages::local_source : source->id(), receiver};
+    return {source == nullptr ? held_messages::local_source : source->id(), receiver,
+            std::string(key)};
   }
   [[nodiscard]] bool has(const held_messages::path& way) const { return held_.has(way); }
 
   void hold(const held_messages::path& way, std::unique_ptr<held_message> message) {
+    if (is_closed_) return message->force();
     held_.add(way, std::move(message), basp_.system().clock().now());
-    if (is_draining_) return held_.force_all();
     if (connection* const source = basp_.connections().current_frame().source)
-      source->set_paused(must_pause(way.source));
+      source->set_paused(held_.must_pause(way.source));
     arm();
   }
 
+  /// Calls the function once no message waits, unless a later call replaces it.
+  void when_empty(std::function<void()> notify) {
+    when_empty_ = std::move(notify);
+    arm();
+  }
   /// From now on no message waits.
-  void drain() {
-    is_draining_ = true;
+  void close() {
+    is_closed_ = true;
     held_.force_all();
   }
 
@@ -35,24 +41,22 @@ class inbox {
   // Receivers refuse a message only while their queues are long, so they do not run dry meanwhile.
   static constexpr duration retry_period = std::chrono::milliseconds(1);
 
-  [[nodiscard]] bool must_pause(std::uint64_t source) const {
-    return held_.must_pause(source, !calls_.empty());
-  }
   void arm() {
     if (std::exchange(is_armed_, true)) return;
     basp_.post_after(retry_period, [this] {
       is_armed_ = false;
       held_.retry(basp_.system().clock().now());
-      basp_.connections().pause_if(std::bind_front(&inbox::must_pause, this));
-      if (!held_.empty()) arm();
+      basp_.connections().pause_if(std::bind_front(&held_messages::must_pause, &held_));
+      if (!held_.empty()) return arm();
+      if (when_empty_) std::exchange(when_empty_, {})();
     });
   }
 
   basp_system& basp_;
-  const outgoing_calls& calls_;
   held_messages held_;
+  std::function<void()> when_empty_;
   bool is_armed_ = false;
-  bool is_draining_ = false;
+  bool is_closed_ = false;
 };
 
 }  // namespace troupe::bridge

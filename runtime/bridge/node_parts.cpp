@@ -3,6 +3,7 @@
 #include <troupe/support/text.hpp>
 
 #include "runtime/node/node_context.hpp"
+#include "runtime/node/scheduler.hpp"
 #include "runtime/service/service_module.hpp"
 
 namespace troupe::bridge {
@@ -92,6 +93,7 @@ remote_link::rules node_parts::rules_for(named_link& entry, const std::string& n
 }
 
 void node_parts::start(const module_context& node) {
+  basp->post(detail::mark_thread_as_shared);
   metric_registry& metrics = *node.parts.node_metrics;
   metrics.observable_gauge("troupe_caf_connections", "Open connections to and from CAF nodes",
                            [this] { return static_cast<double>(basp->connections().size()); });
@@ -118,9 +120,16 @@ void node_parts::repeat(duration period, std::function<void()> task) {
   });
 }
 
+void node_parts::deliver_waiting(time_point until) {
+  const auto is_empty = std::make_shared<awaited_value<bool>>();
+  basp->post([this, is_empty] { waiting.when_empty([is_empty] { is_empty->set(true); }); });
+  std::ignore = is_empty->wait_until(until);
+  basp->post([this] { waiting.close(); });
+}
+
 void node_parts::close() {
   basp->close([this] {
-    waiting.drain();
+    waiting.close();
     handles->close();
     calls.close();
     watches.close();
@@ -239,7 +248,8 @@ std::vector<component_health> node_parts::health_report() const {
   std::vector<component_health> out;
   const std::lock_guard hold(lock_);
   for (const auto& [name, entry] : peers_) {
-    const error problem = entry.link->problem();
+    error problem = entry.link->problem();
+    if (!problem && !entry.is_up) problem = {errc::unavailable, "the node is connecting"};
     out.push_back({"caf/" + name, problem ? health::degraded : health::healthy,
                    problem ? concat({settings.connect.at(name), ": ", problem.text}) : ""});
   }

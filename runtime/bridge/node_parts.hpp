@@ -4,6 +4,7 @@
 #include <troupe/module.hpp>
 
 #include "runtime/bridge/handle_table.hpp"
+#include "runtime/bridge/outgoing_calls.hpp"
 #include "runtime/bridge/remote_link.hpp"
 #include "runtime/bridge/watch_table.hpp"
 
@@ -44,6 +45,8 @@ class node_parts {
   explicit node_parts(const module_context& node);
 
   void start(const module_context& node);
+  /// Waits until the receivers have taken the messages that wait for room, and then lets no message wait any more.
+  void deliver_waiting(time_point until);
   /// Closes all ports and connections, and releases all handles of actors.
   void close();
 
@@ -68,7 +71,7 @@ class node_parts {
   // These three belong to the I/O thread.
   outgoing_calls calls{*basp};
   watch_table watches{*basp};
-  inbox waiting{*basp, calls};
+  inbox waiting{*basp};
   const std::shared_ptr<handle_table> handles =
       std::make_shared<handle_table>(basp, waiting, settings.deadline);
 

@@ -34,8 +34,9 @@ void outgoing_calls::send(std::uint64_t key, const result<caf::actor>& target,
   const caf::actor_addr address = open_.at(key).target = target->address();
   const auto [entry, is_new] = by_target_.try_emplace(address.get());
   entry->second.insert(key);
-  basp_.send(*caf::actor_cast<caf::abstract_actor*>(*target), self_, caf::make_message_id(key),
-             request);
+  if (!basp_.send(*caf::actor_cast<caf::abstract_actor*>(*target), self_, caf::make_message_id(key),
+                  request))
+    fail(key, detail::not_run(end_of_actor(basp_, address.node(), {})));
   if (!is_new) return;
   (*target)->attach_functor(
       [this, basp = basp_.shared_from_this(), address](const caf::error& end) {

@@ -26,7 +26,6 @@ class outgoing_calls {
   void send(std::uint64_t key, const result<caf::actor>& target, const caf::message& request);
   void fail(std::uint64_t key, const error& reason);
 
-  [[nodiscard]] bool empty() const noexcept { return open_.empty(); }
   void close();
 
  private:

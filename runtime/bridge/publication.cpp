@@ -6,7 +6,7 @@ namespace troupe::bridge {
 namespace {
 
 // A send whose response is wanted is a call, and calls have less room than sends.
-constexpr std::size_t max_open_sends = 128;
+constexpr std::size_t max_open_sends_of_key = 64;
 
 std::shared_ptr<detail::lost_messages> losses_of(const detail::service_client& client) {
   const auto* const hosted = dynamic_cast<const detail::hosted_client*>(&client);
@@ -28,16 +28,13 @@ std::optional<std::string> key_in(const caf::message& content) {
 class publication::waiting_message final : public held_message {
  public:
   waiting_message(std::shared_ptr<publication> owner, message waiting, std::size_t size)
-      : held_message(std::string(waiting.receiver->key_name()), size),
-        owner_(std::move(owner)),
-        message_(std::move(waiting)) {}
+      : held_message(size), owner_(std::move(owner)), message_(std::move(waiting)) {}
 
   bool try_deliver() override { return owner_->deliver(message_, detail::send_mode::if_room); }
   void force() override { std::ignore = owner_->deliver(message_, detail::send_mode::plain); }
   void drop() override {
     const error reason{errc::overloaded,
-                       "the receiver has had no room for the messages of CAF actors for a minute, "
-                       "or 250,000 of them wait"};
+                       "as many messages of CAF actors wait as may, and the receiver takes none"};
     if (!message_.waiting) return owner_->count_loss(reason);
     owner_->respond(*std::move(message_.waiting), reason);
   }
@@ -71,7 +68,7 @@ void publication::receive(caf::mailbox_element& element) {
   }
   result<message> next = read(element);
   if (!next) return respond({element.sender, element.mid, {}}, next.error());
-  const held_messages::path way = inbox_.path_to(this);
+  const held_messages::path way = inbox_.path_to(this, next->receiver->key_name());
   if (!inbox_.has(way) && deliver(*next, detail::send_mode::if_room)) return;
   inbox_.hold(way, std::make_unique<waiting_message>(shared_from_this(), *std::move(next),
                                                      basp_->connections().current_frame().bytes));
@@ -108,30 +105,47 @@ bool publication::deliver(message& next, detail::send_mode mode) {
         next.receiver->post(detail::any_value(next.content), target_.attributes, mode);
     return !may_wait || problem.code != errc::overloaded;
   }
-  const bool is_request = next.waiting && next.waiting->id.is_request();
-  if (may_wait && !is_request && open_sends_ >= max_open_sends) return false;
-  call(next);
+  if (!next.waiting || !next.waiting->id.is_request()) return send_as_call(next, may_wait);
+  const time_point now = next.receiver->now();
+  call(next, {.content = std::move(next.content),
+              .deadline = detail::deadline_after(now, rules_.deadline),
+              .attributes = target_.attributes,
+              .sent = now});
   return true;
 }
 
-void publication::call(message& next) {
-  const std::uint64_t key = ++last_key_;
-  const bool is_send =
-      !open_.emplace(key, std::move(next.waiting).value_or(sender())).first->second.id.is_request();
-  if (is_send) ++open_sends_;
+bool publication::send_as_call(message& next, bool may_wait) {
   const auto* const hosted = dynamic_cast<detail::hosted_client*>(next.receiver.get());
-  detail::outgoing_request request;
-  if (is_send && hosted != nullptr) {
-    request = hosted->request_for_send(std::move(next.content), target_.attributes);
-  } else {
-    const time_point now = next.receiver->now();
-    request = {.content = std::move(next.content),
-               .deadline = detail::deadline_after(now, rules_.deadline),
-               .attributes = target_.attributes,
-               .sent = now};
+  const auto open = open_sends_.find(next.receiver->key_name());
+  if (may_wait && ((open != open_sends_.end() && open->second >= max_open_sends_of_key) ||
+                   (hosted != nullptr && !hosted->has_room_for_sender())))
+    return false;
+  detail::outgoing_request request{
+      .content = next.content,
+      .deadline = detail::deadline_after(next.receiver->now(), rules_.deadline),
+      .attributes = target_.attributes};
+  if (hosted != nullptr)
+    request = hosted->request_for_send(std::move(request.content), target_.attributes);
+  waiting_send_ = may_wait ? last_key_ + 1 : 0;
+  call(next, std::move(request));
+  if (may_wait && std::exchange(waiting_send_, 0) == 0) {
+    open_.erase(last_key_);
+    return false;
   }
+  ++open_sends_[open_.at(last_key_).key = next.receiver->key_name()];
+  return true;
+}
+
+void publication::call(const message& next, detail::outgoing_request request) {
+  const std::uint64_t key = ++last_key_;
+  open_.emplace(key, next.waiting.value_or(sender()));
   next.receiver->send(
       std::move(request), [self = shared_from_this(), key](const detail::any_result& response) {
+        if (!response && response.error().code == errc::overloaded && self->basp_->is_io_thread() &&
+            self->waiting_send_ == key) {
+          self->waiting_send_ = 0;
+          return;
+        }
         self->basp_->post([self, key,
                            encoded = response ? self->target_.types->write_response(*response)
                                               : result<caf::message>(response.error())] {
@@ -143,7 +157,8 @@ void publication::call(message& next) {
 void publication::finish(std::uint64_t key, const result<caf::message>& response) {
   auto entry = open_.extract(key);
   if (!entry) return;
-  if (!entry.mapped().id.is_request()) --open_sends_;
+  if (!entry.mapped().id.is_request() && --open_sends_.at(entry.mapped().key) == 0)
+    open_sends_.erase(entry.mapped().key);
   respond(std::move(entry.mapped()), response);
   end_if_idle();
 }

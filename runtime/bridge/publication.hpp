@@ -37,6 +37,7 @@ class publication : public std::enable_shared_from_this<publication> {
     caf::strong_actor_ptr handle;
     caf::message_id id;
     std::vector<caf::strong_actor_ptr> stages;  // of a composition of actors
+    std::string key = {};                       // of the receiver of a send
   };
   struct message {
     std::shared_ptr<detail::service_client> receiver;
@@ -49,7 +50,8 @@ class publication : public std::enable_shared_from_this<publication> {
   [[nodiscard]] result<message> read(caf::mailbox_element& element) const;
   /// Returns false if there is no room for it.
   [[nodiscard]] bool deliver(message& next, detail::send_mode mode);
-  void call(message& next);
+  [[nodiscard]] bool send_as_call(message& next, bool may_wait);
+  void call(const message& next, detail::outgoing_request request);
   void finish(std::uint64_t key, const result<caf::message>& response);
   void respond(sender waiting, const result<caf::message>& response) const;
   void count_loss(const error& reason) const;
@@ -63,7 +65,9 @@ class publication : public std::enable_shared_from_this<publication> {
   caf::strong_actor_ptr address_;
   std::unordered_map<std::uint64_t, sender> open_;
   std::uint64_t last_key_ = 0;
-  std::size_t open_sends_ = 0;  // among them
+  std::map<std::string, std::size_t, std::less<>> open_sends_;  // among them, by their keys
+  std::uint64_t waiting_send_ =
+      0;  // It is being sent, and goes on waiting if it is rejected at once.
   std::optional<caf::error> end_reason_;
   bool is_closed_ = false;
 };

@@ -10,6 +10,10 @@ namespace troupe::bridge {
 namespace {
 
 constexpr duration max_eager_pause = std::chrono::seconds(1);
+// A plain node keeps the port of an actor that has ended, and reports that end only after the handshake.
+constexpr duration trial_time = std::chrono::seconds(1);
+
+error ended_actor() { return {errc::unavailable, "the actor that is published there has ended"}; }
 
 }  // namespace
 
@@ -19,7 +23,14 @@ remote_link::remote_link(basp_system& basp, const bridge_address& address, rules
 
 void remote_link::search() {
   if (actor_ || is_closed_ || std::exchange(is_searching_, true)) return;
-  search_(std::bind_front(&remote_link::change, this));
+  search_([this](const result<caf::actor>& found) {
+    if (!found || !rules_.is_eager || !has_found_ended_actor_) return change(found);
+    basp_.post_after(trial_time, [this, weak = found->address()] {
+      const auto actor = caf::actor_cast<caf::actor>(weak);
+      const bool lives = actor && !actor->getf(caf::abstract_actor::is_terminated_flag);
+      change(lives ? result<caf::actor>(actor) : ended_actor());
+    });
+  });
 }
 
 void remote_link::use(user function, time_point deadline) {
@@ -68,10 +79,13 @@ void remote_link::change(const result<caf::actor>& found) {
   if (found) {
     actor_ = *found;
     pause_ = rules_.pause;
-    actor_->attach_functor(
-        [this, basp = basp_.shared_from_this(), node = actor_.node()](const caf::error& end) {
-          basp->post([this, node, end] { change(end_of_actor(basp_, node, end)); });
-        });
+    actor_->attach_functor([this, basp = basp_.shared_from_this(),
+                            node = actor_.node()](const caf::error& end) {
+      basp->post([this, node, end] {
+        has_found_ended_actor_ = end != caf::exit_reason::remote_link_unreachable;
+        change(end == caf::exit_reason::unknown ? ended_actor() : end_of_actor(basp_, node, end));
+      });
+    });
   } else {
     actor_ = nullptr;
     if (was_searching || rules_.is_eager) next_search_ = basp_.system().clock().now() + pause_;

@@ -56,6 +56,7 @@ class remote_link {
   time_point next_search_;
   duration pause_ = rules_.pause;
   bool is_searching_ = false;
+  bool has_found_ended_actor_ = false;
   bool is_closed_ = false;
   std::jthread connector_;  // DNS and the handshakes block.
 };

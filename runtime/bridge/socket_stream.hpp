@@ -86,12 +86,20 @@ class socket_stream final : public network::stream {
   network::rw_state write_some(std::size_t& count, int socket, const void* buffer,
                                std::size_t size) {
     count = 0;
-    const auto outcome =
-        tls_ ? state_after(tls_->write({static_cast<const char*>(buffer), size}), count)
-             : caf::policy::tcp::write_some(count, socket, buffer, size);
+    auto outcome = network::rw_state::failure;
+    if (!has_failed_to_write_) {
+      outcome = tls_ ? state_after(tls_->write({static_cast<const char*>(buffer), size}), count)
+                     : caf::policy::tcp::write_some(count, socket, buffer, size);
+    }
     has_sign_of_life_ |= count > 0 && count < size;
-    if (state_.shutting_down && count == size && wr_buf().empty()) end_tls();
-    return outcome;
+    if (outcome != network::rw_state::failure) {
+      if (state_.shutting_down && count == size && wr_buf().empty()) end_tls();
+      return outcome;
+    }
+    // CAF would drop what a peer has sent before it exited. The end of that closes the connection instead.
+    if (!std::exchange(has_failed_to_write_, true)) ::shutdown(socket, SHUT_WR);
+    count = size;
+    return network::rw_state::success;
   }
 
   [[nodiscard]] bool must_read_more(int /*socket*/, std::size_t /*threshold*/) const {
@@ -140,6 +148,7 @@ class socket_stream final : public network::stream {
   std::array<char, 8192> ahead_{};
   std::string_view unread_;  // of those
   bool is_drained_ = false;  // The socket had no more bytes during this event.
+  bool has_failed_to_write_ = false;
   bool is_rejected_ = false;
   bool has_sign_of_life_ = false;
 };

@@ -156,8 +156,8 @@ class caf_node {
   /// A `service`, an `actor_ref` or a `keyed_service` as a CAF actor. The messages to a `keyed_service` begin with their
   /// key, a `std::string` or an integer. A typed `Handle` that the target does not implement is a compile error.
   ///
-  /// The CAF actor ends with a spawned actor, and else when its service is removed. Until then the same target gives the
-  /// same handle. Throws std::length_error if 1,000,000 exist.
+  /// The CAF actor ends with a spawned actor, and else when its service is removed. Until then each copy of the target, and
+  /// each handle of the same key, gives the same one. Throws std::length_error if 1,000,000 exist.
   template <class Handle = caf::actor, class Target>
   [[nodiscard]] Handle handle_of(const Target& target) const {
     return caf::actor_cast<Handle>(address_for<Handle>(target));

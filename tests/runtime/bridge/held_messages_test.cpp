@@ -15,10 +15,10 @@ class held_messages_of_a_node : public testing::Test {
   class message final : public held_message {
    public:
     message(held_messages_of_a_node& test, std::string name, std::size_t size)
-        : held_message(name.substr(0, 1), size), test_(test), name_(std::move(name)) {}
+        : held_message(size), test_(test), name_(std::move(name)) {}
 
     bool try_deliver() override {
-      if (test_.full.contains(key)) return false;
+      if (test_.full.contains(name_.front())) return false;
       test_.events += name_ + " ";
       return true;
     }
@@ -30,8 +30,11 @@ class held_messages_of_a_node : public testing::Test {
     std::string name_;
   };
 
-  void add(const std::string& name, duration time, std::uint64_t source = 1, std::size_t size = 1) {
-    held.add({source, this}, std::make_unique<message>(*this, name, size), time_point(time));
+  static constexpr std::size_t all_bytes = held_messages::max_bytes;
+
+  void add(const std::string& name, duration time, std::size_t size = 1, std::uint64_t source = 1) {
+    held.add({source, this, name.substr(0, 1)}, std::make_unique<message>(*this, name, size),
+             time_point(time));
   }
   std::string retry(duration time) {
     held.retry(time_point(time));
@@ -39,76 +42,81 @@ class held_messages_of_a_node : public testing::Test {
   }
 
   held_messages held;
-  std::set<std::string> full = {"a"};
+  std::set<char> full = {'a'};
   std::string events;
 };
 
-TEST_F(held_messages_of_a_node, keep_their_order_and_pause_only_their_own_connection) {
+TEST_F(held_messages_of_a_node, keep_the_order_of_their_key_and_hold_up_no_other) {
   add("a1", 0s);
   add("b2", 0s);
-  add("b3", 0s, 2);
-  EXPECT_EQ(retry(1s), "b3 ");
-  EXPECT_TRUE(held.must_pause(1, false));
-  EXPECT_FALSE(held.must_pause(2, false));
+  add("a3", 0s);
+  EXPECT_EQ(retry(1h), "b2 ");
   full.clear();
-  EXPECT_EQ(retry(2s), "a1 b2 ");
-  EXPECT_FALSE(held.must_pause(1, false));
+  EXPECT_EQ(retry(2h), "a1 a3 ");
   EXPECT_TRUE(held.empty());
 }
 
-TEST_F(held_messages_of_a_node, are_lost_a_minute_after_their_queue_has_last_moved) {
-  full = {"a", "b"};
-  add("b1", 0s);
-  add("a2", 0s);
-  full.erase("b");
-  EXPECT_EQ(retry(50s), "b1 ");
-  EXPECT_EQ(retry(110s - 1ns), "");
-  EXPECT_EQ(retry(110s), "lost:a2 ");
-  EXPECT_FALSE(held.must_pause(1, false));
+TEST_F(held_messages_of_a_node, pause_only_their_own_connection_at_its_limits) {
+  for (std::size_t count = 1; count < held_messages::max_messages; ++count) add("a", 0s);
+  add("a", 0s, all_bytes - 1, 2);
+  EXPECT_FALSE(held.must_pause(1) || held.must_pause(2));
+  add("a", 0s);
+  add("a", 0s, 1, 2);
+  EXPECT_TRUE(held.must_pause(1) && held.must_pause(2));
+  EXPECT_FALSE(held.must_pause(3));
 }
 
-TEST_F(held_messages_of_a_node, wait_for_a_stuck_receiver_only_once_it_has_moved_again) {
+TEST_F(held_messages_of_a_node, are_lost_after_a_pause_of_a_whole_minute) {
+  full = {'a', 'b'};
   add("a1", 0s);
+  add("b2", 0s, all_bytes);
+  full.erase('b');
+  EXPECT_EQ(retry(50s), "b2 ");
+  add("a3", 50s, all_bytes);
+  EXPECT_EQ(retry(110s - 1ns), "");
+  EXPECT_EQ(retry(110s), "lost:a1 lost:a3 ");
+  EXPECT_FALSE(held.must_pause(1));
+}
+
+TEST_F(held_messages_of_a_node, wait_for_all_but_a_stuck_key_and_for_that_once_it_has_moved) {
+  add("a1", 0s, all_bytes);
   EXPECT_EQ(retry(60s), "lost:a1 ");
+  full = {'a', 'b'};
   add("b2", 61s);
   add("a3", 119s);
-  EXPECT_FALSE(held.must_pause(1, false));
-  EXPECT_EQ(retry(178s), "b2 lost:a3 ");
   full.clear();
   add("a4", 178s);
-  full = {"a"};
+  full = {'a'};
   add("a5", 178s);
-  EXPECT_EQ(retry(179s), "a4 ");
-  EXPECT_TRUE(held.must_pause(1, false));
-}
-
-TEST_F(held_messages_of_a_node, forget_a_stuck_receiver_a_minute_after_its_last_message) {
-  add("a1", 0s);
-  EXPECT_EQ(retry(60s), "lost:a1 ");
-  retry(120s - 1ns);
+  EXPECT_EQ(retry(179s), "lost:a3 a4 b2 ");
   EXPECT_FALSE(held.empty());
-  retry(120s);
-  EXPECT_TRUE(held.empty());
 }
 
-TEST_F(held_messages_of_a_node, pause_at_the_limits_while_the_node_awaits_a_response) {
-  for (std::size_t count = 1; count < held_messages::max_messages; ++count) add("a", 0s);
-  add("a", 0s, 2, held_messages::max_bytes - 1);
-  EXPECT_FALSE(held.must_pause(1, true) || held.must_pause(2, true));
-  add("a", 0s);
-  add("a", 0s, 2);
-  EXPECT_TRUE(held.must_pause(1, true) && held.must_pause(2, true));
+TEST_F(held_messages_of_a_node, forget_a_stuck_key_a_minute_after_its_last_message) {
+  add("a1", 0s, all_bytes);
+  EXPECT_EQ(retry(60s), "lost:a1 ");
+  add("a2", 120s - 1ns);
+  add("a3", 180s - 1ns);
+  EXPECT_EQ(retry(180s), "lost:a2 ");
+  EXPECT_FALSE(held.empty());
+}
+
+TEST_F(held_messages_of_a_node, all_get_their_turn_behind_many_that_have_no_room) {
+  for (std::uint64_t source = 1; source <= 100; ++source) add("a", 0s, 1, source);
+  add("b1", 0s, 1, 100);
+  EXPECT_EQ(retry(1ms), "");
+  EXPECT_EQ(retry(2ms), "b1 ");
 }
 
 TEST_F(held_messages_of_a_node, of_local_senders_pause_all_connections_before_they_are_lost) {
   const auto add_local = [&](std::size_t count) {
-    while (count-- > 0) add("a", 0s, held_messages::local_source);
+    while (count-- > 0) add("a", 0s, 0, held_messages::local_source);
   };
-  add_local(held_messages::max_messages / 2 - 1);
-  EXPECT_FALSE(held.must_pause(7, false));
+  add_local(held_messages::max_messages - 1);
+  EXPECT_FALSE(held.must_pause(7));
   add_local(1);
-  EXPECT_TRUE(held.must_pause(7, true));
-  add_local(held_messages::max_messages / 2);
+  EXPECT_TRUE(held.must_pause(7));
+  add_local(held_messages::max_messages);
   EXPECT_EQ(events, "");
   add_local(1);
   EXPECT_EQ(events, "lost:a ");
@@ -116,11 +124,11 @@ TEST_F(held_messages_of_a_node, of_local_senders_pause_all_connections_before_th
 
 TEST_F(held_messages_of_a_node, are_forced_into_their_mailboxes_when_it_stops) {
   add("a1", 0s);
-  add("a2", 0s);
+  add("a2", 0s, all_bytes);
   held.force_all();
   EXPECT_EQ(events, "forced:a1 forced:a2 ");
   EXPECT_TRUE(held.empty());
-  EXPECT_FALSE(held.must_pause(1, false));
+  EXPECT_FALSE(held.must_pause(1));
 }
 
 }  // namespace

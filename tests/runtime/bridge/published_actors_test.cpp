@@ -165,19 +165,45 @@ TEST_F(a_published_actor, gets_a_burst_of_sends_whole_and_in_order_and_then_a_re
 TEST_F(a_published_actor, with_a_full_mailbox_pauses_the_connection_and_loses_nothing) {
   std::promise<void> gate;
   const numbered_sends handler{.cost = 0us};
+  const auto gated = [handler, is_open = gate.get_future().share()](
+                         const std::tuple<int, std::vector<char>>& numbered) {
+    is_open.wait();
+    handler(std::get<0>(numbered));
+  };
+  const auto keys = host->add_keyed<std::remove_const_t<decltype(gated)>>(
+      "keys", {.service = {.blocking = true}, .max_messages = 20},
+      [gated](const std::string& /*key*/) { return gated; });
+  const caf::actor target = remote(keys);
+  for (int number = 0; number < 100; ++number)
+    caf::anon_send(target, "a", number, std::vector<char>(1U << 20U));
+  EXPECT_TRUE(has_metric("troupe_caf_paused_connections 1"));
+  gate.set_value();
+  EXPECT_EQ(handler.await(100), 100);
+  EXPECT_TRUE(has_metric("troupe_caf_paused_connections 0"));
+}
+
+TEST_F(a_published_actor, gets_all_sends_of_a_node_that_has_exited_meanwhile) {
+  std::promise<void> gate;
+  const numbered_sends handler{.cost = 0us};
   const auto gated = [handler, is_open = gate.get_future().share()](const int& number) {
     is_open.wait();
     handler(number);
   };
-  const auto keys = host->add_keyed<std::remove_const_t<decltype(gated)>>(
-      "keys", {.service = {.blocking = true}, .max_messages = 100},
-      [gated](const std::string& /*key*/) { return gated; });
-  const caf::actor target = remote(keys);
-  for (int number = 0; number < 3000; ++number) caf::anon_send(target, "a", number);
-  EXPECT_TRUE(has_metric("troupe_caf_paused_connections 1"));
+  const auto slow = host->add_function("slow", gated, {.blocking = true, .hang_time = 1h});
+  {
+    plain_config its_config;
+    caf::actor_system sender(its_config);
+    const caf::actor target =
+        *sender.middleman().remote_actor("127.0.0.1", joined.publish(slow, 0));
+    for (int number = 0; number < 30'000; ++number) caf::anon_send(target, number);
+    // It is refused at once, so the node has read all that came before it.
+    caf::scoped_actor(sender)
+        ->request(target, patience, "last")
+        .receive([] {}, [](const caf::error&) {});
+  }
+  EXPECT_TRUE(has_metric("troupe_caf_connections 0"));
   gate.set_value();
-  EXPECT_EQ(handler.await(3000), 3000);
-  EXPECT_TRUE(has_metric("troupe_caf_paused_connections 0"));
+  EXPECT_EQ(handler.await(30'000), 30'000);
 }
 
 TEST_F(a_published_actor, returns_its_values_to_the_sender_of_many_sends) {
@@ -187,8 +213,8 @@ TEST_F(a_published_actor, returns_its_values_to_the_sender_of_many_sends) {
   };
   const auto keys = host->add_keyed<std::remove_const_t<decltype(slow)>>(
       "keys", {}, [slow](const std::string& /*key*/) { return slow; });
-  for (const caf::actor& target :
-       {remote(host->add_function("slow", slow)), remote(keys.for_key("a"))}) {
+  for (const caf::actor& target : {remote(host->add_function("slow", slow, {.waiting_limit = 8})),
+                                   remote(keys.for_key("a"))}) {
     constexpr int sends = 1500;
     for (int number = 0; number < sends; ++number) self->send(target, number);
     int in_order = 0;

@@ -111,6 +111,22 @@ TEST_F(a_caf_actor, gives_each_call_one_response_whatever_it_does) {
   EXPECT_PRED2(contains, problem_after("tea", patience), "stopping");
 }
 
+TEST_F(a_caf_actor, may_be_called_with_a_callback_that_stops_the_node) {
+  start_with_office().call(std::string("tea"), patience,
+                           [&](const auto& /*response*/) { host->stop(); });
+  EXPECT_TRUE(eventually([&] { return !joined.remote_actor("office"); }));
+}
+
+TEST_F(a_caf_actor, that_has_ended_at_an_open_port_stays_down) {
+  const actor_ref<office> remote_office = start_with_office();
+  ASSERT_FALSE(remote_office.send(caf::close_atom::value));
+  EXPECT_TRUE(
+      eventually([&] { return contains(problem_of("caf/office"), "published there has ended"); }));
+  EXPECT_PRED2(contains, problem_in(remote_office.call(std::string("tea"), patience)),
+               "published there has ended");
+  EXPECT_THROW(joined.publish(served, 0), std::invalid_argument);
+}
+
 TEST_F(a_caf_actor, gets_many_sends_in_order) {
   const actor_ref<office> remote_office = start_with_office();
   for (int number = 0; number < 5000; ++number) {
@@ -201,7 +217,7 @@ TEST_F(a_caf_actor, whose_node_freezes_fails_its_calls_and_is_found_again) {
   process.signal(SIGSTOP);
   EXPECT_PRED2(contains, problem_in(remote_office.call(std::string("hang"), 1h)),
                "unavailable: the CAF actor office: it has not responded for `caf.timeout`");
-  EXPECT_NE(problem_of("caf/office"), "");
+  EXPECT_TRUE(eventually([&] { return !problem_of("caf/office").empty(); }));
   process.signal(SIGCONT);
   EXPECT_TRUE(eventually(is_served));
 }
@@ -215,8 +231,11 @@ TEST_F(a_caf_actor, that_does_not_read_holds_back_a_waiting_sender_and_not_the_s
   ASSERT_TRUE(remote_office.call(std::string("tea"), patience));
   process.signal(SIGSTOP);
   int sent = 0;
-  while (sent < 50'000 && !remote_office.send_when_ready(std::string(10'000, 'x'), 1s)) ++sent;
-  EXPECT_LT(sent, 50'000);
+  error problem;
+  for (; sent < 50'000 && !problem; ++sent)
+    problem = remote_office.send_when_ready(std::string(10'000, 'x'), 1s);
+  EXPECT_EQ(problem.code, errc::deadline_exceeded);
+  EXPECT_GT(sent, 100);
 }
 
 class a_group : public joined_nodes {
