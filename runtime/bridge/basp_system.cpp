@@ -138,11 +138,25 @@ void basp_system::close(const function& last) {
     last();
   });
   for (const std::uint16_t port : ports) caf::anon_send(broker(), caf::close_atom::value, port);
+  if (connections_->settings().probes_peers) await_end_of_peers();
   run_behind_broker([this] { connections_->close_all(); });
 }
 
+// A socket that is closed drops what it has not sent as soon as anything arrives. A peer closes its own when it has read all.
+void basp_system::await_end_of_peers() {
+  using namespace std::chrono_literals;
+  constexpr duration max_standstill = 3s;
+  const time_point last = system_.clock().now() + 25s;
+  for (time_point end = system_.clock().now() + max_standstill; system_.clock().now() < end;) {
+    bool has_progress = false;
+    run_behind_broker([&] { has_progress = connections_->end_writing(); });
+    if (has_progress) end = std::min(last, system_.clock().now() + max_standstill);
+    if (connections_->await_none(std::min(end, system_.clock().now() + 100ms))) return;
+  }
+}
+
 // CAF shows the broker only in the bytes of a group. After a lost connection its own object would keep the dead handle.
-result<caf::actor> basp_system::broker_of(caf::group target) const {
+result<caf::actor> basp_system::broker_of(const caf::group& target) const {
   caf::scoped_execution_unit unit(&system_);
   unit.proxy_registry_ptr(&broker_.proxies());
   broker_.set_last_hop(nullptr);

@@ -37,7 +37,7 @@ class basp_system : public std::enable_shared_from_this<basp_system> {
   [[nodiscard]] caf::actor_system& system() const noexcept { return system_; }
   [[nodiscard]] connection_table& connections() const noexcept { return *connections_; }
   /// For the I/O thread: the live handle of the actor that passes on the messages of a group.
-  [[nodiscard]] result<caf::actor> broker_of(caf::group target) const;
+  [[nodiscard]] result<caf::actor> broker_of(const caf::group& target) const;
 
   /// For the I/O thread: like `enqueue`, but a message to another node is written at once, without the mailbox of the broker.
   /// Returns false if that node cannot be reached.
@@ -67,6 +67,7 @@ class basp_system : public std::enable_shared_from_this<basp_system> {
  private:
   [[nodiscard]] caf::actor broker() const { return caf::actor_cast<caf::actor>(broker_.ctrl()); }
   void run_posted();
+  void await_end_of_peers();
   /// Waits until the broker has handled its earlier messages, and then calls the function on the I/O thread.
   void run_behind_broker(const function& next);
   [[nodiscard]] result<caf::actor> connect_to(const net::endpoint& host,

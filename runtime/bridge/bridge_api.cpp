@@ -67,7 +67,7 @@ struct caf_bridge::parts {
   std::shared_ptr<bridge::basp_system> basp;
   duration reconnect_pause;
   bridge::outgoing_calls calls{*basp};
-  bridge::inbox waiting{*basp};
+  bridge::inbox waiting{*basp, calls};
   std::mutex lock;  // for the two lists
   std::vector<std::shared_ptr<bridge::publication>> publications;
   std::list<bridge::remote_link> links;

@@ -23,6 +23,13 @@ std::shared_ptr<detail::key_cell> resident_key(detail::service_client& actor) {
 
 }  // namespace
 
+struct caf_client::open_call {
+  std::function<void(detail::any_result)> done;
+  std::size_t index = 0;  // of its message
+  std::shared_ptr<const void> counted;
+  std::optional<std::stop_callback<std::function<void()>>> on_cancel;
+};
+
 caf_client::caf_client(std::shared_ptr<node_parts> parts, destination target,
                        const detail::caf_sender& types)
     : standalone_client(parts->host, parts->settings.deadline, parts->log),
@@ -96,43 +103,43 @@ error caf_client::try_send(detail::outgoing_request& request,
   result<caf::message> encoded = types_.write_request(request.content);
   if (!encoded) return std::move(encoded).error();
 
-  using canceller = std::stop_callback<std::function<void()>>;
-  struct open_call {
-    std::function<void(detail::any_result)> done;
-    std::shared_ptr<const void> counted;
-    std::optional<canceller> on_cancel = {};
-  };
   const auto call = std::make_shared<open_call>();
   call->done = std::move(done);
+  call->index = types_.index_of(request.content);
   call->counted = parts_->open_calls.add();
-  const auto respond = [this, alive = shared_from_this(), call,
-                        index = types_.index_of(request.content)](result<caf::message> response) {
-    call->on_cancel.reset();
-    // The callback may stop the node, which waits for the I/O thread.
-    detail::run_on_pool(
-        parts_->basp->system(), [this, alive, call, index, response = std::move(response)] {
-          detail::any_result value =
-              response ? types_.read_response(index, *response) : response.error();
-          if (response && !value) value = error_of_peer(target_.description(), value.error());
-          detail::deliver_response(std::move(call->done), std::move(value), parts_->log);
-        });
-  };
-  const bool is_posted = parts_->basp->post([this, call, respond, deadline = request.deadline,
-                                             attributes = request.attributes,
-                                             content = *std::move(encoded)] {
-    outgoing_calls& calls = parts_->calls;
-    const std::uint64_t key = calls.open(target_.description(), deadline, respond);
-    if (attributes && attributes->cancel.stop_possible()) {
-      call->on_cancel.emplace(attributes->cancel, [basp = parts_->basp, &calls, key] {
-        basp->post([&calls, key] { calls.fail(key, {errc::cancelled, "the call was cancelled"}); });
-      });
-    }
-    parts_->use(target_,
-                [&calls, key, content](const auto& found) { calls.send(key, found, content); });
-  });
+  const bool is_posted = parts_->basp->post(
+      std::bind_front(&caf_client::begin_call, self(), call, *std::move(encoded), request.deadline,
+                      detail::or_defaults(request.attributes).cancel));
   if (is_posted) return {};
   done = std::move(call->done);
   return stopping();
+}
+
+void caf_client::begin_call(const std::shared_ptr<open_call>& call, const caf::message& request,
+                            time_point deadline, const std::stop_token& cancel) {
+  outgoing_calls& calls = parts_->calls;
+  const auto on_response = [client = self(), call](result<caf::message> response) {
+    call->on_cancel.reset();
+    // The callback may stop the node, which waits for the I/O thread.
+    detail::run_on_pool(client->parts_->basp->system(),
+                        std::bind_front(&caf_client::end_call, client, call, std::move(response)));
+  };
+  const std::uint64_t key = calls.open(target_.description(), deadline, on_response);
+  if (cancel.stop_possible()) {
+    call->on_cancel.emplace(cancel, [basp = parts_->basp, &calls, key] {
+      basp->post([&calls, key] { calls.fail(key, {errc::cancelled, "the call was cancelled"}); });
+    });
+  }
+  parts_->use(target_,
+              [&calls, key, request](const auto& found) { calls.send(key, found, request); });
+}
+
+void caf_client::end_call(const std::shared_ptr<open_call>& call,
+                          const result<caf::message>& response) const {
+  detail::any_result value =
+      response ? types_.read_response(call->index, *response) : response.error();
+  if (response && !value) value = error_of_peer(target_.description(), value.error());
+  detail::deliver_response(std::move(call->done), std::move(value), parts_->log);
 }
 
 error caf_client::watch_key(const std::shared_ptr<detail::service_client>& watcher,

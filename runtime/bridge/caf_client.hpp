@@ -27,8 +27,14 @@ class caf_client final : public detail::standalone_client {
   [[nodiscard]] detail::service_address address() const override { return {{}, parts_.get()}; }
 
  private:
+  struct open_call;
+
+  [[nodiscard]] std::shared_ptr<caf_client> self() { return {shared_from_this(), this}; }
   [[nodiscard]] error try_send(detail::outgoing_request& request,
                                std::function<void(detail::any_result)>& done) override;
+  void begin_call(const std::shared_ptr<open_call>& call, const caf::message& request,
+                  time_point deadline, const std::stop_token& cancel);
+  void end_call(const std::shared_ptr<open_call>& call, const result<caf::message>& response) const;
   [[nodiscard]] error begin_send(const detail::any_value& message, bool may_wait);
   void write(const result<caf::actor>& receiver, const caf::message& message,
              const std::shared_ptr<const void>& counted) const;

@@ -43,13 +43,13 @@ connection_settings::connection_settings(const bridge_options& options, std::str
 
 std::uint64_t connection_table::add(connection& added) {
   entries_[++last_id_].open = &added;
-  size_ = entries_.size();
+  size_.set(entries_.size());
   return last_id_;
 }
 
 void connection_table::remove(std::uint64_t id) {
   entries_.erase(id);
-  size_ = entries_.size();
+  size_.set(entries_.size());
 }
 
 std::vector<caf::intrusive_ptr<connection>> connection_table::all() const {
@@ -77,8 +77,23 @@ void connection_table::pause_if(const std::function<bool(std::uint64_t id)>& mus
       entries_, [](const auto& numbered) { return numbered.second.open->is_paused(); }));
 }
 
+bool connection_table::end_writing() {
+  bool has_progress = false;
+  for (const auto& [id, each] : entries_) {
+    each.open->stream().graceful_shutdown();
+    has_progress |= each.open->stream().take_progress();
+  }
+  return has_progress;
+}
+
 void connection_table::close_all() {
   for (const auto& open : all()) {
+    if (open->peer()) {
+      settings_.log.warn(
+          "caf_connection_dropped",
+          {{"address", open->remote_address()},
+           {"reason", "this node stops, and it has not read all that was sent to it"}});
+    }
     caf::io::basp_broker& broker = open->broker();
     broker.connection_cleanup(open->hdl(), caf::sec::none);
     broker.close(open->hdl());

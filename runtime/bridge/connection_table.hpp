@@ -1,6 +1,7 @@
 #pragma once
 
 #include <troupe/bridge.hpp>
+#include <troupe/published.hpp>
 
 #include <atomic>
 #include <map>
@@ -30,7 +31,11 @@ class connection_table {
   explicit connection_table(connection_settings settings) : settings_(std::move(settings)) {}
 
   [[nodiscard]] const connection_settings& settings() const noexcept { return settings_; }
-  [[nodiscard]] std::size_t size() const noexcept { return size_; }
+  [[nodiscard]] std::size_t size() const { return *size_.get(); }
+  /// Blocks, and returns whether all have ended by then.
+  [[nodiscard]] bool await_none(time_point until) const {
+    return size_.wait_until(until, [](std::size_t open) { return open == 0; });
+  }
   [[nodiscard]] std::size_t paused() const noexcept { return paused_; }
 
   /// Returns its id, which is above 0.
@@ -39,6 +44,8 @@ class connection_table {
   /// The connection on which messages to the node leave, or null.
   [[nodiscard]] connection* route_to(const caf::node_id& node) const;
   void pause_if(const std::function<bool(std::uint64_t id)>& must_pause);
+  /// Each connection sends its end behind its other bytes. Returns whether a peer has taken any since the last call.
+  [[nodiscard]] bool end_writing();
   void close_all();
 
   /// Asks silent peers for a sign of life, and drops those that have given none for `probes_in_timeout` calls. Counting
@@ -70,7 +77,7 @@ class connection_table {
   std::map<caf::node_id, std::string> losses_;
   frame frame_;
   std::uint64_t last_id_ = 0;
-  std::atomic<std::size_t> size_ = 0;
+  published<std::size_t> size_;
   std::atomic<std::size_t> paused_ = 0;
 };
 

@@ -14,9 +14,8 @@ void held_messages::add(const path& way, std::unique_ptr<held_message> message, 
   if (way.source == local_source && amount_of(local_source).messages >= 2 * max_messages)
     return message->drop();
   amount& total = amounts_[way.source];
-  ++total.messages;
+  if (++total.messages == 1) total.last_progress = now;
   total.bytes += message->bytes;
-  if (total.is_full() && !total.full_since) total.full_since = now;
   queues_[way].push_back(std::move(message));
 }
 
@@ -25,26 +24,39 @@ void held_messages::retry(time_point now) {
   auto next = queues_.lower_bound(next_);
   for (std::size_t refusals = 0; refusals < std::min(max_refusals, queues_.size());) {
     if (next == queues_.end()) next = queues_.begin();
-    const bool is_empty = deliver(next->first.source, next->second);
+    const bool is_empty = deliver(next->first.source, next->second, now);
     next = is_empty ? queues_.erase(next) : std::next(next);
     if (!is_empty) ++refusals;
   }
   next_ = next == queues_.end() ? path() : next->first;
 
-  std::erase_if(amounts_, [&](const auto& of_source) {
-    const std::optional<time_point>& since = of_source.second.full_since;
-    const bool is_stuck = since && now - *since >= max_wait;
-    if (is_stuck) drop_all(of_source.first, now);
-    return is_stuck || of_source.second.messages == 0;
-  });
+  for (auto source = amounts_.begin(); source != amounts_.end();) {
+    amount& total = source->second;
+    total.is_awaited = now < total.awaited_until;
+    const bool is_stuck = now - total.last_progress >= max_wait;
+    if (is_stuck) drop_all(source->first, now);
+    source = is_stuck || total.messages == 0 ? amounts_.erase(source) : std::next(source);
+  }
 }
 
-bool held_messages::deliver(std::uint64_t source, queue& waiting) {
+// It outlasts the gap between two calls of a handler.
+void held_messages::note_awaited(std::uint64_t source, time_point now) {
+  const auto found = amounts_.find(source);
+  if (found != amounts_.end()) found->second.awaited_until = now + std::chrono::seconds(1);
+}
+
+std::size_t held_messages::size() const noexcept {
+  std::size_t out = 0;
+  for (const auto& [source, total] : amounts_) out += total.messages;
+  return out;
+}
+
+bool held_messages::deliver(std::uint64_t source, queue& waiting, time_point now) {
   amount& total = amounts_.at(source);
   for (; !waiting.empty() && waiting.front()->try_deliver(); waiting.pop_front()) {
     --total.messages;
     total.bytes -= waiting.front()->bytes;
-    if (!total.is_full()) total.full_since.reset();
+    if (!total.hides_response()) total.last_progress = now;
   }
   return waiting.empty();
 }

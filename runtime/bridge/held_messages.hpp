@@ -6,7 +6,6 @@
 #include <list>
 #include <map>
 #include <memory>
-#include <optional>
 #include <string>
 #include <tuple>
 
@@ -27,13 +26,15 @@ class held_message : public interface {
 };
 
 /// The messages that wait for room in their receivers, in the order of each path. It decides which connections are not
-/// read meanwhile. They are read up to a limit, because a response that a receiver awaits may be behind its messages, and
-/// because what a sender has written is lost if it exits before that was read.
+/// read meanwhile. They are read up to a limit, because what a sender has written is lost if it exits before that was read.
 ///
-///   waiting --its source is at the limit for `max_wait`--> stuck: a message without room is dropped at once
+///   waiting --no message of its source is taken for `max_wait`--> stuck: a message without room is dropped at once
 ///      ^--------its receiver takes a message, or gets none for `max_wait`----'
 ///
 /// So a receiver that hangs holds up the others of a connection only once.
+///
+/// A response that a receiver awaits may be behind its messages. Such a source has four times the limits. At those, a message
+/// that is taken is no progress, because the one before it has only timed out.
 class held_messages {
  public:
   static constexpr duration max_wait = std::chrono::minutes(1);
@@ -57,10 +58,13 @@ class held_messages {
     return queues_.contains(way) || stuck_.contains(way);
   }
   [[nodiscard]] bool empty() const noexcept { return queues_.empty(); }
+  [[nodiscard]] std::size_t size() const noexcept;
 
   void add(const path& way, std::unique_ptr<held_message> message, time_point now);
   /// Tries the paths in turn, until a few have had no room.
   void retry(time_point now);
+  /// The node waits for a response from this source.
+  void note_awaited(std::uint64_t source, time_point now);
   void force_all();
 
   [[nodiscard]] bool must_pause(std::uint64_t source) const;
@@ -71,15 +75,20 @@ class held_messages {
   struct amount {
     std::size_t messages = 0;
     std::size_t bytes = 0;
-    std::optional<time_point> full_since = {};
+    time_point last_progress = {};
+    time_point awaited_until = {};
+    bool is_awaited = false;
 
-    [[nodiscard]] bool is_full() const noexcept {
-      return messages >= max_messages || bytes >= max_bytes;
+    /// Whether it has this many quarters of the limits.
+    [[nodiscard]] bool has_quarters(std::size_t quarters) const noexcept {
+      return 4 * messages >= quarters * max_messages || 4 * bytes >= quarters * max_bytes;
     }
+    [[nodiscard]] bool is_full() const noexcept { return has_quarters(is_awaited ? 16 : 4); }
+    [[nodiscard]] bool hides_response() const noexcept { return is_awaited && has_quarters(15); }
   };
 
   /// Returns whether the queue is empty then.
-  [[nodiscard]] bool deliver(std::uint64_t source, queue& waiting);
+  [[nodiscard]] bool deliver(std::uint64_t source, queue& waiting, time_point now);
   void drop_all(std::uint64_t source, time_point now);
   [[nodiscard]] amount amount_of(std::uint64_t source) const;
 

@@ -1,14 +1,17 @@
 #pragma once
 
-#include "runtime/bridge/basp_system.hpp"
 #include "runtime/bridge/held_messages.hpp"
+#include "runtime/bridge/outgoing_calls.hpp"
 
 namespace troupe::bridge {
 
 /// Retries the messages that wait for room, and pauses their connections. To be used on the I/O thread.
 class inbox {
  public:
-  explicit inbox(basp_system& basp) : basp_(basp) {}
+  inbox(basp_system& basp, const outgoing_calls& calls) : basp_(basp), calls_(calls) {}
+
+  /// How many messages waited a moment ago. Thread-safe.
+  [[nodiscard]] std::size_t size() const noexcept { return size_; }
 
   /// That of the message which is being received.
   [[nodiscard]] held_messages::path path_to(const void* receiver, std::string_view key) const {
@@ -35,6 +38,7 @@ class inbox {
   void close() {
     is_closed_ = true;
     held_.force_all();
+    basp_.connections().pause_if([](std::uint64_t /*id*/) { return false; });
   }
 
  private:
@@ -45,7 +49,13 @@ class inbox {
     if (std::exchange(is_armed_, true)) return;
     basp_.post_after(retry_period, [this] {
       is_armed_ = false;
-      held_.retry(basp_.system().clock().now());
+      const time_point now = basp_.system().clock().now();
+      for (const caf::node_id& node : calls_.awaited_nodes()) {
+        if (const connection* const route = basp_.connections().route_to(node))
+          held_.note_awaited(route->id(), now);
+      }
+      held_.retry(now);
+      size_ = held_.size();
       basp_.connections().pause_if(std::bind_front(&held_messages::must_pause, &held_));
       if (!held_.empty()) return arm();
       if (when_empty_) std::exchange(when_empty_, {})();
@@ -53,7 +63,9 @@ class inbox {
   }
 
   basp_system& basp_;
+  const outgoing_calls& calls_;
   held_messages held_;
+  std::atomic<std::size_t> size_ = 0;
   std::function<void()> when_empty_;
   bool is_armed_ = false;
   bool is_closed_ = false;

@@ -100,6 +100,9 @@ void node_parts::start(const module_context& node) {
   metrics.observable_gauge("troupe_caf_paused_connections",
                            "Connections of CAF nodes that are not read, because a mailbox is full",
                            [this] { return static_cast<double>(basp->connections().paused()); });
+  metrics.observable_gauge("troupe_caf_waiting_messages",
+                           "Messages of CAF actors that wait for room in a mailbox",
+                           [this] { return static_cast<double>(waiting.size()); });
   for (auto& named : peers_) {
     named_link& entry = named.second;
     metrics.observable_gauge("troupe_caf_peer_up",

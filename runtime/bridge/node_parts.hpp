@@ -71,7 +71,7 @@ class node_parts {
   // These three belong to the I/O thread.
   outgoing_calls calls{*basp};
   watch_table watches{*basp};
-  inbox waiting{*basp};
+  inbox waiting{*basp, calls};
   const std::shared_ptr<handle_table> handles =
       std::make_shared<handle_table>(basp, waiting, settings.deadline);
 

@@ -34,6 +34,7 @@ void outgoing_calls::send(std::uint64_t key, const result<caf::actor>& target,
   const caf::actor_addr address = open_.at(key).target = target->address();
   const auto [entry, is_new] = by_target_.try_emplace(address.get());
   entry->second.insert(key);
+  ++by_node_[address.node()];
   if (!basp_.send(*caf::actor_cast<caf::abstract_actor*>(*target), self_, caf::make_message_id(key),
                   request))
     fail(key, detail::not_run(end_of_actor(basp_, address.node(), {})));
@@ -55,7 +56,9 @@ void outgoing_calls::fail(std::uint64_t key, const error& reason) {
 
 void outgoing_calls::finish(std::uint64_t key, result<caf::message> response) {
   if (!open_.contains(key)) return;
-  const auto entry = by_target_.find(open_.at(key).target.get());
+  const caf::actor_addr& target = open_.at(key).target;
+  if (target && --by_node_.at(target.node()) == 0) by_node_.erase(target.node());
+  const auto entry = by_target_.find(target.get());
   if (entry != by_target_.end()) entry->second.erase(key);
   open_.answer(key, std::move(response));
 }
@@ -82,6 +85,13 @@ void outgoing_calls::arm(time_point due) {
     }
     if (const auto next = open_.next_due()) arm(*next);
   });
+}
+
+std::vector<caf::node_id> outgoing_calls::awaited_nodes() const {
+  std::vector<caf::node_id> out;
+  out.reserve(by_node_.size());
+  for (const auto& [node, calls] : by_node_) out.push_back(node);
+  return out;
 }
 
 void outgoing_calls::close() {

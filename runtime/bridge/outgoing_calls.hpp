@@ -26,6 +26,8 @@ class outgoing_calls {
   void send(std::uint64_t key, const result<caf::actor>& target, const caf::message& request);
   void fail(std::uint64_t key, const error& reason);
 
+  /// Those to which open calls were sent.
+  [[nodiscard]] std::vector<caf::node_id> awaited_nodes() const;
   void close();
 
  private:
@@ -48,6 +50,7 @@ class outgoing_calls {
   // For each actor that has got a call, until it ends. A dead handle equals the one that follows it after a new
   // connection, so they differ only by their addresses in memory.
   std::unordered_map<const caf::actor_control_block*, std::unordered_set<std::uint64_t>> by_target_;
+  std::map<caf::node_id, std::size_t> by_node_;
   caf::strong_actor_ptr self_;  // one for all requests, because BASP never forgets a sender
   time_point next_sweep_ = time_point::max();
 };

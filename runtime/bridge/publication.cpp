@@ -58,7 +58,10 @@ publication::publication(std::shared_ptr<basp_system> basp, inbox& waiting,
       inbox_(waiting),
       target_(std::move(target)),
       rules_(its_rules),
-      losses_(losses_of(*target_.client)) {}
+      losses_(losses_of(*target_.client)) {
+  if (dynamic_cast<detail::routed_service_client*>(target_.client.get()) != nullptr)
+    window_.emplace();
+}
 
 void publication::receive(caf::mailbox_element& element) {
   if (element.content().match_elements<caf::exit_msg>()) {
@@ -100,7 +103,7 @@ result<publication::message> publication::read(caf::mailbox_element& element) co
 
 bool publication::deliver(message& next, detail::send_mode mode) {
   const bool may_wait = mode == detail::send_mode::if_room;
-  if (!next.waiting && losses_) {  // The receiver counts all other errors.
+  if (!next.waiting && losses_ && !window_) {  // The receiver counts all other errors.
     const error problem =
         next.receiver->post(detail::any_value(next.content), target_.attributes, mode);
     return !may_wait || problem.code != errc::overloaded;
@@ -117,9 +120,11 @@ bool publication::deliver(message& next, detail::send_mode mode) {
 bool publication::send_as_call(message& next, bool may_wait) {
   const auto* const hosted = dynamic_cast<detail::hosted_client*>(next.receiver.get());
   const auto open = open_sends_.find(next.receiver->key_name());
-  if (may_wait && ((open != open_sends_.end() && open->second >= max_open_sends_of_key) ||
-                   (hosted != nullptr && !hosted->has_room_for_sender())))
-    return false;
+  const std::size_t max_open =
+      window_ ? window_->size(next.receiver->now()) : max_open_sends_of_key;
+  const bool has_room = (open == open_sends_.end() || open->second < max_open) &&
+                        (hosted == nullptr || hosted->has_room_for_sender());
+  if (may_wait && !has_room) return false;
   detail::outgoing_request request{
       .content = next.content,
       .deadline = detail::deadline_after(next.receiver->now(), rules_.deadline),
@@ -136,22 +141,26 @@ bool publication::send_as_call(message& next, bool may_wait) {
   return true;
 }
 
+// The loss of a send is counted where it ends, since the I/O thread may be gone by then.
 void publication::call(const message& next, detail::outgoing_request request) {
   const std::uint64_t key = ++last_key_;
-  open_.emplace(key, next.waiting.value_or(sender()));
-  next.receiver->send(
-      std::move(request), [self = shared_from_this(), key](const detail::any_result& response) {
-        if (!response && response.error().code == errc::overloaded && self->basp_->is_io_thread() &&
-            self->waiting_send_ == key) {
-          self->waiting_send_ = 0;
-          return;
-        }
-        self->basp_->post([self, key,
-                           encoded = response ? self->target_.types->write_response(*response)
-                                              : result<caf::message>(response.error())] {
-          self->finish(key, encoded);
-        });
-      });
+  const bool is_send =
+      !open_.emplace(key, next.waiting.value_or(sender())).first->second.id.is_request();
+  const auto on_response = [self = shared_from_this(), key, is_send,
+                            is_wanted =
+                                next.waiting.has_value()](const detail::any_result& response) {
+    if (!response && response.error().code == errc::overloaded && self->basp_->is_io_thread() &&
+        self->waiting_send_ == key) {
+      self->waiting_send_ = 0;
+      return;
+    }
+    result<caf::message> encoded =
+        response ? result<caf::message>(caf::message()) : response.error();
+    if (response && is_wanted) encoded = self->target_.types->write_response(*response);
+    if (!encoded && is_send) self->count_loss(encoded.error());
+    self->basp_->post([self, key, encoded = std::move(encoded)] { self->finish(key, encoded); });
+  };
+  next.receiver->send(std::move(request), on_response);
 }
 
 void publication::finish(std::uint64_t key, const result<caf::message>& response) {
@@ -159,7 +168,8 @@ void publication::finish(std::uint64_t key, const result<caf::message>& response
   if (!entry) return;
   if (!entry.mapped().id.is_request() && --open_sends_.at(entry.mapped().key) == 0)
     open_sends_.erase(entry.mapped().key);
-  respond(std::move(entry.mapped()), response);
+  if (window_ && !entry.mapped().id.is_request()) window_->note_end(target_.client->now());
+  if (response || entry.mapped().id.is_request()) respond(std::move(entry.mapped()), response);
   end_if_idle();
 }
 

@@ -3,6 +3,7 @@
 #include <unordered_map>
 
 #include "runtime/bridge/inbox.hpp"
+#include "runtime/bridge/send_window.hpp"
 #include "runtime/service/calls/lost_messages.hpp"
 
 namespace troupe::bridge {
@@ -54,7 +55,7 @@ class publication : public std::enable_shared_from_this<publication> {
   void call(const message& next, detail::outgoing_request request);
   void finish(std::uint64_t key, const result<caf::message>& response);
   void respond(sender waiting, const result<caf::message>& response) const;
-  void count_loss(const error& reason) const;
+  void count_loss(const error& reason) const;  // on any thread
   void end_if_idle();
 
   const std::shared_ptr<basp_system> basp_;
@@ -68,6 +69,7 @@ class publication : public std::enable_shared_from_this<publication> {
   std::map<std::string, std::size_t, std::less<>> open_sends_;  // among them, by their keys
   std::uint64_t waiting_send_ =
       0;  // It is being sent, and goes on waiting if it is rejected at once.
+  std::optional<send_window> window_;  // for a service of this node that has no keys
   std::optional<caf::error> end_reason_;
   bool is_closed_ = false;
 };

@@ -6,10 +6,12 @@
 #include <caf/io/network/stream.hpp>
 #include <caf/policy/tcp.hpp>
 
+#include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include <array>
@@ -47,6 +49,14 @@ class socket_stream final : public network::stream {
     return std::exchange(has_sign_of_life_, false);
   }
 
+  /// Whether the other host has taken bytes since the last call.
+  [[nodiscard]] bool take_progress() {
+    int unacknowledged = 0;
+    ::ioctl(fd(), SIOCOUTQ, &unacknowledged);  // NOLINT(cppcoreguidelines-pro-type-vararg)
+    const std::uint64_t taken = written_bytes_ - static_cast<std::uint64_t>(unacknowledged);
+    return std::exchange(taken_bytes_, taken) != taken;
+  }
+
   /// Keeps the object until the bytes that wait now are being written.
   void keep_until_written(std::shared_ptr<const void> kept) { kept_.push_back(std::move(kept)); }
 
@@ -69,7 +79,7 @@ class socket_stream final : public network::stream {
   }
 
   void graceful_shutdown() override {
-    if (!state_.writing) end_tls();
+    if (!state_.writing && !state_.shutting_down) end_tls();
     stream::graceful_shutdown();
   }
 
@@ -92,6 +102,7 @@ class socket_stream final : public network::stream {
                      : caf::policy::tcp::write_some(count, socket, buffer, size);
     }
     has_sign_of_life_ |= count > 0 && count < size;
+    written_bytes_ += count;
     if (outcome != network::rw_state::failure) {
       if (state_.shutting_down && count == size && wr_buf().empty()) end_tls();
       return outcome;
@@ -148,6 +159,8 @@ class socket_stream final : public network::stream {
   std::array<char, 8192> ahead_{};
   std::string_view unread_;  // of those
   bool is_drained_ = false;  // The socket had no more bytes during this event.
+  std::uint64_t written_bytes_ = 0;
+  std::uint64_t taken_bytes_ = 0;
   bool has_failed_to_write_ = false;
   bool is_rejected_ = false;
   bool has_sign_of_life_ = false;

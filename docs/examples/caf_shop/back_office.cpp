@@ -7,7 +7,10 @@
 
 #include "messages.hpp"
 
-namespace caf_shop {
+namespace back_office {
+
+using caf_shop::order;
+using caf_shop::pricing_actor;
 
 caf::behavior taxes() {
   return {[](int net) { return net + net / 10; }};
@@ -25,7 +28,7 @@ pricing_actor::behavior_type pricing(pricing_actor::pointer self, const caf::act
   }};
 }
 
-}  // namespace caf_shop
+}  // namespace back_office
 
 int main(int argc, char** argv) try {
   const std::vector<std::string> words(argv + 1, argv + argc);
@@ -38,9 +41,9 @@ int main(int argc, char** argv) try {
     if (!system.middleman().publish(actor, static_cast<std::uint16_t>(port), "127.0.0.1", true))
       std::cerr << "the port " << port << " is in use\n";
   };
-  const caf::actor taxes = system.spawn(caf_shop::taxes);
+  const caf::actor taxes = system.spawn(back_office::taxes);
   publish(taxes, taxes_port);
-  publish(system.spawn(caf_shop::pricing, taxes), pricing_port);
+  publish(system.spawn(back_office::pricing, taxes), pricing_port);
 } catch (...) {
   std::cerr << "usage: back_office TAXES_PORT PRICING_PORT\n";
   return 2;

@@ -51,10 +51,17 @@ using bridge_call = std::function<void(caf::message request, duration max_time, 
 template <class T>
 concept sent_as_bytes = serializable<T> && !caf::detail::is_inspectable<caf::serializer, T>::value;
 
+template <class T>
+concept converts_to_caf = requires(const T& value) {
+  std::apply(&T::from_caf, value.to_caf());
+};
+
 /// The values of the message that stands for a request or a response.
 template <class T>
 [[nodiscard]] auto caf_values(const T& value) {
-  if constexpr (sent_as_bytes<T>) {
+  if constexpr (converts_to_caf<T>) {
+    return value.to_caf();
+  } else if constexpr (sent_as_bytes<T>) {
     return std::tuple<std::string>(serialize(value));
   } else {
     return std::tuple<T>(value);
@@ -114,7 +121,9 @@ struct caf_codec<T, std::tuple<Values...>> {
   template <std::size_t... Index>
   static result<T> read([[maybe_unused]] const caf::message& message,
                         std::index_sequence<Index...> /*indices*/) {
-    if constexpr (sizeof...(Values) == 1 && sent_as_bytes<T>) {
+    if constexpr (converts_to_caf<T>) {
+      return T::from_caf(message.get_as<Values>(Index)...);
+    } else if constexpr (sizeof...(Values) == 1 && sent_as_bytes<T>) {
       if (auto value = deserialize<T>(message.get_as<std::string>(0))) return *std::move(value);
       return error{errc::bad_input, "the string is no Protobuf message of the service's type"};
     } else {
@@ -222,7 +231,7 @@ struct caf_target {
 ///
 /// A request or a response is a message of one value. A `std::tuple` stands for several values and
 /// `success` for none. A `serializable` type without CAF's `inspect` is a `std::string` with its Protobuf
-/// bytes.
+/// bytes. A type with `std::tuple<Values...> to_caf() const` and `static T from_caf(Values...)` stands for these values.
 ///
 /// The bridge has an actor system of its own, so other nodes reach no actor of a `node`. It has real
 /// sockets, and is not for simulations. Thread-safe, but not for use on the threads of a node.

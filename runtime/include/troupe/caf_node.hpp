@@ -100,6 +100,13 @@ struct caf_checks<caf_interface<Request, Response, Exchange...>> {
   static constexpr bool implements(caf::none_t /*any*/) {
     return true;
   }
+
+  template <class... Input, class... Output>
+  static constexpr bool is_part_of(
+      caf::detail::type_list<caf::typed_mpi<Input, Output>...> /*all*/) {
+    return (int{handles<Input, Output>} + ...) == sizeof...(Exchange);
+  }
+  static constexpr bool is_part_of(caf::none_t /*any*/) { return true; }
 };
 
 template <class Handle, class Types, bool TakesKey = false, class Service>
@@ -168,7 +175,9 @@ class caf_node {
   template <class Handle = caf::actor, class Target>
   // NOLINTNEXTLINE(modernize-use-nodiscard): most callers name the port
   std::uint16_t publish(const Target& target, std::uint16_t port) const {
-    using published = std::conditional_t<detail::caf_handle<Target>, Target, Handle>;
+    using published =
+        std::conditional_t<detail::caf_handle<Target> && std::is_same_v<Handle, caf::actor>, Target,
+                           Handle>;
     return publish_address(
         address_for<Handle>(target),
         [](const caf::actor_system& system) { return system.message_types<published>(); }, port);
@@ -190,6 +199,9 @@ class caf_node {
   /// The same for any CAF handle of this node's actor system, such as one from a message.
   template <class Worker, detail::caf_handle Handle>
   [[nodiscard]] actor_ref<Worker> actor(const Handle& handle) const {
+    static_assert(detail::caf_checks<typename detail::caf_interface_of<Worker>::type>::is_part_of(
+                      typename Handle::signatures()),
+                  "this class has a message or a response that the typed handle does not");
     return actor_ref<Worker>(
         client_of_actor(caf::actor_cast<caf::actor>(handle), detail::caf_sender_for<Worker>));
   }

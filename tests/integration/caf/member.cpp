@@ -14,29 +14,29 @@
 
 namespace trial {
 
-/// That of plain_peer.cpp, with what a cluster needs.
-struct amount {
+/// It is a Protobuf message for the cluster, and these atoms and an `int` for CAF.
+template <class... Atom>
+struct number {
   [[nodiscard]] google::protobuf::Int32Value to_proto() const {
     google::protobuf::Int32Value out;
     out.set_value(value);
     return out;
   }
-  static amount from_proto(const google::protobuf::Int32Value& message) {
+  static number from_proto(const google::protobuf::Int32Value& message) {
     return {message.value()};
   }
+  [[nodiscard]] std::tuple<Atom..., int> to_caf() const { return {Atom()..., value}; }
+  static number from_caf(Atom... /*atoms*/, int its_value) { return {its_value}; }
 
   int value = 0;
 };
+using amount = number<>;
 
-template <class Inspector>
-typename Inspector::result_type inspect(Inspector& inspector, amount& content) {
-  return inspector(caf::meta::type_name("amount"), content.value);
-}
-
-using counters_actor = caf::typed_actor<caf::replies_to<std::string, amount>::with<amount>>;
+using counters_actor =
+    caf::typed_actor<caf::replies_to<std::string, caf::add_atom, int>::with<int>>;
 
 struct counter {
-  amount operator()(const amount& added) { return {total.value += added.value}; }
+  amount operator()(const number<caf::add_atom>& added) { return {total.value += added.value}; }
   [[nodiscard]] amount save() const { return total; }
   void restore(const amount& saved) { total = saved; }
 
@@ -88,8 +88,7 @@ struct desk {
 
 int main(int argc, char** argv) try {
   using namespace trial;
-  const std::vector<troupe::module_definition> modules{troupe::caf_module(
-      [](caf::actor_system_config& config) { config.add_message_type<amount>("amount"); })};
+  const std::vector<troupe::module_definition> modules{troupe::caf_module()};
   troupe::config_request request;
   request.modules = modules;
   for (const std::string& word : std::vector<std::string>(argv + 1, argv + argc))
@@ -102,7 +101,7 @@ int main(int argc, char** argv) try {
   node.add_keyed<counter>("counters", {.recovery = troupe::key_recovery::store});
   joined.publish<counters_actor>(node.keys_of<counter>("counters"), 7100);
 
-  const desk first{joined, joined.actor<office>("office"), node.add_spawned<session>("sessions")};
+  desk first{joined, joined.actor<office>("office"), node.add_spawned<session>("sessions")};
   const auto desks =
       node.group::add_keyed<desk>("desks", {}, [first](const std::string&) { return first; });
   joined.publish(desks.for_key("front"), 7101);

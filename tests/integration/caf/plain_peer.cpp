@@ -12,16 +12,8 @@ namespace {
 
 constexpr std::chrono::seconds patience{30};
 
-struct amount {
-  int value = 0;
-};
-
-template <class Inspector>
-typename Inspector::result_type inspect(Inspector& inspector, amount& content) {
-  return inspector(caf::meta::type_name("amount"), content.value);
-}
-
-using counters_actor = caf::typed_actor<caf::replies_to<std::string, amount>::with<amount>>;
+using counters_actor =
+    caf::typed_actor<caf::replies_to<std::string, caf::add_atom, int>::with<int>>;
 
 caf::behavior office(caf::event_based_actor* /*self*/, const std::shared_ptr<std::string>& note) {
   return {[](int value) { return 7 * value; }, [note](const std::string& text) { *note = text; },
@@ -38,7 +30,7 @@ class commands {
  public:
   explicit commands(caf::actor_system& system) : self_(system) {}
 
-  /// Each command names a handle. The other words are a message: numbers, `:atom`, `+amount`, texts, and `unknown` for a
+  /// Each command names a handle. The other words are a message: numbers, `:atom`, texts, and `unknown` for a
   /// type that the members do not register.
   std::string execute(std::istringstream line) {
     std::string command;
@@ -75,8 +67,6 @@ class commands {
     for (std::string word; line >> word;) {
       if (word.front() == ':') {
         values.append(caf::atom_from_string(word.substr(1)));
-      } else if (word.front() == '+') {
-        values.append(amount{std::stoi(word)});
       } else if (word == "unknown") {
         values.append(std::vector<int>());
       } else if (word.find_first_not_of("0123456789") == std::string::npos) {
@@ -103,8 +93,6 @@ class commands {
           print_error);
     } else if (content.match_elements<caf::get_atom>()) {
       response.receive([&](const std::string& text) { out = text; }, print_error);
-    } else if (content.match_elements<std::string, amount>()) {
-      response.receive([&](amount sum) { out = std::to_string(sum.value); }, print_error);
     } else {
       response.receive([&](int number) { out = std::to_string(number); }, print_error);
     }
@@ -131,7 +119,7 @@ int main(int argc, char** argv) try {
   caf::actor_system_config config;
   config.load<caf::io::middleman>().load<caf::openssl::manager>();
   config.set("scheduler.policy", caf::atom("sharing"));
-  config.add_message_type<amount>("amount").add_message_type<std::vector<int>>("numbers");
+  config.add_message_type<std::vector<int>>("numbers");
   config.openssl_certificate = files.at(0);
   config.openssl_key = files.at(1);
   config.openssl_cafile = files.at(2);

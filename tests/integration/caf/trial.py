@@ -1,4 +1,4 @@
-"""trial.py PROGRAM_FOLDER: two programs of plain CAF use a cluster of two, and it uses them, while nodes freeze and are killed.
+"""trial.py PROGRAM_FOLDER: two programs of plain CAF and a cluster of two use each other, while nodes freeze and die.
 
 Each runs in a network namespace of its own, with TLS. It needs root."""
 import pathlib
@@ -9,7 +9,7 @@ import tempfile
 import time
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
-from testbed import Host, Testbed, enter_own_namespaces, run, wait_for
+from testbed import Host, Testbed, enter_own_namespaces, run, wait_for  # noqa: E402
 
 COUNTERS, DESK, NUMBERS = 7100, 7101, 7102  # as in member.cpp
 
@@ -38,6 +38,9 @@ class Program:
         time.sleep(0.1)
         return part in run(*self.host.enter, "curl", "-s", "--noproxy", "*", f"http://127.0.0.1:8080{path}")
 
+    def await_metric(self, line):
+        wait_for(lambda: self.shows("/metrics", line), line)
+
     def kill(self):
         self.process.kill()
         self.process.wait()
@@ -63,18 +66,18 @@ def start_member(bed, name, host, seeds, office):
 def count_all_keys(till, handle, wanted):
     """A key is tried again only if it has not counted."""
     for key in "abcdefghijklmnop":
-        wait_for(lambda key=key: till.execute(f"ask {handle} {key} +0") == str(wanted - 1), f"the key {key} responds")
-        assert till.execute(f"ask {handle} {key} +1") == str(wanted)
+        wait_for(lambda key=key: till.execute(f"ask {handle} {key} :add 0") == str(wanted - 1), f"{key} responds")
+        assert till.execute(f"ask {handle} {key} :add 1") == str(wanted)
     print(f"ok   16 keys have counted to {wanted} through {handle}", flush=True)
 
 
 def use_the_office(till, office, members, text):
     """Each member awaits it and hears its group, and the first one sends to it and watches it."""
     for index, member in enumerate(members):
-        wait_for(lambda member=member: member.shows("/metrics", 'troupe_caf_peer_up{peer="office"} 1'), "a member has connected")
+        member.await_metric('troupe_caf_peer_up{peer="office"} 1')
         till.await_response(f"ask desk{index} 6", "42")
-        wait_for(lambda index=index: office.execute(f"publish news {text}") and till.execute(f"ask desk{index} :get") == text,
-                 "a member hears the group")
+        wait_for(lambda desk=f"desk{index}": office.execute(f"publish news {text}")
+                 and till.execute(f"ask {desk} :get") == text, "a member hears the group")
     till.expect(f"ask desk0 :put {text}", "0")
     office.expect(f"connect own {office.host.address} 7200", "connected")
     office.await_response("ask own :get", text)
@@ -86,7 +89,7 @@ def use_the_members(till, members):
         till.expect(f"connect_typed counters{index} {member.host.address} {COUNTERS}", "connected")
         till.expect(f"connect desk{index} {member.host.address} {DESK}", "connected")
         count_all_keys(till, f"counters{index}", index + 1)
-    wait_for(lambda: not any(member.shows("/metrics", "troupe_cluster_keys 0") for member in members), "each member has keys")
+    wait_for(lambda: not any(member.shows("/metrics", "troupe_cluster_keys 0") for member in members), "all have keys")
     till.expect("ask desk0 unknown", "does not know the type 'numbers'")
     till.expect("ask desk0 :open", "opened")
     till.expect("ask returned :close", "0")
@@ -106,7 +109,7 @@ def play(bed):
     office, till = Program(office_host, peer, *office_files), Program(till_host, peer, *issue(bed, "till"))
     members = [start_member(bed, f"member-{index}", host, hosts, office_host) for index, host in enumerate(hosts)]
     for member in members:
-        wait_for(lambda member=member: member.shows("/metrics", 'troupe_cluster_members{state="up"} 2'), "the cluster has formed")
+        member.await_metric('troupe_cluster_members{state="up"} 2')
     use_the_members(till, members)
     use_the_office(till, office, members, "first")
 

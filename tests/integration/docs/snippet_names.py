@@ -50,8 +50,10 @@ OF_PAGE = {
     "anomalies": "extern troupe::duration elapsed;",
     "caf-bridge": "extern caf::actor_system& system; extern caf::actor tax_actor; extern caf::event_based_actor* self;",
     "caf-nodes": """
-        struct tax_office { double operator()(const order&) const; }; struct listener { void operator()(const order&) const; };
-        struct account { void operator()(const std::tuple<caf::add_atom, int>&); }; extern troupe::actor_ref<listener> reader;
+        struct tax_office { double operator()(const order&) const; };
+        struct listener { void operator()(const order&) const; };
+        struct account { void operator()(const std::tuple<caf::add_atom, int>&); };
+        extern troupe::actor_ref<listener> reader;
         extern troupe::caf_node caf; extern troupe::cluster_node cluster; extern caf::actor accounts;
         extern caf::event_based_actor* self;""",
     "cluster": "extern shop::Order order;",

@@ -7,7 +7,8 @@ a line. Comments directly above a block say more:
     <!-- test: repeat -->          a node needs a moment, so each command is repeated until it prints this
     <!-- test: varies REGEX -->    what matches this differs from run to run
 
-A block of Python that begins with "# PATH.py" is saved there. The ports 7000, 7100 to 7102 and 8080 are replaced by free ones.
+A block of Python that begins with "# PATH.py" is saved there. The ports 7000, 7100 to 7102 and 8080
+are replaced by free ones.
 """
 import contextlib
 import os

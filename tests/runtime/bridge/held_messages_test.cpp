@@ -4,6 +4,8 @@
 
 #include <set>
 
+#include "runtime/bridge/send_window.hpp"
+
 namespace troupe::bridge {
 namespace {
 
@@ -50,9 +52,9 @@ TEST_F(held_messages_of_a_node, keep_the_order_of_their_key_and_hold_up_no_other
   add("a1", 0s);
   add("b2", 0s);
   add("a3", 0s);
-  EXPECT_EQ(retry(1h), "b2 ");
+  EXPECT_EQ(retry(1s), "b2 ");
   full.clear();
-  EXPECT_EQ(retry(2h), "a1 a3 ");
+  EXPECT_EQ(retry(2s), "a1 a3 ");
   EXPECT_TRUE(held.empty());
 }
 
@@ -66,16 +68,26 @@ TEST_F(held_messages_of_a_node, pause_only_their_own_connection_at_its_limits) {
   EXPECT_FALSE(held.must_pause(3));
 }
 
-TEST_F(held_messages_of_a_node, are_lost_after_a_pause_of_a_whole_minute) {
-  full = {'a', 'b'};
+TEST_F(held_messages_of_a_node, are_lost_a_minute_after_the_last_of_their_source_was_taken) {
   add("a1", 0s);
-  add("b2", 0s, all_bytes);
-  full.erase('b');
+  add("b2", 0s);
   EXPECT_EQ(retry(50s), "b2 ");
-  add("a3", 50s, all_bytes);
+  add("a3", 51s, all_bytes);
   EXPECT_EQ(retry(110s - 1ns), "");
   EXPECT_EQ(retry(110s), "lost:a1 lost:a3 ");
   EXPECT_FALSE(held.must_pause(1));
+}
+
+TEST_F(held_messages_of_a_node, that_may_hide_a_response_have_more_room_and_then_only_a_minute) {
+  add("a1", 0s, 4 * all_bytes - 1);
+  held.note_awaited(1, time_point(0s));
+  retry(0s);
+  EXPECT_FALSE(held.must_pause(1));
+  add("b2", 0s);
+  EXPECT_TRUE(held.must_pause(1));
+  held.note_awaited(1, time_point(59s));
+  EXPECT_EQ(retry(59s), "b2 ");
+  EXPECT_EQ(retry(60s), "lost:a1 ");
 }
 
 TEST_F(held_messages_of_a_node, wait_for_all_but_a_stuck_key_and_for_that_once_it_has_moved) {
@@ -129,6 +141,15 @@ TEST_F(held_messages_of_a_node, are_forced_into_their_mailboxes_when_it_stops) {
   EXPECT_EQ(events, "forced:a1 forced:a2 ");
   EXPECT_TRUE(held.empty());
   EXPECT_FALSE(held.must_pause(1));
+}
+
+TEST(a_send_window, has_room_for_what_has_ended_in_its_last_two_periods) {
+  send_window window;
+  for (const duration time : {10s, 14s, 15s}) window.note_end(time_point(time));
+  EXPECT_EQ(window.size(time_point(20s - 1ns)), send_window::min_size + 3);
+  EXPECT_EQ(window.size(time_point(20s)), send_window::min_size + 1);
+  window.note_end(time_point(20s));
+  EXPECT_EQ(window.size(time_point(30s)), send_window::min_size);
 }
 
 }  // namespace

@@ -165,14 +165,14 @@ TEST_F(a_published_actor, gets_a_burst_of_sends_whole_and_in_order_and_then_a_re
 TEST_F(a_published_actor, with_a_full_mailbox_pauses_the_connection_and_loses_nothing) {
   std::promise<void> gate;
   const numbered_sends handler{.cost = 0us};
-  const auto gated = [handler, is_open = gate.get_future().share()](
-                         const std::tuple<int, std::vector<char>>& numbered) {
+  auto gated = [handler, is_open = gate.get_future().share()](
+                   const std::tuple<int, std::vector<char>>& numbered) {
     is_open.wait();
     handler(std::get<0>(numbered));
   };
-  const auto keys = host->add_keyed<std::remove_const_t<decltype(gated)>>(
-      "keys", {.service = {.blocking = true}, .max_messages = 20},
-      [gated](const std::string& /*key*/) { return gated; });
+  const auto keys =
+      host->add_keyed<decltype(gated)>("keys", {.service = {.blocking = true}, .max_messages = 20},
+                                       [gated](const std::string& /*key*/) { return gated; });
   const caf::actor target = remote(keys);
   for (int number = 0; number < 100; ++number)
     caf::anon_send(target, "a", number, std::vector<char>(1U << 20U));
@@ -185,7 +185,7 @@ TEST_F(a_published_actor, with_a_full_mailbox_pauses_the_connection_and_loses_no
 TEST_F(a_published_actor, gets_all_sends_of_a_node_that_has_exited_meanwhile) {
   std::promise<void> gate;
   const numbered_sends handler{.cost = 0us};
-  const auto gated = [handler, is_open = gate.get_future().share()](const int& number) {
+  auto gated = [handler, is_open = gate.get_future().share()](const int& number) {
     is_open.wait();
     handler(number);
   };
@@ -202,16 +202,18 @@ TEST_F(a_published_actor, gets_all_sends_of_a_node_that_has_exited_meanwhile) {
         .receive([] {}, [](const caf::error&) {});
   }
   EXPECT_TRUE(has_metric("troupe_caf_connections 0"));
+  EXPECT_TRUE(
+      has_metric("troupe_caf_waiting_messages 29992"));  // The others could expire in its queue.
   gate.set_value();
   EXPECT_EQ(handler.await(30'000), 30'000);
 }
 
 TEST_F(a_published_actor, returns_its_values_to_the_sender_of_many_sends) {
-  const auto slow = [cost = numbered_sends{.cost = 1ms}](const int& number) {
+  auto slow = [cost = numbered_sends{.cost = 1ms}](const int& number) {
     cost(number);
     return number;
   };
-  const auto keys = host->add_keyed<std::remove_const_t<decltype(slow)>>(
+  const auto keys = host->add_keyed<decltype(slow)>(
       "keys", {}, [slow](const std::string& /*key*/) { return slow; });
   for (const caf::actor& target : {remote(host->add_function("slow", slow, {.waiting_limit = 8})),
                                    remote(keys.for_key("a"))}) {

@@ -136,6 +136,13 @@ TEST_F(a_caf_actor, gets_many_sends_in_order) {
   EXPECT_EQ(seen.await(5000), 5000);
 }
 
+TEST_F(a_caf_actor, gets_all_sends_of_a_node_that_stops_right_after_them) {
+  const actor_ref<office> remote_office = start_with_office();
+  for (int number = 0; number < 200'000; ++number) ASSERT_FALSE(remote_office.send(number));
+  host.reset();
+  EXPECT_EQ(seen.await(200'000), 200'000);
+}
+
 TEST_F(a_caf_actor, from_a_message_can_be_sent_to_and_watched_by_keys_and_services) {
   start_with_office();
   const watcher of_key;
@@ -166,12 +173,12 @@ TEST_F(a_caf_actor, from_a_message_can_be_sent_to_and_watched_by_keys_and_servic
 TEST_F(a_caf_actor, can_be_awaited_by_a_handler_whose_mailbox_its_node_has_filled) {
   const actor_ref<office> remote_office = start_with_office();
   const numbered_sends handled{.cost = 0us};
-  const auto asking = [=](const int& number) -> task<success> {
+  auto asking = [=](const int& number) -> task<success> {
     const std::string text = "tea";
     if (co_await remote_office.call(text)) handled(number);
     co_return success{};
   };
-  const auto keys = host->add_keyed<std::remove_const_t<decltype(asking)>>(
+  const auto keys = host->add_keyed<decltype(asking)>(
       "keys", {.max_messages = 20}, [asking](const std::string& /*key*/) { return asking; });
   const caf::actor target = remote(keys.for_key("a"));
   for (int number = 0; number < 1000; ++number) caf::anon_send(target, number);
