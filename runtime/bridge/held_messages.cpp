@@ -7,8 +7,10 @@ namespace troupe::bridge {
 void held_messages::add(const path& way, std::unique_ptr<held_message> message, time_point now) {
   if (const auto stuck = stuck_.find(way); stuck != stuck_.end()) {
     const bool is_delivered = message->try_deliver();
-    if (!is_delivered && now - std::exchange(stuck->second, now) < max_wait) return message->drop();
-    stuck_.erase(stuck);
+    const bool stays_stuck = now - std::exchange(stuck->second, now) < max_wait &&
+                             (!is_delivered || message->is_receiver_stalled());
+    if (stays_stuck && !is_delivered) return message->drop();
+    if (!stays_stuck) stuck_.erase(stuck);
     if (is_delivered) return;
   }
   if (way.source == local_source && amount_of(local_source).messages >= 2 * max_messages)
@@ -56,7 +58,8 @@ bool held_messages::deliver(std::uint64_t source, queue& waiting, time_point now
   for (; !waiting.empty() && waiting.front()->try_deliver(); waiting.pop_front()) {
     --total.messages;
     total.bytes -= waiting.front()->bytes;
-    if (!total.hides_response()) total.last_progress = now;
+    if (!total.hides_response() && !waiting.front()->is_receiver_stalled())
+      total.last_progress = now;
   }
   return waiting.empty();
 }

@@ -31,10 +31,12 @@ class publication::waiting_message final : public held_message {
       : held_message(size), owner_(std::move(owner)), message_(std::move(waiting)) {}
 
   bool try_deliver() override { return owner_->deliver(message_, detail::send_mode::if_room); }
+  [[nodiscard]] bool is_receiver_stalled() const override { return owner_->is_stalled_; }
   void force() override { std::ignore = owner_->deliver(message_, detail::send_mode::plain); }
   void drop() override {
-    const error reason{errc::overloaded,
-                       "as many messages of CAF actors wait as may, and the receiver takes none"};
+    const error reason{
+        errc::overloaded,
+        "the receiver has had no room for a minute, or as many messages of CAF actors wait as may"};
     if (!message_.waiting) return owner_->count_loss(reason);
     owner_->respond(*std::move(message_.waiting), reason);
   }
@@ -168,7 +170,10 @@ void publication::finish(std::uint64_t key, const result<caf::message>& response
   if (!entry) return;
   if (!entry.mapped().id.is_request() && --open_sends_.at(entry.mapped().key) == 0)
     open_sends_.erase(entry.mapped().key);
-  if (window_ && !entry.mapped().id.is_request()) window_->note_end(target_.client->now());
+  if (window_ && !entry.mapped().id.is_request()) {
+    is_stalled_ = !response && response.error().code == errc::deadline_exceeded;
+    if (!is_stalled_) window_->note_end(target_.client->now());
+  }
   if (response || entry.mapped().id.is_request()) respond(std::move(entry.mapped()), response);
   end_if_idle();
 }

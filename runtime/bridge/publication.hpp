@@ -71,6 +71,7 @@ class publication : public std::enable_shared_from_this<publication> {
       0;  // It is being sent, and goes on waiting if it is rejected at once.
   std::optional<send_window> window_;  // for a service of this node that has no keys
   std::optional<caf::error> end_reason_;
+  bool is_stalled_ = false;  // The last send to that service has expired.
   bool is_closed_ = false;
 };
 

@@ -24,7 +24,7 @@ struct caf_settings {
   std::string certificate_file = {};
   std::string key_file = {};
   std::string ca_file = {};
-  duration timeout = std::chrono::seconds(10);  // to connect, and for a node to show that it runs
+  duration timeout = std::chrono::seconds(30);  // to connect, and for a node to show that it runs
   duration deadline = std::chrono::minutes(1);  // of requests of CAF actors, which name none
   std::uint32_t message_limit = 16U << 20U;     // in bytes
 };

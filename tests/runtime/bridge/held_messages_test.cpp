@@ -24,6 +24,7 @@ class held_messages_of_a_node : public testing::Test {
       test_.events += name_ + " ";
       return true;
     }
+    [[nodiscard]] bool is_receiver_stalled() const override { return test_.is_stalled; }
     void force() override { test_.events += "forced:" + name_ + " "; }
     void drop() override { test_.events += "lost:" + name_ + " "; }
 
@@ -45,6 +46,7 @@ class held_messages_of_a_node : public testing::Test {
 
   held_messages held;
   std::set<char> full = {'a'};
+  bool is_stalled = false;
   std::string events;
 };
 
@@ -102,6 +104,19 @@ TEST_F(held_messages_of_a_node, wait_for_all_but_a_stuck_key_and_for_that_once_i
   add("a5", 178s);
   EXPECT_EQ(retry(179s), "lost:a3 a4 b2 ");
   EXPECT_FALSE(held.empty());
+}
+
+TEST_F(held_messages_of_a_node, do_not_wait_longer_for_a_receiver_whose_messages_only_expire) {
+  is_stalled = true;
+  add("b1", 0s);
+  add("a2", 0s);
+  EXPECT_EQ(retry(59s), "b1 ");
+  EXPECT_EQ(retry(60s), "lost:a2 ");
+  full.clear();
+  add("a3", 61s);
+  full = {'a'};
+  add("a4", 61s);
+  EXPECT_EQ(events, "a3 lost:a4 ");
 }
 
 TEST_F(held_messages_of_a_node, forget_a_stuck_key_a_minute_after_its_last_message) {
