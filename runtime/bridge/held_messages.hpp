@@ -31,7 +31,7 @@ class held_message : public interface {
 /// read meanwhile. They are read up to a limit, because what a sender has written is lost if it exits before that was read.
 ///
 ///   waiting --no message of its source is taken for `max_wait`--> stuck: a message without room is dropped at once
-///      ^--------its receiver takes a message, or gets none for `max_wait`----'
+///      ^--------its receiver moves again, or gets no message for `max_wait`---'
 ///
 /// So a receiver that hangs holds up the others of a connection only once.
 ///
@@ -42,8 +42,8 @@ class held_messages {
   static constexpr duration max_wait = std::chrono::minutes(1);
   static constexpr std::size_t max_messages = 250'000;  // of one source, like the next
   static constexpr std::size_t max_bytes = 64U << 20U;
-  static constexpr std::uint64_t local_source =
-      0;  // It cannot be paused, and may have twice as many.
+  // It cannot be paused, and may have twice as many.
+  static constexpr std::uint64_t local_source = 0;
 
   struct path {
     std::uint64_t source = local_source;  // a connection

@@ -1,6 +1,8 @@
 #include "runtime/bridge/publication.hpp"
 
+#include "runtime/service/calls/dispatcher.hpp"
 #include "runtime/service/calls/service_client.hpp"
+#include "runtime/service/keys/local_keys.hpp"
 
 namespace troupe::bridge {
 namespace {
@@ -119,14 +121,28 @@ bool publication::deliver(message& next, detail::send_mode mode) {
   return true;
 }
 
+// A send whose handler keeps its reply may wait for later ones, so it takes no room from them.
+bool publication::has_room_for_send(detail::service_client& receiver) {
+  const auto* const hosted = dynamic_cast<detail::hosted_client*>(&receiver);
+  if (hosted != nullptr && !hosted->has_room_for_sender()) return false;
+  const auto found = open_sends_.find(receiver.key_name());
+  const std::size_t open = found == open_sends_.end() ? 0 : found->second;
+  if (window_) {
+    const auto& service = static_cast<detail::routed_service_client&>(receiver);
+    const auto& workers = service.parts().calls;
+    const std::size_t max_open = window_->size(service.now()) + (workers ? workers->capacity() : 0);
+    return open < max_open || open < max_open + service.suspended_requests();
+  }
+  if (open < max_open_sends_of_key) return true;
+  const std::shared_ptr<detail::key_cell> key = receiver.key_in_memory();
+  if (!key || key->keys().setup().saves()) return false;
+  const std::lock_guard hold(key->lock);
+  return key->mailbox.waiting() < max_open_sends_of_key;
+}
+
 bool publication::send_as_call(message& next, bool may_wait) {
+  if (may_wait && !has_room_for_send(*next.receiver)) return false;
   const auto* const hosted = dynamic_cast<detail::hosted_client*>(next.receiver.get());
-  const auto open = open_sends_.find(next.receiver->key_name());
-  const std::size_t max_open =
-      window_ ? window_->size(next.receiver->now()) : max_open_sends_of_key;
-  const bool has_room = (open == open_sends_.end() || open->second < max_open) &&
-                        (hosted == nullptr || hosted->has_room_for_sender());
-  if (may_wait && !has_room) return false;
   detail::outgoing_request request{
       .content = next.content,
       .deadline = detail::deadline_after(next.receiver->now(), rules_.deadline),

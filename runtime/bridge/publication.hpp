@@ -51,6 +51,7 @@ class publication : public std::enable_shared_from_this<publication> {
   [[nodiscard]] result<message> read(caf::mailbox_element& element) const;
   /// Returns false if there is no room for it.
   [[nodiscard]] bool deliver(message& next, detail::send_mode mode);
+  [[nodiscard]] bool has_room_for_send(detail::service_client& receiver);
   [[nodiscard]] bool send_as_call(message& next, bool may_wait);
   void call(const message& next, detail::outgoing_request request);
   void finish(std::uint64_t key, const result<caf::message>& response);

@@ -6,7 +6,7 @@
 
 namespace troupe::bridge {
 
-/// How many sends a service may have at once: about as many as it has handled in the last 5 to 10 s. Its own queue has
+/// How many sends may wait for the workers of a service: about as many as it has handled in the last 5 to 10 s. Its own queue has
 /// room for far more, but those of a slow service would wait there until their deadline.
 class send_window {
  public:

@@ -52,7 +52,7 @@ class socket_stream final : public network::stream {
   /// Whether the other host has taken bytes since the last call.
   [[nodiscard]] bool take_progress() {
     int unacknowledged = 0;
-    ::ioctl(fd(), SIOCOUTQ, &unacknowledged);  // NOLINT(cppcoreguidelines-pro-type-vararg)
+    if (::ioctl(fd(), SIOCOUTQ, &unacknowledged) != 0) return false;
     const std::uint64_t taken = written_bytes_ - static_cast<std::uint64_t>(unacknowledged);
     return std::exchange(taken_bytes_, taken) != taken;
   }

@@ -203,7 +203,7 @@ TEST_F(a_published_actor, gets_all_sends_of_a_node_that_has_exited_meanwhile) {
   }
   EXPECT_TRUE(has_metric("troupe_caf_connections 0"));
   EXPECT_TRUE(
-      has_metric("troupe_caf_waiting_messages 29992"));  // The others could expire in its queue.
+      has_metric("troupe_caf_waiting_messages 29991"));  // The others could expire in its queue.
   gate.set_value();
   EXPECT_EQ(handler.await(30'000), 30'000);
 }
@@ -226,6 +226,27 @@ TEST_F(a_published_actor, returns_its_values_to_the_sender_of_many_sends) {
                     caf::after(patience) >> [] {});
     }
     EXPECT_EQ(in_order, sends);
+  }
+}
+
+TEST_F(a_published_actor, that_keeps_its_replies_gets_the_sends_that_it_waits_for) {
+  constexpr int sends = 300;
+  struct barrier {
+    void operator()(const int& /*number*/, call_context& context, reply<int> respond) {
+      if (context.key()) this_key(context).release();
+      waiting.push_back(std::move(respond));
+      if (std::ssize(waiting) < sends) return;
+      for (const reply<int>& each : std::exchange(waiting, {})) each(1);
+    }
+    std::vector<reply<int>> waiting;
+  };
+  for (const caf::actor& target : {remote(host->add<barrier>("service")),
+                                   remote(host->add_keyed<barrier>("keys").for_key("a"))}) {
+    for (int number = 0; number < sends; ++number) self->send(target, number);
+    int released = 0;
+    for (int number = 0; number < sends && released == number; ++number)
+      self->receive([&](int value) { released += value; }, caf::after(patience) >> [] {});
+    EXPECT_EQ(released, sends);
   }
 }
 
