@@ -45,6 +45,15 @@ test('each alert fires for its cause, and none for a healthy node', () => {
   for (const [, name] of readText(source('config/alerts/node.yaml')).matchAll(/alert: (\w+)/g)) assert.ok(readText(tests).includes(name), name);
 });
 
+test('each alert of the runtime has a test of its own and a remedy', () => {
+  const tests = source('tests/integration/operations/runtime_alerts_test.yaml');
+  run('promtool', ['test', 'rules', tests]);
+  for (const [, name] of readText(source('config/alerts/runtime.yaml')).matchAll(/alert: (\w+)/g)) {
+    assert.ok(readText(tests).includes(`- name: ${name} `), name);
+    assert.ok(readText(source('docs/guides/troubleshooting.md')).includes(`| ${name} |`), name);
+  }
+});
+
 test('systemd accepts the unit and rates its exposure at 2.0 at most', context => {
   const unit = path.join(temporaryFolder(), 'troupe.service');
   fs.writeFileSync(unit, readText(source('config/systemd/troupe.service')).replaceAll('/usr/bin/troupe', program), { mode: 0o644 });
