@@ -86,8 +86,9 @@ caf_bridge::caf_bridge(const bridge_options& options) {
 }
 
 caf_bridge::~caf_bridge() {
+  parts_->waiting.drain(std::chrono::steady_clock::now() +
+                        parts_->basp->connections().settings().timeout);
   parts_->basp->close([this] {
-    parts_->waiting.close();
     for (const auto& published : parts_->publications) published->close();
     parts_->calls.close();
     for (auto& link : parts_->links) link.close();

@@ -69,20 +69,21 @@ error caf_client::begin_send(const detail::any_value& message, bool may_wait) {
   if (!encoded) return std::move(encoded).error();
   if (target_.is_group) encoded = caf::make_message(caf::forward_atom::value, *std::move(encoded));
   return with_actor([this, content = *std::move(encoded), in_node = parts_->unsent.add(),
-                     in_client = unsent_.add()](const result<caf::actor>& receiver) {
-    write(receiver, content, in_node);
+                     in_client = unsent_.add(), may_wait](const result<caf::actor>& receiver) {
+    write(receiver, content, in_node, may_wait);
   });
 }
 
 void caf_client::write(const result<caf::actor>& receiver, const caf::message& message,
-                       const std::shared_ptr<const void>& counted) const {
+                       const std::shared_ptr<const void>& counted, bool has_waited) const {
   const auto lose = [this](error reason) {
     losses()->count(error_of_peer(target_.description(), std::move(reason)));
   };
   if (!receiver) return lose(receiver.error());
   auto& actor = *caf::actor_cast<caf::abstract_actor*>(*receiver);
   connection* const route = parts_->basp->connections().route_to(actor.node());
-  if (route != nullptr && route->wr_buf().size() >= max_buffer_bytes)
+  // A waiting sender learns only from this message that others have filled the buffer.
+  if (route != nullptr && route->wr_buf().size() >= max_buffer_bytes * (has_waited ? 2 : 1))
     return lose({errc::overloaded, "256 MiB wait for its connection: use send_when_ready"});
   if (actor.getf(caf::abstract_actor::is_terminated_flag) ||
       !parts_->basp->send(actor, nullptr, caf::make_message_id(), message))

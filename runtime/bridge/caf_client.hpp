@@ -37,7 +37,7 @@ class caf_client final : public detail::standalone_client {
   void end_call(const std::shared_ptr<open_call>& call, const result<caf::message>& response) const;
   [[nodiscard]] error begin_send(const detail::any_value& message, bool may_wait);
   void write(const result<caf::actor>& receiver, const caf::message& message,
-             const std::shared_ptr<const void>& counted) const;
+             const std::shared_ptr<const void>& counted, bool has_waited) const;
   /// Calls the function on the I/O thread, with the actor and while this client exists.
   [[nodiscard]] error with_actor(remote_link::user function);
 

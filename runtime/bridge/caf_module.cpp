@@ -32,7 +32,7 @@ class caf_node_module final : public node_module, public caf_node {
   }
   // The other half of the time is for the modules that stop after this one.
   void prepare_stop(time_point until) override {
-    if (running_) running_->deliver_waiting(until - (until - node_.now()) / 2);
+    if (running_) running_->waiting.drain(until - (until - node_.now()) / 2);
   }
   // The requests that a node finishes while it stops may still call CAF actors.
   void release() override {

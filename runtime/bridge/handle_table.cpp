@@ -88,8 +88,9 @@ caf::strong_actor_ptr handle_table::handle_of(detail::caf_target target) {
         "a node has at most 1,000,000 CAF handles: for many named keys, take that of their "
         "keyed_service");
   }
-  const auto added = publication::make(basp_, inbox_, std::move(target),
-                                       {.deadline = deadline_, .responds_to_sends = true});
+  const auto added =
+      publication::make(basp_, inbox_, std::move(target),
+                        {.deadline = deadline_, .responds_to_sends = true, .paces_sends = true});
   known.emplace(handle, added);
   ++size_;
   caf::strong_actor_ptr out = added->address();

@@ -17,7 +17,7 @@ class held_message : public interface {
 
   /// Returns false if its receiver has no room.
   [[nodiscard]] virtual bool try_deliver() = 0;
-  /// Whether its receiver has room only because its earlier messages have expired.
+  /// Whether its delivery shows no progress of its receiver, as when earlier messages have only expired.
   [[nodiscard]] virtual bool is_receiver_stalled() const = 0;
   /// Delivers it into the room that waiting senders leave to others, or else counts it as lost.
   virtual void force() = 0;

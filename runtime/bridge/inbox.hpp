@@ -1,5 +1,7 @@
 #pragma once
 
+#include <troupe/support/awaited_value.hpp>
+
 #include "runtime/bridge/held_messages.hpp"
 #include "runtime/bridge/outgoing_calls.hpp"
 
@@ -29,11 +31,24 @@ class inbox {
     arm();
   }
 
-  /// Calls the function once no message waits, unless a later call replaces it.
-  void when_empty(std::function<void()> notify) {
-    when_empty_ = std::move(notify);
-    arm();
+  /// For another thread: blocks until no message waits or the time is up, and then closes.
+  void drain(time_point until) {
+    const auto is_empty = std::make_shared<awaited_value<bool>>();
+    const auto is_closed = std::make_shared<awaited_value<bool>>();
+    const auto watch = [this, is_empty] {
+      when_empty_ = [is_empty] { is_empty->set(true); };
+      if (held_.empty()) std::exchange(when_empty_, {})();
+    };
+    if (!basp_.post(watch)) return;
+    std::ignore = is_empty->wait_until(until);
+    const auto finish = [this, is_closed] {
+      close();
+      is_closed->set(true);
+    };
+    if (basp_.post(finish)) std::ignore = is_closed->wait_until(until + std::chrono::seconds(10));
   }
+
+ private:
   /// From now on no message waits.
   void close() {
     is_closed_ = true;
@@ -41,7 +56,6 @@ class inbox {
     basp_.connections().pause_if([](std::uint64_t /*id*/) { return false; });
   }
 
- private:
   // Receivers refuse a message only while their queues are long, so they do not run dry meanwhile.
   static constexpr duration retry_period = std::chrono::milliseconds(1);
 

@@ -123,16 +123,8 @@ void node_parts::repeat(duration period, std::function<void()> task) {
   });
 }
 
-void node_parts::deliver_waiting(time_point until) {
-  const auto is_empty = std::make_shared<awaited_value<bool>>();
-  basp->post([this, is_empty] { waiting.when_empty([is_empty] { is_empty->set(true); }); });
-  std::ignore = is_empty->wait_until(until);
-  basp->post([this] { waiting.close(); });
-}
-
 void node_parts::close() {
   basp->close([this] {
-    waiting.close();
     handles->close();
     calls.close();
     watches.close();
@@ -175,7 +167,7 @@ caf::strong_actor_ptr node_parts::forwarding_address(const std::string& name) {
     });
   };
   const std::lock_guard hold(lock_);
-  if (!entry.forwarder) entry.forwarder = basp->make_address(forward);
+  if (!entry.forwarder && basp->is_open()) entry.forwarder = basp->make_address(forward);
   return entry.forwarder;
 }
 

@@ -45,9 +45,7 @@ class node_parts {
   explicit node_parts(const module_context& node);
 
   void start(const module_context& node);
-  /// Waits until the receivers have taken the messages that wait for room, and then lets no message wait any more.
-  void deliver_waiting(time_point until);
-  /// Closes all ports and connections, and releases all handles of actors.
+  /// After `inbox::drain`: closes all ports and connections, and releases all handles of actors.
   void close();
 
   // These throw std::invalid_argument for an unknown name.

@@ -33,7 +33,10 @@ class publication::waiting_message final : public held_message {
       : held_message(size), owner_(std::move(owner)), message_(std::move(waiting)) {}
 
   bool try_deliver() override { return owner_->deliver(message_, detail::send_mode::if_room); }
-  [[nodiscard]] bool is_receiver_stalled() const override { return owner_->is_stalled_; }
+  // A request is passed on whether there is room or not.
+  [[nodiscard]] bool is_receiver_stalled() const override {
+    return owner_->is_stalled_ || (message_.waiting && message_.waiting->id.is_request());
+  }
   void force() override { std::ignore = owner_->deliver(message_, detail::send_mode::plain); }
   void drop() override {
     const error reason{
@@ -63,7 +66,8 @@ publication::publication(std::shared_ptr<basp_system> basp, inbox& waiting,
       target_(std::move(target)),
       rules_(its_rules),
       losses_(losses_of(*target_.client)) {
-  if (dynamic_cast<detail::routed_service_client*>(target_.client.get()) != nullptr)
+  if (rules_.paces_sends &&
+      dynamic_cast<detail::routed_service_client*>(target_.client.get()) != nullptr)
     window_.emplace();
 }
 
@@ -84,7 +88,9 @@ void publication::receive(caf::mailbox_element& element) {
 result<publication::message> publication::read(caf::mailbox_element& element) const {
   if (is_closed_) return error{errc::stopping, "the bridge is stopping"};
   caf::message content = element.move_content_to_message();
-  message out{target_.client, nullptr, std::nullopt};
+  message out{target_.client, nullptr, {}, std::nullopt};
+  if (element.mid.is_request())
+    out.deadline = detail::deadline_after(target_.client->now(), rules_.deadline);
   if (target_.takes_key) {
     auto key = key_in<std::int16_t, std::int32_t, std::int64_t, std::uint16_t, std::uint32_t,
                       std::uint64_t>(content);
@@ -113,11 +119,9 @@ bool publication::deliver(message& next, detail::send_mode mode) {
     return !may_wait || problem.code != errc::overloaded;
   }
   if (!next.waiting || !next.waiting->id.is_request()) return send_as_call(next, may_wait);
-  const time_point now = next.receiver->now();
   call(next, {.content = std::move(next.content),
-              .deadline = detail::deadline_after(now, rules_.deadline),
-              .attributes = target_.attributes,
-              .sent = now});
+              .deadline = next.deadline,
+              .attributes = target_.attributes});
   return true;
 }
 

@@ -16,6 +16,8 @@ class publication : public std::enable_shared_from_this<publication> {
     duration deadline{0};  // of requests
     bool responds_to_sends =
         false;  // The sender of a message that is no request gets the value, as in CAF.
+    bool paces_sends =
+        false;  // with a `send_window`. Its owner must drain the inbox before the service stops.
   };
 
   /// Throws std::invalid_argument if a type is not registered.
@@ -43,6 +45,7 @@ class publication : public std::enable_shared_from_this<publication> {
   struct message {
     std::shared_ptr<detail::service_client> receiver;
     detail::any_value content;
+    time_point deadline;            // of a request
     std::optional<sender> waiting;  // for its response
   };
   class waiting_message;

@@ -10,7 +10,7 @@ namespace troupe::bridge {
 /// room for far more, but those of a slow service would wait there until their deadline.
 class send_window {
  public:
-  static constexpr std::size_t min_size = 8;
+  static constexpr std::size_t min_size = 1;
   static constexpr duration period = std::chrono::seconds(5);
 
   [[nodiscard]] std::size_t size(time_point now) {

@@ -239,7 +239,7 @@ class caf_bridge {
  public:
   /// Opens no port. Throws std::invalid_argument if an option is invalid or a file cannot be used.
   explicit caf_bridge(const bridge_options& options = bridge_options());
-  /// Closes all ports and connections. Open and later calls get `stopping`. The bridge may be
+  /// Waits up to `timeout` for room for the sends that it holds, and closes all ports and connections. Open and later calls get `stopping`. The bridge may be
   /// destroyed before or after the nodes of its services.
   ~caf_bridge();
   caf_bridge(const caf_bridge&) = delete;

@@ -203,7 +203,7 @@ TEST_F(a_published_actor, gets_all_sends_of_a_node_that_has_exited_meanwhile) {
   }
   EXPECT_TRUE(has_metric("troupe_caf_connections 0"));
   EXPECT_TRUE(
-      has_metric("troupe_caf_waiting_messages 29991"));  // The others could expire in its queue.
+      has_metric("troupe_caf_waiting_messages 29998"));  // The others could expire in its queue.
   gate.set_value();
   EXPECT_EQ(handler.await(30'000), 30'000);
 }

@@ -114,7 +114,7 @@ TEST_F(a_caf_actor, gives_each_call_one_response_whatever_it_does) {
 TEST_F(a_caf_actor, may_be_called_with_a_callback_that_stops_the_node) {
   start_with_office().call(std::string("tea"), patience,
                            [&](const auto& /*response*/) { host->stop(); });
-  EXPECT_TRUE(eventually([&] { return !joined.remote_actor("office"); }));
+  EXPECT_TRUE(eventually([&] { return !host->ready(); }));
 }
 
 TEST_F(a_caf_actor, that_has_ended_at_an_open_port_stays_down) {
