@@ -139,6 +139,15 @@ result<duration> time_for(const http_request& request, duration max_time) {
   return std::min<duration>(std::chrono::milliseconds(milliseconds), max_time);
 }
 
+// It is empty unless the caller has asked for more time than it gets.
+std::string hint_on_limit(const served_model& model, const http_request& request) {
+  const auto text = request.parameter("deadline_ms");
+  if (!text || *time_for(request, duration::max()) <= model.deadline) return {};
+  return concat(
+      {"; deadline_ms cannot exceed the deadline of the service: raise --deadline, or services.",
+       model.name, ".deadline"});
+}
+
 // A small response is not worth a change of threads.
 bool is_small(const detail::any_result& outcome) {
   if (!outcome) return true;
@@ -173,11 +182,17 @@ void call_model(const served_model& model, const std::string& own_path, http_req
     return detail::respond_with_chunks(*model.calls.client(), std::move(call), request, respond,
                                        chunk_format_of(is_message, attributes->receipt));
   }
-  model.calls.client()->send(std::move(call), [respond, is_message, receipt = attributes->receipt](
-                                                  const detail::any_result& outcome) {
-    if (is_small(outcome)) return respond(response_of(outcome, is_message, *receipt));
-    respond.resume([=] { respond(response_of(outcome, is_message, *receipt)); });
-  });
+  model.calls.client()->send(
+      std::move(call), [respond, is_message, receipt = attributes->receipt,
+                        hint = hint_on_limit(model, request)](const detail::any_result& outcome) {
+        if (!outcome && outcome.error().code == errc::deadline_exceeded && !hint.empty()) {
+          error explained = outcome.error();
+          explained.text += hint;
+          return respond(response_of(explained, is_message, *receipt));
+        }
+        if (is_small(outcome)) return respond(response_of(outcome, is_message, *receipt));
+        respond.resume([=] { respond(response_of(outcome, is_message, *receipt)); });
+      });
 }
 
 nlohmann::json tensors_as_json(const std::vector<tensor_description>& tensors) {

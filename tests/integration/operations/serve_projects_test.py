@@ -10,6 +10,7 @@ import subprocess
 import sys
 import tempfile
 import unittest
+import urllib.error
 import urllib.request
 
 TESTS = pathlib.Path(__file__).resolve().parents[2]
@@ -25,8 +26,8 @@ PYTHON = ("model.py:Model", "--model", "weights.txt")
 QUIET = ("--port", "0", "--set", "log.level=error")
 
 
-def call(url):
-    request = urllib.request.Request(f"{url}/v1/services/model", b"[]", {"Content-Type": "application/json"})
+def call(url, query=""):
+    request = urllib.request.Request(f"{url}/v1/services/model{query}", b"[]", {"Content-Type": "application/json"})
     with urllib.request.urlopen(request, timeout=30) as response:
         return json.load(response)
 
@@ -97,6 +98,37 @@ class Projects(unittest.TestCase):
         (self.home / "churn/other.py").write_text(CODE)
         (self.home / "churn/other.txt").write_text("other")
         self.assertIn("another project", self.rejection("churn", "other.py:Model", "--model", "other.txt", "--name=model"))
+
+    def test_a_deployed_project_leaves_out_its_tokens_and_says_so(self):
+        self.environment["XDG_STATE_HOME"] = self.home / "churn/state"
+        (self.home / "code").mkdir()
+        with self.serve("churn", *PYTHON, "--versions", "../code") as url:
+            shutil.copy(self.home / "churn/state/troupe/token", self.home / "churn/saved.txt")
+            run = self.order(url, "deploy", "model", "churn", "--version", "2.0")
+        self.assertEqual(run.returncode, 0, run.stdout)
+        for name in "state/troupe/token", "saved.txt":
+            self.assertRegex(run.stdout, f"it leaves out .*churn/{name}\n")
+        self.assertEqual({path.name for path in (self.home / "code/model/2.0").rglob("*") if path.is_file()},
+                         {"model.py", "weights.txt", "troupe-files"})
+
+    def test_the_watch_of_a_canary_without_calls_ends_at_its_timeout(self):
+        (self.home / "code").mkdir()
+        with self.serve("churn", *PYTHON, "--versions", "../code") as url:
+            self.assertEqual(self.order(url, "deploy", "model", "prices").returncode, 0)
+            for wrong in "0s", "10":
+                self.assertEqual(self.order(url, "rollout", "watch", "--timeout", wrong).returncode, 2)
+            run = self.order(url, "rollout", "watch", "--timeout", "1ms")
+        self.assertIn("has not ended within 1ms, and goes on", run.stdout)
+        self.assertEqual(run.returncode, 3)
+
+    def test_a_call_that_asks_for_more_than_the_deadline_learns_what_to_raise(self):
+        (self.home / "churn/slow.py").write_text("import asyncio\nasync def predict(_):\n    await asyncio.sleep(60)\n")
+        with self.serve("churn", "slow.py:predict", "--name", "model", "--deadline", "200ms") as url:
+            for milliseconds, has_hint in (201, True), (200, False):
+                with self.assertRaises(urllib.error.HTTPError) as raised:
+                    call(url, f"?deadline_ms={milliseconds}")
+                with raised.exception as response:
+                    self.assertEqual((response.code, b"services.model.deadline" in response.read()), (504, has_hint))
 
     def test_a_copy_with_equal_weights_is_another_project(self):
         with self.serve("churn") as url:

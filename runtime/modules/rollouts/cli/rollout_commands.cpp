@@ -1,6 +1,7 @@
 #include "runtime/modules/rollouts/cli/rollout_commands.hpp"
 
 #include <troupe/rollouts.hpp>
+#include <troupe/support/setting_text.hpp>
 
 #include <poll.h>
 
@@ -63,6 +64,11 @@ result<std::string> service_to_watch(const invocation& call) {
 }
 
 exit_code watch(invocation& call, console& io) {
+  const std::string limit_text = call.value("--timeout");
+  const std::optional<duration> limit = parse_duration(limit_text);
+  if (call.has("--timeout") && limit <= duration{0})
+    call.reject("--timeout: expected a time above 0 with its unit, such as 90s or 10m");
+  const auto start = std::chrono::steady_clock::now();
   const std::string service = value_or_throw(service_to_watch(call));
   std::string printed;
   for (int pause_ms = 0;; pause_ms = 1000) {
@@ -72,6 +78,10 @@ exit_code watch(invocation& call, console& io) {
     if (const std::string problem = problem_in(overview); !problem.empty()) line += "; " + problem;
     if (call.as_json()) line = overview.dump(-1, ' ', true);
     if (std::exchange(printed, line) != line) io.out << line << '\n' << std::flush;
+    if (!is_over(rollout) && limit && std::chrono::steady_clock::now() - start >= *limit) {
+      throw_if({errc::deadline_exceeded,
+                concat({"the rollout has not ended within ", limit_text, ", and goes on"})});
+    }
     if (!is_over(rollout)) continue;
     const bool is_promoted = phase_of(rollout) == "promoted" && rollout.at("kind") != "rollback";
     const bool has_passed = phase_of(rollout) == "ended" && rollout.value("has_passed", false);
@@ -130,8 +140,12 @@ void add_rollout_command(command_table& program) {
   add("status", "Show versions, shares and verdicts", "  troupe rollout status",
       {option("service", "", "only this service or model")},
       showing("GET", "/v1/rollouts", print_status));
-  add("watch", "Follow a rollout until it ends", "  troupe rollout watch pricing && echo promoted",
-      {option("service", "", "needed if several rollouts run")}, watch);
+  add("watch", "Follow a rollout until it ends",
+      "  troupe rollout watch pricing && echo promoted\n  troupe rollout watch pricing --timeout "
+      "30m",
+      {option("service", "", "needed if several rollouts run"),
+       option("--timeout", "TIME", "stop following after this time; the rollout goes on")},
+      watch);
   add("examples", "Show calls that a shadow has answered differently",
       "  troupe rollout examples classifier",
       {argument("service", "", "the name of a service or a model")},

@@ -9,6 +9,8 @@
 
 #include "actors/modules/rollouts/plan.hpp"
 #include "messages/versions.hpp"
+#include "runtime/cli/node_access.hpp"
+#include "runtime/http/tokens.hpp"
 #include "runtime/modules/rollouts/cli/rollout_commands.hpp"
 #include "runtime/modules/rollouts/order_parameters.hpp"
 #include "runtime/modules/serving/python_package.hpp"
@@ -88,7 +90,34 @@ std::vector<std::string> files_of_stores(const file_sets::file_paths& files) {
   return out;
 }
 
-file_sets::file_paths files_to_deploy(invocation& call, const fs::path& code_folder) {
+// The files of tokens that this user has for nodes, and copies of the token that this command sends.
+std::vector<std::string> files_of_tokens(const invocation& call, const console& io,
+                                         const file_sets::file_paths& files) {
+  options usual;
+  make_server(usual, io);
+  std::vector<fs::path> known;
+  for (const std::string& file : {usual.http.token_file, call.value("--token-file")}) {
+    if (!file.empty()) known.insert(known.end(), {file, http::hashes_file_of(file)});
+  }
+  const std::string sent = value_or_throw(call.token());
+  const auto is_token = [&](const fs::path& path) {
+    std::error_code missing;
+    if (std::ranges::any_of(known,
+                            [&](const auto& file) { return fs::equivalent(file, path, missing); }))
+      return true;
+    std::string word;
+    return !sent.empty() && fs::file_size(path) <= sent.size() + 2 && std::ifstream(path) >> word &&
+           word == sent;
+  };
+  std::vector<std::string> out;
+  for (const auto& [name, path] : files) {
+    if (is_token(path)) out.push_back(name);
+  }
+  return out;
+}
+
+file_sets::file_paths files_to_deploy(invocation& call, const console& io,
+                                      const fs::path& code_folder) {
   const std::string folder = call.value("folder");
   if (!fs::is_directory(folder)) throw_if({errc::bad_input, folder + " is no folder"});
   const auto is_left_out = [&](const fs::path& path) {
@@ -102,6 +131,8 @@ file_sets::file_paths files_to_deploy(invocation& call, const fs::path& code_fol
       file_sets::find_files(folder, {.skips = is_left_out, .on_left_out = report});
   if (files.erase(file_sets::listing_name) > 0) report(fs::path(folder) / file_sets::listing_name);
   for (const std::string& name : files_of_stores(files)) report(files.extract(name).mapped());
+  for (const std::string& name : files_of_tokens(call, io, files))
+    report(files.extract(name).mapped());
   if (files.empty()) throw_if({errc::bad_input, folder + " has no files"});
   warn_of_ignored_files(call, folder, files);
   return files;
@@ -152,7 +183,7 @@ exit_code deploy_folder(invocation& call, console& io) {
   check_rollout_options(order);
   const nlohmann::json overview = call.ask("GET", "/v1/rollouts", {{"service", service}});
   const fs::path code_folder = code_folder_for(call);
-  file_sets::file_paths files = files_to_deploy(call, code_folder);
+  file_sets::file_paths files = files_to_deploy(call, io, code_folder);
   const file_sets::private_folder scratch;
   if (call.has("--python")) {
     const fs::path& file = files[serving::python_environment::file_name] =
