@@ -8,6 +8,7 @@ import inspect
 import os
 import sys
 import traceback
+from collections.abc import AsyncGenerator
 from types import ModuleType
 from typing import Any, Callable, NamedTuple, Sequence, TypeVar
 
@@ -34,6 +35,7 @@ class Handler(NamedTuple):
     streams: bool
     is_concurrent: bool  # `single` then returns a coroutine.
     loop: Any  # the event loop, or `None` if nothing of the handler needs one
+    is_loop_tentative: bool  # Only a decorator hints at it, and that may run a loop itself.
 
 
 class Found(NamedTuple):
@@ -101,16 +103,17 @@ def adapt(target: Found, is_typed: bool, is_concurrent: bool) -> Handler:
         advice = f"; or name one of its methods ({_members(found)}) as {name}.METHOD" if _members(found) else ""
         raise LoadError(f"{name} must be a function, or a class with __call__(self, request) or batch(self, requests)"
                         + advice)
-    if is_concurrent and not _is_async(single):
+    if is_concurrent and not _may_be_async(single):
         raise LoadError(f"with `concurrency`, {name} must be an `async def` that takes one request; or else add workers")
     is_typed = is_typed or any(_is(_has_typed_mark, each) for each in (single, batch))
     loop = None
-    if setup_steps or _is_async(single) or _is_async(batch):
+    if setup_steps or _may_be_async(single) or _may_be_async(batch):
         from .event_loop import event_loop, run_inside  # asyncio costs memory and time, and few workers need it.
         for step in setup_steps:
             run_inside(step)
         loop = event_loop()
-    return _wrap(single, batch if callable(batch) else None, keywords, is_typed, is_concurrent, loop)
+    handler = _wrap(single, batch if callable(batch) else None, keywords, is_typed, is_concurrent, loop)
+    return handler._replace(is_loop_tentative=not (setup_steps or _is_async(single) or _is_async(batch)))
 
 
 def describe(error: BaseException) -> str:
@@ -141,7 +144,7 @@ def is_own_code(path: str) -> bool:
 
 
 def _construct(kind: type, method: str, keywords: dict[str, str]) -> Any:
-    if _setup_names(kind.__mro__) or any(_is_async(getattr(kind, name, None)) for name in (method, "__call__", "batch")):
+    if _setup_names(kind.__mro__) or any(_may_be_async(getattr(kind, name, None)) for name in (method, "__call__", "batch")):
         from .event_loop import construct
         return construct(functools.partial(kind, **keywords))
     return kind(**keywords)
@@ -193,6 +196,26 @@ def _is_async(function: Any) -> bool:
     return _is(inspect.iscoroutinefunction, function) or _is(inspect.isasyncgenfunction, function)
 
 
+def _undecorated(function: Any) -> Any:
+    """Looks behind plain wrappers with `functools.wraps`, as far as the first function that is async or yields."""
+    def is_not_plain(each: Any) -> bool:
+        return _is_async(each) or _is(inspect.isgeneratorfunction, each)
+
+    if not callable(function) or is_not_plain(function):
+        return function
+    while isinstance(function, functools.partial):
+        function = function.func
+    try:
+        return inspect.unwrap(function if hasattr(function, "__wrapped__") else function.__call__, stop=is_not_plain)
+    except ValueError:  # A proxy may have every attribute, and so no end.
+        return function
+
+
+def _may_be_async(function: Any) -> bool:
+    """Only its result shows whether a plain wrapper passes the coroutine on, or has run it."""
+    return _is_async(_undecorated(function))
+
+
 def _has_typed_mark(function: Any) -> bool:
     return any(getattr(owner, "_troupe_typed", False) is True for owner in (function, getattr(function, "__self__", None)))
 
@@ -200,7 +223,8 @@ def _has_typed_mark(function: Any) -> bool:
 def _wrap(single: Any, batch: Any, keywords: dict[str, str], is_typed: bool, is_concurrent: bool, loop: Any) -> Handler:
     """A plain function stays as it is, so it pays for nothing of this."""
     is_async_stream = _is(inspect.isasyncgenfunction, single)
-    streams = is_async_stream or _is(inspect.isgeneratorfunction, single)
+    is_plain_stream = _is(inspect.isgeneratorfunction, single)
+    streams = is_plain_stream or _is(inspect.isasyncgenfunction, _undecorated(single))
     is_concurrent = is_concurrent or is_async_stream
     run_single = run_batch = convert_member = None
     schemas: dict[str, Any] = {}
@@ -213,8 +237,19 @@ def _wrap(single: Any, batch: Any, keywords: dict[str, str], is_typed: bool, is_
         convert_member, schemas = read_annotations(single, batch, streams)
         run_single = None if run_single is None else _chain(convert_member, run_single)
     if streams:
-        run_single = _chain(run_single, send_all_async if is_async_stream else send_all)
-    return Handler(run_single, run_batch, convert_member, schemas, streams, is_concurrent, loop)
+        run_single = _chain(run_single, send_all if is_plain_stream else _send_if_async_stream)
+    if is_concurrent and not _is_async(single):
+        run_single = _chain(run_single, _awaited)
+    return Handler(run_single, run_batch, convert_member, schemas, streams, is_concurrent, loop, False)
+
+
+def _send_if_async_stream(result: Any) -> Any:
+    return send_all_async(result) if isinstance(result, AsyncGenerator) else result
+
+
+async def _awaited(result: Any) -> Any:
+    """A plain wrapper may answer by itself, as from a cache."""
+    return await result if inspect.isawaitable(result) else result
 
 
 def _chain(first: Any, second: Any) -> Callable[[Any], Any]:

@@ -8,7 +8,9 @@ import os
 import signal
 import sys
 import threading
+from collections.abc import Awaitable
 from time import monotonic_ns
+from types import CoroutineType
 from typing import Any, Callable, NamedTuple, Sequence
 
 from . import payload
@@ -43,19 +45,22 @@ class Worker:
         self._channel = channel
         self._handler = handler
         self._decode_member = decode_request if handler.convert_member is None else self._decode_typed_member
+        self._loop = None if handler.is_loop_tentative else handler.loop  # It also runs between requests.
+        self._awaitable_type: Any = CoroutineType if handler.loop is None else Awaitable  # The first test is faster.
 
     def serve(self) -> None:
         """Ends with Closed."""
         channel = self._channel
-        loop = self._handler.loop
-        if loop is not None:
-            from .event_loop import run_between_requests
+        run_between_requests: Callable[..., float] | None = None
         turns, last_turn = 0, 0.0
         while True:
             if channel.waiting and monotonic_ns() - channel.received_ns > _POLL_PERIOD_NS:
                 channel.poll()
-            if loop is not None:
-                last_turn = run_between_requests(loop, channel, last_turn)
+            if self._loop is not None:
+                if run_between_requests is None:
+                    from . import event_loop
+                    run_between_requests = event_loop.run_between_requests
+                last_turn = run_between_requests(self._loop, channel, last_turn)
             kind, identifier, body = channel.next()
             if kind == REQUEST:
                 requests = [(identifier, body)]
@@ -88,9 +93,19 @@ class Worker:
         try:
             require_caller(self._channel, identifier, body)
             value, has_tensors = decode_request(body)
-            return response(self._channel, identifier, function(value), has_tensors)
+            return response(self._channel, identifier, self._call(function, value), has_tensors)
         except Exception as error:
             return failure(identifier, error)
+
+    def _call(self, function: Callable[[Any], Any], argument: Any) -> Any:
+        """The function is called while no loop runs, since a plain wrapper of an `async def` may use `asyncio.run`."""
+        result = function(argument)
+        if not isinstance(result, self._awaitable_type):
+            return result
+        if self._loop is None:
+            from .event_loop import event_loop
+            self._loop = self._handler.loop or event_loop()
+        return self._loop.run_until_complete(result)
 
     def _run_batch(self, requests: list[tuple[int, bytes]]) -> None:
         members = []
@@ -130,7 +145,7 @@ class Worker:
         """One value or exception for each member. `None` means that the batch has failed and must be split."""
         assert self._handler.batch is not None
         try:
-            results = self._handler.batch([member.value for member in members])
+            results = self._call(self._handler.batch, [member.value for member in members])
             if not isinstance(results, (list, tuple)) and not payload.is_array(results):
                 raise TypeError(f"the handler of a batch must return a list or an array, not {type(results).__name__}")
             if len(results) != len(members):

@@ -28,6 +28,17 @@ except ModuleNotFoundError:
     pydantic = None
 
 MULTIPART = 'multipart/form-data; boundary="b"'
+# The first %s is what the plain wrapper returns, and the second the decorated handler.
+DECORATED = """
+import asyncio, functools, troupe
+async def collect(items): return [item async for item in items]
+def decorate(function):
+    @functools.wraps(function)
+    def wrapper(*arguments):
+        return "refused" if arguments[-1] is None else %s
+    return wrapper
+%s
+"""
 
 
 class Size(enum.Enum):
@@ -331,6 +342,52 @@ class Workers(TestCase):
             node = self.start(source, 4, options="concurrent")
             node.send(request(1, "asyncio.sleep(99)"), request(2, code), request(3, "asyncio.sleep(99)"))
             self.assertEqual((node.wait(), node.status()[:2]), (exit_code, (2, 3)), code)
+
+    def test_what_a_plain_decorator_returns_for_an_async_handler_is_awaited_if_it_can_be(self):
+        for result in "function(*arguments)", "asyncio.ensure_future(function(*arguments))":
+            source = DECORATED % (result, "@decorate\n@decorate\nasync def handle(x): return await asyncio.sleep(0, 6 // x)")
+            for options, flags in ("", 0), ("concurrent", 4):
+                node = self.start(source, flags, options=options)
+                self.assertEqual([node.call(None), node.call(2)], [as_json("refused"), as_json(3)])
+                self.assertRegex(node.call(0), "^internal: ZeroDivisionError")
+
+    def test_a_coroutine_is_also_awaited_for_a_batch_and_without_functools_wraps(self):
+        source = DECORATED % ("function(*arguments)", "@troupe.batched\n@decorate\nasync def handle(x): return x")
+        node = self.start(source, 1)
+        node.send(batch(7, 8))
+        self.assertEqual(node.answers(2), {1: as_json(7), 2: as_json(8)})
+        self.assertEqual(self.start("import asyncio\nhandle = lambda x: asyncio.sleep(0, x)", 0).call(7), as_json(7))
+
+    def test_a_decorated_method_shares_the_loop_of_its_constructor_and_its_tasks_go_on_between_requests(self):
+        node = self.start(DECORATED % ("function(*arguments)", """class handle:
+            def __init__(self): self.loop = asyncio.get_running_loop()
+            @decorate
+            async def __call__(self, request):
+                self.loop.call_later(0.01, troupe.context().start_call, "later", 0)
+                return self.loop is asyncio.get_running_loop()"""), 0)
+        node.send(request(1, 0))
+        frames = {kind: body for kind, _, body in (node.read(), node.read())}
+        self.assertEqual((frames[RESPONSE].sized(), frames[CALL].text()), (as_json(True), "later"))
+
+    def test_an_async_generator_behind_a_plain_decorator_is_a_stream(self):
+        source = DECORATED % ("function(*arguments)", "@decorate\nasync def handle(count: int):\n"
+                                                      "  for n in range(count): yield await asyncio.sleep(0, n)")
+        for options, flags in ("", 2), ("concurrent", 6):
+            node = self.start(source, flags, options=options)
+            self.assertEqual([node.call(2), node.call(None)], [as_json([0, 1]), as_json("refused")])
+            node.send(request(2, 3, credit=1))
+            self.assertEqual(node.expect(CHUNK)[1].sized(), as_json(0))
+            node.send(frame(CANCEL, 2))
+            self.assertRegex(node.answers(1)[2], "^cancelled")
+        self.assertEqual(self.start(source, 2, options="typed").call(1), as_json([0]))
+
+    def test_a_plain_decorator_may_run_the_async_handler_itself(self):
+        closing = ("[asyncio.get_event_loop().run_until_complete(function(*arguments)), asyncio.get_event_loop().close(), "
+                   "asyncio.set_event_loop(asyncio.new_event_loop())][0]")
+        for result, body, flags in (("asyncio.run(function(*arguments))", "return [x]", 0), (closing, "return [x]", 0),
+                                    ("asyncio.run(collect(function(*arguments)))", "yield x", 2)):
+            node = self.start(DECORATED % (result, f"@decorate\nasync def handle(x): {body}"), flags)
+            self.assertEqual([node.call(1), node.call(2)], [as_json([1]), as_json([2])])
 
     def test_concurrency_needs_an_async_handler(self):
         node = self.enterContext(PlayedNode("def handle(request): pass", options="concurrent"))
