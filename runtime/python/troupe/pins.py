@@ -14,12 +14,17 @@ import json
 import linecache
 import os
 import sys
-from typing import Any, Sequence
+from importlib.machinery import ModuleSpec, PathFinder
+from typing import Any, Callable, Sequence
 
 from .first_data import FirstData
 from .own_files import OwnFiles, lies_in, log_once
 
 _METADATA = (".dist-info", ".egg-info")
+# The modules of the finders that most environments have. None of them leads into a project.
+_USUAL_FINDERS = ("_frozen_importlib", "_frozen_importlib_external", "_distutils_hack", "_virtualenv")
+_LOADERS: list[Any] = [(importlib.machinery.ExtensionFileLoader, importlib.machinery.EXTENSION_SUFFIXES),
+                       (importlib.machinery.SourceFileLoader, importlib.machinery.SOURCE_SUFFIXES)]
 
 
 def _names_in(folder: str) -> list[str]:
@@ -137,6 +142,107 @@ def _leave_folder(node_folder: str) -> None:
         os.environ["PYTHONPATH"] = os.pathsep.join(dict.fromkeys([*map(own_entry, named), *moved]))
 
 
+def _find_in_folders(name: str, folders: Sequence[str]) -> ModuleSpec | None:
+    """Unlike PathFinder, it passes by the hook of `_prefer_own_modules`."""
+    specs = (importlib.machinery.FileFinder(folder, *_LOADERS).find_spec(name) for folder in folders)
+    return next(filter(None, specs), None)
+
+
+class _EditableModules:
+    """Leads the finders of editable installs, which know the project by absolute paths, to the modules of the version.
+
+    `locate` gives what the version has in place of a path in the node's folder, or `None`. A package is searched in the
+    version and then in the node's folder, so that a module which the version lacks can still be imported.
+    """
+
+    def __init__(self, node_folder: str, own_folder: str, locate: Callable[[str], str | None]) -> None:
+        self._node_folder = node_folder
+        self._own_folder = os.path.realpath(own_folder)  # It may lie in that of the node.
+        self._locate = locate
+        self._finders = [finder for finder in sys.meta_path if hasattr(finder, "find_spec")
+                         and getattr(finder, "__module__", "") not in _USUAL_FINDERS]
+        self._node_paths: dict[str, list[str]] = {}  # for each package that has been led to the version
+        self._open_searches: set[str] = set()  # A finder may ask all others, and so this one again.
+
+    def install(self) -> bool:
+        """Returns whether there is such a finder. If not, imports stay as they are."""
+        if not self._finders:
+            return False
+        sys.meta_path.insert(sys.meta_path.index(PathFinder), self)
+        return True
+
+    def find_spec(self, name: str, path: Sequence[str] | None = None, target: Any = None) -> ModuleSpec | None:
+        """`None` leaves the import to the usual order of the finders."""
+        node_path = self._node_paths.get(name.rpartition(".")[0])
+        if node_path is not None:
+            spec = _find_in_folders(name, node_path)
+            return spec and (self._own_spec(name, spec) or (spec if spec.has_location else None))
+        if name in self._open_searches:
+            return None
+        self._open_searches.add(name)
+        try:
+            spec = self._find_editable(name, path, target)
+        finally:
+            self._open_searches.discard(name)
+        return spec and self._own_spec(name, spec)
+
+    def _own_spec(self, name: str, spec: ModuleSpec) -> ModuleSpec | None:
+        node_path = list(spec.submodule_search_locations or ())
+        own_path = [folder for folder in map(self._own_path, node_path) if folder]
+        if spec.has_location and spec.origin:
+            own = self._own_module(name, spec.origin)
+        elif own_path and spec.loader is None:  # a namespace package
+            own = ModuleSpec(name, None, is_package=True)
+            own.submodule_search_locations = own_path
+        else:
+            return None
+        if own is not None and own.submodule_search_locations and node_path:
+            own.submodule_search_locations += node_path
+            self._node_paths[name] = node_path
+        return own
+
+    def _find_editable(self, name: str, path: Sequence[str] | None, target: Any) -> ModuleSpec | None:
+        """What such a finder gives, if Python would get as far as asking it."""
+        for finder in self._finders:
+            spec: ModuleSpec | None = finder.find_spec(name, path, target)
+            if spec is not None:
+                is_first = finder in sys.meta_path[:sys.meta_path.index(PathFinder)]
+                return spec if is_first or PathFinder.find_spec(name, path) is None else None
+        # For namespace packages, setuptools adds an entry of this name to sys.path.
+        entries = [entry for entry in sys.path if str(entry).startswith("__editable__")]
+        if PathFinder.find_spec(name, entries) is None:
+            return None
+        spec = PathFinder.find_spec(name, path)
+        return spec if spec is not None and not spec.has_location else None
+
+    def _own_module(self, name: str, file: str) -> ModuleSpec | None:
+        """The version may have a package where the node has a module, or the reverse."""
+        folder, stem = os.path.realpath(os.path.dirname(file)), os.path.basename(file).partition(".")[0]
+        if lies_in(folder, self._own_folder) or not _is_own(folder, (self._node_folder,)):
+            return None
+        base = folder if stem == "__init__" else os.path.join(folder, stem)
+        suffixes = [suffix for _, endings in _LOADERS for suffix in endings]
+        for candidate in (start + suffix for start in (os.path.join(base, "__init__"), base) for suffix in suffixes):
+            own = self._own_path(candidate)
+            if own is not None:
+                return importlib.util.spec_from_file_location(name, own)
+        log_once(f"the version lacks {file}, and imports that of the node, which is no part of its id")
+        return None
+
+    def _own_path(self, path: str) -> str | None:
+        path = os.path.join(os.path.realpath(os.path.dirname(path)), os.path.basename(path))
+        return self._locate(path) if lies_in(path, self._node_folder) else None
+
+
+def _redirect_finders(node_folder: str, run_folder: str) -> bool:
+    """For a process of a version that has its own folder. Returns whether there was a finder to redirect."""
+    def locate(path: str) -> str | None:
+        own = os.path.normpath(os.path.join(run_folder, os.path.relpath(path, node_folder)))
+        return own if os.path.exists(own) else None
+
+    return _EditableModules(node_folder, run_folder, locate).install()
+
+
 def _names_a_source(source: bytes) -> bool:
     """Whether the code has a string that ends in .py, other than in a comment or a docstring."""
     if b'.py"' not in source and b".py'" not in source:
@@ -182,11 +288,15 @@ def _pin_sources(version: dict[str, Any], files: OwnFiles, folder: str, max_chan
     setattr(importlib.machinery.SourceFileLoader, "get_code", get_code)
 
 
-def _pass_to_children(version: dict[str, Any], started: float) -> None:
-    """The node has put child_site.py into that folder."""
+def _pass_to_children(variable: str, values: list[Any]) -> None:
+    """The node has put child_site.py into that folder, which reads the variable."""
     site = os.path.join(os.path.dirname(os.path.dirname(__file__)), "site")
     os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, (site, os.environ.get("PYTHONPATH"))))
-    os.environ["TROUPE_PINS"] = json.dumps([version["root"], version["copies"], os.getcwd(), started])
+    os.environ[variable] = json.dumps(values)
+
+
+def redirect_child(text: str) -> None:
+    _redirect_finders(*json.loads(text))
 
 
 def pin_child(text: str) -> None:
@@ -246,6 +356,8 @@ def pin(file: str, arguments: Sequence[str]) -> list[str]:
         print(reason, file=sys.stderr)
     if version["node_folder"]:  # This process runs in another one.
         _leave_folder(version["node_folder"])
+        if _redirect_finders(version["node_folder"], os.getcwd()):
+            _pass_to_children("TROUPE_FOLDERS", [version["node_folder"], os.getcwd()])
         return list(arguments)
     has_first_data = bool(version["data_locks"])
     changed = _first_changed(version["code"] if has_first_data else {**version["code"], **version["data"]})
@@ -254,8 +366,10 @@ def pin(file: str, arguments: Sequence[str]) -> list[str]:
     files = OwnFiles(version["places"])
     if version["is_sealed"]:
         _prefer_own_modules(version["root"], files)
+    if version["is_folder"] and version["places"]:
+        _EditableModules(os.getcwd(), version["root"], files.find).install()
     _pin_sources(version, files, os.getcwd())
-    _pass_to_children(version, os.path.getmtime(file))
+    _pass_to_children("TROUPE_PINS", [version["root"], version["copies"], os.getcwd(), os.path.getmtime(file)])
     if has_first_data:
         return [*arguments[:-1], "model=" + _path_of_first_data(arguments[-1].partition("=")[2], version, files)]
     return list(arguments)
