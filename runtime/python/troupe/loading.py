@@ -82,15 +82,13 @@ def find(target: Any, keywords: dict[str, str]) -> Found:
     source, _, name = target.rpartition(":")
     if not source or not name:
         raise LoadError("name a class or a function, as in model.py:Scorer or package.module:score")
-    found: Any = _import_file(source) if source.endswith(".py") else importlib.import_module(source)
-    owner, steps = source, _setup_steps(found)
-    for part in name.split("."):
-        if not hasattr(found, part):
-            raise LoadError(f"{owner} has no {part}; it defines {_members(found) or 'no class and no function'}")
-        found, owner = getattr(found, part), part
-        if isinstance(found, type):
-            found, keywords = _construct(found, name.rpartition(".")[2], keywords), {}
-    return Found(name, found, keywords, steps + _setup_steps(found))
+    try:
+        return _find_member(source, name, keywords)
+    except ImportError as error:
+        advice = _advice_on_relative_import(error, source, name)
+        if advice is None:
+            raise
+        raise LoadError(f"{describe(error)}; {advice}") from error
 
 
 def adapt(target: Found, is_typed: bool, is_concurrent: bool) -> Handler:
@@ -143,6 +141,18 @@ def is_own_code(path: str) -> bool:
     return os.path.isabs(path) and not any(part in path for part in installed)
 
 
+def _find_member(source: str, name: str, keywords: dict[str, str]) -> Found:
+    found: Any = _import_file(source) if source.endswith(".py") else importlib.import_module(source)
+    owner, steps = source, _setup_steps(found)
+    for part in name.split("."):
+        if not hasattr(found, part):
+            raise LoadError(f"{owner} has no {part}; it defines {_members(found) or 'no class and no function'}")
+        found, owner = getattr(found, part), part
+        if isinstance(found, type):
+            found, keywords = _construct(found, name.rpartition(".")[2], keywords), {}
+    return Found(name, found, keywords, steps + _setup_steps(found))
+
+
 def _construct(kind: type, method: str, keywords: dict[str, str]) -> Any:
     if _setup_names(kind.__mro__) or any(_may_be_async(getattr(kind, name, None)) for name in (method, "__call__", "batch")):
         from .event_loop import construct
@@ -186,6 +196,25 @@ def _import_file(path: str) -> ModuleType:
     module = sys.modules[name] = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(module)
     return module
+
+
+def _advice_on_relative_import(error: ImportError, source: str, name: str) -> str | None:
+    """A file runs without a package. `None` means that the error has another cause."""
+    path = os.path.abspath(source)
+    last_frame = list(traceback.walk_tb(error.__traceback__))[-1][0]
+    if "no known parent package" not in str(error) or last_frame.f_code.co_filename != path:  # Python has no type for it.
+        return None
+    stem, folder = path[:-len(".py")], os.getcwd()
+    parts = os.path.relpath(stem, folder).split(os.sep)
+    if len(parts) < 2 or not all(part.isidentifier() for part in parts):
+        folder = os.path.dirname(os.path.dirname(stem))
+        while os.path.isfile(os.path.join(folder, "__init__.py")) and folder != os.sep:
+            folder = os.path.dirname(folder)
+        parts = os.path.relpath(stem, folder).split(os.sep)
+    if not all(part.isidentifier() for part in parts):
+        return "import its neighbours without the dot"
+    start = "" if folder == os.getcwd() else f"start in {folder}, and "
+    return f"{start}name it as a module: {'.'.join(parts).removesuffix('.__init__')}:{name}"
 
 
 def _is(test: Callable[[Any], bool], function: Any) -> bool:

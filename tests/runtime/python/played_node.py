@@ -72,11 +72,14 @@ class Body:
 
 
 class PlayedNode(contextlib.ExitStack):
-    def __init__(self, source, target="model.py:handle", *arguments, flags=0, max_bytes=1 << 24, options=""):
+    def __init__(self, source, target="model.py:handle", *arguments, flags=0, max_bytes=1 << 24, options="", files={}):
         super().__init__()
         folder = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory()))
         (folder / "model.py").write_text(textwrap.dedent(source))
         (folder / "neighbour.py").write_text("FACTOR = 3")
+        for name, content in files.items():
+            (folder / name).parent.mkdir(parents=True, exist_ok=True)
+            (folder / name).write_text(content)
         self.output = folder / "output"
         self.page = self.enter_context(open(folder / "page", "w+b", buffering=0))
         self.page.truncate(16384)

@@ -255,6 +255,19 @@ class Crashes(WorkerTest):
             self.assertRegex(body.text(), f"^{target} cannot be loaded: .*{expected}")
             self.assertEqual((identifier, node.wait()), (0, 1))
 
+    def test_a_file_with_a_relative_import_is_told_its_name_as_a_module(self):
+        files = {"src/service.py": "from .rules import predict", "src/rules.py": "def predict(request): return 1",
+                 "src/late.py": "class Model:\n  def __init__(self): from . import rules", "src/other.py": "import service",
+                 "my-app/shop/__init__.py": "", "my-app/shop/api/__init__.py": "",
+                 "my-app/shop/api/main.py": "from .. import x"}
+        for target, expected in (
+                ("src/service.py:predict", r"relative import .*\(service.py:1\); name it as a module: src.service:predict$"),
+                ("src/late.py:Model", "; name it as a module: src.late:Model$"),
+                ("my-app/shop/api/main.py:f", "; start in /.*/my-app, and name it as a module: shop.api.main:f$"),
+                ("src/other.py:f", r"no known parent package \(service.py:1\)$")):
+            self.assertRegex(self.enterContext(PlayedNode("", target, files=files)).expect(CRASH)[1].text(), expected)
+        self.assertEqual(self.start("", "src.service:predict", files=files).call(0), as_json(1))
+
     def test_an_exit_and_a_lack_of_memory_are_crashes_of_their_request(self):
         for code, expected in ("sys.exit(3)", "SystemExit: 3"), ("fail(MemoryError())", "MemoryError (model.py:4)"):
             node = self.start(EVALUATOR)
