@@ -2,6 +2,8 @@
 from __future__ import annotations
 
 import contextvars
+import functools
+import importlib
 import itertools
 import os
 import struct
@@ -17,6 +19,7 @@ from .spans import RANDOM, SAMPLED, Span, Trace
 # The offsets in the context of a frame, which begins with the deadline.
 _REQUEST_ID, _TRACE, _PRIORITY, TEXTS = 8, 16, 45, 46
 _call_ids = itertools.count(1)
+OPEN_TELEMETRY_SDK = "opentelemetry.sdk.trace"  # Many libraries import only the API, which records nothing.
 
 
 class Running:
@@ -249,3 +252,18 @@ def read_error(body: bytes) -> Error:
 def _require_handler_thread(channel: Channel) -> None:
     if threading.get_ident() != channel.thread:
         raise RuntimeError("only the thread of the handler may call services; start_call runs several calls at once")
+
+
+def continue_in_open_telemetry() -> Callable[[], None] | None:
+    """Makes the span of the running request the parent of those that the SDK starts. Returns what undoes that.
+
+    Call it only if OPEN_TELEMETRY_SDK is in `sys.modules`. A trace that is not sampled is left out, since the SDK's default
+    sampler would then drop spans which the handler exports on its own account.
+    """
+    request = context()
+    if not request._trace.flags & SAMPLED:
+        return None
+    api = importlib.import_module("opentelemetry.context")
+    # The global propagator may be set to other headers than those of the W3C.
+    propagator = importlib.import_module("opentelemetry.trace.propagation.tracecontext").TraceContextTextMapPropagator()
+    return functools.partial(api.detach, api.attach(propagator.extract(request.trace_headers(), api.get_current())))

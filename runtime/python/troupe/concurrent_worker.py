@@ -4,10 +4,11 @@ from __future__ import annotations
 import asyncio
 import contextvars
 import functools
+import sys
 from typing import Any, Callable
 
 from .answers import decode_request, failure, require_caller, response
-from .calls import Context, running, task_context
+from .calls import OPEN_TELEMETRY_SDK, Context, continue_in_open_telemetry, running, task_context
 from .channel import BEGUN, REQUEST, RUNNING, TURNS, U64, Channel
 from .errors import Error
 from .event_loop import watch
@@ -97,6 +98,8 @@ class ConcurrentWorker:
         try:
             require_caller(self._channel, identifier, body)
             value, has_tensors = decode_request(body)
+            if OPEN_TELEMETRY_SDK in sys.modules:
+                continue_in_open_telemetry()  # It ends with the context variables of this task.
             return response(self._channel, identifier, await self._function(value), has_tensors)
         except asyncio.CancelledError as error:
             return failure(identifier, self._interruptions.get(identifier, error))

@@ -15,7 +15,7 @@ from typing import Any, Callable, NamedTuple, Sequence
 
 from . import payload
 from .answers import HIDDEN, decode_request, failure, require_caller, response
-from .calls import running
+from .calls import OPEN_TELEMETRY_SDK, continue_in_open_telemetry, running
 from .channel import BATCH, BEGUN, CRASH, HELLO, REQUEST, RUNNING, TURNS, U32, VERSION, Channel, Closed, frame, sized, text
 from .errors import Error
 from .loading import Handler, LoadError, describe, load
@@ -99,9 +99,15 @@ class Worker:
 
     def _call(self, function: Callable[[Any], Any], argument: Any) -> Any:
         """The function is called while no loop runs, since a plain wrapper of an `async def` may use `asyncio.run`."""
-        result = function(argument)
-        if not isinstance(result, self._awaitable_type):
-            return result
+        detach = continue_in_open_telemetry() if OPEN_TELEMETRY_SDK in sys.modules else None
+        try:
+            result = function(argument)
+            return self._await(result) if isinstance(result, self._awaitable_type) else result
+        finally:
+            if detach is not None:
+                detach()
+
+    def _await(self, result: Awaitable[Any]) -> Any:
         if self._loop is None:
             from .event_loop import event_loop
             self._loop = self._handler.loop or event_loop()

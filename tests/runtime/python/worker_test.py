@@ -29,6 +29,15 @@ DOUBLER = """
 """
 
 
+# Debian has no OpenTelemetry for Python. This stands for the calls of its API that the worker makes.
+OPEN_TELEMETRY = {
+    "opentelemetry/context.py": "import contextvars\n_current = contextvars.ContextVar('current', default={'baggage': 1})\n"
+                                "get_current, attach, detach = _current.get, _current.set, _current.reset",
+    "opentelemetry/trace/propagation/tracecontext.py":
+        "class TraceContextTextMapPropagator:\n  def extract(self, carrier, context): return {**context, **carrier}",
+    "opentelemetry/sdk/trace.py": "from opentelemetry.context import get_current"}
+
+
 class WorkerTest(TestCase):
     def start(self, *arguments, **settings):
         node = self.enterContext(PlayedNode(*arguments, **settings))
@@ -198,6 +207,33 @@ class Surroundings(WorkerTest):
         self.assertEqual(node.call("os.waitpid(child, 0)[1] if (child := os.fork()) else logging.error('from the child')"),
                          as_json(0))
         self.assertEqual((node.call("2"), node.logs, node.output.read_text()), (as_json(2), [], "from the child\n"))
+
+
+class OpenTelemetry(WorkerTest):
+    def parent(self, span):
+        return {"baggage": 1, "traceparent": f"00-{5:016x}{6:016x}-{span:016x}-01", "tracestate": "a=b"}
+
+    def test_each_form_of_handler_continues_a_sampled_trace_and_passes_it_to_no_later_request(self):
+        for source, options in (("def handle(x): return [get_current()]", ""), ("def handle(x): yield get_current()", ""),
+                                ("@troupe.batched\ndef handle(x): return [[get_current()]]", ""),
+                                ("async def handle(x): return [get_current()]", ""),
+                                ("async def handle(x): return await asyncio.sleep(0.01) or [get_current()]", "concurrent"),
+                                ("async def handle(x): yield get_current()", "")):
+            node = self.start("import asyncio, troupe\nfrom opentelemetry.sdk.trace import get_current\n" + source,
+                              options=options, files=OPEN_TELEMETRY)
+            node.send(request(1, 0, span=1, flags=3), request(2, 0, span=2, flags=3), request(3, 0, flags=5))
+            self.assertEqual(node.answers(3), {1: as_json([self.parent(1)]), 2: as_json([self.parent(2)]),
+                                               3: as_json([{"baggage": 1}])}, source)
+
+    def test_nothing_is_imported_or_attached_until_the_handler_has_imported_the_sdk(self):
+        node = self.start(EVALUATOR, files=OPEN_TELEMETRY)
+        current = "__import__('opentelemetry.%s').context.get_current()"
+        for code, expected in (("'opentelemetry' in sys.modules", as_json(False)),
+                               *[(current % name, as_json({"baggage": 1})) for name in ("context", "context", "sdk.trace")],
+                               (current % "context", as_json(self.parent(9))), ("1 / 0", "internal: ZeroDivisionError")):
+            node.send(request(1, code, flags=3))
+            self.assertEqual(node.answers(1)[1][:len(expected)], expected, code)
+        self.assertEqual(node.call(current % "context"), as_json({"baggage": 1}))
 
 
 class Batches(WorkerTest):
