@@ -54,6 +54,16 @@ test('each alert of the runtime has a test of its own and a remedy', () => {
   }
 });
 
+// `./dev check monitoring` runs their queries. Some metrics have no series in a healthy node, so it would miss a wrong name.
+test('rules and dashboards read only documented metrics', () => {
+  const documented = readText(source('docs/reference/metrics.md'));
+  for (const file of ['alerts/runtime.yaml', ...['services', 'versions', 'cluster', 'caf'].map(name => `grafana/${name}.json`)]) {
+    for (const name of readText(source(`config/${file}`)).match(/(?<!name: )\btroupe_\w+/g)) {
+      assert.ok(documented.includes(`| \`${name.replace(/_(bucket|count)$/, '')}\` |`), `${file}: ${name}`);
+    }
+  }
+});
+
 test('systemd accepts the unit and rates its exposure at 2.0 at most', context => {
   const unit = path.join(temporaryFolder(), 'troupe.service');
   fs.writeFileSync(unit, readText(source('config/systemd/troupe.service')).replaceAll('/usr/bin/troupe', program), { mode: 0o644 });
