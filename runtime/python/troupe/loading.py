@@ -8,7 +8,6 @@ import inspect
 import os
 import sys
 import traceback
-from collections.abc import AsyncGenerator
 from types import ModuleType
 from typing import Any, Callable, NamedTuple, Sequence, TypeVar
 
@@ -242,7 +241,7 @@ def _undecorated(function: Any) -> Any:
 
 def _may_be_async(function: Any) -> bool:
     """Only its result shows whether a plain wrapper passes the coroutine on, or has run it."""
-    return _is_async(_undecorated(function))
+    return _is_async(function) or _is(inspect.iscoroutinefunction, _undecorated(function))
 
 
 def _has_typed_mark(function: Any) -> bool:
@@ -252,8 +251,7 @@ def _has_typed_mark(function: Any) -> bool:
 def _wrap(single: Any, batch: Any, keywords: dict[str, str], is_typed: bool, is_concurrent: bool, loop: Any) -> Handler:
     """A plain function stays as it is, so it pays for nothing of this."""
     is_async_stream = _is(inspect.isasyncgenfunction, single)
-    is_plain_stream = _is(inspect.isgeneratorfunction, single)
-    streams = is_plain_stream or _is(inspect.isasyncgenfunction, _undecorated(single))
+    streams = is_async_stream or _is(inspect.isgeneratorfunction, single)
     is_concurrent = is_concurrent or is_async_stream
     run_single = run_batch = convert_member = None
     schemas: dict[str, Any] = {}
@@ -266,14 +264,10 @@ def _wrap(single: Any, batch: Any, keywords: dict[str, str], is_typed: bool, is_
         convert_member, schemas = read_annotations(single, batch, streams)
         run_single = None if run_single is None else _chain(convert_member, run_single)
     if streams:
-        run_single = _chain(run_single, send_all if is_plain_stream else _send_if_async_stream)
+        run_single = _chain(run_single, send_all_async if is_async_stream else send_all)
     if is_concurrent and not _is_async(single):
         run_single = _chain(run_single, _awaited)
     return Handler(run_single, run_batch, convert_member, schemas, streams, is_concurrent, loop, False)
-
-
-def _send_if_async_stream(result: Any) -> Any:
-    return send_all_async(result) if isinstance(result, AsyncGenerator) else result
 
 
 async def _awaited(result: Any) -> Any:

@@ -240,7 +240,7 @@ class Served:
         answer = channel.answers[1]
         if isinstance(answer, Reply):
             value = replies.value_of(answer)
-            yield from [] if self._handler.streams and value is None else [value]
+            yield from [] if self._handler.streams else [value]
         elif not (channel.cancelled and answer.code == "cancelled"):
             raise answer
 

@@ -369,23 +369,11 @@ class Workers(TestCase):
         frames = {kind: body for kind, _, body in (node.read(), node.read())}
         self.assertEqual((frames[RESPONSE].sized(), frames[CALL].text()), (as_json(True), "later"))
 
-    def test_an_async_generator_behind_a_plain_decorator_is_a_stream(self):
-        source = DECORATED % ("function(*arguments)", "@decorate\nasync def handle(count: int):\n"
-                                                      "  for n in range(count): yield await asyncio.sleep(0, n)")
-        for options, flags in ("", 2), ("concurrent", 6):
-            node = self.start(source, flags, options=options)
-            self.assertEqual([node.call(2), node.call(None)], [as_json([0, 1]), as_json("refused")])
-            node.send(request(2, 3, credit=1))
-            self.assertEqual(node.expect(CHUNK)[1].sized(), as_json(0))
-            node.send(frame(CANCEL, 2))
-            self.assertRegex(node.answers(1)[2], "^cancelled")
-        self.assertEqual(self.start(source, 2, options="typed").call(1), as_json([0]))
-
     def test_a_plain_decorator_may_run_the_async_handler_itself(self):
         closing = ("[asyncio.get_event_loop().run_until_complete(function(*arguments)), asyncio.get_event_loop().close(), "
                    "asyncio.set_event_loop(asyncio.new_event_loop())][0]")
         for result, body, flags in (("asyncio.run(function(*arguments))", "return [x]", 0), (closing, "return [x]", 0),
-                                    ("asyncio.run(collect(function(*arguments)))", "yield x", 2)):
+                                    ("asyncio.run(collect(function(*arguments)))", "yield x", 0)):
             node = self.start(DECORATED % (result, f"@decorate\nasync def handle(x): {body}"), flags)
             self.assertEqual([node.call(1), node.call(2)], [as_json([1]), as_json([2])])
 
