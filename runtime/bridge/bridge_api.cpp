@@ -85,6 +85,7 @@ caf_bridge::caf_bridge(const bridge_options& options) {
       std::make_unique<parts>(options, bridge::connection_settings(options, "bridge_options::"));
 }
 
+// NOLINTNEXTLINE(bugprone-exception-escape): only if memory runs out
 caf_bridge::~caf_bridge() {
   parts_->waiting.drain(std::chrono::steady_clock::now() +
                         parts_->basp->connections().settings().timeout);

@@ -63,12 +63,22 @@ result<std::string> service_to_watch(const invocation& call) {
                open.empty() ? "no rollout runs" : concat({"name one of ", join(open, ", ")})};
 }
 
-exit_code watch(invocation& call, console& io) {
-  const std::string limit_text = call.value("--timeout");
-  const std::optional<duration> limit = parse_duration(limit_text);
-  if (call.has("--timeout") && limit <= duration{0})
+time_point end_of_watch(const invocation& call) {
+  if (!call.has("--timeout")) return time_point::max();
+  const duration limit = parse_duration(call.value("--timeout")).value_or(duration{0});
+  if (limit <= duration{0})
     call.reject("--timeout: expected a time above 0 with its unit, such as 90s or 10m");
-  const auto start = std::chrono::steady_clock::now();
+  return detail::deadline_after(std::chrono::steady_clock::now(), limit);
+}
+
+exit_code outcome_of(const json& rollout) {
+  const bool is_promoted = phase_of(rollout) == "promoted" && rollout.at("kind") != "rollback";
+  const bool has_passed = phase_of(rollout) == "ended" && rollout.value("has_passed", false);
+  return is_promoted || has_passed ? exit_code::done : exit_code::some_rejected;
+}
+
+exit_code watch(invocation& call, console& io) {
+  const time_point end = end_of_watch(call);
   const std::string service = value_or_throw(service_to_watch(call));
   std::string printed;
   for (int pause_ms = 0;; pause_ms = 1000) {
@@ -78,14 +88,10 @@ exit_code watch(invocation& call, console& io) {
     if (const std::string problem = problem_in(overview); !problem.empty()) line += "; " + problem;
     if (call.as_json()) line = overview.dump(-1, ' ', true);
     if (std::exchange(printed, line) != line) io.out << line << '\n' << std::flush;
-    if (!is_over(rollout) && limit && std::chrono::steady_clock::now() - start >= *limit) {
-      throw_if({errc::deadline_exceeded,
-                concat({"the rollout has not ended within ", limit_text, ", and goes on"})});
-    }
-    if (!is_over(rollout)) continue;
-    const bool is_promoted = phase_of(rollout) == "promoted" && rollout.at("kind") != "rollback";
-    const bool has_passed = phase_of(rollout) == "ended" && rollout.value("has_passed", false);
-    return is_promoted || has_passed ? exit_code::done : exit_code::some_rejected;
+    if (is_over(rollout)) return outcome_of(rollout);
+    if (std::chrono::steady_clock::now() < end) continue;
+    throw_if({errc::deadline_exceeded, concat({"the rollout has not ended within ",
+                                               call.value("--timeout"), ", and goes on"})});
   }
 }
 
