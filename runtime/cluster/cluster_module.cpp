@@ -172,6 +172,16 @@ std::function<duration()> system_clock_of(
   };
 }
 
+// A program that loads CAF's middleman itself has a cluster of one, also with `when_unconfigured::alone`.
+bool runs_actors(const module_context& node) {
+  const auto is_caf_module = [](const module_declaration* module) {
+    return module->is_built_in && module->name == "caf";
+  };
+  const caf::actor_system& system = node.actors.system();
+  return cluster_thread::is_in(system) || node.runtime->tree.surroundings().links ||
+         (system.has_middleman() && std::ranges::none_of(node.declarations(), is_caf_module));
+}
+
 }  // namespace
 
 // The factory of stored keys may keep the hub, as that of a topic does.
@@ -187,8 +197,7 @@ cluster_module::~cluster_module() {
 cluster_module::cluster_module(const module_context& node)
     : cluster_handle(*this),
       parts_(node.runtime->parts),
-      is_enabled_(cluster_thread::is_in(node.actors.system()) ||
-                  node.runtime->tree.surroundings().links),
+      is_enabled_(runs_actors(node)),
       hub_(std::make_shared<cluster_hub>(parts_, detail::make_threaded_host(*node.runtime),
                                          node.find<durable_store>())) {
   hub_->system_clock_offset = system_clock_of(hub_->host, node.runtime->tree.surroundings().store);

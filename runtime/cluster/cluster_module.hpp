@@ -12,7 +12,7 @@ class listening_socket;
 class store_monitor;
 
 /// Makes a node a member of a cluster. Its actors are the group "services/cluster".
-/// In a node without a `cluster_thread` it starts nothing, and only reports that.
+/// In a node that is `alone` it starts nothing, and only reports that.
 class cluster_module final : public node_module,
                              public cluster_handle,
                              public detail::background_worker {

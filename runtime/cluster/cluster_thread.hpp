@@ -1,6 +1,7 @@
 #pragma once
 
 #include <caf/actor_system.hpp>
+#include <caf/io/middleman.hpp>
 #include <caf/io/network/default_multiplexer.hpp>
 
 #include <thread>
@@ -19,7 +20,9 @@ class cluster_thread final : public caf::actor_system::module {
   [[nodiscard]] static bool is_in(const caf::actor_system& system) noexcept {
     return system.has_network_manager();
   }
+  /// That of the middleman if the system has no such thread.
   [[nodiscard]] static caf::io::network::multiplexer& loop_of(caf::actor_system& system) {
+    if (!is_in(system)) return system.middleman().backend();
     return static_cast<cluster_thread*>(static_cast<void*>(&system.network_manager()))->loop_;
   }
 

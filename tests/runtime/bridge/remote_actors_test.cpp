@@ -305,6 +305,23 @@ TEST_F(a_group, whose_peer_publishes_no_groups_is_named_in_the_health) {
       eventually([&] { return contains(problem_of("caf/news@hub"), "publish_local_groups"); }));
 }
 
+TEST_F(joined_nodes, stay_alone_with_the_module_but_not_with_a_middleman_of_the_program) {
+  struct own_module : node_module {
+    explicit own_module(const module_context& /*node*/) {}
+  };
+  auto own = define_module<own_module>("io");
+  own.declaration().extend_system = [](const options& /*all*/, caf::actor_system_config& system) {
+    system.load<caf::io::middleman>();
+  };
+  const auto call_with = [&](const module_definition& module) {
+    cluster_node member(settings, {module, cluster_module(when_unconfigured::alone)});
+    member.add_function("next", [](const int& value) { return value + 1; });
+    return *member.service<int, int>("next").call(1, patience);
+  };
+  EXPECT_EQ(call_with(own), 2);
+  EXPECT_THROW(call_with(caf_module()), std::exception);
+}
+
 TEST_F(joined_nodes, keep_the_cluster_running_while_the_thread_of_basp_is_held) {
   cluster_node member(settings, {caf_module()});
   std::promise<void> gate;
