@@ -17,6 +17,14 @@ troupe_library(troupe_tables
           tables/series.cpp
   LIBRARIES troupe_messages)
 
+# Names in one Unicode form. libunistring comes with libcurl, and is linked by its file, so no package of headers is needed.
+find_library(TROUPE_LIBRARY_unistring NAMES libunistring.so.5 libunistring.so.2)
+set(unistring_file libunistring.so.2)
+if(TROUPE_LIBRARY_unistring)
+  cmake_path(GET TROUPE_LIBRARY_unistring FILENAME unistring_file)
+endif()
+troupe_library(troupe_unicode SOURCES unicode.cpp LIBRARIES troupe_messages -l:${unistring_file})
+
 # The plain values of protocol discovery.
 troupe_library(troupe_discovery_messages
   SOURCES discovery/work.cpp discovery/traffic.cpp discovery/format.cpp discovery/findings.cpp discovery/request.cpp
