@@ -4,6 +4,7 @@
 
 #include "actors/apps/discovery/pipeline/grammar/grammar.hpp"
 #include "actors/apps/discovery/pipeline/questions/hint_text.hpp"
+#include "messages/unicode.hpp"
 #include "runtime/apps/discovery/cli/commands.hpp"
 #include "runtime/apps/discovery/cli/hints.hpp"
 #include "runtime/apps/discovery/cli/report/field_text.hpp"
@@ -64,7 +65,7 @@ traffic_group_ptr group_named(const std::vector<traffic_group_ptr>& groups,
   if (name.empty()) return default_group(groups);
   traffic_group_ptr named;
   for (const traffic_group_ptr& group : groups) {
-    if (group->messages.empty() || !equal_ignoring_case(name, group->name)) continue;
+    if (group->messages.empty() || !is_same_name(name, group->name)) continue;
     if (!named || name == group->name) named = group;  // Topics may differ in case only.
   }
   return named;
