@@ -4,7 +4,7 @@ troupe_library(troupe_messages
   SOURCES ids.cpp error.cpp failure_rules.cpp objective.cpp breaker_state.cpp hex.cpp number_text.cpp rng.cpp text.cpp
           json_limits.cpp clean_text.cpp output_file.cpp)
 
-troupe_library(troupe_spans SOURCES span.cpp LIBRARIES troupe_messages)
+troupe_library(troupe_spans SOURCES span.cpp failure_text.cpp LIBRARIES troupe_messages)
 
 # Base64, percent-encoding, deflate and the tokens of JSON. Their headers are not installed.
 troupe_library(troupe_codecs SOURCES codecs/base64.cpp codecs/deflate.cpp codecs/json_scanner.cpp codecs/percent.cpp
@@ -14,7 +14,7 @@ troupe_library(troupe_codecs SOURCES codecs/base64.cpp codecs/deflate.cpp codecs
 # The reader of the tables and small files that people save.
 troupe_library(troupe_tables
   SOURCES tables/saved_text.cpp tables/numbers.cpp tables/written_time.cpp tables/times.cpp tables/table.cpp
-          tables/series.cpp
+          tables/series.cpp tables/record_notation.cpp
   LIBRARIES troupe_messages)
 
 # Names in one Unicode form. libunistring comes with libcurl, and is linked by its file, so no package of headers is needed.

@@ -9,6 +9,8 @@
 #include <algorithm>
 #include <tuple>
 
+#include "messages/unicode.hpp"
+
 namespace troupe::learning {
 namespace {
 
@@ -41,8 +43,10 @@ std::string_view to_string(verdict value) noexcept {
 }
 
 void normalize(finding& item) {
-  for (std::string* name : {&item.origin, &item.rule, &item.category, &item.source, &item.target})
+  for (std::string* name : {&item.origin, &item.rule, &item.category, &item.source, &item.target}) {
+    *name = composed(*name);
     normalize_text(*name, max_name_bytes);
+  }
   for (std::string* text : {&item.summary, &item.location, &item.identity, &item.help})
     normalize_text(*text, max_text_bytes);
 }

@@ -352,7 +352,8 @@ result<import_report> import_findings(const workspace& team, const import_order&
     for (const auto& cells : *rows) run.receipts.insert(cells[0]);
   }
   result<import_report> report = read_finding_file(
-      order.path, time_not_in_file, [&](finding item) { return run.add(std::move(item)); });
+      order.path, time_not_in_file, [&](finding item) { return run.add(std::move(item)); },
+      order.date_order);
   if (report) run.seal();
   if (error problem = run.commit()) return problem;
   return report;

@@ -53,6 +53,7 @@ struct import_order {
   std::string project;
   bool counts_again = false;
   std::function<void()> after_batch = [] {};
+  std::optional<tables::date_order> date_order = {};
 };
 
 /// A receipt is a hash of all findings up to the end of its batch. So the beginning of a file that an

@@ -34,7 +34,8 @@ std::size_t end_of_item(std::string_view text) {
 }
 
 // Only one item at a time is a tree, which takes many times the memory of its text.
-void read_array(std::string_view text, const record_visitor& visit, const member_visitor& note) {
+void read_array(std::string_view text, std::optional<tables::date_order> order,
+                const record_visitor& visit, const member_visitor& note) {
   // Of an array that breaks off, nothing is kept. This pass builds nothing, and throws then.
   const auto discard = [](int, nlohmann::json::parse_event_t, nlohmann::json&) { return false; };
   nlohmann::json item = nlohmann::json::parse(text, discard);
@@ -43,7 +44,7 @@ void read_array(std::string_view text, const record_visitor& visit, const member
     const std::string_view written = trimmed(text.substr(0, end_of_item(text)));
     if (written.empty()) return;
     item = nlohmann::json::parse(written);
-    read_array_item({item, ""}, number, visit, note);
+    read_array_item({item, "", order}, number, visit, note);
     text = trimmed(text.substr(static_cast<std::size_t>(written.end() - text.begin())));
   }
 }
@@ -72,7 +73,9 @@ nlohmann::json object_of_zeek(const std::vector<std::string>& names, std::string
 
 class finding_stream {
  public:
-  finding_stream(unix_seconds now, const finding_sink& sink) : now_(now), sink_(sink) {}
+  finding_stream(unix_seconds now, const finding_sink& sink,
+                 std::optional<tables::date_order> order)
+      : now_(now), sink_(sink), order_(order) {}
 
   /// Returns whether it takes more.
   bool feed(std::string_view bytes) {
@@ -114,10 +117,10 @@ class finding_stream {
       const member_visitor note = [&](std::string_view name, std::string_view known) {
         note_member(line, name, known);
       };
-      if (text.starts_with('[')) return read_array(text, visit, note);
+      if (text.starts_with('[')) return read_array(text, order_, visit, note);
       const nlohmann::json value =
           is_row ? object_of_zeek(columns_, text) : nlohmann::json::parse(text);
-      read_document({value, ""}, visit, note);
+      read_document({value, "", order_}, visit, note);
     } catch (const nlohmann::json::parse_error& problem) {
       reject_syntax(text, line, problem.byte);
     } catch (const nlohmann::json::out_of_range&) {
@@ -186,6 +189,7 @@ class finding_stream {
 
   unix_seconds now_;
   const finding_sink& sink_;
+  std::optional<tables::date_order> order_;
   json_splitter splitter_{
       [this](std::string_view text, std::uint64_t line) { read_value(text, line); }};
   std::vector<std::string> columns_;  // of a log of Zeek with tabs
@@ -195,11 +199,12 @@ class finding_stream {
 };
 
 result<import_report> read_source(std::unique_ptr<ingest::byte_source> source, unix_seconds now,
-                                  const finding_sink& sink) {
+                                  const finding_sink& sink,
+                                  std::optional<tables::date_order> order) {
   std::unique_ptr<ingest::byte_reader> reader = ingest::unpack(std::move(source)).reader;
   const tables::text_encoding encoding = tables::encoding_of(as_text(reader->peek(256)));
   reader = ingest::as_utf8(std::move(reader), encoding);
-  finding_stream stream(now, sink);
+  finding_stream stream(now, sink, order);
   while (!reader->peek(1).empty() && stream.feed(as_text(reader->buffered())))
     reader->skip(reader->buffered().size());
   if (const std::string& problem = reader->problem(); !problem.empty())
@@ -211,16 +216,18 @@ result<import_report> read_source(std::unique_ptr<ingest::byte_source> source, u
 }  // namespace
 
 result<import_report> read_finding_file(const std::string& path, unix_seconds now,
-                                        const finding_sink& sink) {
+                                        const finding_sink& sink,
+                                        std::optional<tables::date_order> order) {
   result<std::unique_ptr<ingest::byte_source>> source = ingest::open_file(path, {}, {});
-  if (source) return read_source(*std::move(source), now, sink);
+  if (source) return read_source(*std::move(source), now, sink, order);
   // The caller names the file.
   return error{errc::bad_input, source.error().text.substr(ingest::name_of_input(path).size() + 2)};
 }
 
 result<import_report> read_findings(std::string_view bytes, unix_seconds now,
-                                    const finding_sink& sink) {
-  return read_source(ingest::open_memory(as_bytes(bytes)), now, sink);
+                                    const finding_sink& sink,
+                                    std::optional<tables::date_order> order) {
+  return read_source(ingest::open_memory(as_bytes(bytes)), now, sink, order);
 }
 
 }  // namespace troupe::learning

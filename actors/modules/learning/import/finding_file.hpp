@@ -3,6 +3,7 @@
 #include <functional>
 
 #include <troupe/result.hpp>
+#include <troupe/tables/written_time.hpp>
 #include "actors/modules/learning/finding.hpp"
 
 // Reads findings from Troupe's own JSON, Suricata's EVE and SARIF 2.1. Each JSON value says by its
@@ -25,12 +26,15 @@ struct import_report {
 
 /// Reads a file, plain or packed with gzip; "-" is the standard input. Lines are read as a stream, so
 /// their number has no limit. Findings without a time get `now`. It is an error if there are
-/// problems and no readable record. No message names the file.
+/// problems and no readable record. No message names the file. Without `order`, a record with a date such
+/// as 3/5/2024 is rejected.
 [[nodiscard]] result<import_report> read_finding_file(const std::string& path, unix_seconds now,
-                                                      const finding_sink& sink);
+                                                      const finding_sink& sink,
+                                                      std::optional<tables::date_order> order = {});
 
 /// The same for text that is not packed.
 [[nodiscard]] result<import_report> read_findings(std::string_view bytes, unix_seconds now,
-                                                  const finding_sink& sink);
+                                                  const finding_sink& sink,
+                                                  std::optional<tables::date_order> order = {});
 
 }  // namespace troupe::learning

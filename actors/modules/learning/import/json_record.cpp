@@ -5,10 +5,10 @@
 #include <troupe/support/enum_named.hpp>
 #include <troupe/support/text.hpp>
 #include <troupe/tables/saved_text.hpp>
-#include <troupe/tables/written_time.hpp>
 
-#include <charconv>
 #include <cmath>
+
+#include "messages/tables/record_notation.hpp"
 
 namespace troupe::learning {
 namespace {
@@ -18,20 +18,16 @@ constexpr double max_record_time = 4'102'444'800;  // the year 2100
 // Returns NaN for anything that is neither a number nor the text of one.
 double number_in_json(const nlohmann::json& value) {
   if (value.is_number()) return value.get<double>();
-  double number = NAN;
-  if (!value.is_string()) return number;
-  const std::string_view text = trimmed(value.get_ref<const std::string&>());
-  return std::from_chars(text.begin(), text.end(), number).ptr == text.end() ? number : NAN;
+  if (!value.is_string()) return NAN;
+  return tables::record_notation().read_fraction(value.get_ref<const std::string&>()).value_or(NAN);
 }
 
-// Returns NaN for a text that could mean two days.
-double seconds_in_text(std::string_view text) {
-  const auto written = tables::read_written_time(text);
-  if (!written || written->numbers.size() + (written->named_month > 0 ? 1 : 0) < 3) return NAN;
-  const auto day = written->date(tables::date_order::day_first, 0);
-  if (!day || day != written->date(tables::date_order::month_first, 0)) return NAN;
-  return static_cast<double>(std::chrono::sys_seconds(*day).time_since_epoch().count()) +
-         written->clock.value_or(0) - written->zone.value_or(0);
+// As seconds, these are on the first day of 1970, where captures without a clock begin. Zeek and Troupe
+// write such times, but under other names or without quotes.
+bool is_day_number(std::string_view name, bool is_quoted, double number) {
+  const bool may_be_of_spreadsheet =
+      name == "time" || (is_quoted && name != "ts" && !name.ends_with("_ms"));
+  return may_be_of_spreadsheet && number >= 32'874 && number < 58'440;  // 1990 to 2059
 }
 
 // As seconds, 20261201 would be a day in August 1970.
@@ -45,20 +41,20 @@ bool is_compact_date(std::string_view text) {
 json_record json_record::operator[](const std::string& key) const {
   if (!*this) return {};
   const auto member = value_->find(key);
-  return member == value_->end() ? json_record() : json_record(*member, member.key());
+  return member == value_->end() ? json_record() : json_record(*member, member.key(), order_);
 }
 
 json_record json_record::item(std::int64_t index) const {
   const auto position = static_cast<std::size_t>(index);
   if (!is_array() || position >= value_->size()) return {};
-  return {(*value_)[position], name_};
+  return {(*value_)[position], name_, order_};
 }
 
 std::vector<json_record> json_record::items() const {
   std::vector<json_record> all;
   if (!*this) return all;
   if (!value_->is_structured()) reject("a list");
-  for (const nlohmann::json& each : *value_) all.emplace_back(each, name_);
+  for (const nlohmann::json& each : *value_) all.emplace_back(each, name_, order_);
   return all;
 }
 
@@ -88,6 +84,10 @@ std::optional<double> json_record::number(double min, double max) const {
 }
 
 std::int64_t json_record::integer(std::int64_t min, std::int64_t max, std::int64_t fallback) const {
+  const double grouped =
+      is_text() ? tables::record_notation().read_whole(text()).value_or(NAN) : NAN;
+  if (grouped >= static_cast<double>(min) && grouped <= static_cast<double>(max))
+    return static_cast<std::int64_t>(grouped);
   const std::optional<double> parsed = number(static_cast<double>(min), static_cast<double>(max));
   if (parsed && *parsed != std::floor(*parsed)) reject("a whole number");
   return parsed ? static_cast<std::int64_t>(*parsed) : fallback;
@@ -118,12 +118,17 @@ severity json_record::level() const {
 unix_seconds json_record::time() const {
   if (text().empty()) return 0;
   double seconds = number_in_json(*value_);
+  if (is_day_number(name_, is_text(), seconds))
+    seconds = tables::seconds_of_day_number(seconds).value_or(NAN);
   if (name_.ends_with("_ms") || seconds > 100 * max_record_time) seconds /= 1000;
-  if (std::isnan(seconds)) seconds = seconds_in_text(text());
+  tables::record_notation notation({.order = order_});
+  if (std::isnan(seconds)) seconds = notation.read_date(text()).value_or(NAN);
   if (!name_.ends_with("_ms") && !value_->is_number_float() && is_compact_date(text()))
-    seconds = seconds_in_text(text().insert(6, "-").insert(4, "-"));
+    seconds = notation.read_date(text().insert(6, "-").insert(4, "-")).value_or(NAN);
   if (!(seconds >= 0 && seconds < max_record_time))
-    reject("a time such as 2024-03-05T12:00:00Z, or seconds since 1970");
+    reject(
+        "a time such as 2024-03-05T12:00:00Z, or seconds since 1970; --date-order says which day "
+        "3/5/2024 is");
   return static_cast<unix_seconds>(seconds);
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <nlohmann/json.hpp>
+#include <troupe/tables/written_time.hpp>
 
 #include <functional>
 #include <stdexcept>
@@ -19,7 +20,10 @@ struct record_error : std::runtime_error {
 class json_record {
  public:
   json_record() = default;
-  json_record(const nlohmann::json& value, std::string_view name) : value_(&value), name_(name) {}
+  /// `order` holds for the dates in the value and in all of its parts.
+  json_record(const nlohmann::json& value, std::string_view name,
+              std::optional<tables::date_order> order)
+      : value_(&value), name_(name), order_(order) {}
 
   [[nodiscard]] explicit operator bool() const { return value_ != nullptr && !value_->is_null(); }
   [[nodiscard]] bool is_array() const { return *this && value_->is_array(); }
@@ -55,6 +59,7 @@ class json_record {
  private:
   const nlohmann::json* value_ = nullptr;
   std::string_view name_;
+  std::optional<tables::date_order> order_;
 };
 
 /// Gets each record of a document: where it stands, and the function that reads it. That returns

@@ -2,6 +2,7 @@
 #include <unistd.h>
 #include <troupe/support/enum_named.hpp>
 #include <troupe/support/number_text.hpp>
+#include <troupe/tables/times.hpp>
 
 #include "runtime/cli/command_line.hpp"
 #include "runtime/modules/learning/changes.hpp"
@@ -50,6 +51,8 @@ void note_unknown_project(invocation& call, const workspace& team) {
 bool import_one_file(invocation& call, const workspace& team, const std::string& path) {
   const std::string project = call.value("--project");
   import_order order{path, project.empty() ? team.settings.project : project, call.has("--again")};
+  order.date_order =
+      value_or_throw(tables::notation_options::parse("", call.value("--date-order"), "")).order;
   intake_counts counts;
   order.after_batch = [&] { call.progress("findings", counts.added + counts.repeats, 0); };
   const result<import_report> report = import_findings(team, order, counts);
@@ -206,6 +209,7 @@ void add_learning_commands(cli::command_table& program) {
       "  troupe findings import eve.json --project office",
       {argument("files", "FILE", "Plain, gzip, zstd or xz; - is the standard input").repeated(1),
        option("--project", "", "Else learning.project"),
+       option("--date-order", "", "Decides which day 3/5/2024 is").among({"dmy", "mdy", "ymd"}),
        flag("--again", "Also count what was imported before")},
       on_store(import_command));
   add("list", "Show findings, the most important first",

@@ -125,6 +125,31 @@ TEST_F(an_import, loses_only_the_line_that_breaks_off_wherever_it_does) {
   }
 }
 
+TEST_F(an_import, takes_the_dates_and_numbers_of_spreadsheets) {
+  for (const char* time : {"05.03.2024 12:00", "5 Mar 2024 12:00", "45356,5", "1709640000,25"}) {
+    ASSERT_TRUE(read(fmt::format(
+        R"({{"rule": "a", "time": "{}", "confidence": "0,75", "count": "1.400"}})", time)))
+        << time;
+    EXPECT_EQ(found.back().last_seen, noon) << time;
+    EXPECT_EQ(found.back().confidence, 0.75);
+    EXPECT_EQ(found.back().count, 1400);
+  }
+  ASSERT_TRUE(read(R"({"rule": "a", "last_seen": 45356.5})"));  // as of a capture without a clock
+  EXPECT_EQ(found.back().last_seen, 45'356);
+}
+
+TEST_F(an_import, takes_a_date_with_two_readings_only_with_its_order) {
+  const std::string_view text = R"([{"rule": "a", "time": "3/5/2024 12:00"}])";
+  EXPECT_PRED2(contains, read(text).error().text, "--date-order");
+  ASSERT_TRUE(read_findings(text, 77, keep, tables::date_order::month_first));
+  EXPECT_EQ(found.at(0).last_seen, noon);
+}
+
+TEST_F(an_import, gives_a_rule_one_name_in_both_forms_of_unicode) {
+  ASSERT_TRUE(read(R"([{"rule": "caf\u00e9"}, {"rule": "cafe\u0301"}])"));
+  EXPECT_EQ(found.at(0).rule, found.at(1).rule);
+}
+
 TEST_F(an_import, names_what_is_wrong) {
   const auto expect = [&](std::string_view text, const char* message) {
     EXPECT_PRED2(contains, read(text).error().text, message);
