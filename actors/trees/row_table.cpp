@@ -12,6 +12,8 @@
 #include <stdexcept>
 #include <utility>
 
+#include "messages/unicode.hpp"
+
 namespace troupe::trees {
 namespace {
 
@@ -22,7 +24,7 @@ constexpr std::size_t sampled_rows = 200;
 
 // LightGBM writes underscores for the spaces in a name.
 std::string heading_key(std::string_view heading) {
-  std::string key(trimmed(tables::with_ascii_forms(heading)));
+  std::string key(trimmed(tables::with_ascii_forms(composed(heading))));
   std::ranges::replace(key, ' ', '_');
   return key;
 }

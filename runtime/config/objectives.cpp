@@ -267,7 +267,9 @@ std::optional<std::string> objective_drafts::set(std::string_view key, const std
   if (entry == drafts_.end()) {
     // This limit is far above max_objectives, which only counts enabled objectives: a later source
     // may disable some.
-    if (drafts_.size() >= 8 * max_objectives) return "too many objectives to read";
+    if (drafts_.size() >= 8 * max_objectives)
+      return concat({"at most ", std::to_string(8 * max_objectives),
+                     " objectives are read, also of those that are not enabled"});
     entry = drafts_.insert(drafts_.end(), {std::string(name), {}});
   }
   auto found = std::ranges::find(entry->values, field, &value::field);

@@ -9,5 +9,5 @@ troupe_embed(troupe_anomalies troupe::anomalies::page_files page/past.html page/
 troupe_library(troupe_anomaly_files
   SOURCES files/number_table.cpp files/range_query.cpp cli/replay_report.cpp files/saved_series.cpp files/saved_table.cpp
           files/table_shape.cpp files/missing_points.cpp
-  LIBRARIES troupe_core_anomalies troupe_tables troupe_report spdlog::spdlog nlohmann_json::nlohmann_json)
+  LIBRARIES troupe_core_anomalies troupe_tables troupe_unicode troupe_report spdlog::spdlog nlohmann_json::nlohmann_json)
 add_subdirectory(cli)

@@ -10,6 +10,8 @@
 #include <map>
 #include <numeric>
 
+#include "messages/unicode.hpp"
+
 namespace troupe::anomalies {
 namespace {
 
@@ -142,7 +144,9 @@ bool names_series(const table_column& column) {
 
 result<std::size_t> column_named(const tables::table& cells, const std::string& name,
                                  std::string_view option) {
-  const auto found = std::ranges::find(cells.columns, name, &table_column::heading);
+  const auto found =
+      std::ranges::find(cells.columns, composed(name),
+                        [](const table_column& column) { return composed(column.heading); });
   const std::size_t index = found != cells.columns.end()
                                 ? static_cast<std::size_t>(found - cells.columns.begin())
                                 : parse_number<std::size_t>(name).value_or(0) - 1;
