@@ -61,9 +61,7 @@ log_round round_of_lines(const time_zone& zone, const traffic_piece& piece) {
   return gather_round([&](const sensed_sink& take, stream_counts& losses) {
     flow_lines log(zone);
     for (std::string_view rest = piece.bytes; !rest.empty();) {
-      const std::string_view line = rest.substr(0, rest.find('\n'));
-      rest.remove_prefix(std::min(rest.size(), line.size() + 1));
-      const result<flow_log::line_kind> kind = log.read(line, take);
+      const result<flow_log::line_kind> kind = log.read(take_flow_line(rest), take);
       if (kind && *kind == flow_log::line_kind::other_event) ++losses[stream_loss::other_event];
       if (kind) continue;
       ++losses[stream_loss::unreadable];

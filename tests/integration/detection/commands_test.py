@@ -91,8 +91,12 @@ class Commands(unittest.TestCase):
     def test_a_log_in_another_form_is_rejected_with_the_remedy(self):
         rows = probes(0, "10.0.0.1")
         array = json.dumps([dict(zip(NAMES, row)) for row in rows], indent=1).encode()
-        for text, remedy in (log(*rows), "#fields"), (array, "jq -c"), (log(NAMES, *rows).replace(b"\n", b"\r"), "CR alone"):
+        for text, remedy in (log(*rows), "#fields"), (array, "jq -c"):
             self.assertIn(remedy, troupe("detect", self.save("log", text), code=3).stderr)
+
+    def test_a_log_may_end_its_lines_with_cr_alone(self):
+        text = log(NAMES, *probes(0, "10.0.0.1")).replace(b"\n", b"\r")
+        self.assertEqual(len(alerts(self.save("log", text))), 1)
 
     def test_two_sensors_that_are_hours_apart_raise_one_alert_for_each_scan(self):
         rows = [row for pair in zip(probes(0, "10.0.0.1"), probes(2, "10.0.0.3")) for row in pair]

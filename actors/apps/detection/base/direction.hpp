@@ -19,6 +19,10 @@ inline constexpr traffic_time max_traffic_time{std::int64_t{1} << 62};
   return key.transport == ip_icmp || key.transport == ip_icmp6;
 }
 
+[[nodiscard]] inline bool is_echo_request(const flow_key& key) {
+  return is_icmp_flow(key) && key.source_port == (key.transport == ip_icmp ? 8 : 128);
+}
+
 [[nodiscard]] inline flow_key opposite_of(const flow_key& key) {
   return {key.target, key.source, key.target_port, key.source_port, key.transport};
 }

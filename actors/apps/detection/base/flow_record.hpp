@@ -116,6 +116,10 @@ struct flow_record {
   fact_set facts = {};  // those that its reader has found in the content
   std::uint64_t certificate =
       0;  // a hash of the name by which another record tells of it; 0 means none
+  // Whether a sensor has seen the beginning of the payload. If not, an empty `protocol` says nothing.
+  bool is_inspected = true;
+  // Echo replies that differ in size from their requests. It is missing unless packets were paired.
+  float odd_echoes = missing;
 };
 
 using record_sink = std::function<void(flow_record&&)>;

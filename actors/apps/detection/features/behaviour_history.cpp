@@ -31,8 +31,12 @@ bool is_directory(const flow_key& key) {
          (key.target_port == 389 || key.target_port == 636 || key.target_port == 445);
 }
 
-bool is_echo_request(const flow_key& key) {
-  return is_icmp_flow(key) && key.source_port == (key.transport == ip_icmp ? 8 : 128);
+// Without pairs of packets, the mean sizes tell, as long as nearly all requests got a reply.
+float odd_echoes_by_means(const flow_record& record, const feature_row& row) {
+  const float difference =
+      std::abs(row[feature::sent_packet_bytes] - row[feature::received_packet_bytes]);
+  const bool is_odd = record.received.packets >= 0.9F * record.sent.packets && difference > 8;
+  return is_odd ? record.received.packets : 0;
 }
 
 // Proxies and games ping the servers that they use, to measure the way. The ping is one of the ports.
@@ -146,21 +150,20 @@ void behaviour_history::measure_stall(const flow_record& record, feature_row& ro
   if (window.admit(record.start)) row[feature::pair_stalled_flows] = ++window.counts;
 }
 
-// A reply is a copy of its request, whatever the size, and there is one for each at most.
+// A reply is a copy of its request, whatever the size.
 void behaviour_history::measure_echoes(const flow_record& record, feature_row& row) {
   constexpr float usual_packet_bytes = 128;
   const flow_side& sent = record.sent;
   const flow_side& received = record.received;
   const float bytes = std::fmax(sent.bytes - usual_packet_bytes * sent.packets, 0.0F) +
                       std::fmax(received.bytes - usual_packet_bytes * received.packets, 0.0F);
-  const float difference =
-      std::abs(row[feature::sent_packet_bytes] - row[feature::received_packet_bytes]);
-  const bool is_odd = received.packets >= 0.9F * sent.packets && difference > 8;
-  if (bytes == 0 && !is_odd) return;
+  const float odd =
+      std::isnan(record.odd_echoes) ? odd_echoes_by_means(record, row) : record.odd_echoes;
+  if (bytes == 0 && odd == 0) return;
   auto& hour = touch_pair(echoes_, record.key, 0);
   if (!hour.admit(record.start)) return;
   row[feature::pair_echo_bytes] = hour.counts.bytes += bytes;
-  row[feature::pair_odd_echoes] = hour.counts.odd += is_odd ? received.packets : 0;
+  row[feature::pair_odd_echoes] = hour.counts.odd += odd;
 }
 
 // A log has one record for a connection. Captures and exporters cut it into parts, which show a rhythm.

@@ -44,8 +44,8 @@ fact_set facts_of_service(const flow_record& record, const feature_row& row, boo
   facts.add(fact::mail_or_ftp, is_mail_or_ftp && row[feature::source_is_server] != 1);
   facts.add(fact::web_on_odd_port, is_web && std::ranges::count(usual_web_ports, port) == 0);
   if (record.kind != record_kind::flow) return facts;
-  facts.add(fact::odd_port, !is_web && record.protocol.empty() && row[feature::is_login] != 1 &&
-                                port >= min_unreserved_port);
+  facts.add(fact::odd_port, !is_web && record.is_inspected && record.protocol.empty() &&
+                                row[feature::is_login] != 1 && port >= min_unreserved_port);
   const bool is_other_protocol =
       opening.empty() ? record.protocol == "http" : !opening.starts_with('\x16');
   facts.add(fact::false_tls, port == 443 && is_other_protocol);

@@ -139,6 +139,7 @@ class json_collector {
   }
 
   [[nodiscard]] bool has_objects() const { return has_objects_; }
+  [[nodiscard]] bool is_too_deep() const { return open_.size() > 64; }
 
  private:
   struct container {
@@ -151,7 +152,6 @@ class json_collector {
 
   // MISP puts proposals, and the attributes of other events, beside those of an event.
   bool open(bool is_array) {
-    constexpr std::size_t max_depth = 64;
     const bool is_member = !open_.empty() && !open_.back().is_array;
     const bool is_ignored =
         (!open_.empty() && open_.back().is_ignored) ||
@@ -161,7 +161,7 @@ class json_collector {
                      .is_array = is_array,
                      .is_ignored = is_ignored,
                      .object = {.line = text_.line()}});
-    return open_.size() <= max_depth;
+    return !is_too_deep();
   }
 
   // Records stand at the top, or in an array there. Other arrays of objects describe a record, as "sources" does.
@@ -245,8 +245,10 @@ error read_json_list(list_text& text, indicator_list& list, const column_choice&
   // Some tools write one object a line.
   while ((input >> std::ws).good()) {
     if (!nlohmann::json::sax_parse(input, &collector, nlohmann::json::input_format_t::json, false))
-      return {errc::bad_input, concat({"line ", std::to_string(text.line()),
-                                       ": the JSON is invalid, cut or deeper than 64 levels"})};
+      return {errc::bad_input,
+              concat({"line ", std::to_string(text.line()),
+                      collector.is_too_deep() ? ": the JSON has more than 64 levels"
+                                              : ": the JSON is invalid or cut"})};
   }
   if (collector.has_objects()) return objects.finish();
   return {errc::bad_input,

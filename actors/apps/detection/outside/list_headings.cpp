@@ -7,6 +7,8 @@
 #include <array>
 #include <vector>
 
+#include "messages/unicode.hpp"
+
 namespace troupe::detection {
 namespace {
 
@@ -54,7 +56,7 @@ column_role role_of_noun(const std::vector<std::string>& words) {
 }  // namespace
 
 std::string heading_word(std::string_view text) {
-  std::string word = tables::lower_case(text);
+  std::string word = tables::lower_case(composed(text));
   std::erase_if(word, [](char c) { return !is_word_byte(c); });
   return word;
 }

@@ -22,6 +22,13 @@ std::optional<dns_question> question_in(const flow_key& key, std::string_view qu
   return question;
 }
 
+// A capture of headers may keep a few bytes of payload, which are too few to name a protocol.
+bool shows_protocol(const flow_side& side) {
+  constexpr float min_opening_bytes = 16;
+  return static_cast<float>(side.opening.size()) >=
+         std::fmin(side.first_payload_bytes, min_opening_bytes);
+}
+
 void count_rejection(login_reply reply, std::uint32_t& rejected_logins) {
   if (reply == login_reply::rejected) ++rejected_logins;
   if (reply == login_reply::accepted) rejected_logins = 0;
@@ -100,6 +107,14 @@ void open_flow::add(const flow_packet& packet, std::size_t opening_bytes) {
   counts.was_heard = true;
   if (packet.is_incomplete) ++incomplete_datagrams_;
   if (packet.payload_bytes > 0) add_payload(packet, sender, opening_bytes);
+  if (is_echo_request(key_) && !packet.is_incomplete && (echoes_ || opening_bytes > 0))
+    add_echo(packet, sender);
+}
+
+void open_flow::add_echo(const flow_packet& packet, std::size_t sender) {
+  if (!echoes_) echoes_ = std::make_unique<echo_pairs>();
+  if (sender == 0) echoes_->add_request(packet.echo_tag, packet.payload_bytes);
+  if (sender == 1) echoes_->add_reply(packet.echo_tag, packet.payload_bytes);
 }
 
 void open_flow::add_payload(const flow_packet& packet, std::size_t sender,
@@ -135,7 +150,9 @@ flow_record open_flow::take_record() {
       .response_seconds = response_seconds_,
       .incomplete_datagrams = static_cast<float>(std::exchange(incomplete_datagrams_, 0)),
       .rejected_logins = static_cast<float>(std::exchange(rejected_logins_, 0)),
-      .facts = content_.take()};
+      .facts = content_.take(),
+      .odd_echoes = echoes_ ? echoes_->odd_replies() : missing};
+  echoes_.reset();
   if (const std::unique_ptr<payloads> kept = std::move(payloads_)) {
     record.dns =
         question_in(key_, kept->openings[0], sides_[0].first_payload_bytes, kept->openings[1]);
@@ -151,6 +168,7 @@ flow_record open_flow::take_record() {
     record.received.opening = std::move(kept->openings[1]);
     record.server_name = std::move(kept->server_name);
   }
+  record.is_inspected = shows_protocol(record.sent) || shows_protocol(record.received);
   return record;
 }
 
@@ -173,9 +191,11 @@ bool open_flow::is_closed() const {
 }
 
 std::size_t open_flow::kept_bytes() const {
-  if (!payloads_) return 0;
-  return sizeof(payloads) + payloads_->openings[0].capacity() + payloads_->openings[1].capacity() +
-         payloads_->server_name.capacity() + payloads_->http_host.size() + payloads_->url.size();
+  const std::size_t echo_bytes = echoes_ ? sizeof(echo_pairs) : 0;
+  if (!payloads_) return echo_bytes;
+  return echo_bytes + sizeof(payloads) + payloads_->openings[0].capacity() +
+         payloads_->openings[1].capacity() + payloads_->server_name.capacity() +
+         payloads_->http_host.size() + payloads_->url.size();
 }
 
 }  // namespace troupe::detection

@@ -3,6 +3,7 @@
 #include <memory>
 
 #include "actors/apps/detection/packets/content_reader.hpp"
+#include "actors/apps/detection/packets/echo_pairs.hpp"
 
 namespace troupe::detection {
 
@@ -14,6 +15,7 @@ struct flow_packet {
   std::string_view payload = {};    // as captured
   std::uint8_t flags = 0;
   bool is_incomplete = false;
+  std::uint32_t echo_tag = 0;  // the identifier and the sequence number of an echo
 };
 
 /// Counts the packets of one flow, and gives them out as one record or in several parts.
@@ -32,7 +34,7 @@ class open_flow {
   [[nodiscard]] bool is_tcp() const { return key_.transport == ip_tcp; }
   [[nodiscard]] traffic_time part_start() const { return start_; }
   [[nodiscard]] traffic_time last_seen() const { return end_; }
-  /// The memory that payloads take.
+  /// The memory that payloads and echoes take.
   [[nodiscard]] std::size_t kept_bytes() const;
 
  private:
@@ -68,6 +70,7 @@ class open_flow {
   [[nodiscard]] std::size_t sender_of(const flow_packet& packet) const;
   void begin(const flow_packet& packet);
   void add_payload(const flow_packet& packet, std::size_t sender, std::size_t opening_bytes);
+  void add_echo(const flow_packet& packet, std::size_t sender);
 
   flow_key key_;
   bool is_continued_ = false;
@@ -79,6 +82,7 @@ class open_flow {
   std::array<side, 2> sides_;  // of the source and the target
   content_reader content_;
   std::unique_ptr<payloads> payloads_;
+  std::unique_ptr<echo_pairs> echoes_;
 };
 
 }  // namespace troupe::detection

@@ -3,9 +3,9 @@
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
-#include <troupe/tables/written_time.hpp>
 
 #include <algorithm>
+#include <cmath>
 #include <map>
 
 #include "actors/apps/detection/base/direction.hpp"
@@ -102,7 +102,8 @@ std::optional<std::uint8_t> transport_named(std::string_view written) {
 /// The cells of one line. The functions that convert a cell remember the first that is invalid.
 class flow_columns::row {
  public:
-  row(flow_columns& table, const time_zone& zone) : table_(table), zone_(zone) {}
+  row(flow_columns& table, const time_zone& zone, logged_values& values)
+      : table_(table), zone_(zone), values_(values) {}
 
   std::string_view& operator[](column name) { return cells_.at(static_cast<std::size_t>(name)); }
   bool has(column name) { return !(*this)[name].empty(); }
@@ -124,6 +125,7 @@ class flow_columns::row {
                                                           : std::max(flow.start, time(column::end));
     sensed.export_time = flow.end;
     flow.key = key();
+    flow.is_inspected = false;
     flow.is_denied = (*this)[column::action] == "REJECT";
     flow.sent = {count(column::packets), count(column::bytes)};
     if (is_argus() || count(column::back_packets) > 0)
@@ -166,7 +168,9 @@ class flow_columns::row {
   // A spreadsheet turns a date into its number of days. As seconds, that is the first day of 1970, where captures
   // without a clock begin. `ra -u` writes those with six decimals.
   bool is_number_of_days(std::string_view text) {
-    const double number = parse_number<double>(text).value_or(0);
+    if (text.find(':') != std::string_view::npos) return false;
+    if (const auto unit = values_.options().unit) return unit == tables::time_unit::days;
+    const double number = values_.fraction(text).value_or(0);
     const bool fits = number > 30'000 && number < 80'000;
     if (!is_argus()) return fits;
     if (!table_.has_days_) table_.has_days_ = fits && text.size() != std::size("46027.333333") - 1;
@@ -174,20 +178,16 @@ class flow_columns::row {
   }
   traffic_time time(column name) {
     const std::string_view text = (*this)[name];
-    const traffic_time time =
-        checked(is_number_of_days(text) ? std::nullopt : parse_log_time(text), name,
-                "seconds since 1970 (ra -u), or a date with the year first and a time");
-    if (zone_.is_utc() || parse_number<double>(text)) return time;
-    const auto written = tables::read_written_time(text);
-    return written && !written->zone ? zone_.to_utc(time) : time;
+    return checked(
+        is_number_of_days(text) ? values_.day_number(text, zone_) : values_.time(text, zone_), name,
+        logged_values::time_forms);
   }
   traffic_time interval(column name) {
-    return checked(parse_log_interval((*this)[name]), name, "a number of seconds");
+    return checked(values_.interval((*this)[name]), name, "a number of seconds");
   }
   float count(column name) {
     if (!has(name)) return missing;
-    return static_cast<float>(
-        checked(parse_number<std::uint64_t>((*this)[name]), name, "a whole number from 0"));
+    return static_cast<float>(checked(values_.count((*this)[name]), name, "a whole number from 0"));
   }
   address host(column preferred, column otherwise) {
     const column name = has(preferred) ? preferred : otherwise;
@@ -196,7 +196,7 @@ class flow_columns::row {
   std::uint16_t port(column name) {
     const std::string_view text = has(name) ? (*this)[name] : "0";
     return checked(text.starts_with("0x") ? parse_number<std::uint16_t>(text.substr(2), 16)
-                                          : parse_number<std::uint16_t>(text),
+                                          : values_.word(text),
                    name, "a number from 0 to 65535 (ra -n)");
   }
 
@@ -218,7 +218,11 @@ class flow_columns::row {
   // source's. AWS writes neither, and each message then counts as an echo.
   std::pair<std::uint16_t, std::uint16_t> icmp_type_and_code(const flow_key& ends) {
     const std::string_view text = (*this)[column::target_port];
-    if (const std::size_t dot = text.find('.'); dot != std::string_view::npos) {
+    const std::size_t dot = text.find_first_of(".,");
+    // A spreadsheet may write 2048 as 2,048 or 2.048.
+    const bool is_grouped =
+        dot != text.npos && text.size() == dot + 4 && (text[dot] == ',' || text[dot + 1] == '0');
+    if (dot != text.npos && !is_grouped) {
       const auto part = [&](std::string_view digits) {
         return checked(parse_number<std::uint8_t>(digits), column::target_port, "type.code");
       };
@@ -266,6 +270,7 @@ class flow_columns::row {
 
   flow_columns& table_;
   const time_zone& zone_;
+  logged_values& values_;
   std::array<std::string_view, column_count> cells_{};
 };
 
@@ -314,14 +319,18 @@ bool flow_columns::read_header(std::string_view line) {
 }
 
 result<flow_log::line_kind> flow_columns::read_row(std::string_view line, const time_zone& zone,
-                                                   const sensed_sink& sink, other_fields& others) {
+                                                   logged_values& values, const sensed_sink& sink,
+                                                   other_fields& others) {
   if (separator_ == ' ' && start_name_ == "start") line = cloudwatch::without_time(line);
+  if (line.find_first_not_of(",; \t") == std::string_view::npos) return flow_log::line_kind::header;
   // nfdump ends with "Summary", the names of its sums, and these.
-  const bool has_sums = std::exchange(is_in_summary_, line.starts_with("flows,bytes,"));
-  if (has_sums || is_in_summary_ || line.starts_with("Summary") || line == "No matching flows" ||
-      line.starts_with('#') || line.find_first_not_of(",; \t") == std::string_view::npos)
+  const bool has_sums =
+      std::exchange(is_in_summary_,
+                    line.starts_with("flows") && plain_table_name(line).starts_with("flowsbytes"));
+  if (has_sums || is_in_summary_ || line.starts_with("Summary") ||
+      line.starts_with("No matching flows") || line.starts_with('#'))
     return flow_log::line_kind::header;
-  row cells(*this, zone);
+  row cells(*this, zone, values);
   const bool ends_with_separator = line.ends_with(separator_);
   auto count = static_cast<std::size_t>(ends_with_separator);
   for (std::size_t index = 0; !line.empty(); ++index, ++count) {

@@ -41,9 +41,11 @@ class flow_columns {
   /// Returns whether the line names the columns. The default records of AWS imply theirs, and give false.
   bool read_header(std::string_view line);
   [[nodiscard]] bool has_header() const noexcept { return !columns_.empty(); }
+  [[nodiscard]] char separator() const noexcept { return separator_; }
   /// `zone` is that of the dates that name none.
   [[nodiscard]] result<flow_log::line_kind> read_row(std::string_view line, const time_zone& zone,
-                                                     const sensed_sink& sink, other_fields& others);
+                                                     logged_values& values, const sensed_sink& sink,
+                                                     other_fields& others);
   [[nodiscard]] static flow_columns of_default_vpc();
 
  private:

@@ -4,12 +4,38 @@
 
 namespace troupe::detection {
 
+std::size_t find_line_end(std::string_view text) {
+  const auto is_end = [](char c) { return c == '\n' || c == '\r'; };
+  return static_cast<std::size_t>(std::ranges::find_if(text, is_end) - text.begin());
+}
+
+std::string_view take_flow_line(std::string_view& text) {
+  const std::string_view line = text.substr(0, find_line_end(text));
+  text.remove_prefix(line.size());
+  if (text.starts_with('\r')) text.remove_prefix(1);
+  if (text.starts_with('\n')) text.remove_prefix(1);
+  return line;
+}
+
 void flow_lines::expect(std::string_view head) {
   head = head.substr(0, 4096);
-  const std::string_view first = head.substr(0, head.find('\n'));
+  const std::string_view first = head.substr(0, find_line_end(head));
   if (cloudwatch::is_wrapping(first) && first.find_first_of("{[") != std::string_view::npos &&
       flow_log::sniff(head).empty() && cloudwatch::has_record(head))
     begin_cloudwatch();
+}
+
+void flow_lines::sample(std::string_view head) {
+  constexpr std::size_t max_sample_bytes = std::size_t{256} << 10U;
+  head = head.substr(0, max_sample_bytes);
+  head = head.substr(0, head.find_last_of("\r\n") + 1);
+  flow_lines trial = *this;
+  trial.log_.values().begin_sample();
+  // A line that cannot be read is reported when its turn comes.
+  while (!head.empty())
+    static_cast<void>(trial.read(take_flow_line(head), [](sensed_flow&& /*flow*/) {}));
+  log_.values().decide_by(trial.log_.values(),
+                          trial.table_.has_header() ? trial.table_.separator() : '\t');
 }
 
 void flow_lines::begin_cloudwatch() {
@@ -25,9 +51,8 @@ result<flow_log::line_kind> flow_lines::read(std::string_view line, const sensed
     is_cloudwatch_ = false;
     is_log_ = true;
   }
-  // The reader of logs has the messages for lines that are too long, or end in CR alone.
-  const bool is_line =
-      line.size() <= flow_log::max_line_bytes && content.find('\r') == std::string_view::npos;
+  // The reader of logs has the message for a line that is too long.
+  const bool is_line = line.size() <= flow_log::max_line_bytes;
   const bool may_be_row = is_line && !content.starts_with('{');
   if (may_be_row && table_.read_header(content)) {
     is_cloudwatch_ = false;
@@ -36,7 +61,7 @@ result<flow_log::line_kind> flow_lines::read(std::string_view line, const sensed
   if (may_be_row && !table_.has_header() && !is_log_ && cloudwatch::is_header(content))
     begin_cloudwatch();
   if (may_be_row && table_.has_header() && !is_cloudwatch_)
-    return table_.read_row(content, zone_, sink, others_);
+    return table_.read_row(content, zone_, log_.values(), sink, others_);
   if (is_line && is_cloudwatch_) return read_cloudwatch(content, sink);
   result<flow_log::line_kind> kind = log_.read_line(
       line, [&sink](flow_record&& flow) { sink({.flow = std::move(flow)}); }, others_);
@@ -58,7 +83,7 @@ result<flow_log::line_kind> flow_lines::read_cloudwatch(std::string_view line,
   }
   result<flow_log::line_kind> outcome = flow_log::line_kind::other_event;
   for (; !record.empty(); record = cloudwatch::take_record(line)) {
-    result<flow_log::line_kind> kind = table_.read_row(record, zone_, sink, others_);
+    result<flow_log::line_kind> kind = table_.read_row(record, zone_, log_.values(), sink, others_);
     if (outcome && (!kind || *kind == flow_log::line_kind::record)) outcome = std::move(kind);
   }
   return outcome;

@@ -8,6 +8,7 @@
 
 #include "actors/apps/detection/base/direction.hpp"
 #include "actors/apps/detection/records/content_rows.hpp"
+#include "actors/apps/detection/records/zeek_columns.hpp"
 
 namespace troupe::detection {
 namespace {
@@ -242,8 +243,6 @@ error check_log_layout(std::string_view line) {
     return {errc::bad_input, "it begins a JSON array; write one object a line with jq -c '.[]'"};
   if (line == "{")
     return {errc::bad_input, "the object has several lines; write one object a line with jq -c ."};
-  if (line.find_first_not_of("\r \t", line.find('\r')) != std::string_view::npos)
-    return {errc::bad_input, "it has CR alone as a line end; convert the file with mac2unix"};
   return {};
 }
 
@@ -307,6 +306,7 @@ result<flow_log::line_kind> flow_log::read_content(std::string_view line, const 
   if (!(is_eve ? read_eve_record(fields_, flow) : read_zeek_record(fields_, has_all_columns, flow)))
     return line_kind::other_event;
   if (fields_.problem()) return fields_.problem();
+  if (!is_eve) others.remove_if(is_unneeded_zeek_column);
   sink(std::move(flow));
   return line_kind::record;
 }

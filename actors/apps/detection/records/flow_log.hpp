@@ -22,6 +22,8 @@ class flow_log {
   /// A line without its line break. An error leaves the reader usable for the next.
   [[nodiscard]] result<line_kind> read_line(std::string_view line, const record_sink& sink,
                                             other_fields& others);
+  [[nodiscard]] logged_values& values() { return fields_.reader(); }
+  [[nodiscard]] const logged_values& values() const { return fields_.reader(); }
 
  private:
   [[nodiscard]] result<line_kind> read_content(std::string_view line, const record_sink& sink,

@@ -4,36 +4,14 @@
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
-#include <troupe/tables/written_time.hpp>
 
 #include <algorithm>
-#include <cmath>
 #include <unordered_map>
 
 #include "messages/codecs/json_scanner.hpp"
 
 namespace troupe::detection {
 namespace {
-
-constexpr double max_log_seconds = 4.2e9;  // the year 2103; a time plus an interval fits as well
-
-traffic_time from_log_seconds(double seconds) {
-  return std::chrono::microseconds(std::llround(seconds * 1e6));
-}
-
-std::optional<double> seconds_since_1970(std::string_view text) {
-  // Zeek can be set to write milliseconds.
-  if (const auto number = parse_number<double>(text))
-    return *number > 1e11 ? *number / 1e3 : *number;
-  if (text.size() < 19 || text.size() > 40 || (text[4] != '-' && text[4] != '/'))
-    return std::nullopt;
-  const auto written = tables::read_written_time(text);
-  if (!written || !written->clock) return std::nullopt;
-  const auto day = written->date(tables::date_order::year_first, 1970);
-  if (!day) return std::nullopt;
-  return std::chrono::duration<double>(day->time_since_epoch()).count() + *written->clock -
-         written->zone.value_or(0);
-}
 
 /// Takes the events of the JSON parser, so that no tree is built.
 class json_field_collector {
@@ -164,25 +142,7 @@ std::vector<other_log_name> other_log_names() {
   // clang-format on
 }
 
-}  // namespace
-
-std::optional<traffic_time> parse_log_time(std::string_view text) {
-  const double seconds = seconds_since_1970(text).value_or(-1);
-  if (seconds >= 0 && seconds <= max_log_seconds) return from_log_seconds(seconds);
-  return std::nullopt;
-}
-
-std::optional<traffic_time> parse_log_interval(std::string_view text) {
-  const double seconds = text.empty() ? 0 : parse_number<double>(text).value_or(-1);
-  // Packets that were captured out of order give a little less than 0.
-  if (seconds > -1 && seconds <= max_log_seconds) return from_log_seconds(std::max(seconds, 0.0));
-  return std::nullopt;
-}
-
-namespace {
-
-// Zeek can be set to write id_orig_h, and its plugin for Kafka to wrap a record in the name of its log. Splunk
-// wraps it in "result" or "event", and Elasticsearch in "_source".
+// Zeek can be set to write id_orig_h.
 std::unordered_map<std::string, std::size_t> log_field_indices() {
   std::unordered_map<std::string, std::size_t> all;
   for (std::size_t index = 0; index < log_field_names.size(); ++index)
@@ -192,8 +152,7 @@ std::unordered_map<std::string, std::size_t> log_field_indices() {
       all.emplace(concat({wrapper, other}), field.index);
   for (std::size_t index = 0; index < log_field_names.size(); ++index) {
     const std::string_view known = log_field_names[index];
-    for (const char* wrapper : {"", "conn.", "dns.", "ssl.", "http.", "notice.", "files.", "x509.",
-                                "result.", "event.", "_source."}) {
+    for (const std::string_view wrapper : log_wrappers) {
       all.emplace(concat({wrapper, known}), index);
       if (known.starts_with("id.")) all.emplace(concat({wrapper, "id_", known.substr(3)}), index);
     }
@@ -213,6 +172,14 @@ void other_fields::add(std::string_view name, std::string_view value, std::strin
   slot.kind = kind;
   slot.name = name.substr(0, max_bytes);
   slot.value = value.substr(0, max_bytes);
+}
+
+void other_fields::remove_if(bool (*is_known)(std::string_view name)) {
+  std::size_t kept = 0;
+  for (std::size_t index = 0; index < size_; ++index)
+    if (!is_known(slots_[index].name) && kept++ != index)
+      std::swap(slots_[kept - 1], slots_[index]);
+  size_ = kept;
 }
 
 std::optional<std::size_t> log_fields::index_of(const std::string& name) {
@@ -262,26 +229,25 @@ address log_fields::host(log_field_id field) {
 }
 
 traffic_time log_fields::time(log_field_id field) {
-  if (const auto value = parse_log_time(text(field))) return *value;
-  reject(field, "seconds since 1970 or a time in ISO 8601");
+  if (const auto value = reader_.time(text(field), {})) return *value;
+  reject(field, logged_values::time_forms);
   return {};
 }
 
 traffic_time log_fields::interval(log_field_id field) {
-  if (const auto value = parse_log_interval(text(field))) return *value;
+  if (const auto value = reader_.interval(text(field))) return *value;
   reject(field, "a number of seconds");
   return {};
 }
 
 std::uint16_t log_fields::word(log_field_id field) {
-  const auto value = parse_number<std::uint16_t>(text(field));
+  const auto value = reader_.word(text(field));
   if (!value && has(field)) reject(field, "a number from 0 to 65535");
   return value.value_or(0);
 }
 
 float log_fields::count(log_field_id field) {
-  if (const auto value = parse_number<std::uint64_t>(text(field)))
-    return static_cast<float>(*value);
+  if (const auto value = reader_.count(text(field))) return static_cast<float>(*value);
   if (has(field)) reject(field, "a whole number from 0");
   return missing;
 }

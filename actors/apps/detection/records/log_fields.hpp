@@ -4,7 +4,7 @@
 
 #include <span>
 
-#include "actors/apps/detection/base/flow_record.hpp"
+#include "actors/apps/detection/records/logged_values.hpp"
 
 namespace troupe::detection {
 
@@ -102,6 +102,12 @@ inline constexpr auto log_field_names =
                                      "dns.grouped.A",
                                      "dns.grouped.AAAA"});
 
+/// What may stand before a name. Zeek's plugin for Kafka wraps a record in the name of its log, Splunk in
+/// "result" or "event", and Elasticsearch in "_source".
+inline constexpr auto log_wrappers =
+    std::to_array<std::string_view>({"", "conn.", "dns.", "ssl.", "http.", "notice.", "files.",
+                                     "x509.", "result.", "event.", "_source."});
+
 /// One of these names. Any other does not compile.
 struct log_field_id {
   // NOLINTNEXTLINE(google-explicit-constructor): callers write the name
@@ -111,11 +117,6 @@ struct log_field_id {
 
   std::size_t index = 0;
 };
-
-/// Reads seconds or milliseconds since 1970, or a date with the year first and a time. No zone means UTC.
-[[nodiscard]] std::optional<traffic_time> parse_log_time(std::string_view text);
-/// Reads seconds. An empty text is 0.
-[[nodiscard]] std::optional<traffic_time> parse_log_interval(std::string_view text);
 
 /// What a line has beside the values that were read. It keeps its memory from line to line.
 class other_fields {
@@ -131,6 +132,7 @@ class other_fields {
 
   void clear() { size_ = 0; }
   void add(std::string_view name, std::string_view value, std::string_view kind = unknown_names);
+  void remove_if(bool (*is_known)(std::string_view name));
   [[nodiscard]] std::span<const field> fields() const { return std::span(slots_).first(size_); }
 
  private:
@@ -165,10 +167,14 @@ class log_fields {
 
   void reject(log_field_id field, std::string_view expected);
   [[nodiscard]] const error& problem() const noexcept { return problem_; }
+  /// It converts the values, and outlasts `clear`.
+  [[nodiscard]] logged_values& reader() { return reader_; }
+  [[nodiscard]] const logged_values& reader() const { return reader_; }
 
  private:
   std::array<std::string, log_field_names.size()> values_;
   error problem_;
+  logged_values reader_;
 };
 
 }  // namespace troupe::detection

@@ -204,14 +204,11 @@ log_follower::progress log_follower::read(const sensed_sink& sink) {
 std::string_view log_follower::read_block(std::string_view block, const sensed_sink& sink,
                                           progress& out) {
   // A block without a line end is a line that is too long, or the hole that a truncation leaves.
-  const std::size_t last = block.rfind('\n');
+  const std::size_t last = block.find_last_of("\r\n");
   const std::size_t size =
       last == std::string_view::npos && block.size() == block_bytes ? block_bytes : last + 1;
-  for (std::string_view rest = block.substr(0, size); !rest.empty();) {
-    const std::string_view line = rest.substr(0, rest.find('\n'));
-    rest.remove_prefix(std::min(rest.size(), line.size() + 1));
-    read_line(line, sink, out);
-  }
+  for (std::string_view rest = block.substr(0, size); !rest.empty();)
+    read_line(take_flow_line(rest), sink, out);
   if (size == 0) return block;
   position_.offset += size;
   position_.mark = size >= marked_bytes ? mark_of(block.substr(size - marked_bytes, marked_bytes))
@@ -235,7 +232,7 @@ void log_follower::read_line(std::string_view line, const sensed_sink& sink, pro
 void log_follower::go_on_in(open_log next, std::string_view cut_line, const sensed_sink& sink,
                             progress& out) {
   const std::string head = bytes_of_log(next.get(), 0, block_bytes);
-  const std::string_view first = std::string_view(head).substr(0, head.find('\n'));
+  const std::string_view first = std::string_view(head).substr(0, find_line_end(head));
   if (first.size() == head.size() && head.size() < block_bytes) return;
   const std::string joined = concat({cut_line, first});
   const bool is_continued = !cut_line.empty() && !first.starts_with('#') &&

@@ -169,7 +169,7 @@ std::optional<flow_record> netflow_record::counts() const {
     const auto value = number(elements);
     return value ? static_cast<float>(*value) : missing;
   };
-  flow_record out{.key = *endpoints};
+  flow_record out{.key = *endpoints, .is_inspected = false};
   out.sent = {
       count({ipfix::packets, ipfix::total_packets, ipfix::initiator_packets, ipfix::out_packets}),
       count({ipfix::octets, ipfix::total_octets, ipfix::out_octets}),

@@ -97,7 +97,7 @@ template <class Archive, class Sensed>
 void transfer_flow(Archive& archive, Sensed& sensed) {
   auto& [key, kind, start, end, sent, received, protocol, protocol_confidence, response_seconds,
          incomplete_datagrams, dns, server_name, rejected_logins, sampling, is_denied, http_host,
-         url, alert, facts, certificate] = sensed.flow;
+         url, alert, facts, certificate, is_inspected, odd_echoes] = sensed.flow;
   archive.plain(start, kind, key.source_port, key.target_port, key.transport);
   archive.end_after(start, end);
   transfer_side(archive, sent);
@@ -120,7 +120,8 @@ void transfer_flow(Archive& archive, Sensed& sensed) {
     archive.plain(priority, is_informational, is_response);
     if (auto* value = archive.content(attacker)) archive.plain(*value);
   }
-  archive.plain(sensed.is_cut_by_timer);
+  archive.plain(sensed.is_cut_by_timer, is_inspected);
+  if (archive.has(!std::isnan(odd_echoes))) archive.plain(odd_echoes);
   if (archive.has(sensed.exporter != 0))
     archive.plain(sensed.exporter, sensed.sample, sensed.awaits_rate);
 }

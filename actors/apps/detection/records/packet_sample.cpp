@@ -36,7 +36,8 @@ sflow_head read_sflow_head(netflow_cursor& cursor) {
 flow_record scaled_packet(const flow_key& key, std::uint64_t bytes, float sampling) {
   return {.key = key,
           .sent = {.packets = sampling, .bytes = static_cast<float>(bytes) * sampling},
-          .sampling = sampling};
+          .sampling = sampling,
+          .is_inspected = false};
 }
 
 flow_record read_sampled_ip(netflow_cursor& cursor, std::size_t address_bytes, float sampling) {

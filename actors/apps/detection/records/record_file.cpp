@@ -19,7 +19,17 @@ std::string_view record_file::sniff(byte_view head) {
   return head[1] == 10 ? "IPFIX" : "NetFlow";
 }
 
-void record_file::expect(byte_view head) { lines_.expect(as_text(head)); }
+void record_file::expect(byte_view head) {
+  if (netflow_reader::has_version(head)) return;
+  lines_.expect(as_text(head));
+  lines_.sample(as_text(head));
+}
+
+std::vector<std::string> record_file::notes() const {
+  std::vector<std::string> sentences = lines_.notes();
+  std::ranges::move(account_.notes(), std::back_inserter(sentences));
+  return sentences;
+}
 
 void record_file::feed(byte_view bytes) {
   if (bytes.empty()) return;
@@ -32,13 +42,15 @@ void record_file::feed(byte_view bytes) {
 
 void record_file::read_lines(std::string_view text) {
   while (!text.empty()) {
-    const std::size_t end = text.find('\n');
+    if (std::exchange(is_behind_cr_, false) && text.starts_with('\n')) text.remove_prefix(1);
+    const std::size_t end = find_line_end(text);
     const std::string_view part =
         text.substr(0, std::min(end, flow_log::max_line_bytes + 1 - buffer_.size()));
-    if (end == std::string_view::npos || !buffer_.empty()) buffer_ += part;
-    if (end == std::string_view::npos) return;
+    if (end == text.size() || !buffer_.empty()) buffer_ += part;
+    if (end == text.size()) return;
     read_line(buffer_.empty() ? part : buffer_);
     buffer_.clear();
+    is_behind_cr_ = text[end] == '\r';
     text.remove_prefix(end + 1);
   }
 }

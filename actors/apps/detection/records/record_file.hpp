@@ -14,19 +14,21 @@ class record_file {
   [[nodiscard]] static std::string_view sniff(byte_view head);
 
   /// For a part of a recording. The caller finishes that.
-  explicit record_file(record_order& recording, time_zone zone = {})
-      : order_(recording), lines_(std::move(zone)) {}
+  explicit record_file(record_order& recording, time_zone zone = {},
+                       tables::notation_options notation = {})
+      : order_(recording), lines_(std::move(zone), notation) {}
   /// For a file by itself, whose flows are passed on as they come.
   explicit record_file(const record_sink& sink)
       : own_order_(std::make_unique<record_order>(sink, input_order::arrival)),
         order_(*own_order_) {}
 
   /// Call it before `feed` with the bytes that `sniff` has seen, so that CloudWatch's JSON is known from its first line.
+  /// They also show how a spreadsheet has written dates and fractions.
   void expect(byte_view head);
   void feed(byte_view bytes);
   [[nodiscard]] std::vector<unused_input> finish();
-  /// Names the fields that vary and the values that mean nothing to the readers.
-  [[nodiscard]] std::vector<std::string> notes() const { return account_.notes(); }
+  /// Names the guesses, the fields that vary and the values that mean nothing to the readers.
+  [[nodiscard]] std::vector<std::string> notes() const;
   [[nodiscard]] bool has_rejections() const noexcept {
     return rejected_.messages + lost_bytes_ > 0;
   }
@@ -44,6 +46,7 @@ class record_file {
   flow_lines lines_;
   std::optional<bool> is_binary_;
   std::string buffer_;
+  bool is_behind_cr_ = false;   // An LF that follows belongs to the same line end.
   std::uint64_t position_ = 0;  // in lines or messages
   unused_input other_events_{"events that are neither flows nor DNS questions", 0, 0, {}};
   std::uint64_t lost_bytes_ = 0;  // behind a place where no message begins

@@ -50,6 +50,8 @@ void add_to_flow(flow_record& flow, flow_record& slice) {
   add_side(flow.sent, slice.sent);
   add_side(flow.received, slice.received);
   if (flow.protocol.empty()) flow.protocol = std::move(slice.protocol);
+  flow.is_inspected = flow.is_inspected || slice.is_inspected;
+  flow.odd_echoes += slice.odd_echoes;
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include "actors/apps/detection/rules/rule_file.hpp"
 
+#include <yaml-cpp/depthguard.h>
 #include <yaml-cpp/yaml.h>
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/mix.hpp>
@@ -104,6 +105,10 @@ class rule_reader {
     }
     for (const YAML::Node& name : yaml_items(root["disable"]))
       require_yaml(remove(yaml_text(name)), name, "no rule has this name");
+  } catch (const YAML::DeepRecursion& defect) {
+    throw YAML::Exception(defect.mark,
+                          concat({"the YAML has more than ", std::to_string(defect.depth() - 1),
+                                  " levels; conditions may have at most 16"}));
   } catch (const YAML::ParserException& defect) {
     throw YAML::Exception(defect.mark, concat({defect.msg, syntax_hint(text)}));
   } catch (const bad_operand& defect) {

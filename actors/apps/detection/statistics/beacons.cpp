@@ -5,12 +5,26 @@
 #include "actors/apps/detection/statistics/flow_tests.hpp"
 
 namespace troupe::detection {
+namespace {
+
+// An implant may ask for orders at random times. So do the clients of many honest services.
+bool test_like_sessions(flow_tests& flow) {
+  return flow.is(feature::is_web) &&
+         flow.test({threat::beacon, severity::low, "like_sessions",
+                    "it makes many short web requests of one size to a rare target, at uneven gaps",
+                    true, 0.5F},
+                   {flow.unusual(feature::pair_sessions, 200, feature::pair_usual_sessions),
+                    up_to(feature::pair_size_jitter, 0.02F),
+                    up_to(feature::target_clients, max_rare_clients)});
+}
+
+}  // namespace
 
 // Updaters and devices poll too, but in common protocols and by an exact timer of several minutes.
 bool test_beacon(flow_tests& flow) {
-  if (!(flow[feature::pair_steady_ratio] >= min_steady_ratio)) return false;
   // The role of a monitor explains only its polls within the home network.
   if (flow.is(feature::source_is_monitor) && flow.is(feature::is_inner)) return false;
+  if (!(flow[feature::pair_steady_ratio] >= min_steady_ratio)) return test_like_sessions(flow);
   const auto flows = [&](float floor) {
     return flow.unusual(feature::pair_flows, floor, feature::source_usual_steady_flows);
   };

@@ -26,6 +26,8 @@ cli::parameter_list with_traffic(const cli::parameter_list& own) {
             })},
        {option("--time-zone", "NAME", "Of the dates in tables of nfdump and Argus; by default UTC")
             .setting("detection.time_zone")},
+       {option("--decimal-mark", "", "Decides what 1,651 is in a table of flows")
+            .among({"point", "comma"})},
        {flag("--together", "The files are parts of one recording")},
        own});
 }
@@ -173,6 +175,7 @@ detect_request request_of(const cli::invocation& call) {
   request.files = call.values("file");
   request.live = cli::live_source_of(call);
   request.log = cli::log_options_of(call);
+  request.decimal_mark = call.value("--decimal-mark");
   request.settings = call.requested_settings();
   request.format = call.format();
   request.is_one_recording = call.has("--together");

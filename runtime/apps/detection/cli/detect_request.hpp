@@ -13,6 +13,7 @@ struct detect_request {
   std::vector<std::string> files;
   cli::live_source live;
   log_options log;
+  std::string decimal_mark;
   cli::settings_request settings;
   std::string format = "text";
   std::string color = "auto";

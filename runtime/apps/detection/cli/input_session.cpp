@@ -101,7 +101,8 @@ result<input_report> input_session::read_input(const std::string& name, pipeline
       .log = request_.log,
       .recording = part.recording,
       .skips_other_files = part.skips_other_files,
-      .zone = zone_};
+      .zone = zone_,
+      .decimal_mark = request_.decimal_mark};
   if (!request_.files.empty()) return read_traffic(name, input);
   input_options live = input;
   live.wall_time = [] { return std::chrono::system_clock::now().time_since_epoch(); };

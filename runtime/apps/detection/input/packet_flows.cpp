@@ -49,6 +49,8 @@ void packet_flows::add_decoded(const ingest::decoded_packet& packet) {
   } else if (is_icmp_flow(plain.key) && packet.payload.size() >= 8) {
     plain.key.source_port = packet.payload[0];
     plain.key.target_port = packet.payload[1];
+    for (const std::uint8_t byte : packet.payload.subspan(4, 4))
+      plain.echo_tag = plain.echo_tag << 8U | byte;
     plain.payload.remove_prefix(8);
     plain.payload_bytes -= 8;
   }

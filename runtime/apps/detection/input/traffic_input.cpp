@@ -34,8 +34,7 @@ bool has_two_address_cells(std::string_view line) {
 input_report skipped_file_report(std::string_view head) {
   input_report report{.is_skipped = true};
   while (!head.empty() && !head.starts_with('{') && report.problem.empty()) {
-    const std::string_view line = head.substr(0, head.find('\n'));
-    head.remove_prefix(std::min(head.size(), line.size() + 1));
+    const std::string_view line = take_flow_line(head);
     if (has_two_address_cells(line)) report.problem = "tables of addresses in an unknown form";
   }
   return report;
@@ -122,7 +121,10 @@ class traffic_reading {
   }
 
   result<input_report> read_records(ingest::byte_reader& reader, const std::string& name) {
-    record_file file(order_, options_.zone);
+    const result<tables::notation_options> notation = tables::notation_options::parse(
+        options_.decimal_mark, options_.log.date_order, options_.log.time_unit);
+    if (!notation) return notation.error();
+    record_file file(order_, options_.zone, *notation);
     file.expect(reader.buffered());
     do {
       file.feed(reader.buffered());

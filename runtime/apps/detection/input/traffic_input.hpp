@@ -36,6 +36,8 @@ struct input_options {
   record_order* recording = nullptr;
   bool skips_other_files = false;  // What has no flows is no error, but a report with `is_skipped`.
   time_zone zone = {};             // of the dates in tables that name none
+  std::string decimal_mark =
+      {};  // of tables: "point" or "comma"; empty means that their cells decide
 };
 
 struct input_report {

@@ -167,8 +167,7 @@ error flow_stream::read_lines(std::string_view text) {
   log.expect(text);
   error first_problem;
   for (std::size_t number = 1; !text.empty(); ++number) {
-    const std::string_view line = text.substr(0, text.find('\n'));
-    text.remove_prefix(std::min(text.size(), line.size() + 1));
+    const std::string_view line = take_flow_line(text);
     const auto kind = log.read(line, std::bind_front(&record_order::add, &records_));
     if (kind && *kind == flow_log::line_kind::other_event) ++counts_[stream_loss::other_event];
     if (!kind && !first_problem)

@@ -245,6 +245,22 @@ TEST_F(contacts, have_an_unresolved_address_only_if_the_answers_of_the_host_are_
   EXPECT_EQ(facts_with(3), fact_set({fact::false_tls, fact::unresolved_address}));
 }
 
+TEST_F(contacts, speak_an_unknown_protocol_only_if_enough_of_it_was_captured) {
+  const auto facts_after = [&](int peer, std::size_t captured_bytes) {
+    const flow_key key{host(1), outer_peer(peer), 50'000, 7000, ip_tcp};
+    const std::string payload(captured_bytes, 'x');
+    send(key, tcp_syn);
+    send(opposite_of(key), tcp_syn | tcp_ack);
+    for (const flow_key& side : {key, opposite_of(key)})
+      packets.add({side, now, 140, 100, payload, tcp_ack});
+    packets.finish();
+    return facts_with(peer);
+  };
+  EXPECT_TRUE(facts_after(1, 0).empty());
+  EXPECT_TRUE(facts_after(2, 15).empty());
+  EXPECT_EQ(facts_after(3, 16), fact_set{fact::odd_port});
+}
+
 TEST_F(contacts, with_an_inner_peer_or_one_of_four_clients_have_no_facts) {
   sink(session(1, 2, 7000));
   for (int source = 11; source <= 14; ++source) {

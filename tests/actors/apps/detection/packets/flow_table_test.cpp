@@ -54,6 +54,24 @@ TEST_F(a_flow_table, counts_each_direction_even_if_a_response_comes_first) {
             std::tuple(88.0F, 4.0F, 2.0F, 2.0F));
 }
 
+TEST_F(a_flow_table, compares_each_echo_reply_with_the_request_of_its_sequence_number) {
+  const flow_key request{host(1), host(2), 8, 0, ip_icmp};
+  const auto echo = [&](const flow_key& key, std::uint32_t tag, std::uint32_t size) {
+    table.add({.key = key, .bytes = 28 + size, .payload_bytes = size, .echo_tag = tag});
+  };
+  const auto odd_echoes = [&](std::initializer_list<std::array<std::uint32_t, 2>> replies) {
+    echo(request, 1, 100);
+    echo(request, 2, 200);
+    for (const auto& [tag, size] : replies) echo(opposite_of(request), tag, size);
+    table.finish();
+    return records.back().odd_echoes;
+  };
+  EXPECT_EQ(odd_echoes({{2, 200}, {1, 100}}), 0);
+  EXPECT_EQ(odd_echoes({{1, 100}, {2, 201}}), 1);
+  EXPECT_EQ(odd_echoes({{1, 200}, {2, 100}}), 2);  // The mean sizes are equal.
+  EXPECT_TRUE(std::isnan(odd_echoes({{3, 100}, {4, 200}})));
+}
+
 TEST_F(a_flow_table, begins_a_new_flow_on_the_ports_of_a_closed_one) {
   send(0s, out, tcp_syn);
   send(1ms, back, tcp_rst);

@@ -2,6 +2,7 @@
 #include <troupe/support/text.hpp>
 
 #include "actors/apps/detection/records/record_file.hpp"
+#include "tests/support/contains.hpp"
 
 namespace troupe::detection {
 namespace {
@@ -11,17 +12,20 @@ using namespace std::chrono_literals;
 struct table_content {
   std::vector<flow_record> flows;
   std::string unused;
+  std::string notes;
 };
 
-table_content read_table(std::string_view text, const std::string& zone = "UTC") {
+table_content read_table(std::string_view text, const std::string& zone = "UTC",
+                         tables::notation_options notation = {}) {
   table_content out;
   record_order order([&](flow_record&& flow) { out.flows.push_back(std::move(flow)); });
   const result<time_zone> loaded = time_zone::load(zone);
-  record_file file(order, *loaded);
+  record_file file(order, *loaded, notation);
   file.expect(as_bytes(text));
   for (std::size_t offset = 0; offset < text.size(); ++offset)
     file.feed(as_bytes(text.substr(offset, 1)));
   out.unused = join(file.finish(), "; ", [](const unused_input& each) { return each.reason; });
+  out.notes = join(file.notes(), "; ");
   order.finish();
   return out;
 }
@@ -73,16 +77,115 @@ TEST(cloudwatch, a_record_that_a_log_of_zeek_quotes_is_not_read) {
     EXPECT_TRUE(read_table(text).flows.empty()) << text;
 }
 
-TEST(flow_columns, the_days_of_a_spreadsheet_are_rejected_and_the_first_day_of_1970_is_not) {
+TEST(flow_columns, the_days_of_a_spreadsheet_are_dates_and_the_first_day_of_1970_is_not) {
   const auto read = [](std::string_view first, std::string_view second) {
     return read_table(concat(
         {"StartTime,Proto,SrcAddr,DstAddr\n", first, ",udp,::1,::2\n", second, ",udp,::1,::3\n"}));
   };
-  EXPECT_EQ(read("46027.333333", "46028.5").flows.size(), 2U);
-  EXPECT_EQ(read("5.5", "46028.5").flows.size(), 2U);
+  EXPECT_EQ(read("46027.333333", "46028.5").flows.at(1).start, 46'028'500ms);
+  EXPECT_EQ(read("5.5", "46028.5").flows.at(1).start, 46'028'500ms);
   const table_content days = read("46027.3333333333", "46027.334375");
-  EXPECT_TRUE(days.flows.empty());
-  EXPECT_NE(days.unused.find("line 2: StartTime is '46027.3333333333'"), std::string::npos);
+  EXPECT_EQ(days.flows.at(0).start, 1'767'600'000s);
+  EXPECT_EQ(days.flows.at(1).start, 1'767'600'090s);
+  EXPECT_PRED2(contains, days.notes, "--time-unit s");
+}
+
+constexpr traffic_time noon_of_march_5 = 1'709'640'000s;
+
+/// Has a row for each of these cells of the start, the duration and the bytes.
+std::string saved_table(std::initializer_list<std::string_view> rows, std::string_view end = "\n") {
+  std::string text = concat({"ts;td;ibyt;pr;sa;da;sp", end});
+  int port = 2000;
+  for (const std::string_view row : rows)
+    text += concat({row, ";UDP;::1;::2;", std::to_string(++port), end});
+  return text;
+}
+
+TEST(a_saved_table, may_have_any_line_ends_and_keeps_the_numbers_of_its_lines) {
+  for (const char* end : {"\n", "\r\n", "\r"}) {
+    const table_content content = read_table(saved_table({"5;1;60", "x;1;60", "7;1;60"}, end));
+    EXPECT_EQ(content.flows.size(), 2U);
+    EXPECT_PRED2(contains, content.unused, "line 3: ts is 'x'");
+  }
+}
+
+TEST(a_saved_table, gives_the_same_flow_in_each_notation) {
+  for (const char* row : {"2024-03-05 12:00:00;2.5;1400", "05.03.2024 12:00:00;2,5;1.400",
+                          "5 Mar 2024 12:00:00 PM;2.5;1,400", "1709640000,0;2,50;1 400",
+                          "45356,5;2,5;1400,0", "1,709,640,000;2.5;1.4E+03"}) {
+    const table_content content = read_table(saved_table({row}));
+    ASSERT_EQ(content.flows.size(), 1U) << row << content.unused;
+    const flow_record& flow = content.flows[0];
+    EXPECT_EQ(std::tuple(flow.start, flow.end - flow.start, flow.sent.bytes),
+              std::tuple(noon_of_march_5, traffic_time(2500ms), 1400.0F))
+        << row;
+  }
+  EXPECT_PRED2(contains, read_table(saved_table({"5;1;60,5"})).unused, "a whole number");
+}
+
+TEST(a_saved_table, has_a_note_on_its_dates_unless_a_later_row_or_the_option_decides) {
+  const std::string open = saved_table({"3/5/2024 12:00:00;1;60"});
+  EXPECT_PRED2(contains, read_table(open).notes, "--date-order mdy fits too");
+  for (const table_content& content :
+       {read_table(open, "UTC", {.order = tables::date_order::month_first}),
+        read_table(saved_table({"3/5/2024 12:00:00;1;60", "3/13/2024 12:00:00;1;60"}))}) {
+    EXPECT_EQ(content.flows.at(0).start, noon_of_march_5);
+    EXPECT_EQ(content.notes, "");
+  }
+}
+
+TEST(a_saved_table, has_a_note_on_a_comma_that_may_stand_between_thousands) {
+  const std::string text = saved_table({"5;1,651;60"});
+  EXPECT_PRED2(contains, read_table(text).notes, "--decimal-mark");
+  EXPECT_EQ(read_table(text).flows.at(0).end, 6651ms);
+  EXPECT_EQ(read_table(text, "UTC", {.mark = tables::decimal_mark::point}).flows.at(0).end, 1656s);
+  EXPECT_EQ(read_table(saved_table({"5;1.651;60", "6;0,5;60"})).flows.at(0).end, 1656s);
+}
+
+TEST(a_saved_table, has_a_note_on_times_that_have_lost_their_seconds) {
+  for (const char* row : {"05.03.2024 12:00;1;60", "1,70964E+09;1;60"})
+    EXPECT_PRED2(contains, read_table(saved_table({row})).notes, "has lost its seconds");
+}
+
+TEST(lines_without_a_sample, take_a_date_with_two_readings_only_near_the_one_before) {
+  flow_lines lines;
+  traffic_time start{0};
+  const auto read = [&](std::string_view date) {
+    return lines.read(concat({date, ",UDP,::1,::2"}),
+                      [&](sensed_flow&& sensed) { start = sensed.flow.start; });
+  };
+  ASSERT_TRUE(lines.read("ts,pr,sa,da", {}));
+  EXPECT_PRED2(contains, read("3/5/2024 12:00:00").error().text, "--date-order");
+  ASSERT_TRUE(read("3/3/2024 23:00:00"));
+  ASSERT_TRUE(read("3/5/2024 12:00:00"));
+  EXPECT_EQ(start, noon_of_march_5);
+  EXPECT_FALSE(read("3/9/2024 12:00:00"));
+}
+
+TEST(a_log_of_zeek, may_have_decimal_commas) {
+  const table_content content = read_table(
+      "#fields\tts\tid.orig_h\tid.resp_h\tproto\tconn_state\tduration\r"
+      "1709640000,25\t::1\t::2\ttcp\tS0\t2,709\r");
+  EXPECT_EQ(content.flows.at(0).end, noon_of_march_5 + 2959ms);
+  EXPECT_EQ(content.notes, "");
+}
+
+TEST(a_log_of_zeek, has_a_note_only_on_the_columns_that_are_not_its_own) {
+  const std::string_view json =
+      R"({"ts":1,"id.orig_h":"::1","id.resp_h":"::2","proto":"tcp","conn_state":"S0",)";
+  for (const std::string& text :
+       {std::string("#fields\tts\tid.orig_h\tid.resp_h\tproto\tconn_state\tlocal_resp\tsite\n"
+                    "1\t::1\t::2\ttcp\tS0\tT\tnorth\n2\t::1\t::3\ttcp\tS0\tF\tsouth\n"),
+        concat({json, R"("local_resp":true,"site":"north"})", "\n", json,
+                R"("local_resp":false,"site":"south"})"})}) {
+    const std::string notes = read_table(text).notes;
+    EXPECT_PRED2(contains, notes, "site");
+    EXPECT_FALSE(contains(notes, "local_resp")) << notes;
+  }
+}
+
+TEST(a_table_of_flows, says_nothing_about_their_protocol) {
+  EXPECT_FALSE(read_table(saved_table({"5;1;60"})).flows.at(0).is_inspected);
 }
 
 std::int64_t utc_second_of(std::string_view written, const std::string& zone) {

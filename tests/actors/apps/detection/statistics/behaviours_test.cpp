@@ -217,6 +217,31 @@ TEST(a_tunnel_in_icmp, gets_replies_that_are_no_copies_unlike_a_ping_of_any_size
   expect_limit("odd_echoes", 10, 10s, [&](int) { return echoes(90, 400); });
   EXPECT_EQ(scores().play("", 300, 10s, echoes(84, 84)), 0);
   EXPECT_FLOAT_EQ(scores().play("", 300, 10s, echoes(1500, 1500)), 0.6F);
+  flow_record paired = echoes(84, 84);
+  paired.odd_echoes = 10;
+  expect_limit("odd_echoes", 10, 10s, [&](int) { return paired; });
+  paired = echoes(90, 110);
+  paired.odd_echoes = 0;
+  EXPECT_EQ(scores().play("", 300, 10s, paired), 0);
+}
+
+TEST(web_sessions_of_one_size, are_a_weak_sign_at_uneven_gaps_unless_their_target_is_common) {
+  const auto score = [](int count, int clients, int size_step) {
+    scores network;
+    for (int client = 2; client <= clients; ++client)
+      network.play("", 1, 1s, session(client, 99, 443));
+    float best = 0;
+    for (int i = 0; i < count; ++i) {
+      const flow_record record =
+          carrying(session(1, 99, 443, "tls"), static_cast<float>(600 + i % 8 * size_step), 900);
+      best = std::max(best, network.play("like_sessions", 1, 100ms * (1 << i % 4 * 2), record));
+    }
+    return best;
+  };
+  EXPECT_FLOAT_EQ(score(400, 3, 1), 0.5F);
+  EXPECT_EQ(score(119, 1, 1), 0);
+  EXPECT_EQ(score(400, 4, 1), 0);
+  EXPECT_EQ(score(400, 1, 100), 0);
 }
 
 TEST(a_tunnel_without_a_domain, is_told_from_the_long_names_of_content_networks) {
