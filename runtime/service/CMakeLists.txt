@@ -25,6 +25,7 @@ troupe_actor_library(troupe_runtime
           process/process_service.cpp process/process_relay.cpp process/process_requests.cpp
           process/process_worker_actor.cpp process/process_child.cpp process/inert_group.cpp process/process_driver.cpp
           service_roster.cpp worker_pool.cpp pool_registry.cpp stream_api.cpp http_streaming_api.cpp
-          process/process_streams.cpp process/worker_metrics.cpp keys/key_setup.cpp keys/key_branch.cpp
+          process/process_streams.cpp process/worker_metrics.cpp process/process_meter.cpp process/meter_table.cpp
+          keys/key_setup.cpp keys/key_branch.cpp
   LIBRARIES troupe_keys troupe_calls troupe_isolation troupe_node troupe_actors_breaker)
 target_compile_features(troupe_runtime PUBLIC cxx_std_20)  # for programs that link an installed copy

@@ -172,7 +172,8 @@ class service_in_group final : public hosted_service {
                                       .name = named.empty() ? std::string(default_version) : named,
                                       .client = branch.client,
                                       .local = std::move(branch),
-                                      .member = std::move(member)};
+                                      .member = std::move(member),
+                                      .processes = root_->environment().processes};
     if (is_shared()) {
       parts.offered.options = definition.options;
       parts.offered.codecs = definition.codecs;

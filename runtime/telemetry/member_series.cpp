@@ -11,8 +11,9 @@ namespace {
 
 /// The label that names the member in the series of a family. It is empty if they belong to none.
 std::string_view member_label_of(std::string_view family) {
-  constexpr std::array<std::pair<std::string_view, std::string_view>, 8> labels{
+  constexpr std::array<std::pair<std::string_view, std::string_view>, 9> labels{
       {{"troupe_service_", "service"},
+       {"troupe_worker_", "service"},
        {"troupe_interceptor_", "target"},
        {"troupe_validator_", "target"},
        {"troupe_router_", "router"},

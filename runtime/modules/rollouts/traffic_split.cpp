@@ -8,6 +8,7 @@
 #include <cmath>
 
 #include "actors/modules/rollouts/buckets.hpp"
+#include "messages/failure_rules.hpp"
 #include "messages/versions.hpp"
 
 namespace troupe::rollouts {
@@ -39,6 +40,7 @@ void count(version_figures& counted, const call_figures& call, std::uint8_t mode
   ++fresh.requests;
   counted.errors += has_failed ? 1 : 0;
   fresh.errors += has_failed ? 1 : 0;
+  if (has_failed && verdict_on({call.code, {}}).counts_against != blame::nobody) ++fresh.failures;
   fresh.missed_deadlines += call.missed_deadline ? 1 : 0;
   fresh.latency.at(mode).observe(elapsed);
   if (call.confidence) {

@@ -23,6 +23,7 @@ inline constexpr std::size_t max_modes = 4;
 struct fresh_figures {
   std::uint64_t requests = 0;
   std::uint64_t errors = 0;
+  std::uint64_t failures = 0;  // errors that their callers have not caused
   std::uint64_t missed_deadlines = 0;
   std::uint64_t as_variant = 0;  // calls that a rollout has assigned to it
   std::array<latency_histogram, max_modes> latency = {};

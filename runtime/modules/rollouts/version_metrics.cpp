@@ -57,6 +57,8 @@ void version_metrics::count(const std::string& version, const fresh_figures& fig
   add("troupe_version_requests_total", "Calls and copies that a version has answered",
       figures.requests);
   add("troupe_version_errors_total", "Those of them that have failed", figures.errors);
+  add("troupe_version_failures_total", "Those errors that their callers have not caused",
+      figures.failures);
   add("troupe_version_missed_deadlines_total", "Those of them that were not answered in time",
       figures.missed_deadlines);
   add("troupe_variant_requests_total",

@@ -4,6 +4,7 @@
 #include <troupe/support/text.hpp>
 
 #include "messages/failure_rules.hpp"
+#include "runtime/service/process/process_service.hpp"
 #include "runtime/service/worker/chunk_sink.hpp"
 
 namespace troupe::detail {
@@ -28,6 +29,11 @@ std::vector<series_use> reachable_version::series() const {
   const std::string path = concat({"services/", parts_.member});
   return {{parts_.client, "troupe_router_", {{"router", path}}},
           {parts_.local.breaker_metrics, "troupe_breaker_", {{"dependency", path}}}};
+}
+
+std::optional<worker_usage> reachable_version::usage() const {
+  const std::shared_ptr<process_hub> hub = parts_.processes.lock();
+  return hub ? hub->meters.usage_of(parts_.service->name, parts_.name) : std::nullopt;
 }
 
 routed_versions::routed_versions(std::shared_ptr<const service_identity> service,

@@ -29,6 +29,7 @@ class reachable_version final : public service_version {
     version_branch local = {};
     service_definition offered = {};  // without its factory
     std::string member = {};          // of the outermost group; empty for a first version
+    std::weak_ptr<process_hub> processes = {};
   };
 
   explicit reachable_version(contents parts) : parts_(std::move(parts)) {}
@@ -46,6 +47,7 @@ class reachable_version final : public service_version {
   [[nodiscard]] std::uint64_t open_requests() const override;
   [[nodiscard]] std::size_t suspended_requests() const override;
   [[nodiscard]] std::vector<series_use> series() const override;
+  [[nodiscard]] std::optional<worker_usage> usage() const override;
 
  private:
   const contents parts_;

@@ -64,7 +64,7 @@ process_driver::process_driver(handle::pointer self, std::shared_ptr<process_hei
 // A process that is stopped may yet begin any of its requests.
 process_driver::~process_driver() {
   requests_.give_back(UINT64_MAX);
-  service_.node.processes->monitor.dispose(std::move(process_), stop_grace);
+  heir_->service->dispose(std::move(process_), stop_grace);
 }
 
 void process_driver::start_process() {
@@ -72,6 +72,7 @@ void process_driver::start_process() {
   phase_start_ = steady_now();
   try {
     process_ = heir_->service->take_process(queue_->path);
+    if (std::exchange(heir_->has_had_process, true)) service_.metered->meter->count_restart();
     service_.node.processes->monitor.watch(
         *process_, [this, post = post_](int source) { post([this, source] { notice(source); }); });
   } catch (const std::exception& failure) {
@@ -233,6 +234,7 @@ time_point process_driver::end_of_start() const {
 void process_driver::begin_serving() {
   has_served_ = true;
   requests_.note_hello();
+  service_.metered->meter->note_ready(process_->pid());
   phase_ = phase::serving;
   hello_time_ = steady_now();
   queue_->is_ejected = false;
@@ -261,6 +263,7 @@ void process_driver::tick() {
     return end(cause_.value_or(child_watch::verdict{
         process_->end_reason().value_or("closed its socket"), process_->status().running}));
   }
+  service_.node.processes->meters.sweep(now);
   if (now >= next_output_report_) {
     relay_.report_dropped_output();
     next_output_report_ = now + std::chrono::seconds(1);
@@ -349,10 +352,11 @@ void process_driver::end(const child_watch::verdict& cause) {
                      requests_.ids_of(cause.culprit));
   if (!has_said_hello_ && !service_.command->executable)
     reason += "; it runs main again, which must reach this add (docs/guides/isolation.md)";
+  service_.metered->meter->count_crash(requests_.cause_of(cause.culprit));
   note_start(reason, output);
   service_.calls->retire(*queue_);
   self_->quit(requests_.lose(cause.culprit, process_ ? process_->status().begun : 0, reason));
-  service_.node.processes->monitor.dispose(std::move(process_), duration{0});
+  heir_->service->dispose(std::move(process_), duration{0});
 }
 
 // A process that ends soon without a request would otherwise be started again and again without a pause.

@@ -16,6 +16,7 @@ struct process_heir {
   std::uint32_t failed_starts = 0;  // in a row
   std::string last_failure = {};
   failure_streak failures = {};
+  bool has_had_process = false;
 };
 
 /// Starts one process for a worker's actor, passes its requests on, and watches it. If the process fails, it ends

@@ -117,7 +117,7 @@ void process_relay::record(const isolation::span_message& ended) const {
 }
 
 void process_relay::record(const isolation::metric_message& sample) try {
-  service_.own_metrics->record(sample, number_of_worker(path_));
+  service_.own_metrics->record(sample, number_of_worker(path_), service_.metered->handler_metrics);
 } catch (const std::invalid_argument& defect) {
   constexpr std::size_t max_logged_names = 32;
   const std::string name = reported_text(sample.name);

@@ -1,6 +1,7 @@
 #include "runtime/service/process/process_requests.hpp"
 
 #include <troupe/module/actor_base.hpp>
+#include <troupe/support/mix.hpp>
 #include <troupe/support/text.hpp>
 
 #include "messages/error_with_cause.hpp"
@@ -302,6 +303,17 @@ log_context process_requests::ids_of(std::uint64_t number) const {
   const auto found = find(number);
   if (found == open_.end()) return {};
   return {found->second.attempt.job->id, found->second.attempt.job->trace};
+}
+
+crash_counter::cause process_requests::cause_of(std::uint64_t culprit) const {
+  const auto found = find(culprit);
+  if (found == open_.end()) return {};
+  const service_job& job = *found->second.attempt.job;
+  const std::string& key = or_defaults(job.attributes).routing_key;
+  // A client may send one id with all its requests.
+  const auto deadline = static_cast<std::uint64_t>(job.deadline.time_since_epoch().count());
+  return {.request = mix(job.id.value, deadline),
+          .key = key.empty() ? 0 : std::hash<std::string>()(key)};
 }
 
 // The crash is reported first, so that the router does not count the attempts of the others.

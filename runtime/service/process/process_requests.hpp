@@ -73,6 +73,7 @@ class process_requests {
 
   [[nodiscard]] std::uint64_t taken() const noexcept { return taken_; }
   [[nodiscard]] log_context ids_of(std::uint64_t number) const;
+  [[nodiscard]] crash_counter::cause cause_of(std::uint64_t culprit) const;
   [[nodiscard]] std::uint64_t oldest() const { return open_.empty() ? 0 : open_.begin()->first; }
   [[nodiscard]] std::size_t size() const noexcept { return open_.size() + waiting_.size(); }
   /// Those of a slow process count only when it is free, so that each gets a pause of its own.

@@ -132,6 +132,7 @@ std::unique_ptr<isolation::child_process> process_service::start_process(std::si
   std::string bytes;
   isolation::append_frame(bytes, 0, start);
   if (process->write(bytes) != bytes.size()) throw std::runtime_error("its socket takes nothing");
+  parts.metered->meter->add(process->pid(), parts.options.isolation.max_memory_bytes);
   return process;
 }
 
@@ -145,6 +146,12 @@ std::unique_ptr<isolation::child_process> process_service::take_process(
   return spare;
 }
 
+void process_service::dispose(std::unique_ptr<isolation::child_process> process,
+                              duration grace) const {
+  if (process) parts.metered->meter->remove(process->pid());
+  parts.node.processes->monitor.dispose(std::move(process), grace);
+}
+
 void process_service::add_spares() {
   const std::lock_guard hold(lock_);
   while (spares_.size() < parts.options.isolation.spares) spares_.push_back(start_process(0));
@@ -153,7 +160,7 @@ void process_service::add_spares() {
 void process_service::drop_spares() {
   const std::lock_guard hold(lock_);
   for (auto& spare : std::exchange(spares_, {}))
-    parts.node.processes->monitor.dispose(std::move(spare), process_driver::stop_grace);
+    dispose(std::move(spare), process_driver::stop_grace);
   has_dropped_spares_ = true;
 }
 
@@ -275,6 +282,9 @@ supervision::spawn_function process_workers(const tree_parts& parts,
       .traces = parts.traces,
       .pool = connections.pool,
       .own_metrics = connections.node.processes->metrics_of(connections.site.service, parts),
+      .metered = connections.node.processes->meters.acquire(
+          connections.site.service, connections.site.version, parts.readable_metrics,
+          std::chrono::steady_clock::now()),
       .id = service_id(connections.caller)};
   return [setup, running = std::make_shared<std::weak_ptr<process_service>>()](
              supervision::spawn_context& context) {

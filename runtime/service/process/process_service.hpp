@@ -13,7 +13,7 @@
 #include "runtime/isolation/frames.hpp"
 #include "runtime/isolation/process_monitor.hpp"
 #include "runtime/service/pool_registry.hpp"
-#include "runtime/service/process/worker_metrics.hpp"
+#include "runtime/service/process/meter_table.hpp"
 #include "runtime/service/service_branch.hpp"
 #include "runtime/service/service_roster.hpp"
 #include "runtime/shared/lazy_pruner.hpp"
@@ -55,6 +55,7 @@ class process_hub {
                                                                     const tree_parts& node);
 
   isolation::process_monitor monitor;
+  meter_table meters;
   service_roster roster;  // also of the services without processes
   pool_registry pools;    // likewise
 
@@ -85,6 +86,7 @@ class process_service {
     std::shared_ptr<tracer> traces;
     std::weak_ptr<worker_pool> pool;
     std::shared_ptr<exported_worker_metrics> own_metrics;
+    std::shared_ptr<metered_version> metered;
     std::uint32_t id = 0;  // see `service_id`
     // In any process. Until then, nothing suggests that a new one would do better.
     std::shared_ptr<std::atomic<bool>> has_succeeded = std::make_shared<std::atomic<bool>>(false);
@@ -98,6 +100,8 @@ class process_service {
   /// Returns a spare, or else a new process. Both throw std::exception if none starts.
   [[nodiscard]] std::unique_ptr<isolation::child_process> take_process(
       const std::string& worker_path);
+  /// Ends a process of `take_process`, as `process_monitor::dispose` does.
+  void dispose(std::unique_ptr<isolation::child_process> process, duration grace) const;
   void add_spares();
   void drop_spares();
   /// True once after `drop_spares`, as soon as no worker fails to start.

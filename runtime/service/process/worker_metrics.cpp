@@ -1,6 +1,7 @@
 #include "runtime/service/process/worker_metrics.hpp"
 
 #include <troupe/support/clean_text.hpp>
+#include <troupe/support/text.hpp>
 
 #include <algorithm>
 #include <stdexcept>
@@ -14,10 +15,55 @@ std::string exported_metric_text(std::string_view raw) {
   return clean_text(raw);
 }
 
+void record_in(telemetry::custom_metrics& series, const isolation::metric_message& sample,
+               const std::string& name, const std::string& help,
+               const telemetry::custom_metrics::labels& labels) {
+  using form = isolation::metric_message::form;
+  switch (sample.type) {
+    case form::counter: return series.counter(name, help, labels)(sample.value);
+    case form::histogram: return series.histogram(name, help, sample.bounds, labels)(sample.value);
+    case form::gauge: return series.gauge(name, help, labels)(sample.value);
+  }
+  throw std::invalid_argument("a metric is a counter, a gauge or a histogram");
+}
+
 }  // namespace
 
-void exported_worker_metrics::record(const isolation::metric_message& sample, std::size_t worker) {
-  using form = isolation::metric_message::form;
+// A label of the handler makes way as it would in Prometheus.
+void metrics_by_version::record(const isolation::metric_message& sample, const std::string& name,
+                                const std::string& help, telemetry::custom_metrics::labels labels) {
+  if (auto own = labels.extract("version"))
+    labels.emplace("exported_version", std::move(own.mapped()));
+  labels.emplace("version", version_);
+  record_in(series_, sample, name, help, labels);
+  const std::lock_guard hold(lock_);
+  names_.insert(name);
+}
+
+void metrics_by_version::remove_all() {
+  const auto has_label = [](const telemetry::metrics::label_list& labels, const std::string& name,
+                            const std::string& value) {
+    return std::ranges::count(labels, prometheus::ClientMetric::Label{name, value}) > 0;
+  };
+  const std::lock_guard hold(lock_);
+  node_->remove_series_if(
+      [&](const std::string& family, const telemetry::metrics::label_list& labels) {
+        return names_.contains(family) && has_label(labels, "service", service_) &&
+               has_label(labels, "version", version_);
+      });
+}
+
+std::optional<std::string> exported_worker_metrics::name_by_version(const std::string& name) {
+  constexpr std::string_view suffix = "_by_version";
+  std::string suffixed = concat({name, suffix});
+  const std::lock_guard hold(lock_);
+  if (name.ends_with(suffix)) suffixed_names_.insert(name);
+  if (name.ends_with(suffix) || suffixed_names_.contains(suffixed)) return std::nullopt;
+  return suffixed;
+}
+
+void exported_worker_metrics::record(const isolation::metric_message& sample, std::size_t worker,
+                                     metrics_by_version& of_version) {
   if (sample.labels.size() > 8 || sample.bounds.size() > 64)
     throw std::invalid_argument("a metric has at most 8 labels and 64 buckets");
   telemetry::custom_metrics::labels labels{{"service", service_}};
@@ -32,14 +78,11 @@ void exported_worker_metrics::record(const isolation::metric_message& sample, st
   std::ranges::replace_if(
       help, [](char letter) { return letter == '\\' || letter == '\n'; }, ' ');
   is_used_ = true;
-  switch (sample.type) {
-    case form::counter: return series_.counter(name, help, labels)(sample.value);
-    case form::histogram: return series_.histogram(name, help, sample.bounds, labels)(sample.value);
-    case form::gauge:
-      labels.emplace("worker", std::to_string(worker));
-      return series_.gauge(name, help, labels)(sample.value);
-  }
-  throw std::invalid_argument("a metric is a counter, a gauge or a histogram");
+  if (sample.type == isolation::metric_message::form::gauge)
+    labels.emplace("worker", std::to_string(worker));
+  record_in(series_, sample, name, help, labels);
+  if (const std::optional<std::string> suffixed = name_by_version(name))
+    of_version.record(sample, *suffixed, help, std::move(labels));
 }
 
 }  // namespace troupe::detail

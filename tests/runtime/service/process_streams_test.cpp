@@ -1,5 +1,6 @@
 #include <troupe/stream.hpp>
 
+#include "runtime/service/process/meter_table.hpp"
 #include "runtime/telemetry/control_group.hpp"
 #include "tests/runtime/service/worker_process.hpp"
 
@@ -110,8 +111,77 @@ TEST_F(worker_process, the_metrics_of_a_process_are_exported_up_to_their_limit) 
   for (int round = 0; round < 2; ++round) ASSERT_TRUE(words.call("metrics", 1min));
   const std::string page = node_.metrics_text();
   EXPECT_TRUE(has_part(page, "\nwords_total{kind=\"255\",service=\"services/words\"} 4\n"));
+  EXPECT_TRUE(has_part(
+      page, R"(words_total_by_version{kind="255",service="services/words",version="1.0"} 4)"));
   EXPECT_FALSE(has_part(page, "kind=\"256\"") || has_part(page, "troupe_own"));
   EXPECT_TRUE(log_->gets("metric=troupe_own") && log_->gets("metric=words_total"));
+}
+
+TEST_F(worker_process, processes_are_measured_and_their_crashes_and_restarts_are_counted) {
+  const text_service shop = add_shop("shop");
+  const auto value_of = [this](const std::string& name) {
+    const std::string series = name + R"({service="services/shop",version="1.0"} )";
+    const std::string page = node_.metrics_text();
+    return std::stod(page.substr(page.find(series)).substr(series.size()));
+  };
+  EXPECT_EQ(value_of("troupe_worker_crashes_total") + value_of("troupe_worker_restarts_total"), 0);
+  const double first_cpu_seconds = value_of("troupe_worker_cpu_seconds_total");
+  EXPECT_FALSE(shop.call("exit", 1min));
+  ASSERT_TRUE(shop.call("tea", 1min));
+  EXPECT_EQ(value_of("troupe_worker_crashes_total"), 2);
+  EXPECT_EQ(value_of("troupe_worker_restarts_total"), 2);
+  EXPECT_EQ(value_of("troupe_worker_processes"), 1);
+  EXPECT_GT(value_of("troupe_worker_resident_memory_bytes"), 1 << 20);
+  EXPECT_GE(value_of("troupe_worker_cpu_seconds_total"), first_cpu_seconds);
+}
+
+TEST(a_crash_counter, counts_a_request_once_and_a_key_until_it_has_ended_two_processes) {
+  detail::crash_counter crashes;
+  for (const auto& [request, key, independent] :
+       std::vector<std::array<std::uint64_t, 3>>{{0, 0, 1},
+                                                 {0, 0, 2},
+                                                 {1, 7, 3},
+                                                 {2, 7, 4},
+                                                 {2, 7, 4},
+                                                 {3, 7, 4},
+                                                 {4, 0, 5},
+                                                 {4, 0, 5},
+                                                 {5, 0, 6}}) {
+    crashes.record({request, key});
+    EXPECT_EQ(crashes.independent(), independent) << request;
+  }
+  EXPECT_EQ(crashes.total(), 9U);
+}
+
+TEST(a_meter_table, removes_the_series_of_a_version_five_minutes_after_its_last_use) {
+  const auto node = std::make_shared<telemetry::metrics>();
+  detail::meter_table table;
+  detail::exported_worker_metrics service("services/shop", node);
+  const time_point start{};
+  const auto kept = table.acquire("shop", "1.0", node, start);
+  auto ended = table.acquire("shop", "2.0", node, start);
+  for (detail::metered_version* each : {kept.get(), ended.get()}) {
+    service.record({.type = isolation::metric_message::form::counter,
+                    .name = "sales",
+                    .labels = {{"version", "2.0"}},
+                    .value = 1},
+                   1, each->handler_metrics);
+  }
+  ended.reset();
+  EXPECT_FALSE(table.usage_of("shop", "2.0"));
+  table.sweep(start + 1s);
+  table.sweep(start + 5min);
+  const std::string crashes = R"(troupe_worker_crashes_total{service="services/shop",version=)";
+  const std::string sales =
+      R"(sales_by_version{exported_version="2.0",service="services/shop",version=)";
+  for (const std::string& series : {crashes, sales})
+    EXPECT_TRUE(has_part(node->text(), series + R"("2.0"})"));
+  table.sweep(start + 5min + 1s);
+  for (const std::string& series : {crashes, sales}) {
+    EXPECT_FALSE(has_part(node->text(), series + R"("2.0"})"));
+    EXPECT_TRUE(has_part(node->text(), series + R"("1.0"})"));
+  }
+  EXPECT_TRUE(has_part(node->text(), R"(sales{service="services/shop",version="2.0"} 2)"));
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 
 #include <troupe/group.hpp>
 #include <troupe/interface.hpp>
+#include <troupe/module/worker_usage.hpp>
 #include <troupe/support/awaited_value.hpp>
 
 #include <cstddef>
@@ -12,6 +13,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -48,12 +50,14 @@ class service_version : public interface {
   /// Is set when they have first started, or to the reason why one has not.
   [[nodiscard]] virtual std::shared_ptr<const awaited_value<error>> started() const = 0;
 
-  // These three are 0 or empty for workers on other nodes.
+  // These four are 0 or empty for workers on other nodes.
 
   [[nodiscard]] virtual std::uint64_t open_requests() const = 0;
   /// Those open requests that a worker has begun, and responds to later.
   [[nodiscard]] virtual std::size_t suspended_requests() const = 0;
   [[nodiscard]] virtual std::vector<series_use> series() const = 0;
+  /// Is also empty unless they are isolated. It reads a file of /proc for each process.
+  [[nodiscard]] virtual std::optional<worker_usage> usage() const = 0;
 
  private:
   friend class detail::reachable_version;

@@ -1,0 +1,133 @@
+#include "runtime/service/process/process_meter.hpp"
+
+#include <troupe/support/text.hpp>
+
+#include <unistd.h>
+
+#include <fstream>
+#include <sstream>
+
+#include "runtime/telemetry/control_group.hpp"
+
+namespace troupe::detail {
+namespace {
+
+struct kernel_figures {
+  std::uint64_t resident_bytes = 0;  // 0 once it has ended
+  std::uint64_t cpu_ticks = 0;       // with the children that it has waited for
+};
+
+// The fields are numbered as in proc(5). The second is the program's name in parentheses, and may have any letter.
+kernel_figures kernel_figures_of(pid_t process) {
+  constexpr int first_time_field = 14;
+  constexpr int last_time_field = 17;
+  constexpr int resident_pages_field = 24;
+  std::string line;
+  std::getline(std::ifstream(concat({"/proc/", std::to_string(process), "/stat"})), line, '\0');
+  std::istringstream fields(line.substr(line.rfind(')') + 1));
+  kernel_figures out;
+  std::string field;
+  for (int number = 3; number <= resident_pages_field && fields >> field; ++number) {
+    const std::uint64_t value = std::strtoull(field.c_str(), nullptr, 10);
+    if (number >= first_time_field && number <= last_time_field) out.cpu_ticks += value;
+    if (number == resident_pages_field)
+      out.resident_bytes = value * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+  }
+  return out;
+}
+
+std::uint64_t free_memory_bytes() {
+  static const telemetry::control_group cgroup;
+  const std::optional<telemetry::memory_headroom> headroom = cgroup.headroom();
+  const std::uint64_t in_cgroup = headroom ? headroom->free_bytes : UINT64_MAX;
+  std::ifstream file("/proc/meminfo");
+  for (std::string key, rest; file >> key && std::getline(file, rest);) {
+    if (key == "MemAvailable:")
+      return std::min<std::uint64_t>(in_cgroup, std::strtoull(rest.c_str(), nullptr, 10) * 1024);
+  }
+  return in_cgroup;
+}
+
+}  // namespace
+
+void process_meter::add(pid_t process, std::uint64_t max_bytes) {
+  const std::lock_guard hold(lock_);
+  processes_[process] = {.id = ++last_id_};
+  max_process_bytes_ = max_bytes;
+}
+
+void process_meter::note_ready(pid_t process) {
+  const kernel_figures figures = kernel_figures_of(process);
+  const std::lock_guard hold(lock_);
+  processes_.at(process).ready_bytes = figures.resident_bytes;
+}
+
+void process_meter::remove(pid_t process) {
+  const kernel_figures figures = kernel_figures_of(process);
+  const std::lock_guard hold(lock_);
+  if (const auto ended = processes_.extract(process))
+    ended_cpu_ticks_ += std::max(ended.mapped().cpu_ticks, figures.cpu_ticks);
+}
+
+void process_meter::count_crash(crash_counter::cause crash) {
+  const std::lock_guard hold(lock_);
+  crashes_.record(crash);
+}
+
+void process_meter::count_restart() {
+  const std::lock_guard hold(lock_);
+  ++restarts_;
+}
+
+std::uint64_t process_meter::crashes() {
+  const std::lock_guard hold(lock_);
+  return crashes_.total();
+}
+
+std::uint64_t process_meter::restarts() {
+  const std::lock_guard hold(lock_);
+  return restarts_;
+}
+
+void process_meter::refresh() {
+  std::unique_lock hold(lock_);
+  const std::map<pid_t, metered_process> listed = processes_;
+  hold.unlock();
+  for (const auto& [process, earlier] : listed) {
+    const kernel_figures figures = kernel_figures_of(process);
+    const std::lock_guard hold_again(lock_);
+    const auto found = processes_.find(process);
+    if (found == processes_.end() || found->second.id != earlier.id) continue;
+    found->second.resident_bytes = figures.resident_bytes;
+    found->second.cpu_ticks = std::max(found->second.cpu_ticks, figures.cpu_ticks);
+  }
+}
+
+process_meter::totals process_meter::read_totals() {
+  refresh();
+  const std::lock_guard hold(lock_);
+  totals out;
+  std::uint64_t ticks = ended_cpu_ticks_;
+  for (const auto& [process, each] : processes_) {
+    out.processes += each.resident_bytes > 0 ? 1 : 0;
+    out.resident_bytes += each.resident_bytes;
+    ticks += each.cpu_ticks;
+  }
+  out.cpu_seconds = static_cast<double>(ticks) / static_cast<double>(::sysconf(_SC_CLK_TCK));
+  return out;
+}
+
+worker_usage process_meter::read_usage() {
+  refresh();
+  worker_usage out{.free_bytes = free_memory_bytes()};
+  const std::lock_guard hold(lock_);
+  out.independent_crashes = crashes_.independent();
+  out.max_process_bytes = max_process_bytes_;
+  for (const auto& [process, each] : processes_) {
+    if (each.ready_bytes && each.resident_bytes > 0)
+      out.processes.push_back({each.id, each.resident_bytes, *each.ready_bytes});
+  }
+  return out;
+}
+
+}  // namespace troupe::detail
