@@ -50,11 +50,11 @@ groups:
         labels: {severity: ticket}
         annotations: {summary: "A circuit breaker stops the calls to {{ $labels.dependency }}."}
       - alert: TroupeVersionFails
-        # The errors of a version include those that callers cause, so the primary is the measure.
+        # Its errors include bad requests, which a routing key or a pin sends to one version alone. Its failures do not.
         expr: >-
-          rate(troupe_version_errors_total[5m]) / rate(troupe_version_requests_total[5m])
+          rate(troupe_version_failures_total[5m]) / rate(troupe_version_requests_total[5m])
           - ignoring (version) group_left max without (version) (
-            rate(troupe_version_errors_total[5m]) / rate(troupe_version_requests_total[5m])
+            rate(troupe_version_failures_total[5m]) / rate(troupe_version_requests_total[5m])
             and ignoring (role) troupe_version_role{role="primary"} == 1) > 0.05
           and increase(troupe_version_requests_total[5m]) >= 20
         for: 5m
@@ -68,6 +68,21 @@ groups:
         expr: increase(troupe_router_crashes_total[10m]) >= 3
         labels: {severity: ticket}
         annotations: {summary: "Requests have crashed workers of {{ $labels.router }} three times in 10 minutes."}
+      - alert: TroupeWorkerProcessesCrash
+        # This also counts processes that end without a request: at their start, at a limit, or in a thread of their own.
+        expr: increase(troupe_worker_crashes_total[10m]) >= 3
+        labels: {severity: ticket}
+        annotations: {summary: "Processes of {{ $labels.service }} {{ $labels.version }} have crashed three times in 10 minutes."}
+      - alert: TroupeWorkerMemoryGrows
+        # The lowest size of a process in ten minutes leaves out garbage. A step, such as weights that are loaded late, is
+        # out of the comparison before `for` has passed.
+        expr: >-
+          min_over_time((troupe_worker_resident_memory_bytes / (troupe_worker_processes > 0))[10m:1m])
+          - min_over_time((troupe_worker_resident_memory_bytes / (troupe_worker_processes > 0))[10m:1m] offset 30m)
+          > 32 * 1024 * 1024
+        for: 1h
+        labels: {severity: ticket}
+        annotations: {summary: "The processes of {{ $labels.service }} {{ $labels.version }} keep growing by over 64 MiB an hour."}
       - alert: TroupeWorkersHang
         expr: increase(troupe_workers_given_up_total[10m]) > 0 or troupe_threads_hung > 0
         labels: {severity: ticket}

@@ -95,33 +95,41 @@ tests:
           - {labels: '{alertname="TroupeBreakerOpen", instance="forced open"}', value: 1}
           - {labels: '{alertname="TroupeBreakerOpen", instance="canary"}', value: 1}
 
-  - name: TroupeVersionFails fires 5 points above the primary, from 20 calls in five minutes
+  - name: TroupeVersionFails fires 5 points above the primary, from 20 calls in five minutes, and not for bad requests
     interval: 30s
     input_series:
+      - {series: 'troupe_version_role{instance="bad requests", service="model", version="1.0", role="primary"}', values: 1x20}
+      - {series: 'troupe_version_requests_total{instance="bad requests", service="model", version="1.0"}', values: 0+1000x20}
+      - {series: 'troupe_version_errors_total{instance="bad requests", service="model", version="1.0"}', values: 0x20}
+      - {series: 'troupe_version_failures_total{instance="bad requests", service="model", version="1.0"}', values: 0x20}
+      - {series: 'troupe_version_role{instance="bad requests", service="model", version="2.0", role="canary"}', values: 1x20}
+      - {series: 'troupe_version_requests_total{instance="bad requests", service="model", version="2.0"}', values: 0+1000x20}
+      - {series: 'troupe_version_errors_total{instance="bad requests", service="model", version="2.0"}', values: 0+500x20}
+      - {series: 'troupe_version_failures_total{instance="bad requests", service="model", version="2.0"}', values: 0x20}
       - {series: 'troupe_version_role{instance="below", service="model", version="1.0", role="primary"}', values: 1x20}
       - {series: 'troupe_version_requests_total{instance="below", service="model", version="1.0"}', values: 0+1000x20}
-      - {series: 'troupe_version_errors_total{instance="below", service="model", version="1.0"}', values: 0+100x20}
+      - {series: 'troupe_version_failures_total{instance="below", service="model", version="1.0"}', values: 0+100x20}
       - {series: 'troupe_version_role{instance="below", service="model", version="2.0", role="canary"}', values: 1x20}
       - {series: 'troupe_version_requests_total{instance="below", service="model", version="2.0"}', values: 0+1000x20}
-      - {series: 'troupe_version_errors_total{instance="below", service="model", version="2.0"}', values: 0+149x20}
+      - {series: 'troupe_version_failures_total{instance="below", service="model", version="2.0"}', values: 0+149x20}
       - {series: 'troupe_version_role{instance="above", service="model", version="1.0", role="primary"}', values: 1x20}
       - {series: 'troupe_version_requests_total{instance="above", service="model", version="1.0"}', values: 0+1000x20}
-      - {series: 'troupe_version_errors_total{instance="above", service="model", version="1.0"}', values: 0+100x20}
+      - {series: 'troupe_version_failures_total{instance="above", service="model", version="1.0"}', values: 0+100x20}
       - {series: 'troupe_version_role{instance="above", service="model", version="2.0", role="canary"}', values: 1x20}
       - {series: 'troupe_version_requests_total{instance="above", service="model", version="2.0"}', values: 0+1000x20}
-      - {series: 'troupe_version_errors_total{instance="above", service="model", version="2.0"}', values: 0+151x20}
+      - {series: 'troupe_version_failures_total{instance="above", service="model", version="2.0"}', values: 0+151x20}
       - {series: 'troupe_version_role{instance="19 calls", service="model", version="1.0", role="primary"}', values: 1x20}
       - {series: 'troupe_version_requests_total{instance="19 calls", service="model", version="1.0"}', values: 0+1000x20}
-      - {series: 'troupe_version_errors_total{instance="19 calls", service="model", version="1.0"}', values: 0+100x20}
+      - {series: 'troupe_version_failures_total{instance="19 calls", service="model", version="1.0"}', values: 0+100x20}
       - {series: 'troupe_version_role{instance="19 calls", service="model", version="2.0", role="canary"}', values: 1x20}
       - {series: 'troupe_version_requests_total{instance="19 calls", service="model", version="2.0"}', values: 0+1.9x20}
-      - {series: 'troupe_version_errors_total{instance="19 calls", service="model", version="2.0"}', values: 0+1x20}
+      - {series: 'troupe_version_failures_total{instance="19 calls", service="model", version="2.0"}', values: 0+1x20}
       - {series: 'troupe_version_role{instance="21 calls", service="model", version="1.0", role="primary"}', values: 1x20}
       - {series: 'troupe_version_requests_total{instance="21 calls", service="model", version="1.0"}', values: 0+1000x20}
-      - {series: 'troupe_version_errors_total{instance="21 calls", service="model", version="1.0"}', values: 0+100x20}
+      - {series: 'troupe_version_failures_total{instance="21 calls", service="model", version="1.0"}', values: 0+100x20}
       - {series: 'troupe_version_role{instance="21 calls", service="model", version="2.0", role="canary"}', values: 1x20}
       - {series: 'troupe_version_requests_total{instance="21 calls", service="model", version="2.0"}', values: 0+2.1x20}
-      - {series: 'troupe_version_errors_total{instance="21 calls", service="model", version="2.0"}', values: 0+1x20}
+      - {series: 'troupe_version_failures_total{instance="21 calls", service="model", version="2.0"}', values: 0+1x20}
     promql_expr_test:
       - expr: *firing
         eval_time: 10m
@@ -140,6 +148,35 @@ tests:
         eval_time: 10m
         exp_samples:
           - {labels: '{alertname="TroupeWorkersCrash", instance="three times"}', value: 1}
+
+  - name: TroupeWorkerProcessesCrash fires at the third crash in ten minutes
+    interval: 30s
+    input_series:
+      - {series: 'troupe_worker_crashes_total{instance="twice", service="services/model", version="1.0"}', values: 0 0 1 2x17}
+      - {series: 'troupe_worker_crashes_total{instance="three times", service="services/model", version="1.0"}', values: 0 0 1 2 3x16}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="TroupeWorkerProcessesCrash", instance="three times"}', value: 1}
+
+  - name: TroupeWorkerMemoryGrows fires above 64 MiB an hour for each process, but not for a step or for more processes
+    interval: 1m
+    input_series:
+      - {series: 'troupe_worker_resident_memory_bytes{instance="below", service="services/model", version="1.0"}', values: 200000000+2200000x120}
+      - {series: 'troupe_worker_processes{instance="below", service="services/model", version="1.0"}', values: 2x120}
+      - {series: 'troupe_worker_resident_memory_bytes{instance="above", service="services/model", version="1.0"}', values: 200000000+2300000x120}
+      - {series: 'troupe_worker_processes{instance="above", service="services/model", version="1.0"}', values: 2x120}
+      - {series: 'troupe_worker_resident_memory_bytes{instance="step", service="services/model", version="1.0"}', values: 200000000x39 900000000x80}
+      - {series: 'troupe_worker_processes{instance="step", service="services/model", version="1.0"}', values: 2x120}
+      - {series: 'troupe_worker_resident_memory_bytes{instance="more processes", service="services/model", version="1.0"}', values: 100000000+100000000x120}
+      - {series: 'troupe_worker_processes{instance="more processes", service="services/model", version="1.0"}', values: 1+1x120}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 110m
+        exp_samples:
+          - {labels: '{alertname="TroupeWorkerMemoryGrows", instance="above"}', value: 1}
+      - {expr: *firing, eval_time: 90m, exp_samples: []}
 
   - name: TroupeWorkersHang fires for a worker that was replaced, and while its thread hangs
     interval: 30s
