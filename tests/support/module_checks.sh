@@ -33,7 +33,7 @@ check_calls() { # about half an hour of processor time, since this build is not 
 check_rollouts() { # the full counts of what the tests sample
   configure release TROUPE_BUILD_TESTS
   build release rollouts_core_test rollouts_test
-  TROUPE_ROLLOUTS=2000 "$root/build/release/bin/rollouts_core_test" --gtest_filter='*_version.*' &&
+  TROUPE_ROLLOUTS=2000 "$root/build/release/bin/rollouts_core_test" --gtest_filter='*_version.*:*_workers.*' &&
     TROUPE_ACTIVATIONS=1000 "$root/build/release/bin/rollouts_test" --gtest_filter='a_real_node.*'
 }
 

@@ -135,6 +135,44 @@ class field_comparer {
   std::array<answer_change, answer_aspects.size()> clearest_;
 };
 
+// Those that the active version has in half of its answers. An object stands for nothing but its members, and the
+// items of a list are no fields.
+std::vector<std::string> usual_fields(const answer_tally& tally,
+                                      const std::vector<std::string>& ignored_fields) {
+  std::vector<std::string> out;
+  for (const auto& entry : tally.fields) {
+    const std::string& path = entry.first;
+    if (path.empty() || path.ends_with("[]") || is_within_fields(path, ignored_fields) ||
+        2 * tally.counts(path, 0).present < tally.answers(0))
+      continue;
+    std::erase_if(out, [&](const std::string& outer) { return is_within_fields(path, {outer}); });
+    out.push_back(path);
+  }
+  return out;
+}
+
+// The change is that of the field whose loss is least certain.
+std::optional<answer_change> lost_fields_of(const answer_tally& tally, std::size_t arm,
+                                            const std::vector<std::string>& fields) {
+  std::optional<answer_change> out;
+  for (const std::string& path : fields) {
+    const answer_fraction candidate(tally.counts(path, arm).present, tally.answers(arm));
+    const answer_fraction active(tally.counts(path, 0).present, tally.answers(0));
+    if (10 * tally.counts(path, arm).present > tally.answers(arm)) return std::nullopt;
+    const double min_difference = difference_bound(active, candidate, -deviations_of_change);
+    if (out && min_difference >= out->min_difference) continue;
+    out = answer_change{
+        .aspect = shape_aspect,
+        .field = path,
+        .statement =
+            concat({path, fields.size() > 1 ? ", like all other fields," : "", " is missing"}),
+        .fraction = 1 - candidate.value,
+        .active_fraction = 1 - active.value,
+        .min_difference = min_difference};
+  }
+  return out;
+}
+
 }  // namespace
 
 std::string answer_change::sentence(const std::string& version, const std::string& primary) const {
@@ -149,6 +187,8 @@ answer_comparison compare_answers(const answer_tally& tally, std::size_t arm,
     if (out.answers > 0 && out.active_answers > 0 && !is_within_fields(path, ignored_fields))
       field_comparer(path, out).compare(tally.counts(path, arm), tally.counts(path, 0));
   }
+  if (out.answers > 0 && out.active_answers > 0)
+    out.lost_fields = lost_fields_of(tally, arm, usual_fields(tally, ignored_fields));
   // With nothing to compare, nothing has passed.
   for (aspect_bounds& aspect : out.aspects) {
     if (aspect.clearest.statement.empty()) aspect.max_difference = 1;

@@ -45,6 +45,8 @@ struct answer_comparison {
   std::array<aspect_bounds, answer_aspects.size()> aspects = {};
   // It is null in 90 % of the answers, and the active version has it in half of its own. It need not be proven.
   std::optional<answer_change> lost_value = {};
+  // Each field that the active version has in half of its answers is missing in 90 %. It need not be proven either.
+  std::optional<answer_change> lost_fields = {};
 };
 
 [[nodiscard]] answer_comparison compare_answers(

@@ -196,7 +196,7 @@ change finish_canary(plan& target, const step_tally& tally, store_time now) {
 change advance_canary(plan& target, const assessment& current, const step_tally& tally,
                       store_time now) {
   rollout& running = target.latest;
-  if (!current.lost_values.empty()) return wait_for_person(running, current.lost_values);
+  if (!current.concern.empty()) return wait_for_person(running, current.concern);
   if (const std::string node = losses_in(running, tally, now - max_report_age).twice_lost;
       !node.empty())
     return wait_for_person(running, concat({node, " has died twice during the canary"}));
@@ -218,7 +218,7 @@ change advance_experiment(plan& target, const assessment& current, const step_ta
   if (target.latest.phase == rollout_phase::waiting ||
       now - target.latest.since < target.latest.options.lasts)
     return {};
-  if (!current.lost_values.empty()) return wait_for_person(target.latest, current.lost_values);
+  if (!current.concern.empty()) return wait_for_person(target.latest, current.concern);
   if (!current.winner.empty() && current.winner != target.primary)
     return win(target, current.winner, concat({"as ", current.winner, " has the highest rewards"}),
                now);

@@ -36,8 +36,12 @@ void shadow_tally::keep(shadow_example example) {
 }
 
 void step_tally::add(const step_tally& other) {
-  if (other.rollout == rollout) merge_participants(participants, other.participants);
-  if (other.rollout != rollout || other.step != step || other.arms.size() != arms.size()) return;
+  if (other.rollout != rollout) return;
+  merge_participants(participants, other.participants);
+  for (const auto& [node, report] : other.workers) {
+    if (report.seen >= workers[node].seen) workers[node] = report;
+  }
+  if (other.step != step || other.arms.size() != arms.size()) return;
   for (std::size_t index = 0; index < arms.size(); ++index) {
     arm_tally& total = arms[index];
     const arm_tally& part = other.arms[index];

@@ -7,6 +7,7 @@
 #include "actors/modules/rollouts/answer_tally.hpp"
 #include "actors/modules/rollouts/betting_test.hpp"
 #include "actors/modules/rollouts/participants.hpp"
+#include "actors/modules/rollouts/worker_report.hpp"
 
 // What nodes count during one step of a rollout. All numbers only grow, so a repeated report does no harm.
 
@@ -91,8 +92,9 @@ struct step_tally {
   std::vector<passed_key> passed_keys = {};
   answer_tally answers = {};
   participant_map participants = {};
+  worker_reports workers = {};
 
-  /// Of another step of the same rollout it takes only the participants.
+  /// Of another step of the same rollout it takes only the participants and the workers.
   void add(const step_tally& other);
 
   friend bool operator==(const step_tally&, const step_tally&) = default;

@@ -229,17 +229,24 @@ void add_answer_criteria(assessment& out, const rollout_criteria& rules,
   }
 }
 
-// Wide margins pass after a few calls, so a loss that is not proven yet already keeps a canary from passing.
-// The winner of an experiment cannot wait for more.
-void note_lost_values(assessment& out, const rollout& running, const std::string& primary) {
-  if (running.criteria().nulls || out.verdict == rollout_verdict::fail) return;
+// Wide margins pass after a few calls, so a finding that is not proven yet already keeps a canary from passing.
+void note_finding(assessment& out, const std::string& finding, bool is_proven) {
+  if (finding.empty() || out.verdict == rollout_verdict::fail || !out.concern.empty()) return;
+  if (is_proven) out.concern = finding;
+  out.verdict = rollout_verdict::inconclusive;
+  out.reason = concat({is_proven ? "" : "more evidence is needed: ", finding});
+}
+
+// A criterion replaces the default for its aspect. The winner of an experiment cannot wait for more evidence.
+void note_losses(assessment& out, const rollout& running, const std::string& primary) {
   const bool is_canary = running.options.kind == rollout_kind::canary;
   for (const answer_comparison& compared : out.answers) {
-    if (!compared.lost_value || (!is_canary && compared.version != out.winner)) continue;
-    const std::string finding = compared.lost_value->sentence(compared.version, primary);
-    if (compared.lost_value->min_difference > 0 || !is_canary) out.lost_values = finding;
-    out.verdict = rollout_verdict::inconclusive;
-    out.reason = concat({out.lost_values.empty() ? "more evidence is needed: " : "", finding});
+    if (!is_canary && compared.version != out.winner) continue;
+    for (const std::optional<answer_change>& loss : {compared.lost_value, compared.lost_fields}) {
+      if (!loss || running.criteria().*answer_aspects.at(loss->aspect).criterion) continue;
+      note_finding(out, loss->sentence(compared.version, primary),
+                   loss->min_difference > 0 || !is_canary);
+    }
   }
 }
 
@@ -333,7 +340,11 @@ assessment assess(const rollout& running, const std::string& primary, const step
       running.options.kind == rollout_kind::experiment && !out.has_ratio_mismatch;
   if (const arm_tally* best = may_have_winner ? clear_best(tally.arms) : nullptr)
     out.winner = out.variants[static_cast<std::size_t>(best - tally.arms.data())].version;
-  note_lost_values(out, running, primary);
+  note_losses(out, running, primary);
+  if (running.options.kind != rollout_kind::canary) return out;
+  out.workers = compare_workers(running, primary, tally.workers);
+  note_finding(out, out.workers.proof, true);
+  note_finding(out, out.workers.suspicion, false);
   return out;
 }
 

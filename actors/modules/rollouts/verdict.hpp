@@ -5,6 +5,7 @@
 
 #include "actors/modules/rollouts/answer_changes.hpp"
 #include "actors/modules/rollouts/plan.hpp"
+#include "actors/modules/rollouts/worker_findings.hpp"
 
 namespace troupe::rollouts {
 
@@ -45,8 +46,9 @@ struct assessment {
   // The variant with clearly higher rewards than each other. That holds only when it is read once, at the end.
   std::string winner = {};
   std::vector<answer_comparison> answers = {};  // of each new version
+  worker_findings workers = {};                 // of a canary
   // Why a person must decide about the canary or the winner; empty if nobody need.
-  std::string lost_values = {};
+  std::string concern = {};
 };
 
 /// Evaluates the present step of a rollout by the sum of all nodes' tallies.

@@ -73,10 +73,18 @@ void members(is<field_counts> auto& r, auto visit) {
         "classes", r.classes, "measures", r.measures);
 }
 void members(is<answer_tally> auto& r, auto visit) { visit("fields", r.fields, "has_more_fields", r.has_more_fields); }
+void members(is<arm_workers> auto& r, auto visit) {
+  visit("calls", r.calls, "process_seconds", r.process_seconds, "crashes", r.crashes, "last_crash_ms", r.last_crash,
+        "resident_bytes", r.resident_bytes, "max_growth_bytes", r.max_growth_bytes);
+}
+void members(is<memory_growth> auto& r, auto visit) {
+  visit("bytes", r.bytes, "bytes_per_second", r.bytes_per_second, "seconds_left", r.seconds_left, "is_steady", r.is_steady);
+}
+void members(is<worker_report> auto& r, auto visit) { visit("seen_ms", r.seen, "active", r.active, "canary", r.canary, "growth", r.growth); }
 void members(is<step_tally> auto& r, auto visit) {
   visit("rollout", r.rollout, "step", r.step, "arms", r.arms, "reward_bets", r.reward_bets, "shadow", r.shadow,
         "alarm", r.alarm, "failed_trace", r.failed_trace, "passed_keys", r.passed_keys, "answers", r.answers,
-        "participants", r.participants);
+        "participants", r.participants, "workers", r.workers);
 }
 void members(is<gate_rule> auto& r, auto visit) {
   visit("is_off", r.is_off, "percent", r.percent, "allowed", r.allowed, "denied", r.denied, "reason", r.reason,

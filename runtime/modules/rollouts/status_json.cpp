@@ -87,6 +87,21 @@ json answers_json(const assessment& result, const answer_tally& tally) {
   return out;
 }
 
+// It is empty unless a version has had processes during the canary.
+json workers_json(const assessment& result) {
+  const worker_findings& found = result.workers;
+  json out = json::array();
+  if (found.active.process_seconds + found.canary.process_seconds <= 0) return out;
+  for (const arm_workers& arm : {found.active, found.canary}) {
+    out.push_back({{"version", result.variants.at(out.size()).version},
+                   {"calls", arm.calls},
+                   {"crashes", arm.crashes},
+                   {"resident_bytes", arm.resident_bytes},
+                   {"max_growth_bytes", arm.max_growth_bytes}});
+  }
+  return out;
+}
+
 json rollout_json(const service_view& service) {
   const plan& current = service.current;
   const rollout& latest = current.latest;
@@ -121,6 +136,8 @@ json rollout_json(const service_view& service) {
   }
   add_figures(out, result);
   out["answers"] = answers_json(result, service.tally.answers);
+  out["workers"] = workers_json(result);
+  out["warning"] = result.workers.warning;
   if (latest.options.kind != rollout_kind::shadow) return out;
   out["has_passed"] = latest.passed != store_time{0};
   const shadow_tally& copies = service.tally.shadow;

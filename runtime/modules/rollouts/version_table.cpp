@@ -47,6 +47,17 @@ bool is_set_within(const thread_clock& clock, const awaited_value<error>& outcom
   return outcome.wait_until(clock.prepare_wait(is_set, clock.now() + time)).has_value();
 }
 
+worker_watch::sample sample_workers(traffic_split& split, const std::string& version) {
+  worker_watch::sample out;
+  split.visit_figures([&](const std::string& each, const version_figures& figures) {
+    if (each == version) out.calls = figures.requests;
+  });
+  for (const slot_ptr& slot : split.ready_slots()) {
+    if (slot->version == version && slot->workers) out.usage = slot->workers->usage();
+  }
+  return out;
+}
+
 bool is_out_of_reach(const readiness& version) {
   return !version.is_anywhere || !version.failure.empty();
 }
@@ -231,6 +242,7 @@ void version_table::apply_locked() {
         {clock_->now(), each.rollback || state_.now - current.primary_since < keep_previous,
          rank_among(nodes, node_.id, name, state_)});
     each.metrics.publish(each.versions, current);
+    watch_workers(each, current);
     note_change(name, each, current.latest);
   }
   follow_joining(nodes);
@@ -238,6 +250,16 @@ void version_table::apply_locked() {
   std::erase_if(retired_, std::not_fn(&versioned_service::has_branches));
   empty_caches_if_due();
   series_.sweep(*context_.parts.node_metrics, clock_->now());
+}
+
+void version_table::watch_workers(row& service, const plan& current) const {
+  const rollout& latest = current.latest;
+  if (!latest.splits() || latest.options.kind != rollout_kind::canary) return;
+  if (std::exchange(service.watched_rollout, latest.id) != latest.id) service.workers = {};
+  if (!service.workers.is_due(state_.now)) return;
+  traffic_split& split = service.versions.router()->split();
+  service.workers.add(state_.now, sample_workers(split, current.primary),
+                      sample_workers(split, latest.versions.front()));
 }
 
 void version_table::follow_joining(const node_reports& nodes) {
@@ -416,10 +438,12 @@ step_tally version_table::tally_of(const std::string& name, const row& service) 
   const auto stored = state_.plans->find(name);
   if (stored == state_.plans->end()) return tally;
   const rollout& latest = stored->second.latest;
-  if (!latest.is_open() || latest.is_activation() || latest.options.kind != rollout_kind::canary)
-    return tally;
-  if (tally.rollout != latest.id) tally = latest.empty_tally();
-  tally.participants[node_.id] = {node_.name, started_, state_.now};
+  if (latest.is_open() && !latest.is_activation() && latest.options.kind == rollout_kind::canary) {
+    if (tally.rollout != latest.id) tally = latest.empty_tally();
+    tally.participants[node_.id] = {node_.name, started_, state_.now};
+  }
+  if (tally.rollout != 0 && tally.rollout == service.watched_rollout)
+    tally.workers[node_.id] = service.workers.report();
   return tally;
 }
 

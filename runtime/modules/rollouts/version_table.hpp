@@ -9,6 +9,7 @@
 #include <set>
 #include <string>
 
+#include "actors/modules/rollouts/worker_watch.hpp"
 #include "runtime/modules/rollouts/objections.hpp"
 #include "runtime/modules/rollouts/saved_rollbacks.hpp"
 #include "runtime/modules/rollouts/version_metrics.hpp"
@@ -121,6 +122,8 @@ class version_table final : public version_keeper {
     bool is_rollback_unchecked =
         false;  // It is from an earlier start, and the plan is not known yet.
     std::optional<time_point> joining_since = {};  // until it knows the active version
+    std::uint64_t watched_rollout = 0;             // the id of its latest canary
+    worker_watch workers = {};
   };
 
   void add_row(std::shared_ptr<hosted_service> service, std::vector<std::string> modes = {});
@@ -130,6 +133,7 @@ class version_table final : public version_keeper {
   [[nodiscard]] plan plan_of(const std::string& name, const node_reports& nodes) const;
   void wait_for_removal(const std::string& name, const std::string& version);
   void apply_locked();
+  void watch_workers(row& service, const plan& current) const;
   void follow_joining(const node_reports& nodes);
   [[nodiscard]] bool has_joined(const std::string& name, row& service,
                                 const node_reports& nodes) const;

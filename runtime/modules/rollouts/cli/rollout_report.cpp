@@ -104,7 +104,40 @@ std::string variants_table(const json& rollout, const style& look) {
   return has_figures ? concat({"\n", rows.text(look, 2)}) : "";
 }
 
-std::string answers_table(const json& answers, const style& look) {
+std::string workers_table(const json& rollout, const style& look) {
+  const json workers = rollout.value("workers", json::array());  // Older nodes send none.
+  if (workers.empty()) return {};
+  table rows({{"workers of"},
+              {"calls", true},
+              {"crashes", true},
+              {"memory", true},
+              {"largest growth", true}});
+  for (const json& each : workers) {
+    const auto size_at = [&](const char* name) -> cell {
+      return {concat({fixed_number(each.at(name).get<double>() / (1U << 20U), 0), " MiB"})};
+    };
+    rows.add({{text_at(each, "version")},
+              count_at(each, "calls"),
+              count_at(each, "crashes"),
+              size_at("resident_bytes"),
+              size_at("max_growth_bytes")});
+  }
+  const std::string warning = text_at(rollout, "warning");
+  return concat({"\n", rows.text(look, 2),
+                 warning.empty()
+                     ? ""
+                     : concat({"  ", paint(look, ink::doubtful, "warning: " + warning), "\n"})});
+}
+
+// Pairs of answers can differ long before the distribution of any field is proven to.
+std::string without_changes(const json& rollout) {
+  const json different = rollout.value("copies", json::object()).value("different", json(0));
+  if (different == 0) return ": no change is proven.\n";
+  return concat(
+      {": ", different.dump(), " of the pairs differ; `troupe rollout examples` shows how.\n"});
+}
+
+std::string answers_table(const json& rollout, const json& answers, const style& look) {
   const json& changes = answers.at("changes");
   table rows({{"change"}, {"new", true}, {"active", true}, {"of the answers in which"}});
   for (const json& each : changes) {
@@ -116,7 +149,7 @@ std::string answers_table(const json& answers, const style& look) {
   return concat({"\n  ", answers.at("compared").dump(), " answers of ", text_at(answers, "version"),
                  " were compared with ", answers.at("active_compared").dump(),
                  answers.at("has_more_fields") ? ", by their outermost fields" : "",
-                 changes.empty() ? ": no change is proven.\n" : ":\n" + rows.text(look, 2)});
+                 changes.empty() ? without_changes(rollout) : ":\n" + rows.text(look, 2)});
 }
 
 void print_service(const json& service, const style& look, std::ostream& out) {
@@ -128,8 +161,9 @@ void print_service(const json& service, const style& look, std::ostream& out) {
   out << "\n  " << headline_of(rollout) << '\n';
   if (!rollout.at("criteria").empty())
     out << '\n' << criteria_table(rollout, look) << variants_table(rollout, look);
+  out << workers_table(rollout, look);
   for (const json& answers : rollout.value("answers", json::array()))
-    out << answers_table(answers, look);
+    out << answers_table(rollout, answers, look);
 }
 
 }  // namespace

@@ -42,10 +42,20 @@ function courseChart(course) {
     text(56, 146, 'start', clock(first.time_ms / 1000)), text(666, 146, 'end', clock(last.time_ms / 1000)));
 }
 
-const answersPart = ({ version, compared, active_compared, has_more_fields, changes }) => element('div', {},
+const wholeMebibytes = bytes => `${Math.round(bytes / 2 ** 20)} MiB`;
+
+const workersPart = ({ workers, warning }) => workers?.length > 0 && element('div', {},
+  scrolling('Workers', table(['Workers of', 'Calls', 'Crashes', 'Memory', 'Largest growth'], workers.map(each => [
+    each.version, each.calls, each.crashes, wholeMebibytes(each.resident_bytes), wholeMebibytes(each.max_growth_bytes)]))),
+  Boolean(warning) && element('p', {}, marked('warning'), ' ', warning));
+
+/** Pairs of a shadow's answers can differ long before the distribution of any field is proven to. */
+const withoutChanges = copies => copies?.different ? `. ${copies.different} of the pairs differ.` : '. No change is proven.';
+
+const answersPart = ({ version, compared, active_compared, has_more_fields, changes }, copies) => element('div', {},
   element('h3', {}, `Answers of ${version}`),
   element('p', { class: 'muted' }, `${compared} were compared with ${active_compared} of the active version`,
-    has_more_fields && ', by their outermost fields', changes.length === 0 ? '. No change is proven.' : '.'),
+    has_more_fields && ', by their outermost fields', changes.length === 0 ? withoutChanges(copies) : '.'),
   changes.length > 0 && scrolling(`Changes of the answers of ${version}`, table(['Change', 'Answers in which', 'New', 'Active'],
     changes.map(each => [marked(each.kind), each.statement, percent(each.value), percent(each.active_value)]))));
 
@@ -71,7 +81,8 @@ function rolloutParts(rollout) {
       [marked(each.verdict), ' ', each.only_reports && muted('only reports')]]))),
     rollout.has_rewards && scrolling('Rewards', table(['Version', 'Requests', 'Reward', '95 % interval'], rollout.variants.map(each => [
       each.version, each.requests, number(each.reward), each.interval.map(number).join(' to ')]))),
-    ...(rollout.answers ?? []).map(answersPart),
+    workersPart(rollout),
+    ...(rollout.answers ?? []).map(answers => answersPart(answers, rollout.copies)),
   ];
 }
 

@@ -82,6 +82,43 @@ TEST(compared_answers, name_what_has_changed_in_json) {
             "values: ab has a value below 2");
 }
 
+TEST(compared_answers, have_lost_their_fields_only_if_none_is_left) {
+  for (const auto& [active, candidate, expected] : std::vector<std::array<std::string, 3>>{
+           {R"({"a": 1})", "{}", "a is missing"},
+           {R"({"a": 1, "b": 2})", R"({"error": 1})", "a, like all other fields, is missing"},
+           {R"({"a": {"b": 1}})", R"({"a": {}})", "a.b is missing"},
+           {R"([{"a": 1}])", "[]", "[].a is missing"},
+           {R"({"a": 1, "b": 2})", R"({"b": 2})", ""},
+           {R"({"a": [1]})", R"({"a": 1})", ""},
+           {R"({"ignored": 1})", "{}", ""},
+           {R"({"ignored": 1, "z": 1})", R"({"ignored": 1})", "z is missing"},
+           {"1", "{}", ""}}) {
+    answer_tally tally;
+    count_answers(tally, json_answer(active), json_answer(candidate), 20);
+    const std::optional<answer_change> lost = compare_answers(tally, 1, {"ignored"}).lost_fields;
+    EXPECT_EQ(lost ? lost->statement : "", expected) << active << " -> " << candidate;
+  }
+}
+
+TEST(a_canary_without_fields, waits_unless_the_shape_has_a_criterion) {
+  const auto phase_with = [](std::optional<rollout_criterion> rollout_criteria::*aspect,
+                             rollout_criterion rule) {
+    rollout_options options = lenient_canary();
+    options.steps[0].min_time = 1s;
+    options.criteria.*aspect = rule;
+    played_rollout played(options);
+    for (int call = 0; call < 1000; ++call)
+      answer_call(played,
+                  [](std::uint32_t arm) { return json_answer(arm == 0 ? R"({"a": 1})" : "{}"); });
+    played.judge(1s);
+    return played.phase();
+  };
+  EXPECT_EQ(phase_with(&rollout_criteria::values, {.only_reports = true}), rollout_phase::waiting);
+  EXPECT_EQ(phase_with(&rollout_criteria::nulls, {.margin = 0.2}), rollout_phase::waiting);
+  EXPECT_EQ(phase_with(&rollout_criteria::shape, {.margin = 0.2}), rollout_phase::rolled_back);
+  EXPECT_EQ(phase_with(&rollout_criteria::shape, {.only_reports = true}), rollout_phase::promoted);
+}
+
 TEST(compared_answers, name_what_has_changed_in_tensors) {
   const payload ones = tensor_answer<float>("FP32", {1, 1});
   const auto halves = [](std::uint16_t bits) {
