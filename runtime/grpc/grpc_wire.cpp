@@ -114,8 +114,16 @@ bool is_metadata_name(std::string_view name) {
 
 }  // namespace
 
-std::uint64_t grpc_frame::unpacked_size() const noexcept {
-  return is_compressed && bytes.size() >= 4 ? number_of_four_bytes(bytes.rbegin()) : bytes.size();
+std::optional<grpc_encoding> parse_grpc_encoding(std::string_view header) {
+  if (header == "identity") return grpc_encoding::identity;
+  if (header == "gzip") return grpc_encoding::gzip;
+  if (header == "deflate") return grpc_encoding::deflate;
+  return std::nullopt;
+}
+
+std::uint64_t grpc_frame::known_size() const noexcept {
+  return encoding == grpc_encoding::gzip && bytes.size() >= 4 ? number_of_four_bytes(bytes.rbegin())
+                                                              : bytes.size();
 }
 
 void grpc_frame_reader::add(std::string_view bytes) {
@@ -123,16 +131,21 @@ void grpc_frame_reader::add(std::string_view bytes) {
   buffer_.append(bytes);
 }
 
-result<std::optional<grpc_frame>> grpc_frame_reader::next(std::uint64_t max_bytes) {
+result<std::optional<grpc_frame>> grpc_frame_reader::next(std::uint64_t max_bytes,
+                                                          grpc_encoding declared) {
   const std::string_view unread = std::string_view(buffer_).substr(offset_);
   if (unread.size() < grpc_prefix_bytes) return std::optional<grpc_frame>();
   if (unread[0] != 0 && unread[0] != 1)
     return error{errc::bad_input, "the first byte of a message's prefix must be 0 or 1"};
+  const bool is_compressed = unread[0] == 1;
+  if (is_compressed && declared == grpc_encoding::identity)
+    return error{errc::bad_input, "a compressed message needs the header grpc-encoding"};
   const std::uint64_t size = number_of_four_bytes(unread.begin() + 1);
   if (size > max_bytes) return message_too_large(size, max_bytes);
   if (unread.size() - grpc_prefix_bytes < size) return std::optional<grpc_frame>();
-  grpc_frame frame{std::string(unread.substr(grpc_prefix_bytes, size)), unread[0] == 1};
-  if (frame.unpacked_size() > max_bytes) return message_too_large(frame.unpacked_size(), max_bytes);
+  grpc_frame frame{std::string(unread.substr(grpc_prefix_bytes, size)),
+                   is_compressed ? declared : grpc_encoding::identity};
+  if (frame.known_size() > max_bytes) return message_too_large(frame.known_size(), max_bytes);
   offset_ += grpc_prefix_bytes + size;
   if (offset_ >=
       unread_bytes()) {  // A long stream does not keep the memory of its largest message.
@@ -157,13 +170,21 @@ std::string grpc_pack(std::string_view message, bool with_gzip) {
   return out;
 }
 
-result<std::string> grpc_unpack(grpc_frame frame) {
-  if (!frame.is_compressed) return std::move(frame.bytes);
-  const error broken{errc::bad_input, "a compressed message is not one intact gzip stream"};
+result<std::string> grpc_unpack(grpc_frame frame, std::uint64_t max_bytes) {
+  if (frame.encoding == grpc_encoding::identity) return std::move(frame.bytes);
+  const bool is_gzip = frame.encoding == grpc_encoding::gzip;
+  const error broken{errc::bad_input, concat({"a compressed message is not one intact ",
+                                              is_gzip ? "gzip" : "zlib", " stream"})};
   constexpr std::uint64_t max_deflate_ratio = 1032;
-  if (frame.unpacked_size() > frame.bytes.size() * max_deflate_ratio) return broken;
+  if (frame.known_size() > frame.bytes.size() * max_deflate_ratio) return broken;
+  if (frame.known_size() > max_bytes) return message_too_large(frame.known_size(), max_bytes);
   codecs::inflated message =
-      codecs::inflate(frame.bytes, codecs::deflate_format::gzip, frame.unpacked_size());
+      is_gzip ? codecs::inflate(frame.bytes, codecs::deflate_format::gzip, frame.known_size())
+              : codecs::inflate(frame.bytes, codecs::deflate_format::zlib, max_bytes);
+  if (!is_gzip && message.status == codecs::inflate_status::too_large) {
+    return error{errc::too_large, concat({"a message inflates to more than the ",
+                                          std::to_string(max_bytes), " bytes that are allowed"})};
+  }
   if (message.status != codecs::inflate_status::complete ||
       message.consumed_bytes != frame.bytes.size())
     return broken;

@@ -13,13 +13,20 @@
 
 namespace troupe::http {
 
+/// The values of the header grpc-encoding. Its `deflate` is the format of zlib (RFC 1950), and never a raw stream.
+enum class grpc_encoding : std::uint8_t { identity, gzip, deflate };
+
+/// Returns `nullopt` for any other value.
+[[nodiscard]] std::optional<grpc_encoding> parse_grpc_encoding(std::string_view header);
+
 /// A message as it travels.
 struct grpc_frame {
   std::string bytes = {};
-  bool is_compressed = false;
+  grpc_encoding encoding = grpc_encoding::identity;
 
-  /// The size after `grpc_unpack`, which a gzip stream announces at its end.
-  [[nodiscard]] std::uint64_t unpacked_size() const noexcept;
+  /// The size after `grpc_unpack`, which a gzip stream announces at its end. Deflate announces none, so for it
+  /// this is the packed size.
+  [[nodiscard]] std::uint64_t known_size() const noexcept;
 };
 
 /// Cuts the data of one stream into messages. Its memory grows with the bytes that have arrived, never
@@ -28,8 +35,10 @@ class grpc_frame_reader {
  public:
   void add(std::string_view bytes);
   /// Returns `nullopt` while the next message is incomplete. Returns `too_large` as soon as it is known to
-  /// have more than `max_bytes`, packed or not, and `bad_input` for an unknown flag.
-  [[nodiscard]] result<std::optional<grpc_frame>> next(std::uint64_t max_bytes);
+  /// have more than `max_bytes`, packed or not. Returns `bad_input` for an unknown flag, and for a compressed
+  /// message if the stream has `declared` no compression.
+  [[nodiscard]] result<std::optional<grpc_frame>> next(std::uint64_t max_bytes,
+                                                       grpc_encoding declared);
   /// If this is not 0 at the end of the stream, a message was cut off.
   [[nodiscard]] std::size_t unread_bytes() const noexcept { return buffer_.size() - offset_; }
 
@@ -40,9 +49,9 @@ class grpc_frame_reader {
 
 /// Returns the message with its prefix of 5 bytes. Throws std::length_error from 2 GiB on.
 [[nodiscard]] std::string grpc_pack(std::string_view message, bool with_gzip = false);
-/// Returns the message, inflated if it is compressed, and never more than `unpacked_size`. Returns
-/// `bad_input` unless that is exactly one intact gzip stream.
-[[nodiscard]] result<std::string> grpc_unpack(grpc_frame frame);
+/// Returns the message, inflated if it is compressed, and never more than it announces. Returns `too_large`
+/// once it inflates beyond `max_bytes`, and `bad_input` unless it is exactly one intact stream.
+[[nodiscard]] result<std::string> grpc_unpack(grpc_frame frame, std::uint64_t max_bytes);
 
 /// Reads the header grpc-timeout, such as "50m". What `duration` cannot hold becomes its maximum.
 [[nodiscard]] std::optional<duration> parse_grpc_timeout(std::string_view text);

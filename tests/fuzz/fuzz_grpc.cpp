@@ -24,10 +24,12 @@ void check_wire(const std::string& bytes) {
               metadata.at(0).second == bytes,
           "binary metadata returns");
   static_cast<void>(add_grpc_metadata(metadata, "a-bin", bytes));
-  const grpc_frame packed{bytes, true};
-  const auto message = grpc_unpack(packed);
-  require(!message || message->size() == packed.unpacked_size(),
+  const grpc_frame packed{bytes, grpc_encoding::gzip};
+  const auto message = grpc_unpack(packed, UINT32_MAX);
+  require(!message || message->size() == packed.known_size(),
           "a message has the size it announces");
+  const auto inflated = grpc_unpack({bytes, grpc_encoding::deflate}, 1000);
+  require(!inflated || inflated->size() <= 1000, "no message inflates beyond its limit");
 }
 
 std::string next_frames(FuzzedDataProvider& input, std::uint32_t& next_stream) {
@@ -46,7 +48,7 @@ std::string next_frames(FuzzedDataProvider& input, std::uint32_t& next_stream) {
                           {{names.at(choice / 7U % 6U), text}});
     case 1:
       return frames::open(std::exchange(next_stream, next_stream + 2), methods.at(choice % 7U),
-                          {{"grpc-encoding", "gzip"}});
+                          {{"grpc-encoding", choice < 128 ? "gzip" : "deflate"}});
     case 2: return frames::data(stream, grpc_pack(text, (choice & 2U) != 0), (choice & 1U) != 0);
     case 3: return frames::data(stream, text, (choice & 1U) != 0);
     case 4: return frames::reset(stream);

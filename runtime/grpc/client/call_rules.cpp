@@ -67,15 +67,16 @@ bool take_metadata(const http_fields& headers, http_fields& metadata) {
 result<std::string> only_message(const raw_response& response, std::uint64_t max_bytes) {
   http::grpc_frame_reader reader;
   reader.add(response.body);
-  result<std::optional<http::grpc_frame>> next = reader.next(max_bytes);
+  result<std::optional<http::grpc_frame>> next = reader.next(max_bytes, http::grpc_encoding::gzip);
   if (!next) return next.error();
   std::optional<http::grpc_frame> frame = *std::move(next);
   if (!frame) return error{errc::internal, "the message of the response is missing or cut off"};
   if (reader.unread_bytes() > 0)
     return error{errc::internal, "the response has more than one message; is the method unary?"};
-  if (frame->is_compressed && field(response.headers, "grpc-encoding") != "gzip")
+  if (frame->encoding == http::grpc_encoding::gzip &&
+      field(response.headers, "grpc-encoding") != "gzip")
     return error{errc::internal, "the response is compressed, but not with gzip"};
-  return http::grpc_unpack(*std::move(frame));
+  return http::grpc_unpack(*std::move(frame), max_bytes);
 }
 
 duration pushback_in(const http_fields& trailers) {

@@ -54,7 +54,7 @@ class channel_call final : public grpc_call, public std::enable_shared_from_this
     std::function<void(std::optional<http::grpc_frame>)> reader =
         [self = shared_from_this(), next = std::move(next)](auto frame) mutable {
           self->resume([self, next = std::move(next), frame = std::move(frame)]() mutable {
-            self->pass_on(std::move(frame), next);
+            self->pass_on(std::move(frame), std::move(next));
           });
         };
     order([&](grpc_orders& orders) {
@@ -109,6 +109,23 @@ class channel_call final : public grpc_call, public std::enable_shared_from_this
 
   void resume(std::function<void()> work) override { respond_.resume(std::move(work)); }
 
+  /// Ends the call because `grpc_unpack` has failed.
+  void reject_message(const error& reason) {
+    if (reason.code != errc::too_large) return finish({grpc_code::internal, reason.text}, {});
+    finish({grpc_code::resource_exhausted, reason.text + " (http.body_limit_bytes)"}, {});
+  }
+
+  /// The event loop has counted only the packed bytes of a message with deflate. This resumes `work` once it has
+  /// counted the inflated ones too.
+  void reserve(std::uint64_t inflated_bytes, std::function<void()> work) {
+    order([&](grpc_orders& orders) {
+      orders.inflated = grpc_orders::reservation{
+          inflated_bytes, [respond = respond_, work = std::move(work)]() mutable {
+            respond.resume(std::move(work));
+          }};
+    });
+  }
+
  private:
   template <class Change>
   void order(const Change& change) {
@@ -121,12 +138,22 @@ class channel_call final : public grpc_call, public std::enable_shared_from_this
   }
 
   void pass_on(std::optional<http::grpc_frame> frame,
-               const std::function<void(std::optional<std::string>)>& next) {
+               std::function<void(std::optional<std::string>)> next) {
+    if (!frame) return end_read(std::nullopt, next);
+    const http::grpc_encoding encoding = frame->encoding;
+    auto message = http::grpc_unpack(*std::move(frame), channel_->call_terms().max_message_bytes);
+    if (!message) return reject_message(message.error());
+    if (encoding != http::grpc_encoding::deflate) return end_read(*std::move(message), next);
+    const auto inflated = std::make_shared<std::string>(*std::move(message));
+    reserve(inflated->size(), [self = shared_from_this(), inflated, next = std::move(next)] {
+      self->end_read(std::move(*inflated), next);
+    });
+  }
+
+  void end_read(std::optional<std::string> message,
+                const std::function<void(std::optional<std::string>)>& next) {
     is_reading_ = false;
-    if (!frame) return next(std::nullopt);
-    auto message = http::grpc_unpack(*std::move(frame));
-    if (!message) return finish({grpc_code::internal, message.error().text}, {});
-    next(*std::move(message));
+    next(std::move(message));
   }
 
   void end(grpc_status status, http_fields trailers, std::optional<std::string> last_message,
@@ -146,8 +173,10 @@ class channel_call final : public grpc_call, public std::enable_shared_from_this
   bool has_headers_ = false;  // only under the lock of the channel
 };
 
-error inflate_body(http_request& request) {
-  auto body = http::grpc_unpack({std::exchange(request.body, {}), true});
+error inflate_body(http_request& request, const http::grpc_channel::terms& terms) {
+  if (terms.body_encoding == http::grpc_encoding::identity) return {};
+  auto body = http::grpc_unpack({std::exchange(request.body, {}), terms.body_encoding},
+                                terms.max_message_bytes);
   if (!body) return body.error();
   request.body = *std::move(body);
   return {};
@@ -158,10 +187,14 @@ void begin_call(const std::function<void(const grpc_call_ptr&)>& handler, http_r
   auto channel = http::grpc_channel::of(request);
   if (!channel) throw std::logic_error("the handler of a gRPC method has got another request");
   request.attributes.receipt.reset();
-  const error problem = channel->call_terms().is_body_compressed ? inflate_body(request) : error{};
-  const grpc_call_ptr call =
+  const bool is_counted = channel->call_terms().body_encoding != http::grpc_encoding::deflate;
+  const error problem = inflate_body(request, channel->call_terms());
+  const auto call =
       std::make_shared<channel_call>(std::move(request), std::move(respond), std::move(channel));
-  problem ? call->finish({grpc_code::internal, problem.text}) : handler(call);
+  if (problem) return call->reject_message(problem);
+  if (is_counted) return handler(call);
+  // The responder of the call owns the route, and so the handler.
+  call->reserve(call->request().body.size(), [&handler, call] { handler(call); });
 }
 
 void reply_with(const grpc_call_ptr& call, const detail::any_value& response,

@@ -38,6 +38,14 @@ struct grpc_orders {
     std::function<void()> sent = {};
   };
 
+  /// Asks that the latest message counts with this size, which was unknown until the handler's thread inflated it.
+  /// If there is no memory for it, the call ends.
+  struct reservation {
+    std::uint64_t bytes = 0;
+    std::function<void()> granted = {};
+  };
+
+  std::optional<reservation> inflated = {};
   std::optional<http_fields> headers = {};
   std::list<message> messages = {};
   std::function<void(std::optional<grpc_frame>)> reader = {};
@@ -55,7 +63,8 @@ class grpc_channel {
   struct terms {
     time_point deadline;
     bool streams_requests = false;
-    bool is_body_compressed = false;
+    std::uint64_t max_message_bytes = 0;
+    grpc_encoding body_encoding = grpc_encoding::identity;  // of the only message
     bool uses_gzip = false;  // The client compresses, so large responses are compressed too.
     bool is_brief =
         false;  // Its handler returns in microseconds, unless the service's router blocks.

@@ -100,10 +100,15 @@ std::optional<grpc_status> grpc_stream::check_access() {
 
 std::optional<grpc_status> grpc_stream::read_terms() {
   terms_.streams_requests = route_->request_body.front().type == grpc_streamed_requests;
-  const std::string_view encoding = request_.header("grpc-encoding").value_or("identity");
-  terms_.uses_gzip = encoding == "gzip";
-  if (!terms_.uses_gzip && encoding != "identity")
-    return grpc_status{grpc_code::unimplemented, "header grpc-encoding: expected gzip or identity"};
+  const auto encoding = parse_grpc_encoding(request_.header("grpc-encoding").value_or("identity"));
+  if (!encoding) {
+    return grpc_status{grpc_code::unimplemented,
+                       "header grpc-encoding: expected gzip, deflate or identity"};
+  }
+  encoding_ = *encoding;
+  terms_.uses_gzip = encoding_ == grpc_encoding::gzip ||
+                     (encoding_ == grpc_encoding::deflate &&
+                      accepts_gzip(request_.header("grpc-accept-encoding").value_or("")));
   const auto header = request_.header("grpc-timeout");
   const auto timeout = header ? parse_grpc_timeout(*header) : duration::max();
   if (!timeout) {
@@ -147,13 +152,11 @@ void grpc_stream::request_ended() {
 
 // Returns `nullopt` also if it has ended the call.
 std::optional<grpc_frame> grpc_stream::next_message() {
-  auto frame = input_.next(around_.server.settings.body_limit_bytes);
+  auto frame = input_.next(around_.server.settings.body_limit_bytes, encoding_);
   if (!frame && frame.error().code == errc::too_large) {
     abort({grpc_code::resource_exhausted, frame.error().text + " (http.body_limit_bytes)"});
   } else if (!frame) {
     abort({grpc_code::internal, frame.error().text});
-  } else if (*frame && (*frame)->is_compressed && !terms_.uses_gzip) {
-    abort({grpc_code::internal, "a compressed message needs the header grpc-encoding"});
   } else {
     return *std::move(frame);
   }
@@ -163,8 +166,8 @@ std::optional<grpc_frame> grpc_stream::next_message() {
 void grpc_stream::read_single() {
   if (auto frame = has_message_ ? std::nullopt : next_message()) {
     has_message_ = true;
-    terms_.is_body_compressed = frame->is_compressed;
-    message_bytes_ = frame->unpacked_size();
+    terms_.body_encoding = frame->encoding;
+    message_bytes_ = frame->known_size();
     request_.body = std::move(frame->bytes);
   }
   if (ended_) return;
@@ -180,7 +183,7 @@ void grpc_stream::read_streamed() {
   if (ended_) return;
   if (frame) {
     const connection_id call = slot_.value().call;
-    const std::uint64_t size = frame->unpacked_size();
+    const std::uint64_t size = frame->known_size();
     if (!acquire_slot(call, size)) return;
   } else if (!has_request_ended_) {
     return around_.session.consume(id_, std::exchange(unconsumed_bytes_, 0));
@@ -229,7 +232,9 @@ void grpc_stream::dispatch() {
   if (!acquire_slot(call, message_bytes_)) return;
   around_.directory.calls[call] = {around_.connection, id_};
   stop_ = std::stop_source();
-  terms_.is_brief = message_bytes_ <= max_brief_bytes && !route_->response_body.empty() &&
+  terms_.max_message_bytes = server.settings.body_limit_bytes;
+  terms_.is_brief = terms_.body_encoding != grpc_encoding::deflate &&
+                    message_bytes_ <= max_brief_bytes && !route_->response_body.empty() &&
                     route_->response_body.front().type == grpc_service_response;
   channel_ = std::make_shared<grpc_channel>(terms_, server.routes);
   request_.id = summary_->ids.request;
@@ -255,6 +260,8 @@ void grpc_stream::take_orders() {
     around_.session.resume(id_);
   }
   if (orders.status) return end(*orders.status, std::move(orders.trailers));
+  if (orders.inflated && acquire_slot(slot_.value().call, orders.inflated->bytes))
+    orders.inflated->granted();
   if (!orders.reader) return;
   reader_ = std::move(orders.reader);
   read_streamed();
@@ -271,7 +278,9 @@ void grpc_stream::responded(const http_response& response) {
 
 void grpc_stream::send_headers(http_fields more, bool has_body) {
   static constexpr std::array<std::pair<std::string_view, std::string_view>, 3> constants{
-      {{":status", "200"}, {"content-type", "application/grpc"}, {"grpc-accept-encoding", "gzip"}}};
+      {{":status", "200"},
+       {"content-type", "application/grpc"},
+       {"grpc-accept-encoding", "gzip,deflate"}}};
   http_fields headers;
   headers.reserve(2 + more.size());
   headers.emplace_back("x-request-id", std::to_string(summary_->ids.request.value));

@@ -252,8 +252,9 @@ class Inference(WithNode):
             result = self.infer(tritonclient.http, "echo", sent, binary, sent, model_version="1",
                                 request_compression_algorithm=name, response_compression_algorithm=name)
             numpy.testing.assert_array_equal(result.as_numpy("x"), sent["x"])
-        result = self.infer(tritonclient.grpc, "echo", sent, model_version="1", compression_algorithm="gzip")
-        numpy.testing.assert_array_equal(result.as_numpy("x"), sent["x"])
+        for name in "gzip", "deflate":
+            result = self.infer(tritonclient.grpc, "echo", sent, model_version="1", compression_algorithm=name)
+            numpy.testing.assert_array_equal(result.as_numpy("x"), sent["x"])
 
     def test_a_stream_goes_on_after_a_failed_request(self):
         client, outcomes = self.clients[tritonclient.grpc], queue.Queue()

@@ -12,6 +12,7 @@ import tempfile
 import threading
 import time
 import unittest
+import zlib
 from pathlib import Path
 
 import grpc
@@ -77,16 +78,15 @@ class Server(unittest.TestCase):
         self.launch(tls=True)
         large = b"\x0a\x80\x80\x40" + b"x" * MIB
         self.assertEqual(self.call(TEA), TEA)
-        self.assertEqual(self.call(large), large)
-        self.assertEqual(self.call(large, compression=grpc.Compression.Gzip), large)
         self.assertEqual(self.call(TEA, metadata=[]), "UNAUTHENTICATED")
         self.assertEqual(self.call(TEA, "Other"), "UNIMPLEMENTED")
         self.assertEqual(self.call(b"\x0a\x05"), "INVALID_ARGUMENT")
-        self.assertEqual(self.call(large * 4), "RESOURCE_EXHAUSTED")
-        self.assertEqual(self.call(large * 4, compression=grpc.Compression.Gzip), "RESOURCE_EXHAUSTED")
         messages = [str(number).encode() * 500 for number in range(2000)]
         chat = self.channel.stream_stream("/bench.Echo/Chat")
-        self.assertEqual(list(chat(iter(messages), timeout=60, metadata=METADATA)), messages)
+        for compression in None, grpc.Compression.Gzip, grpc.Compression.Deflate:
+            self.assertEqual(self.call(large, compression=compression), large)
+            self.assertEqual(self.call(large * 4, compression=compression), "RESOURCE_EXHAUSTED")
+            self.assertEqual(list(chat(iter(messages), timeout=60, metadata=METADATA, compression=compression)), messages)
         browser = ssl.create_default_context(cafile=self.folder / "cert")
         browser.set_alpn_protocols(["h2", "http/1.1"])
         with browser.wrap_socket(socket.create_connection(("127.0.0.1", self.port)), server_hostname="127.0.0.1") as proxy:
@@ -130,10 +130,12 @@ class Server(unittest.TestCase):
         self.launch()
         self.assertEqual(self.call(TEA), TEA)  # An open connection outlasts the pause that floods bring to their address.
         streams = range(1, 256, 2)
-        bomb = gzip.compress(b"\x0a\x80\x80\xf0\x01" + b"x" * (4 * MIB - 256 * 1024))
+        large = b"\x0a\x80\x80\xf0\x01" + b"x" * (4 * MIB - 256 * 1024)
+        bombs = {"gzip": gzip.compress(large), "deflate": zlib.compress(large)}
         faults = {
             "never reads": start(0) + b"".join(head(n, "Chat") + data(n, b"x" * 16000, end=0) * 3 for n in streams),
-            "inflates": start(0) + b"".join(head(n, more=[("grpc-encoding", "gzip")]) + data(n, bomb, 1) for n in streams),
+            **{name: start(0) + b"".join(head(n, more=[("grpc-encoding", name)]) + data(n, bomb, 1) for n in streams)
+               for name, bomb in bombs.items()},
             "endless headers": start() + head(1, flags=0) + frame(9, 0, 1, b"\0\1a\1b" * 3000) * 100,
             "resets": start() + b"".join(head(n) + data(n, TEA) + frame(3, 0, n, b"\0\0\0\x08") for n in range(1, 9999, 2)),
             "pings": start() + frame(6, 0, 0, b"12345678") * 100000}

@@ -1,4 +1,5 @@
 #include <gtest/gtest.h>
+#include <zlib.h>
 
 #include "runtime/http/openapi.hpp"
 #include "tests/runtime/http/http2_frames.hpp"
@@ -11,6 +12,24 @@ using namespace std::chrono_literals;
 using texts = std::vector<std::string>;
 
 const http_fields with_gzip{{"grpc-encoding", "gzip"}};
+const http_fields with_deflate{{"grpc-encoding", "deflate"}};
+
+std::string zlib_stream_of(const std::string& message) {
+  uLongf size = ::compressBound(message.size());
+  std::string stream(size, '\0');
+  EXPECT_EQ(::compress(reinterpret_cast<Bytef*>(stream.data()), &size,
+                       reinterpret_cast<const Bytef*>(message.data()), message.size()),
+            Z_OK);
+  return stream.substr(0, size);
+}
+
+std::string flagged_as_compressed(const std::string& bytes) {
+  return "\1" + grpc_pack(bytes).substr(1);
+}
+
+std::string deflated(const std::string& message) {
+  return flagged_as_compressed(zlib_stream_of(message));
+}
 
 class grpc_serving : public testing::Test, protected simulated_grpc {
  protected:
@@ -227,6 +246,79 @@ TEST_F(grpc_serving, a_message_may_reach_the_limit_packed_or_not) {
   EXPECT_EQ(status_of(frames::open(1, "t/Chat", with_gzip) + frames::data(1, bomb)), "INTERNAL");
 }
 
+TEST_F(grpc_serving, a_message_with_deflate_may_inflate_to_the_limit) {
+  settings.body_limit_bytes = 5000;
+  configure();
+  const std::string largest(5000, 'a');
+  for (const auto* method : {"t/Echo", "t/Chat"}) {
+    const std::string opening = frames::open(1, method, with_deflate);
+    EXPECT_EQ(seen(begin(opening + frames::data(1, deflated(largest), true))).messages,
+              texts{largest});
+    auto& rejected = seen(begin(opening + frames::data(1, deflated(largest + "a"), true)));
+    EXPECT_EQ(rejected.status(), "RESOURCE_EXHAUSTED");
+    EXPECT_EQ(
+        rejected.fields["grpc-message"],
+        "a message inflates to more than the 5000 bytes that are allowed (http.body_limit_bytes)");
+  }
+}
+
+TEST_F(grpc_serving, each_message_of_a_stream_has_deflate_or_not) {
+  auto& response = seen(
+      begin(frames::open(1, "t/Chat", with_deflate) +
+            frames::data(1, deflated("a") + grpc_pack("b") + deflated("") + deflated("d"), true)));
+  EXPECT_EQ(response.messages, (texts{"a", "b", "", "d"}));
+  EXPECT_EQ(response.status(), "OK");
+}
+
+TEST_F(grpc_serving, deflate_is_exactly_one_intact_stream_of_zlib) {
+  const std::string stream = zlib_stream_of("tea");
+  const std::string cut = stream.substr(0, stream.size() - 1);
+  const std::string raw = stream.substr(2, stream.size() - 6);
+  for (const auto& bytes :
+       {std::string(), cut, cut + "x", raw, stream + stream, grpc_pack("tea", true).substr(5)})
+    EXPECT_EQ(echo_status(flagged_as_compressed(bytes), with_deflate), "INTERNAL");
+  EXPECT_EQ(echo_status(deflated("tea"), with_deflate), "OK");
+}
+
+TEST_F(grpc_serving, the_response_to_deflate_has_gzip_only_if_the_client_accepts_that) {
+  const std::string large(5000, 'a');
+  for (const bool accepts : {false, true}) {
+    const http_fields headers{
+        with_deflate[0], {"grpc-accept-encoding", accepts ? "identity, deflate, gzip" : "deflate"}};
+    auto& response =
+        seen(begin(frames::open(1, "t/Echo", headers) + frames::data(1, deflated(large), true)));
+    EXPECT_EQ(response.messages, texts{large});
+    EXPECT_EQ(response.fields["grpc-encoding"], accepts ? "gzip" : "");
+    EXPECT_EQ(response.body_bytes < large.size(), accepts);
+  }
+}
+
+TEST_F(grpc_serving,
+       messages_at_handlers_count_with_their_inflated_size_with_gzip_and_deflate_alike) {
+  constexpr std::size_t quarter = 1U << 18U;
+  settings.buffer_bytes = 4 * quarter;
+  settings.body_limit_bytes = 2 * quarter;
+  configure();
+  for (const bool is_gzip : {true, false}) {
+    const auto send = [&](const char* method, std::size_t size) {
+      const std::string message(size, 'a');
+      return status_of(
+          frames::open(1, method, is_gzip ? with_gzip : with_deflate) +
+          frames::data(1, is_gzip ? grpc_pack(message, true) : deflated(message), true));
+    };
+    EXPECT_EQ(send("t/Hold", 2 * quarter), "");
+    EXPECT_EQ(state.held().body_bytes, 2 * quarter);
+    EXPECT_EQ(send("t/Chat", quarter + 1), "UNAVAILABLE");
+    EXPECT_EQ(send("t/Hold", quarter + 1), "UNAVAILABLE");
+    EXPECT_EQ(send("t/Hold", quarter), "");
+    EXPECT_EQ(held.size(), 2U);
+    EXPECT_EQ(std::exchange(overloads, 0), 2);
+    for (const auto& call : std::exchange(held, {})) call->reply("");
+    settle();
+    EXPECT_EQ(state.held().slots, 0U);
+  }
+}
+
 TEST_F(grpc_serving, broken_framing_and_headers_end_only_their_call) {
   const std::string message = grpc_pack("tea");
   for (const auto& bytes : {std::string(), message.substr(0, 7), message + message,
@@ -240,7 +332,7 @@ TEST_F(grpc_serving, broken_framing_and_headers_end_only_their_call) {
       begin(frames::unary(1, "t/Echo", "", {{"grpc-encoding", "snappy"}}) +
             frames::unary(3, "t/Echo", "", {{"Capital", "1"}}) + frames::unary(5, "t/Echo", ""));
   EXPECT_EQ(seen(id).status(), "UNIMPLEMENTED");
-  EXPECT_EQ(seen(id).fields["grpc-accept-encoding"], "gzip");
+  EXPECT_EQ(seen(id).fields["grpc-accept-encoding"], "gzip,deflate");
   EXPECT_EQ(seen(id, 3).reset, NGHTTP2_PROTOCOL_ERROR);
   EXPECT_EQ(seen(id, 5).status(), "OK");
 }

@@ -156,8 +156,8 @@ class reader {
       return;
     }
     stream.body.add(payload);
-    while (const auto message = *stream.body.next(UINT32_MAX))
-      stream.messages.push_back(*grpc_unpack(*message));
+    while (const auto message = *stream.body.next(UINT32_MAX, grpc_encoding::gzip))
+      stream.messages.push_back(*grpc_unpack(*message, UINT32_MAX));
   }
 
   void read_fields(std::string_view bytes, response& stream) {
