@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <iostream>
 
+#include "runtime/cli/inspection_commands.hpp"
 #include "runtime/cli/process_console.hpp"
 #include "runtime/node/module_plan.hpp"
 #include "runtime/shared/reserved_names.hpp"
@@ -58,7 +59,7 @@ std::string task_of(const command& declared) {
       {"Judge findings", "findings feedback insights"},
       {"Train and apply models", "train predict serve deploy models"},
       {"Change a running service", "rollout gate cache dead-letters"},
-      {"Watch a service", "open trace anomalies alerts sla"},
+      {"Watch a service", "open workers actors log trace anomalies alerts sla"},
       {"Run nodes", "node cluster config token jobs store"},
       {"Answer for personal data", "privacy compliance audit"},
       {"Get help", "help completion"}};
@@ -215,7 +216,7 @@ void add_commands(command_table& program, const std::vector<module_definition>& 
     if (module.add_commands != nullptr) module.add_commands(program);
   }
   for (const auto add : {add_node_command, add_token_commands, add_config_command, add_sla_command,
-                         add_help_commands})
+                         add_inspection_commands, add_help_commands})
     add(program);
   for (const command& declared : program.definition.commands)
     add_declared(program, "program", declared);

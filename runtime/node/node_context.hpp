@@ -11,6 +11,10 @@
 #include "runtime/node/running_tree.hpp"
 #include "runtime/node/tree.hpp"
 
+namespace troupe::telemetry {
+class recent_warnings;
+}  // namespace troupe::telemetry
+
 namespace troupe::detail {
 
 /// The node as the runtime's own modules see it: the services of the program, the store and the cluster.
@@ -24,6 +28,7 @@ struct node_context {
   std::function<std::vector<breaker_report>()> breakers = {};
   std::function<bool()> has_started = {};      // whether all modules have added their services
   const module_parts* program_parts = &parts;  // for the modules that are not built in
+  telemetry::recent_warnings* warnings = nullptr;  // never null in a `node_core`
 };
 
 /// A module as `node_core` takes it.

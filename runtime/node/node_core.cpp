@@ -11,6 +11,7 @@
 #include "runtime/node/agent_setup.hpp"
 #include "runtime/node/call_drain.hpp"
 #include "runtime/node/health.hpp"
+#include "runtime/node/inspection_routes.hpp"
 #include "runtime/node/node_metrics.hpp"
 #include "runtime/node/node_routes.hpp"
 #include "runtime/node/node_watchdog.hpp"
@@ -197,6 +198,7 @@ void node_core::start_tree(tree_hooks hooks) {
 void node_core::start_http() {
   for (auto& route : page::page_routes(plan_.declarations)) http_.add(std::move(route), true);
   for (auto& route : node_routes(*this, http_.routes())) http_.add(std::move(route), true);
+  for (auto& route : inspection_routes(context_)) http_.add(std::move(route), true);
   for (std::size_t position = 0; position < by_start_.size(); ++position) {
     const auto& declaration = factories_[plan_.start_order[position]].declaration;
     for (auto& route : by_start_[position]->routes()) {

@@ -116,7 +116,8 @@ class node_core {
                               .health_report = [this] { return health_report(); },
                               .breakers = [this] { return breakers(); },
                               .has_started = [this] { return has_started_.load(); },
-                              .program_parts = &program_parts_};
+                              .program_parts = &program_parts_,
+                              .warnings = telemetry_.warnings.get()};
   node_http http_;
   std::mutex reload_lock_;                      // a stop takes it as well
   options current_settings_ = parts_.settings;  // those of `parts_` stay as they were at the start

@@ -173,14 +173,6 @@ std::string read_chaos_key(const chaos_section& section) {
   return *std::move(key);
 }
 
-void add_schemas(std::vector<http_route>& routes) {
-  const auto schemas = json::parse(node_files().at("status_schemas.json"));
-  for (auto& route : routes) {
-    const auto& name = route.response_body.front().schema;
-    if (!name.empty()) route.schemas[name] = schemas.at(name).dump();
-  }
-}
-
 // Orchestrators have other names for the same probes.
 void add_alias(std::vector<http_route>& routes, const char* alias, const std::string& path) {
   auto route = *std::ranges::find(routes, path, &http_route::path);
@@ -190,6 +182,14 @@ void add_alias(std::vector<http_route>& routes, const char* alias, const std::st
 }
 
 }  // namespace
+
+void add_status_schemas(std::vector<http_route>& routes) {
+  const auto schemas = json::parse(node_files().at("status_schemas.json"));
+  for (auto& route : routes) {
+    const auto& name = route.response_body.front().schema;
+    if (!name.empty()) route.schemas[name] = schemas.at(name).dump();
+  }
+}
 
 std::vector<http_route> node_routes(node_core& node, const http::route_table& table) {
   const auto serve = [&node](std::function<http_response(node_core&, const http_request&)> page) {
@@ -287,7 +287,7 @@ std::vector<http_route> node_routes(node_core& node, const http::route_table& ta
              respond({.body = http::openapi_document(table.all(), TROUPE_VERSION)});
            }},
   };
-  add_schemas(routes);
+  add_status_schemas(routes);
   for (auto& route : routes) {
     route.is_traced = false;
     route.admits_limited_tokens = route.method == "GET" && route.name != "chaos";

@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "runtime/telemetry/log_metrics.hpp"
+#include "runtime/telemetry/recent_warnings.hpp"
 
 namespace troupe::detail {
 
@@ -17,11 +18,19 @@ telemetry::log_service open_log(log_section settings) {
   return *std::move(opened);
 }
 
+// The same seed must give the same responses.
+std::chrono::system_clock::time_point time_of_warning(bool is_simulated) {
+  return is_simulated ? std::chrono::system_clock::time_point() : std::chrono::system_clock::now();
+}
+
 }  // namespace
 
 node_telemetry::node_telemetry(const log_section& settings, bool is_simulated)
     : log_service(is_simulated && settings.sink ? std::nullopt : std::optional(open_log(settings))),
-      log(settings.sink ? logger(settings.sink) : log_service.value().log()),
+      warnings(std::make_shared<telemetry::recent_warnings>(
+          settings.sink ? logger(settings.sink) : log_service.value().log(),
+          std::bind_front(time_of_warning, is_simulated))),
+      log(warnings),
       metrics(std::make_shared<telemetry::metrics>()),
       own_metrics(metrics->registry()) {
   if (is_simulated) return;

@@ -8,6 +8,10 @@
 #include "runtime/telemetry/metrics.hpp"
 #include "runtime/telemetry/recorded_requests.hpp"
 
+namespace troupe::telemetry {
+class recent_warnings;
+}  // namespace troupe::telemetry
+
 namespace troupe::detail {
 
 /// The log and the metrics of a node.
@@ -22,6 +26,7 @@ struct node_telemetry {
   }
 
   std::optional<telemetry::log_service> log_service;  // empty in a simulation with a sink
+  std::shared_ptr<telemetry::recent_warnings> warnings;  // All lines pass it.
   logger log;
   std::shared_ptr<telemetry::metrics> metrics;  // shared with the tree
   telemetry::custom_metrics own_metrics;        // of the embedding program

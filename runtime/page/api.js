@@ -25,6 +25,10 @@ export async function request(path, { timeoutMs = 5000, asksForToken = true, hea
 export const requestJson = async (path, options) => (await request(path, options)).json()
   .catch(cause => { throw new Error('the response is cut off or is no JSON', { cause }); });
 
+/** Returns null if the token lacks that role, so that the view can remove what an earlier token has shown. */
+export const requestForOperators = path => requestJson(path, { timeoutMs: 15000 })
+  .catch(error => { if (error.status === 401 || error.status === 403) return null; throw error; });
+
 /** Asks the user for a reason and sends the order with it. Its failure goes to the element `notice`. */
 export async function sendOrder(question, path, parameters, notice) {
   const reason = prompt(`${question} Your reason, for the history:`);

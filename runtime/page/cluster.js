@@ -2,11 +2,10 @@
 import { requestJson } from './api.js';
 import { badge, byId, muted, table, update } from './dom.js';
 import { labelValues, sum } from './metrics.js';
-import { rounded, someOf } from './numbers.js';
+import { rounded, size, someOf } from './numbers.js';
 import { hasView } from './page_address.js';
 
 const tones = { up: 'good', down: 'bad' };
-const size = bytes => bytes < 1 << 20 ? `${rounded(bytes / 1024)} KiB` : `${rounded(bytes / (1 << 20))} MiB`;
 
 // A node that cannot join a cluster does not have the path, and is asked only once.
 let hasCluster = true;

@@ -49,7 +49,7 @@ byId('sign-in').onsubmit = event => {
 };
 // What an incident needs comes first, whatever the order of the modules.
 const tabs = document.querySelector('header nav');
-tabs.prepend(...['status', 'past', 'alerts', 'traces', 'rollouts'].flatMap(view => tabs.querySelector(`[href="#${view}"]`) ?? []));
+tabs.prepend(...['status', 'past', 'alerts', 'traces', 'log', 'workers', 'actors', 'rollouts'].flatMap(view => tabs.querySelector(`[href="#${view}"]`) ?? []));
 window.onhashchange = followAddress;
 followAddress();
 keepRefreshing();

@@ -92,6 +92,16 @@ void add_built_in_tab(const std::string& module, page_tab tab, const std::set<st
   add_tab(module, tab, files);
 }
 
+// Moves the files of the tabs that each node has out of those of the page, so that they yield like the tabs of modules.
+std::vector<page_tab> take_node_tabs(std::map<std::string_view, std::string_view>& files) {
+  std::vector<page_tab> tabs{
+      {"workers", "Workers", {}}, {"actors", "Actors", {}}, {"log", "Log", {}}};
+  for (page_tab& tab : tabs) {
+    for (const char* ending : {".html", ".js"}) tab.files.insert(files.extract(tab.id + ending));
+  }
+  return tabs;
+}
+
 http_route caller_route(const char* path) {
   return {.path = path,
           .name = "page",
@@ -118,7 +128,10 @@ http_route caller_route(const char* path) {
 
 std::vector<http_route> page_routes(std::span<const module_declaration* const> modules) {
   const std::set<std::string> taken = own_files(modules);
-  file_map files = avoiding(taken, page_files());
+  std::map<std::string_view, std::string_view> built_in = page_files();
+  const std::vector<page_tab> node_tabs = take_node_tabs(built_in);
+  file_map files = avoiding(taken, built_in);
+  for (const page_tab& tab : node_tabs) add_built_in_tab("node", tab, taken, files);
   for (const auto* module : modules) {
     for (const auto& tab : module->tabs) {
       if (module->is_built_in) {

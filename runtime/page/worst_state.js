@@ -1,11 +1,12 @@
-// The header and the list of problems: the worst of this node's health, the members and the alerts of the cluster.
+// The header and the list of problems: this node's health in the word of /health, and beside it the members and the alerts of the cluster.
 import { requestJson } from './api.js';
 import { servicesOfProgram } from './cluster.js';
 import { badge, byId, element, update } from './dom.js';
-import { someOf } from './numbers.js';
+import { counted, someOf } from './numbers.js';
 import { hasView, linkTo, serviceOfAlert, withTraceLinks } from './page_address.js';
 
 const maxListed = 12;
+const tones = { healthy: 'good', degraded: 'warn', unhealthy: 'bad' };
 const problem = (isGrave, title, ...details) => ({ isGrave, title, details });
 
 const healthProblems = ({ components }) => components.filter(({ status }) => status !== 'healthy')
@@ -39,13 +40,13 @@ export async function requestAlertProblems() {
 }
 
 export function showWorstState({ node, health, isReady, members = [], alertProblems }) {
-  const problems = [...isReady ? [] : [problem(true, `${node} is not ready`)], ...memberProblems(members), ...alertProblems, ...healthProblems(health)]
-    .sort((first, second) => second.isGrave - first.isGrave);
+  const beyondHealth = [...isReady ? [] : [problem(true, `${node} is not ready`)], ...memberProblems(members), ...alertProblems];
+  const problems = [...beyondHealth, ...healthProblems(health)].sort((first, second) => second.isGrave - first.isGrave);
   const [worst] = problems;
-  const [state, tone] = !worst ? ['healthy', 'good'] : worst.isGrave ? ['unhealthy', 'bad'] : ['degraded', 'warn'];
-  document.title = `${node}: ${state}`;
+  const total = beyondHealth.length > 0 && counted(problems.length, 'problem');
+  document.title = `${node}: ${[health.status, total].filter(Boolean).join(', ')}`;
   update(byId('node-name'), node);
-  update(byId('node-state'), badge(state, tone), ' ',
+  update(byId('node-state'), badge(health.status, tones[health.status]), ' ', ...total ? [badge(total, worst.isGrave ? 'bad' : 'warn'), ' '] : [],
     worst ? linkTo('status', {}, problems.length > 1 ? `${worst.title}, and ${problems.length - 1} more` : worst.title) : '');
   const item = ({ title, link, details }) => element('li', {}, element('strong', {}, link || title), details.some(Boolean) && ': ', details);
   // Hundreds of problems must not push the rest of the status out of sight.

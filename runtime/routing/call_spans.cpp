@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "messages/failure_text.hpp"
+
 namespace troupe::routing {
 namespace {
 
@@ -30,8 +32,7 @@ tracing::operation describe_call(const span_target& target) {
 }
 
 void add_event(span& to, std::string_view name, tracing::attribute detail) {
-  to.details = std::make_shared<const tracing::span_details>(
-      tracing::span_details{.events = {{std::string(name), to.elapsed(), {std::move(detail)}}}});
+  tracing::add_event(to, {std::string(name), to.elapsed(), {std::move(detail)}});
 }
 
 /// Says why a call has failed that no worker got.
@@ -150,6 +151,13 @@ void call_spans::stop(open_call& call, const running_attempt& stopped, errc code
   ended.code = code;
   if (const auto begun = stopped.start())
     ended.start = std::clamp(begun->time_since_epoch(), ended.start, ended.end);
+}
+
+void call_spans::note_failure(std::uint32_t call, const attempt& sent, std::string_view text) {
+  open_call& open = calls_[call];
+  const auto found = std::ranges::find(open.running, sent.sequence, &running_attempt::sequence);
+  if (found != open.running.end())
+    tracing::add_event(open.spans[found->span_index], tracing::make_failure_event(text));
 }
 
 void call_spans::end_attempt(std::uint32_t call, const attempt& sent, errc code, bool has_crashed,

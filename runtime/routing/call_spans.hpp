@@ -51,6 +51,8 @@ class call_spans {
     calls_[call].running.pop_back();
     calls_[call].spans.pop_back();
   }
+  /// Keeps what the exception or the error of a running attempt says, for operators.
+  void note_failure(std::uint32_t call, const attempt& sent, std::string_view text);
   /// A worker may also return `crashed` for a service that it has called.
   void end_attempt(std::uint32_t call, const attempt& sent, errc code, bool has_crashed,
                    time_point now);

@@ -129,6 +129,7 @@ void job_router::failed(const dispatch& sent, const caf::error& error, bool spar
   const auto now = read_clock();
   // A worker that only passes on the crash of another actor is alive.
   const bool has_crashed = static_cast<bool>(crash_in(error));
+  note_failure(sent, error);
   end_attempt(sent, has_crashed ? errc::crashed : to_error(error).code, has_crashed, now);
   if (has_crashed) {
     lost(sent, routing_table::loss::crashed, to_error(error).text, now);
@@ -187,7 +188,10 @@ void job_router::record_batch(std::size_t size, duration elapsed, time_point now
 
 void job_router::split(std::span<const dispatch> batch, const caf::error& crash) {
   const auto now = read_clock();
-  for (const dispatch& sent : batch) end_attempt(sent, errc::crashed, true, now);
+  for (const dispatch& sent : batch) {
+    note_failure(sent, crash);
+    end_attempt(sent, errc::crashed, true, now);
+  }
   reject_all(table_.split(batch, now), errc::crashed,
              to_error(crash).text + "; that ended a batch, whose requests are not tried again");
   arm(now);
@@ -292,6 +296,16 @@ void job_router::end_attempt(const dispatch& sent, errc code, bool has_crashed, 
   const auto call = call_of_[sent.job.index];
   if (spans_.is_open(call) && table_.is_open(sent.job))
     spans_.end_attempt(call, sent.attempt, code, has_crashed, now);
+}
+
+// An error that is only passed on has its text where it has begun.
+[[gnu::cold, gnu::noinline]] void job_router::note_failure(const dispatch& sent,
+                                                           const caf::error& reason) {
+  const auto call = call_of_[sent.job.index];
+  if (!spans_.is_open(call) || !table_.is_open(sent.job)) return;
+  const error failure = to_error(reason);
+  if (!failure.is_passed_on && failure.code != errc::cancelled && !failure.text.empty())
+    spans_.note_failure(call, sent.attempt, failure.text);
 }
 
 void job_router::lost(const dispatch& sent, routing_table::loss cause, const std::string& reason,

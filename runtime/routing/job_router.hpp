@@ -145,6 +145,7 @@ class job_router {
   void execute(interceptors::call_table::step step, time_point now);
   void send_waiting(time_point now);
   void end_attempt(const dispatch& sent, errc code, bool has_crashed, time_point now);
+  void note_failure(const dispatch& sent, const caf::error& reason);
   void lost(const dispatch& sent, routing_table::loss cause, const std::string& reason,
             time_point now);
   [[nodiscard]] caf::error shed_error() const;

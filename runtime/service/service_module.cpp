@@ -91,6 +91,19 @@ class threaded_host final : public service_host, public metrics_owner {
   const std::uint64_t entropy_;
 };
 
+// A key that is held runs its handler elsewhere than on a lane, or awaits something in it.
+std::string_view state_of_key(key_phase phase) {
+  switch (phase) {
+    case key_phase::ready: return "ready";
+    case key_phase::running:
+    case key_phase::held: return "running";
+    case key_phase::committing: return "committing";
+    case key_phase::parked: return "paused";
+    case key_phase::idle: break;
+  }
+  return "idle";
+}
+
 std::string name_of_node(const tree_parts& parts) {
   const std::string member = *parts.cluster ? (*parts.cluster)().self : "";
   return member.empty() ? parts.settings.node.name : member;
@@ -141,6 +154,41 @@ result<background_work> service_module::inspect_work() const {
     });
   }
   return work;
+}
+
+std::vector<inspected_service> service_module::inspect_services() const {
+  std::vector<inspected_service> services;
+  for (const service_roster::branch& listed : root_->environment().processes->roster.branches()) {
+    const std::shared_ptr<routed_service_client> client = listed.client.lock();
+    if (!client) continue;
+    const std::shared_ptr<dispatcher> calls = listed.calls.lock();
+    const std::shared_ptr<const local_keys> keys = listed.keys.lock();
+    const std::string& name = client->parts().span_name;
+    const std::size_t shadow_mark = name.find(".shadow@");
+    services.push_back({.path = listed.path,
+                        .service = name.substr(0, shadow_mark),
+                        .version = client->parts().version,
+                        .is_shadow = shadow_mark != std::string::npos,
+                        .serves_program = listed.serves_program,
+                        .ejected_workers = calls ? calls->ejected_workers().size() : 0,
+                        .keys = keys ? keys->alive() : 0});
+  }
+  return services;
+}
+
+void service_module::rank_keys(mailbox_ranking& ranking) const {
+  for (const service_roster::branch& listed : root_->environment().processes->roster.branches()) {
+    const std::shared_ptr<const local_keys> keys = listed.keys.lock();
+    if (!keys || keys->waiting() == 0) continue;
+    keys->inspect([&](const key_cell& cell) {
+      ranking.offer(cell.mailbox.waiting(), [&] {
+        return ranked_mailbox{.kind = cell.is_spawned ? "spawned" : "key",
+                              .path = listed.path,
+                              .key = cell.name,
+                              .state = state_of_key(cell.phase)};
+      });
+    });
+  }
 }
 
 // A simulation ends its modules also at a crash, at which a real process would run no hook.

@@ -5,6 +5,7 @@
 #include "runtime/node/background_work.hpp"
 #include "runtime/node/call_drain.hpp"
 #include "runtime/node/node_context.hpp"
+#include "runtime/node/service_inspector.hpp"
 #include "runtime/node/worker_resizer.hpp"
 #include "runtime/service/supervised_group.hpp"
 
@@ -16,7 +17,8 @@ class service_module final : public node_module,
                              public group,
                              public background_worker,
                              public call_drain,
-                             public worker_resizer {
+                             public worker_resizer,
+                             public service_inspector {
  public:
   explicit service_module(const node_context& node);
 
@@ -46,6 +48,8 @@ class service_module final : public node_module,
   void resize(const std::vector<service_setting>& wanted, reload_report& report) override;
   /// It has only the next timer and the stray actors of the keys that stay on this node.
   [[nodiscard]] result<background_work> inspect_work() const override;
+  [[nodiscard]] std::vector<inspected_service> inspect_services() const override;
+  void rank_keys(mailbox_ranking& ranking) const override;
   void save(bool was_ready) override;
   void release() override;
 

@@ -8,5 +8,5 @@ troupe_library(troupe_control_group SOURCES control_group.cpp LIBRARIES troupe_m
 # Logs and metrics.
 troupe_library(troupe_telemetry
   SOURCES custom_metrics.cpp json_text.cpp log_line.cpp log.cpp memory_log.cpp metric_reader.cpp metrics.cpp process_metrics.cpp
-          member_series.cpp open_metrics.cpp program_metrics.cpp recorded_requests.cpp
+          member_series.cpp open_metrics.cpp program_metrics.cpp recent_warnings.cpp recorded_requests.cpp
   LIBRARIES troupe_control_group troupe_tracer spdlog::spdlog prometheus-cpp::core)

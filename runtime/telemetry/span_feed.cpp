@@ -1,4 +1,4 @@
-// The functions of the public interface (runtime/include/troupe/span_feed.hpp).
+// The functions of the public interface (runtime/include/troupe/span_feed.hpp), and those of failure_spans.hpp.
 
 #include <troupe/module/module_parts.hpp>
 #include <troupe/span_feed.hpp>
@@ -6,6 +6,8 @@
 #include <stdexcept>
 #include <unordered_map>
 
+#include "messages/failure_text.hpp"
+#include "runtime/shared/failure_spans.hpp"
 #include "runtime/telemetry/tracer.hpp"
 
 namespace troupe {
@@ -14,8 +16,10 @@ namespace {
 /// It copies spans on the thread of its reader, so the tracer is free to record them in any form.
 class tracer_feed final : public span_feed {
  public:
-  tracer_feed(std::shared_ptr<detail::tracer> traces, std::size_t max_bytes)
-      : traces_(std::move(traces)), backlog_(traces_->add_reader(max_bytes)) {}
+  tracer_feed(std::shared_ptr<detail::tracer> traces, std::size_t max_bytes, bool has_failure_texts)
+      : traces_(std::move(traces)),
+        backlog_(traces_->add_reader(max_bytes)),
+        has_failure_texts_(has_failure_texts) {}
 
   [[nodiscard]] std::string node_name() const override { return traces_->process().node; }
 
@@ -25,6 +29,7 @@ class tracer_feed final : public span_feed {
     batch_.clear();  // `visit` may have thrown.
     traces_->take(*backlog_, batch_);
     for (tracing::span& each : batch_) {
+      if (!has_failure_texts_) tracing::remove_failure_text(each);
       visit({.trace = each.trace,
              .parent = each.parent,
              .parent_at = each.parent_at,
@@ -77,18 +82,40 @@ class tracer_feed final : public span_feed {
 
   const std::shared_ptr<detail::tracer> traces_;
   const std::shared_ptr<detail::tracer::backlog> backlog_;
+  const bool has_failure_texts_;
   std::vector<tracing::span> batch_;
   std::unordered_map<const tracing::operation*, span_operation> operations_;
   std::vector<const tracing::operation*> sources_;  // by number
 };
 
-}  // namespace
-
-std::unique_ptr<span_feed> open_span_feed(const module_parts& parts, span_feed_options options) {
+std::unique_ptr<span_feed> open_feed(const module_parts& parts, span_feed_options options,
+                                     bool has_failure_texts) {
   if (!parts.traces) throw std::invalid_argument("a feed of spans needs the parts of a node");
   if (parts.is_simulated && options.on_simulated_step)
     parts.traces->collect_by(std::move(options.on_simulated_step));
-  return std::make_unique<tracer_feed>(parts.traces, options.max_bytes);
+  return std::make_unique<tracer_feed>(parts.traces, options.max_bytes, has_failure_texts);
+}
+
+}  // namespace
+
+std::unique_ptr<span_feed> open_span_feed(const module_parts& parts, span_feed_options options) {
+  return open_feed(parts, std::move(options), false);
+}
+
+std::unique_ptr<span_feed> detail::open_feed_with_failure_texts(const module_parts& parts,
+                                                                span_feed_options options) {
+  return open_feed(parts, std::move(options), true);
+}
+
+void detail::record_traceback(tracer& traces, trace_id trace, std::string_view text) {
+  if (!traces.is_on() || !trace.position.is_recorded()) return;
+  const auto describe = [] { return tracing::operation{.name = "traceback"}; };
+  std::optional<tracing::span> added =
+      traces.begin(traces.operation_of("traceback", describe), trace, traces.now());
+  if (!added) return;
+  added->end = added->start;
+  tracing::add_event(*added, tracing::make_failure_event(text));
+  traces.record(*std::move(added));
 }
 
 }  // namespace troupe

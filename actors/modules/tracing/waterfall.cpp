@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <cmath>
 
+#include "messages/failure_text.hpp"
+
 namespace troupe::tracing {
 namespace {
 
@@ -45,6 +47,12 @@ std::string event_note(const span_event& event) {
   if (event.name == rejection_event)
     return detail != nullptr ? concat({"rejected by ", *detail}) : "rejected";
   return event.name;
+}
+
+void note_events(const span_details& details, std::vector<std::string>& notes) {
+  for (const span_event& event : details.events) {
+    if (event.name != failure_event) notes.push_back(event_note(event));
+  }
 }
 
 void note_location(const tree_span& shown, const tree_span& outer,
@@ -101,8 +109,7 @@ std::string notes_of(const trace_tree& tree, std::size_t index) {
   const tree_span outer = shown.parent == tree_span::none ? tree_span{} : tree.spans[shown.parent];
   std::vector<std::string> notes;
   if (data.code != errc::none) notes.emplace_back(data.error_type());
-  if (data.details)
-    std::ranges::transform(data.details->events, std::back_inserter(notes), event_note);
+  if (data.details) note_events(*data.details, notes);
   if (data.queued > data.elapsed() / 20 && data.queued >= std::chrono::microseconds(100))
     notes.push_back(concat({"queue ", time_text(data.queued)}));
   for (const auto& [key, value] : data.source->attributes) {

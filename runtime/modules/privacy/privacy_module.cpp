@@ -12,6 +12,7 @@
 #include "runtime/modules/privacy/order_follower.hpp"
 #include "runtime/modules/privacy/row_changes.hpp"
 #include "runtime/shared/confinement.hpp"
+#include "runtime/shared/warnings_holder.hpp"
 
 namespace troupe::privacy {
 namespace {
@@ -215,7 +216,12 @@ troupe::module_definition troupe::privacy_module() {
                     .keeps({{.name = privacy::service_caches,
                              .medium = data_medium::memory,
                              .holds = "whatever the services respond",
-                             .kept = "until their max_entries are full"}});
+                             .kept = "until their max_entries are full"},
+                            {.name = detail::latest_warnings_name,
+                             .medium = data_medium::memory,
+                             .holds = "whatever warnings and exceptions quote",
+                             .kept = "until newer lines displace them",
+                             .holder = detail::make_warnings_holder}});
   module.declaration().uses_store_on_demand = true;
   module.declaration().restore =
       std::make_shared<const restore_rules>(privacy::privacy_restore_rules());

@@ -29,7 +29,11 @@ struct span_set {
   std::shared_ptr<const trace_baseline> remembered = {};
 };
 
-[[nodiscard]] otlp::Traces to_otlp(std::span<const span> spans);
+/// See messages/failure_text.hpp.
+enum class failure_texts : std::uint8_t { omit, include };
+
+[[nodiscard]] otlp::Traces to_otlp(std::span<const span> spans,
+                                   failure_texts texts = failure_texts::omit);
 
 [[nodiscard]] std::string to_json(const otlp::Traces& traces);
 
@@ -55,7 +59,8 @@ struct encoded_traces {
 
 /// The first traces that fit into both limits.
 [[nodiscard]] encoded_traces encode_traces(const std::vector<shared_trace>& traces,
-                                           std::size_t max_spans, std::size_t max_bytes);
+                                           std::size_t max_spans, std::size_t max_bytes,
+                                           failure_texts texts = failure_texts::omit);
 /// Adds the spans to `out`, as a `span_builder` does.
 [[nodiscard]] error read_otlp(const encoded_traces& traces, span_set& out);
 

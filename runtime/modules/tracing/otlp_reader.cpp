@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "actors/modules/tracing/trace_tree.hpp"
+#include "messages/failure_text.hpp"
 #include "runtime/modules/tracing/span_builder.hpp"
 
 namespace troupe::tracing {
@@ -143,6 +144,10 @@ std::vector<span_event> kept_events(const otlp::Span& from, bool is_detailed) {
     const bool is_needed = is_own || event.name() == crash_event || event.name() == "error";
     if (!is_detailed && !is_needed) continue;
     if (out.size() == trace_span::max_events) break;
+    if (event.name() == failure_event && !event.attributes().empty()) {
+      out.push_back(make_failure_event(event.attributes(0).value().string_value()));
+      continue;
+    }
     out.push_back({span_text(event.name()),
                    time_in(event.time_unix_nano()) - time_in(from.start_time_unix_nano()),
                    other_attributes(event.attributes(), is_detailed || is_own)});

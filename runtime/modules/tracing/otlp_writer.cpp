@@ -3,6 +3,7 @@
 #include <map>
 #include <utility>
 
+#include "messages/failure_text.hpp"
 #include "runtime/modules/tracing/otlp.hpp"
 
 namespace troupe::tracing {
@@ -68,7 +69,7 @@ void write_attributes(const span& from, attribute_writer out) {
   if (from.details) out.add_all(from.details->attributes);
 }
 
-void write_span(const span& from, otlp::Span& out) {
+void write_span(const span& from, failure_texts texts, otlp::Span& out) {
   out.set_trace_id(big_endian(from.trace.high).append(big_endian(from.trace.low)));
   out.set_span_id(big_endian(from.id()));
   if (from.parent != 0) out.set_parent_span_id(big_endian(from.parent));
@@ -88,6 +89,7 @@ void write_span(const span& from, otlp::Span& out) {
   out.set_dropped_attributes_count(from.details->dropped_attributes);
   out.set_dropped_events_count(from.details->dropped_events);
   for (const span_event& event : from.details->events) {
+    if (texts == failure_texts::omit && event.name == failure_event) continue;
     otlp::Event& added = *out.add_events();
     added.set_name(event.name);
     added.set_time_unix_nano(unix_nano(from.start + event.offset));
@@ -110,13 +112,13 @@ otlp::ScopeSpans* add_process(const resource& process, otlp::Traces& out) {
 
 }  // namespace
 
-otlp::Traces to_otlp(std::span<const span> spans) {
+otlp::Traces to_otlp(std::span<const span> spans, failure_texts texts) {
   otlp::Traces out;
   std::map<const resource*, otlp::ScopeSpans*> scopes;
   for (const span& each : spans) {
     otlp::ScopeSpans*& scope = scopes[each.source->process.get()];
     if (scope == nullptr) scope = add_process(*each.source->process, out);
-    write_span(each, *scope->add_spans());
+    write_span(each, texts, *scope->add_spans());
   }
   return out;
 }
@@ -139,11 +141,11 @@ void for_each_batch(const span_set& spans, const std::function<void(const otlp::
 
 // Messages that follow each other read as one.
 encoded_traces encode_traces(const std::vector<shared_trace>& traces, std::size_t max_spans,
-                             std::size_t max_bytes) {
+                             std::size_t max_bytes, failure_texts texts) {
   encoded_traces out;
   std::vector<span> batch;
   const auto add_batch = [&] {
-    const otlp::Traces message = to_otlp(std::exchange(batch, {}));
+    const otlp::Traces message = to_otlp(std::exchange(batch, {}), texts);
     return out.bytes.size() + message.ByteSizeLong() <= max_bytes &&
            message.AppendToString(&out.bytes);
   };

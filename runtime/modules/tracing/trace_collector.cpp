@@ -1,5 +1,7 @@
 #include "runtime/modules/tracing/trace_collector.hpp"
 
+#include "runtime/shared/failure_spans.hpp"
+
 namespace troupe::tracing {
 namespace {
 
@@ -14,7 +16,8 @@ trace_collector::trace_collector(const module_context& node, const exporter_setu
                                  std::uint64_t memory_bytes,
                                  std::function<void()> on_simulated_step)
     : node_(node),
-      feed_(open_span_feed(node.parts, {memory_bytes / 8, std::move(on_simulated_step)})),
+      feed_(detail::open_feed_with_failure_texts(node.parts,
+                                                 {memory_bytes / 8, std::move(on_simulated_step)})),
       process_(std::make_shared<resource>(
           resource{.program = node.parts.is_simulated ? "simulation" : "troupe",
                    .node = feed_->node_name()})),

@@ -14,6 +14,7 @@
 #include "actors/modules/tracing/service_map.hpp"
 #include "actors/modules/tracing/trace_index.hpp"
 #include "actors/modules/tracing/waterfall.hpp"
+#include "messages/failure_text.hpp"
 
 namespace troupe::tracing {
 namespace {
@@ -79,7 +80,7 @@ json attributes_of(const span& each) {
   return out;
 }
 
-json trace_report(const trace_tree& tree) {
+json trace_report(const trace_tree& tree, failure_texts texts) {
   json rows = json::array();
   for (std::size_t index = 0; index < std::min(tree.spans.size(), max_shown_spans); ++index) {
     const tree_span& each = tree.spans[index];
@@ -98,6 +99,8 @@ json trace_report(const trace_tree& tree) {
                     {"critical_ms", in_milliseconds(each.critical)},
                     {"error", data.has_failed() ? data.error_type() : ""},
                     {"attributes", attributes_of(data)}});
+    const std::string_view exception = failure_text_of(data);
+    if (texts == failure_texts::include && !exception.empty()) rows.back()["exception"] = exception;
   }
   return {{"id", to_string(tree.root().trace)},
           {"probability", 1 / tree.weight},
@@ -105,6 +108,7 @@ json trace_report(const trace_tree& tree) {
           {"orphans", tree.orphans()},
           {"clock_shift_ms", in_milliseconds(tree.clock_shift)},
           {"spans", std::move(rows)},
+          {"hides_exceptions", texts == failure_texts::omit},
           {"text", waterfall_text(tree)}};
 }
 
@@ -216,7 +220,7 @@ result<json> make_report(report_kind kind, const trace_query& query, span_set sp
   json out;
   switch (kind) {
     case report_kind::list: out = list_report(traces, query); break;
-    case report_kind::show: out = trace_report(named.value()); break;
+    case report_kind::show: out = trace_report(named.value(), query.texts); break;
     case report_kind::latency: out = latency_json(traces.all()); break;
     case report_kind::map: out = map_json(traces.all()); break;
     case report_kind::cause: out = cause_json(explain_traces(traces, spans, query));

@@ -27,6 +27,7 @@ struct trace_query {
   std::size_t limit = 20;     // of a list
   bool is_local = false;      // Other members of a cluster are not asked.
   bool wants_events = false;  // and the baseline
+  failure_texts texts = failure_texts::omit;  // No parameter sets it, only the role of the caller.
 };
 
 [[nodiscard]] result<trace_query> parse_query(const http_fields& parameters);

@@ -7,8 +7,10 @@ namespace {
 
 result<std::string> answer(const span_search& search, std::optional<report_kind> kind,
                            const http_request& request) {
-  const result<trace_query> query = parse_query(request.parameters);
+  result<trace_query> query = parse_query(request.parameters);
   if (!query) return query.error();
+  if (kind == report_kind::show && request.role >= http_access::operator_)
+    query->texts = failure_texts::include;
   trace_query wanted = *query;
   if (kind == report_kind::cause) wanted.trace = {};  // The other traces tell what is usual.
   wanted.wants_events = kind == report_kind::cause;
@@ -58,7 +60,9 @@ std::vector<http_route> trace_routes(const span_search& search, const size_obser
              {"failed", "Only traces with a span that has failed.", "boolean"},
              {"slower_than", "Only traces that took this long, for example 250ms."},
              {"limit", "At most this many, 1 to 1000; the default is 20.", "integer"}}),
-      route("/v1/traces/show", "Returns the spans of one trace as a tree, with its critical path.",
+      route("/v1/traces/show",
+            "Returns the spans of one trace as a tree, with its critical path. An operator also "
+            "gets their exceptions.",
             report_kind::show, {id(true)}),
       route(
           "/v1/traces/latency",

@@ -164,7 +164,7 @@ class tracing_module final : public node_module,
     std::vector<personal_record> records = baseline_.records_of(subject);
     records.reserve(records.size() + found.size());
     for (const auto& [id, each] : found)
-      records.push_back({"traces", to_json(to_otlp({&each, 1}))});
+      records.push_back({"traces", to_json(to_otlp({&each, 1}, failure_texts::include))});
     return records;
   }
 
@@ -220,7 +220,8 @@ class tracing_module final : public node_module,
         std::clamp<duration>(duration(query.last_ns()), 0s, std::chrono::years(1));
     encoded_traces answer = encode_traces(
         collector_->find({query.trace_high(), query.trace_low()}, last), query.max_spans(),
-        std::size_t{parts_.settings.cluster.message_limit_bytes} / 4 * 3);
+        std::size_t{parts_.settings.cluster.message_limit_bytes} / 4 * 3,
+        query.wants_failure_texts() ? failure_texts::include : failure_texts::omit);
     note_answer(answer.bytes.size());
     return answer;
   }
@@ -258,6 +259,7 @@ class tracing_module final : public node_module,
     query.set_last_ns(last.count());
     query.set_trace_high(wanted.trace.high);
     query.set_trace_low(wanted.trace.low);
+    query.set_wants_failure_texts(wanted.texts == failure_texts::include);
     query.set_max_spans(static_cast<std::uint32_t>(
         max_spans_of_members / std::max<std::size_t>(1, view.members.size() - 1)));
     for (const auto& [name, response] : ask_each(view, query, deadline)) {
@@ -344,7 +346,7 @@ troupe::module_definition troupe::detail::tracing_module_with(grpc_connector con
           .keeps(
               {{.name = "traces",
                 .medium = data_medium::memory,
-                .holds = "what programs and callers put into spans",
+                .holds = "what programs and callers put into spans, and the texts of exceptions",
                 .kept =
                     "until tracing.memory_bytes are full; their names in the baseline for 30 days"},
                {.name = "tracing_baseline",

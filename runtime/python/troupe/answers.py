@@ -12,6 +12,7 @@ from .calls import TEXTS, running
 from .channel import ERROR, RESPONSE, U32, U64, Channel, frame, sized, text
 from .errors import CODES, Error, code_of
 from .loading import describe
+from .logs import FAILED_REQUEST
 
 HIDDEN = "the handler has raised an exception, which is in the log of the node"
 
@@ -61,7 +62,7 @@ def failure(identifier: int, error: BaseException) -> bytes:
         reason, retry_after, cause = error.reason, min(error.retry_after, 1e9), error._cause
     else:
         reason, retry_after, cause = HIDDEN if running.hides_exceptions else describe(error), 0, b""
-        _log.error("the handler has failed", exc_info=error)
+        _log.error("the handler has failed", exc_info=error, extra={FAILED_REQUEST: identifier})
     body = text(code_of(error)) + text(reason) + U64.pack(int(retry_after * 1e9))
     return frame(ERROR, identifier, body + b"\1" + cause if cause else body)
 

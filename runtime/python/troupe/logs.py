@@ -8,8 +8,11 @@ import sys
 from .calls import running, task_context
 from .channel import LOG, U32, Channel, Closed, frame, text
 
+# In `extra`, the request whose trace gets the traceback of the record.
+FAILED_REQUEST = "troupe_failed_request"
+
 _LEVELS = (1, logging.DEBUG, logging.INFO, logging.WARNING, logging.ERROR, logging.CRITICAL + 1)  # by those of the node
-_STANDARD_KEYS = frozenset(vars(logging.makeLogRecord({}))) | {"message", "asctime"}
+_STANDARD_KEYS = frozenset(vars(logging.makeLogRecord({}))) | {"message", "asctime", FAILED_REQUEST}
 _MAX_EXTRAS = 16
 
 
@@ -25,7 +28,7 @@ class NodeHandler(logging.Handler):
             if self._channel.is_forked:
                 print(self.format(record), file=sys.stderr)
             else:
-                self._channel.send(frame(LOG, 0, _body(record)))
+                self._channel.send(frame(LOG, getattr(record, FAILED_REQUEST, 0), _body(record)))
         except (Exception, Closed):
             self.handleError(record)
 

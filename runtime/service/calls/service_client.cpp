@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "messages/failure_rules.hpp"
+#include "messages/failure_text.hpp"
 #include "messages/versions.hpp"
 #include "runtime/routing/call_spans.hpp"
 #include "runtime/service/calls/caller_list.hpp"
@@ -428,6 +429,8 @@ std::shared_ptr<service_call> routed_service_client::make_begun_call(
           caller = std::move(done)](any_result response) mutable {
     span.end = traces->now().time_since_epoch();
     span.code = response ? errc::none : response.error().code;
+    if (span.has_failed() && !response.error().is_passed_on)
+      tracing::add_event(span, tracing::make_failure_event(response.error().text));
     traces->record(std::move(span));
     if (caller) caller(std::move(response));
   };

@@ -2,6 +2,8 @@
 
 #include <troupe/support/text.hpp>
 
+#include <bit>
+
 #include "runtime/service/fault_seam.hpp"
 #include "runtime/service/service_id.hpp"
 
@@ -58,10 +60,14 @@ std::optional<error> local_keys::post(const std::string& key, const outgoing_req
 }
 
 void local_keys::inspect(const std::function<void(const key_cell&)>& visit) const {
-  directory_.for_each([&](const key_cell& cell) {
+  constexpr std::size_t keys_in_slice = 256;
+  const auto slices = static_cast<std::uint32_t>(std::bit_ceil(alive() / keys_in_slice));
+  const std::function<void(key_cell&)> visit_locked = [&](const key_cell& cell) {
     const std::lock_guard hold(cell.lock);
     if (cell.exists()) visit(cell);
-  });
+  };
+  for (std::uint32_t slice = 0; slice < slices; ++slice)
+    directory_.for_each(slice, slices, visit_locked);
 }
 
 [[gnu::noinline]] bool local_keys::router_needs_messages() const {

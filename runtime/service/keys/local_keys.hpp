@@ -50,7 +50,7 @@ class local_keys final : public client_home,
   [[nodiscard]] std::shared_ptr<service_client> spawn(spawn_order& order) {
     return setup().saves() ? nullptr : supervisor_.spawn(order);
   }
-  /// Calls `visit` under the lock of each key that exists.
+  /// Calls `visit` under the lock of each key that exists. It holds no lock for longer than a few hundred keys take.
   void inspect(const std::function<void(const key_cell&)>& visit) const;
 
   /// Whether the router must see each message before a worker begins it. So it is with interceptors, limits, a fallback,
@@ -95,6 +95,9 @@ class local_keys final : public client_home,
   /// Null unless the node is a member of one.
   [[nodiscard]] const actor_network* cluster() const noexcept { return cluster_.get(); }
   [[nodiscard]] bool has_work() const { return activity_->has_any() || turns_.waiting() > 0; }
+  [[nodiscard]] std::size_t alive() const noexcept { return lifecycle_.alive(); }
+  /// The messages in all mailboxes.
+  [[nodiscard]] std::size_t waiting() const noexcept { return turns_.waiting(); }
   /// What all messages get after `close`.
   [[nodiscard]] const error& closure() const noexcept {
     return (obstacles_.load(std::memory_order_acquire) & closed) != 0 ? closure_ : no_closure_;

@@ -8,6 +8,7 @@
 #include "messages/failure_rules.hpp"
 #include "runtime/isolation/border_codec.hpp"
 #include "runtime/service/process/process_requests.hpp"
+#include "runtime/shared/failure_spans.hpp"
 #include "runtime/telemetry/tracer.hpp"
 
 namespace troupe::detail {
@@ -53,7 +54,15 @@ process_relay::~process_relay() {
 void process_relay::accept(const isolation::frame& arrived) {
   using isolation::frame_kind;
   using isolation::read_body;
-  if (arrived.kind == frame_kind::log) return log(read_body<isolation::log_message>(arrived));
+  if (arrived.kind == frame_kind::log) {
+    const auto line = read_body<isolation::log_message>(arrived);
+    for (const auto& [key, value] : line.fields) {
+      if (key != "traceback") continue;
+      record_traceback(*service_.traces, requests_.ids_of(arrived.id).trace, value);
+      break;
+    }
+    return log(line);
+  }
   if (arrived.kind == frame_kind::span) return record(read_body<isolation::span_message>(arrived));
   if (arrived.kind == frame_kind::metric)
     return record(read_body<isolation::metric_message>(arrived));

@@ -61,6 +61,29 @@ test('a bad canary on three nodes', async context => {
     await assertAccessible(page);
   });
 
+  await context.test('an operator sees the exception of another member in its trace, and a viewer finds it in no route', async () => {
+    const id = (await buy('poison')).headers.get('traceparent').split('-')[1];
+    const viewer = front.troupe('token', 'viewer', 'vera');
+    await front.reload();
+    const view = await newPage(context);
+    await view.goto(`${front.url}/#token=${front.token()}`);
+    await view.goto(`${front.url}/#traces?id=${id}`);
+    const exceptions = view.locator('#traces-exceptions');
+    await exceptions.getByText('the secret shelf broke').first().waitFor();
+    assert.match(await exceptions.innerText(), /stock on node-2, attempt 1\s+the secret shelf broke/);
+    assert.match(front.troupe('trace', 'show', id, '--node', front.url), /^stock on node-2, attempt 1:\n {2}the secret shelf broke$/m);
+    await view.getByRole('button', { name: 'admin' }).click();
+    await view.getByLabel('Token').fill(viewer);
+    await view.keyboard.press('Enter');
+    await exceptions.getByText('only with the token of an operator').waitFor();
+    assert.doesNotMatch(await view.content(), /secret/);
+    for (const target of [`/show?id=${id}`, `/why?id=${id}`, `/export?id=${id}`, '/export', '/why', '/latency', '/map', '?failed=true']) {
+      const { status, text } = await front.call(`/v1/traces${target}`, { token: viewer });
+      assert.equal(status, 200, target);
+      assert.doesNotMatch(text, /secret|troupe\.failure/, target);
+    }
+  });
+
   await context.test('traces are searched, and a wrong search or a lost trace says why', async () => {
     const search = async (label, value, expected) => {
       await page.getByRole('search').getByLabel(label).fill(value);
@@ -128,6 +151,80 @@ test('a bad canary on three nodes', async context => {
     await page.locator('#past-view.stale #past-problem').getByText('the node does not answer').waitFor();
     await assertAccessible(page); // On a busy machine, the checks above may meet a stale view too.
   });
+});
+
+test('the longest mailboxes are shown to operators, with the names of keys as text', async context => {
+  const node = await startMember(context, 'node-1', {}, { shop: { service: 'carts' } }, process.env.TROUPE_TRACED_SHOP);
+  const page = await newPage(context);
+  await page.goto(`${node.url}/#actors`);
+  await page.getByText('this view needs the token of an operator').waitFor();
+  await page.getByLabel('Token').fill(node.token());
+  await page.keyboard.press('Enter');
+  const list = page.locator('#actors-list');
+  await eventually(async () => /ann@example.org\s+named key\s+running\s+1,200\s.*!\S+\s+spawned actor\s+running\s+300\s.*<img src.*named key\s+running\s+40/s
+    .test(await list.innerText()));
+  assert.equal(await page.locator('main img').count(), 0);
+  await page.screenshot({ path: 'actors.png' });
+  await assertAccessible(page);
+  await page.setViewportSize({ width: 375, height: 760 });
+  await assertAccessible(page);
+  const printed = node.troupe('actors', '--node', node.url);
+  assert.match(printed, /1200 +key +running +services\/carts +ann@example.org\n +300 +spawned .*\n +40 .*icon.svg">\\x1b\[2J\n/);
+  for (const target of ['/metrics', '/health?deep', '/v1/tree', '/v1/workers']) assert.doesNotMatch((await node.call(target)).text, /ann@/);
+});
+
+test('a handler in Python that raises is found by its workers, its trace and the log, also if callers get no exception', async context => {
+  const model = path.join(temporaryFolder(), 'model.py');
+  fs.writeFileSync(model, `import os
+WEIGHTS = b'1' * (200 << 20)
+
+
+def predict(name):
+    if name == 'abort':
+        os.abort()
+    if name != 'ann':
+        raise ValueError(f'no secret score for {name}\\x1b[2J')
+    return 1
+`);
+  const node = await startNode(context, JSON.stringify({ serving: { hide_exceptions: true, services: { model: { code: `${model}:predict` } } } }));
+  const predict = name => node.call('/v1/services/model',
+    { method: 'POST', body: JSON.stringify(name), token: node.token(), headers: { 'Content-Type': 'application/json' } });
+  await eventually(async () => (await predict('ann')).status === 200);
+  await predict('abort');
+  await eventually(async () => (await predict('ann')).status === 200);
+  const failed = await predict('<img src="page/icon.svg">');
+  const id = failed.headers.get('traceparent').split('-')[1];
+  assert.doesNotMatch(failed.text, /secret/);
+  const exception = /model\.py", line 9, in predict[^]*ValueError: no secret score for <img src="page\/icon.svg">/;
+  const page = await newPage(context);
+  const look = async (locator, pattern, picture) => {
+    await eventually(async () => pattern.test(await page.locator(locator).innerText()));
+    assert.equal(await page.locator('main img').count(), 0);
+    await page.screenshot({ path: picture, fullPage: true });
+    await assertAccessible(page);
+  };
+
+  await page.goto(`${node.url}/#token=${node.token()}`);
+  await page.getByRole('link', { name: 'Workers' }).click();
+  await look('#workers-list tbody tr:first-child', /^model\s+1\.0\s+(\d+) of \1\s.*\s[1-9]\d*\s+[1-9]\d*\s+[\d,]{3,} MiB\s+[\d.]+$/s, 'workers.png');
+  await page.locator('#workers-list tbody tr:first-child a').click();
+  await page.locator('#traces-list button').first().click();
+  await look('#traces-exceptions', exception, 'exception.png');
+  await page.getByRole('link', { name: 'Warnings of this trace' }).click();
+  await look('#log-list', exception, 'log-of-trace.png');
+  assert.doesNotMatch(await page.locator('#log-list').innerText(), /SIGABRT/);
+  await page.getByRole('link', { name: 'All traces' }).click();
+  await look('#log-list', /SIGABRT/, 'log.png');
+  await page.setViewportSize({ width: 375, height: 760 });
+  await assertAccessible(page);
+
+  const troupe = (...args) => node.troupe(...args, '--node', node.url);
+  assert.match(troupe('workers'), /^model +1\.0 .* \d{3,} MiB +[\d.]+ s$/m);
+  for (const printed of [troupe('trace', 'show', id), troupe('log', '--trace', id)]) {
+    assert.match(printed, exception);
+    assert.ok(!printed.includes('\x1b'));
+  }
+  assert.doesNotMatch(troupe('trace', 'export'), /secret/);
 });
 
 test('the figures of members add up, whatever their clocks, and those that have ended count no longer', async () => {

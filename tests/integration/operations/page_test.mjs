@@ -129,7 +129,9 @@ test('the status shows the members of a cluster with their links and services', 
   const page = await newPage(context);
   await page.goto(alpha.url);
   await page.locator('#members').getByText('down').waitFor();
-  assert.match(await page.locator('#node-state').innerText(), /^unhealthy gamma is down/);
+  const { status } = JSON.parse((await alpha.call('/health')).text);
+  assert.match(await page.locator('#node-state').innerText(), new RegExp(`^${status} \\d+ problems? gamma is down`), 'the state is that of /health');
+  assert.match(await page.title(), new RegExp(`^alpha: ${status}, \\d+ problem`));
   assert.match(await page.locator('#members').innerText(), /alpha\s+up.*this node.*beta\s+up draining.*KiB sent.*discovery.*gamma\s+down/s);
   await page.locator('#cluster').screenshot({ path: 'cluster.png' });
   await assertAccessible(page);

@@ -80,7 +80,10 @@ TEST_F(node_pages, each_path_has_its_endpoint_role_and_executor) {
                    "POST /v1/breakers/order order_breaker operator control Breakers",
                    "GET /v1/chaos chaos local status", "GET /openapi.json openapi local status",
                    "GET /healthz live anybody event_loop", "GET /livez live anybody event_loop",
-                   "GET /ready ready anybody event_loop", "GET /readyz ready anybody event_loop"}));
+                   "GET /ready ready anybody event_loop", "GET /readyz ready anybody event_loop",
+                   "GET /v1/workers workers local status Workers",
+                   "GET /v1/actors actors operator status Mailboxes",
+                   "GET /v1/log log operator status LogLines"}));
   EXPECT_EQ(server_deps_->routes.find("GET", "/readyz")->description,
             "Is another name for /health/ready.");
   EXPECT_EQ(get("/").status, 200);

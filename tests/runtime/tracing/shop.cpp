@@ -1,8 +1,9 @@
 // A program for three nodes: POST /v1/services/checkout calls "stock", which calls "ledger". `shop.service` says which
 // of them a node runs. The request is an item, and the names of some items are faults. The response has the headers
 // that the ledger would send to another system. With the variable SHOP_CANARY, "stock" also has a bad version 3.0.
-// With SHOP_ON_CALL, the nodes look for anomalies and raise alerts.
+// With SHOP_ON_CALL, the nodes look for anomalies and raise alerts. The service "carts" has only keys whose mailboxes stay full.
 
+#include <troupe/actors.hpp>
 #include <troupe/alerts.hpp>
 #include <troupe/anomalies.hpp>
 #include <troupe/cluster.hpp>
@@ -68,6 +69,24 @@ struct ledger {
   }
 };
 
+struct cart {
+  task<int> operator()(const int& /*article*/, call_context& context) const {
+    co_await context.sleep(std::chrono::hours(1));
+    co_return 0;
+  }
+};
+
+void fill_carts(group& services) {
+  const auto carts =
+      services.add_keyed<cart>("carts", {.service = {.deadline = std::chrono::hours(1)}});
+  const auto fill = [](const actor_ref<cart>& target, int waiting) {
+    for (int article = 0; article <= waiting; ++article) static_cast<void>(target.send(article));
+  };
+  fill(carts.for_key("ann@example.org"), 1200);
+  fill(carts.spawn(), 300);
+  fill(carts.for_key("<img src=\"page/icon.svg\">\x1b[2J"), 40);
+}
+
 class shop final : public node_module {
  public:
   explicit shop(const module_context& node)
@@ -88,6 +107,8 @@ class shop final : public node_module {
       stock canary{cluster_.service<item, item>("ledger"), 0.5};
       if (has_canary())
         services.add_version_workers(role_, "3.0", [canary](worker_context&) { return canary; });
+    } else if (role_ == "carts") {
+      fill_carts(services);
     } else if (role_ == "ledger") {
       services.add_function(role_, ledger{cluster_.store()}, {.blocking = true});
     } else {

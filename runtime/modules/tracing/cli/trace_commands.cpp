@@ -45,10 +45,29 @@ void print_list(const json& report, console& io) {
     io.out << "These are the latest of " << count_of(report["matches"]) << "; see --limit.\n";
 }
 
+// The lines of an exception are indented, so that none can pose as a line of the report.
+void print_exceptions(const json& report, console& io) {
+  bool has_failed = false;
+  for (const json& span : report.at("spans")) {
+    has_failed |= !text_at(span, "error").empty();
+    const std::string exception = span.value("exception", "");
+    if (exception.empty()) continue;
+    const std::string node = text_at(span, "node");
+    io.out << '\n'
+           << text_at(span, "service") << (node.empty() ? "" : " on ") << node << ", "
+           << text_at(span, "title") << ":\n";
+    for (std::string_view rest = exception; !rest.empty();)
+      io.out << "  " << clean_text(tables::take_line(rest)) << '\n';
+  }
+  if (has_failed && report.value("hides_exceptions", false))
+    io.out << "Exceptions are shown only with the token of an operator; see --token-file.\n";
+}
+
 void print_trace(const json& report, console& io) {
   const std::string text = report.at("text");
   for (std::string_view rest = text; !rest.empty();)
     io.out << clean_text(tables::take_line(rest)) << '\n';
+  print_exceptions(report, io);
 }
 
 void print_slow(const json& slow, console& io) {
@@ -139,8 +158,9 @@ void print_cause(const json& report, console& io) {
 
 result<json> report_of_file(report_kind kind, const std::string& file, const std::string& baseline,
                             const http_fields& parameters, console& io) {
-  const result<tracing::trace_query> query = tracing::parse_query(parameters);
+  result<tracing::trace_query> query = tracing::parse_query(parameters);
   if (!query) return query.error();
+  query->texts = tracing::failure_texts::include;  // Whoever has the file can read them.
   result<tracing::trace_file> read = tracing::read_trace_file(file, query->trace);
   if (!read) return read.error();
   if (!baseline.empty()) {
@@ -216,7 +236,7 @@ void troupe::tracing_commands(cli::command_table& program) {
                option("--slower-than", "TIME", "only traces that took this long"),
                option("--limit", "N", "at most this many; the default is 20")}}),
       std::bind_front(run_report, report_kind::list, "/v1/traces", cli::print_list));
-  add("show", "Show one trace as a waterfall",
+  add("show", "Show one trace as a waterfall, with its exceptions",
       "  troupe trace show 0af7651916cd43dd8448eb211c80319c",
       joined({source, {argument("id", "", "the trace, or a header traceparent")}}),
       std::bind_front(run_report, report_kind::show, "/v1/traces/show", print_trace));

@@ -1,8 +1,8 @@
 // The tab "Traces": the root cause, a map of the services, a search for traces, and the waterfall of one.
 import { requestJson } from './api.js';
 import { badge, byId, element, muted, shape, table, update } from './dom.js';
-import { clock, counted, duration } from './numbers.js';
-import { addressOf, followView, queryOf, viewParameters } from './page_address.js';
+import { clock, counted, duration, moment } from './numbers.js';
+import { addressOf, followView, linkTo, queryOf, viewParameters } from './page_address.js';
 
 const box = { width: 170, height: 40, stepX: 220, stepY: 54 };
 const ask = (path, parameters) => requestJson(`v1/traces${path}?${queryOf(parameters)}`, { timeoutMs: 15000 });
@@ -11,7 +11,6 @@ const took = milliseconds => duration(milliseconds / 1000);
 // A lost or restarted member is a cause even if the others have taken its calls. Red is for what callers have felt.
 const hasHarmed = suspect => suspect.cause && suspect.failed_requests + suspect.slow_requests > 0;
 
-const moment = milliseconds => new Date(milliseconds).toLocaleString('en-GB', { dateStyle: 'medium', timeStyle: 'medium' });
 const period = suspect => `Since ${moment(suspect.since_ms)}${suspect.has_start ? '' : ' or earlier'}; ` +
   `${suspect.over ? 'ended' : 'last seen'} ${moment(suspect.last_seen_ms)}.`;
 
@@ -86,6 +85,16 @@ function waterfall(spans) {
     took(span.duration_ms), bar(span), span.notes]));
 }
 
+const exceptionItem = ({ service, node, title, exception }) => element('div', { class: 'card' },
+  element('strong', {}, `${service}${node && ` on ${node}`}, ${title}`), element('div', { class: 'verbatim' }, exception));
+
+function exceptionParts({ id, spans, hides_exceptions: isHidden }) {
+  if (isHidden) return spans.some(span => span.error) ? [element('p', {}, muted('Exceptions are shown only with the token of an operator.'))] : [];
+  const items = spans.filter(span => span.exception).map(exceptionItem);
+  return items.length === 0 ? [] : [
+    element('div', { class: 'title-row' }, element('h3', {}, 'Exceptions and errors'), linkTo('log', { trace: id }, 'Warnings of this trace')), ...items];
+}
+
 const outcome = ({ error, failed_spans: failed }) =>
   error ? badge(error, 'bad') : failed > 0 ? badge('inner error', 'warn') : badge('ok', 'good');
 
@@ -103,6 +112,7 @@ async function showTrace(id) {
     byId('traces-chosen').hidden = false;
     update(byId('traces-title'), `Trace ${id} `, muted(counted(trace.span_count, 'span')));
     update(byId('traces-waterfall'), waterfall(trace.spans));
+    update(byId('traces-exceptions'), ...exceptionParts(trace));
     if (isNew) byId('traces-title').focus();
     return '';
   } catch (error) {
