@@ -70,6 +70,7 @@ install(FILES config/logrotate/troupe DESTINATION /etc/logrotate.d COMPONENT pro
 
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_CONTACT "Troupe <troupe@localhost>")
+set(CPACK_STRIP_FILES ON)
 set(CPACK_DEB_COMPONENT_INSTALL ON)
 set(CPACK_COMPONENTS_ALL programs development)
 set(CPACK_DEBIAN_PROGRAMS_PACKAGE_NAME troupe)

@@ -13,23 +13,20 @@ import tempfile
 import tomllib
 from pathlib import Path
 
+from symbol_versions import min_glibc, objdump, use_older_versions
+
 HERE = Path(__file__).resolve().parent
 PYTHON_PACKAGE = HERE.parents[1] / "runtime/python"
 # Every system has these. What a program loads from there later, such as XGBoost, may need newer ones than the build's.
 SYSTEM_PACKAGES = {"libc6", "libgcc-s1", "libstdc++6"}
-NOTICE = """The files in lib/troupe are unchanged copies from these packages of {system}.
+NOTICE = """The files in lib/troupe are copies from these packages of {system}.
+Their code is unchanged; some ask for an older version of a function of glibc or libstdc++.
 You may replace them by compatible builds. Packages without a file are compiled into the programs.
 This folder has the licence of each, and common-licenses has the texts to which they refer.
 `apt-get source SOURCE=VERSION` fetches a source, and the snapshot archive of Debian keeps older ones.
 
 package\tsource\tfiles
 """
-# For each manylinux_2_N, the newest symbols of libstdc++ and libgcc that all of its systems have.
-COMPILER_SYMBOLS = {
-    34: {"GLIBCXX": (3, 4, 29), "CXXABI": (1, 3, 13), "GCC": (7, 0, 0)},
-    35: {"GLIBCXX": (3, 4, 30), "CXXABI": (1, 3, 13), "GCC": (12, 0, 0)},
-    39: {"GLIBCXX": (3, 4, 33), "CXXABI": (1, 3, 15), "GCC": (14, 0, 0)},
-}
 COMPILED_IN = ["libcli11-dev", "libeigen3-dev", "libsqlitecpp-dev", "nlohmann-json3-dev"]
 
 
@@ -57,14 +54,20 @@ def without_architecture(package: str) -> str:
     return package.partition(":")[0]
 
 
+def libraries_to_copy(programs: list[Path]) -> dict[Path, str]:
+    return {library: package for library, package in packages_of(libraries_of(programs)).items()
+            if without_architecture(package) not in SYSTEM_PACKAGES}
+
+
 def add_libraries(prefix: Path) -> dict[Path, str]:
     """Returns the libraries that it has copied, with their packages."""
     programs = sorted((prefix / "bin").iterdir())
-    copied = {library: package for library, package in packages_of(libraries_of(programs)).items()
-              if without_architecture(package) not in SYSTEM_PACKAGES}
+    copied = libraries_to_copy(programs)
     (prefix / "lib/troupe").mkdir(parents=True)
     for library in copied:
         shutil.copy(library, prefix / "lib/troupe")
+    for file in *programs, *prefix.glob("lib/troupe/*"):
+        use_older_versions(file)
     for program in programs:
         # Unlike RUNPATH, RPATH also holds for the libraries of libraries, and outranks a user's LD_LIBRARY_PATH.
         # So lib/override is there for libraries that a user does want in their place.
@@ -97,23 +100,12 @@ def write_tarball(prefix: Path, version: str, output: Path) -> None:
         archive.add(prefix, f"troupe-{version}", filter=without_owner)
 
 
-def min_glibc(headers: str, of_this_system: int) -> int:
-    """The lowest N of manylinux_2_N for the files of which `objdump -p` has printed these headers."""
-    needed = [(family, tuple(map(int, number.split("."))))
-              for family, number in re.findall(r" (GLIBC|GLIBCXX|CXXABI|GCC)_([\d.]+)$", headers, re.MULTILINE)]
-    for_compiler = min((minor for minor, newest in COMPILER_SYMBOLS.items()
-                        if all(number <= newest[family] for family, number in needed if family in newest)),
-                       default=of_this_system)
-    for_relocations = 36 if "GLIBC_ABI_DT_RELR" in headers else 0
-    return max(for_compiler, for_relocations, *(number[1] for family, number in needed if family == "GLIBC"))
-
-
 def write_wheel(prefix: Path, version: str, output: Path) -> None:
     """Packs the parent of `prefix`. The wheel is a later version of the pure package, so that pip replaces that one."""
     project = tomllib.loads((HERE.parents[1] / "pyproject.toml").read_text())["project"]
     version += ".post1"
     name = f"{project['name'].replace('-', '_')}-{version}"
-    headers = output_of("objdump", "-p", *prefix.glob("bin/*"), *prefix.glob("lib/troupe/*"))
+    headers = objdump("-p", *prefix.glob("bin/*"), *prefix.glob("lib/troupe/*"))
     tag = f"py3-none-manylinux_2_{min_glibc(headers, int(platform.libc_ver()[1].split('.')[1]))}_{platform.machine()}"
     shutil.copy(HERE / "launcher.py", prefix / "__init__.py")
     shutil.copytree(PYTHON_PACKAGE / "troupe", prefix.parent / "troupe", ignore=shutil.ignore_patterns("__pycache__"))

@@ -11,7 +11,8 @@ set_tests_properties(packaging.shared_cache PROPERTIES LABELS integration TIMEOU
   ENVIRONMENT TROUPE_BINARY_DIR=${PROJECT_BINARY_DIR})
 
 add_test(NAME packaging.wheel COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/wheel_test.py)
-set_tests_properties(packaging.wheel PROPERTIES LABELS integration TIMEOUT 300)
+set_tests_properties(packaging.wheel PROPERTIES LABELS integration TIMEOUT 300
+  ENVIRONMENT TROUPE_BINARY_DIR=${PROJECT_BINARY_DIR})
 
 # ctest adds these two whenever it runs a test that requires the fixture.
 foreach(command install remove)

@@ -1,17 +1,71 @@
-"""The parts of a wheel's build that compile nothing. `./dev check wheel git_url` builds and installs wheels."""
-import runpy
+"""The parts of a wheel's build that need no build of their own. `./dev check wheel git_url` builds and installs wheels."""
+import platform
 import shutil
 import subprocess
+import sys
 import tempfile
 import unittest
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+from user_builds import BUILD, ROOT
+
+sys.path.insert(0, str(ROOT / "cmake/bundle"))
+from bundle import libraries_to_copy  # noqa: E402
+from symbol_versions import min_glibc, objdump, use_older_versions  # noqa: E402
+
+WAITS = """#include <cmath>
+#include <condition_variable>
+#include <cstdio>
+#include <thread>
+int main(int count, char**) {
+  std::mutex lock;
+  std::condition_variable changed;
+  double length = 0;
+  std::unique_lock hold(lock);
+  std::thread other([&] { std::lock_guard hold(lock); length = std::hypot(3 * count, 4); changed.notify_one(); });
+  changed.wait(hold, [&] { return length > 0; });
+  other.join();
+  std::printf("%g", std::cbrt(length * 25));
+}
+"""
+NEEDS_GCC_12 = """namespace std { void __glibcxx_assert_fail(const char*, int, const char*, const char*); }
+void fail() { std::__glibcxx_assert_fail("", 0, "", ""); }
+"""
+
+
+@unittest.skipUnless(platform.libc_ver() == ("glibc", "2.36"), "the packages are built on Debian 12")
+class OlderSystems(unittest.TestCase):
+    def setUp(self):
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def compile(self, source):
+        program = self.folder / "program"
+        subprocess.run(["g++", "-xc++", "-", "-o", program], input=source, text=True, check=True)
+        return program
+
+    def test_a_program_runs_with_the_older_versions(self):
+        program = self.compile(WAITS)
+        self.assertEqual(min_glibc(objdump("-p", program), 36), 35)
+        use_older_versions(program)
+        self.assertEqual(min_glibc(objdump("-p", program), 36), 34)
+        self.assertEqual(subprocess.check_output(program), b"5")
+
+    def test_a_version_stays_if_another_function_needs_it(self):
+        program = self.compile(WAITS + NEEDS_GCC_12)
+        use_older_versions(program)
+        self.assertEqual(min_glibc(objdump("-p", program), 36), 35)
+
+    def test_the_programs_and_their_libraries_need_no_more_than_rhel_9_has(self):
+        programs = [BUILD / "bin" / name for name in ("troupe", "troupe-chaos", "troupe-demo")]
+        for file in *programs, *libraries_to_copy(programs):
+            copy = Path(shutil.copy(file, self.folder / "copy"))
+            use_older_versions(copy)
+            self.assertEqual(min_glibc(objdump("-p", copy), 36), 34,
+                             f"`objdump -T {file}` shows a symbol that is newer than GLIBC_2.34 or GLIBCXX_3.4.29")
 
 
 class Wheel(unittest.TestCase):
     def test_the_tag_is_the_lowest_that_has_all_symbols(self):
-        min_glibc = runpy.run_path(str(ROOT / "cmake/bundle/bundle.py"))["min_glibc"]
         for versions, minor in [("GLIBC_2.4 GLIBC_2.34 GLIBCXX_3.4.9", 34), ("GLIBC_2.35", 35),
                                 ("GLIBC_2.2.5 GLIBCXX_3.4.30", 35),
                                 ("GLIBC_ABI_DT_RELR", 36), ("GLIBC_2.38 CXXABI_1.3.15", 39), ("GLIBCXX_3.4.99", 50)]:
