@@ -69,6 +69,11 @@ std::optional<double> record_notation::read_whole(std::string_view cell) const {
   return value && *value == std::floor(*value) ? value : std::nullopt;
 }
 
+std::string_view without_quotes(std::string_view cell) {
+  const bool is_quoted = cell.size() > 2 && cell.starts_with('"') && cell.ends_with('"');
+  return is_quoted ? cell.substr(1, cell.size() - 2) : cell;
+}
+
 std::optional<double> seconds_of_day_number(double days) {
   return time_reader({}, "", {.options = {.unit = time_unit::days}}).read(exact_number(days));
 }

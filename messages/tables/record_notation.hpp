@@ -34,6 +34,9 @@ class record_notation {
   std::optional<period> previous_date_;
 };
 
+/// Removes the quotes that a spreadsheet has put around a cell of a format that has none of its own.
+[[nodiscard]] std::string_view without_quotes(std::string_view cell);
+
 /// Returns the seconds since 1970 of a spreadsheet's day number: 45356.5 is noon of 2024-03-05.
 [[nodiscard]] std::optional<double> seconds_of_day_number(double days);
 

@@ -1,6 +1,7 @@
 #include "runtime/apps/assessment/controls.hpp"
 
 #include <fmt/core.h>
+#include <yaml-cpp/depthguard.h>
 #include <yaml-cpp/yaml.h>
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/enum_named.hpp>
@@ -75,6 +76,9 @@ result<control_list> parse_controls(const std::string& text) {
     control_list controls;
     for (const auto& entry : entries) controls.push_back(control_in(entry));
     return controls;
+  } catch (const YAML::DeepRecursion& problem) {
+    return error{errc::bad_config, fmt::format("line {}: the YAML has more than {} levels",
+                                               problem.mark.line + 1, problem.depth() - 1)};
   } catch (const YAML::Exception& problem) {
     return error{errc::bad_config,
                  fmt::format("line {}: {}", std::max(problem.mark.line + 1, 1), problem.msg)};

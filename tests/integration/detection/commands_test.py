@@ -94,6 +94,18 @@ class Commands(unittest.TestCase):
         for text, remedy in (log(*rows), "#fields"), (array, "jq -c"):
             self.assertIn(remedy, troupe("detect", self.save("log", text), code=3).stderr)
 
+    def test_a_file_that_is_too_deep_is_rejected_with_the_limit(self):
+        rules = self.save("deep.yaml", b"rules: " + b"[" * 5000 + b"]" * 5000)
+        self.assertRegex(troupe("detect", self.scan, "--rules", rules, code=2).stderr, r"more than \d+ levels")
+        for depth, reason in (64, "without an indicator"), (65, "more than 64 levels"):
+            listed = self.save("deep.json", b'{"a":' * depth + b"1" + b"}" * depth)
+            self.assertIn(reason, troupe("detect", self.scan, "--indicators", listed, code=1).stderr)
+
+    def test_a_list_has_its_column_in_both_forms_of_unicode(self):
+        listed = self.save("list.csv", "cible\u0301,other\n192.0.2.7,192.0.2.8\n".encode())
+        done = troupe("detect", self.scan, "--indicators", listed, "--indicator-column", "cibl\u00e9")
+        self.assertNotIn("without this list", done.stderr)
+
     def test_a_log_may_end_its_lines_with_cr_alone(self):
         text = log(NAMES, *probes(0, "10.0.0.1")).replace(b"\n", b"\r")
         self.assertEqual(len(alerts(self.save("log", text))), 1)

@@ -92,6 +92,8 @@ std::optional<std::uint8_t> transport_named(std::string_view written) {
       {"icmp", 1},  {"igmp", 2},  {"tcp", 6},     {"udp", 17},      {"rtp", 17},   {"rtcp", 17},
       {"udt", 17},  {"ipv6", 41}, {"gre", 47},    {"esp", 50},      {"ah", 51},    {"icmp6", 58},
       {"ospf", 89}, {"pim", 103}, {"icmpv6", 58}, {"ipv6icmp", 58}, {"vrrp", 112}, {"sctp", 132}};
+  // pandas writes whole numbers as 6.0 if their column has a gap.
+  if (written.ends_with(".0") || written.ends_with(",0")) written.remove_suffix(2);
   if (const auto number = parse_number<std::uint8_t>(written)) return number;
   const auto found = known.find(plain_table_name(written));
   return found == known.end() ? std::nullopt : std::optional(found->second);
@@ -126,7 +128,7 @@ class flow_columns::row {
     sensed.export_time = flow.end;
     flow.key = key();
     flow.is_inspected = false;
-    flow.is_denied = (*this)[column::action] == "REJECT";
+    flow.is_denied = equal_ignoring_case((*this)[column::action], "REJECT");
     flow.sent = {count(column::packets), count(column::bytes)};
     if (is_argus() || count(column::back_packets) > 0)
       flow.received = {count(column::back_packets), count(column::back_bytes)};
@@ -143,7 +145,8 @@ class flow_columns::row {
                    other_fields::unknown_marks);
     };
     const std::string_view action = (*this)[column::action];
-    check(column::action, action == "ACCEPT" || action == "REJECT");
+    check(column::action,
+          equal_ignoring_case(action, "ACCEPT") || equal_ignoring_case(action, "REJECT"));
     check(column::status, (*this)[column::status] == "OK");
     check(column::transport, transport_named((*this)[column::transport]).has_value());
   }

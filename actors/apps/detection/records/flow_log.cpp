@@ -332,7 +332,9 @@ error flow_log::read_columns(std::string_view line, other_fields& others) {
     return {errc::bad_input, "it is the header of Splunk's CSV; export the search as JSON"};
   if (columns_.empty())
     return {errc::bad_input, "it is no JSON object, and no line #fields with tabs comes before it"};
-  const auto cells = static_cast<std::size_t>(std::ranges::count(line, '\t')) + 1;
+  auto cells = static_cast<std::size_t>(std::ranges::count(line, '\t')) + 1;
+  // A spreadsheet fills each row to the width of the line #fields, which has one cell more.
+  for (; cells > columns_.size() && line.ends_with('\t'); --cells) line.remove_suffix(1);
   if (cells != columns_.size()) {
     return {errc::bad_input,
             concat({"it has ", std::to_string(cells), " columns, and #fields names ",
@@ -340,7 +342,7 @@ error flow_log::read_columns(std::string_view line, other_fields& others) {
   }
   for (std::size_t column = 0; const std::optional<std::size_t>& index : columns_) {
     const std::string& heading = headings_[column++];
-    const std::string_view cell = take_log_cell(line);
+    const std::string_view cell = tables::without_quotes(take_log_cell(line));
     if (cell == unset_ || cell == empty_) continue;
     index ? fields_.set(*index, cell) : others.add(heading, cell);
   }

@@ -11,6 +11,7 @@
 #include "actors/files/input_file.hpp"
 #include "actors/modules/learning/import/document.hpp"
 #include "actors/modules/learning/import/json_splitter.hpp"
+#include "messages/tables/record_notation.hpp"
 
 namespace troupe::learning {
 namespace {
@@ -52,8 +53,9 @@ void read_array(std::string_view text, std::optional<tables::date_order> order,
 std::vector<std::string> cells_of_zeek(std::string_view line) {
   std::vector<std::string> cells;
   while (!line.empty()) {
-    cells.emplace_back(line.substr(0, line.find('\t')));
-    line.remove_prefix(std::min(line.size(), cells.back().size() + 1));
+    const std::string_view cell = line.substr(0, line.find('\t'));
+    cells.emplace_back(tables::without_quotes(cell));
+    line.remove_prefix(std::min(line.size(), cell.size() + 1));
   }
   return cells;
 }

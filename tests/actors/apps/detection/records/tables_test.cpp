@@ -162,10 +162,10 @@ TEST(lines_without_a_sample, take_a_date_with_two_readings_only_near_the_one_bef
   EXPECT_FALSE(read("3/9/2024 12:00:00"));
 }
 
-TEST(a_log_of_zeek, may_have_decimal_commas) {
+TEST(a_log_of_zeek, may_have_decimal_commas_quotes_and_filled_rows) {
   const table_content content = read_table(
       "#fields\tts\tid.orig_h\tid.resp_h\tproto\tconn_state\tduration\r"
-      "1709640000,25\t::1\t::2\ttcp\tS0\t2,709\r");
+      "1709640000,25\t::1\t::2\ttcp\tS0\t\"2,709\"\t\r");
   EXPECT_EQ(content.flows.at(0).end, noon_of_march_5 + 2959ms);
   EXPECT_EQ(content.notes, "");
 }
@@ -182,6 +182,14 @@ TEST(a_log_of_zeek, has_a_note_only_on_the_columns_that_are_not_its_own) {
     EXPECT_PRED2(contains, notes, "site");
     EXPECT_FALSE(contains(notes, "local_resp")) << notes;
   }
+}
+
+TEST(a_table_of_flows, may_have_whole_numbers_with_a_point_and_actions_in_any_case) {
+  const flow_record flow =
+      read_table("start,protocol,srcaddr,dstaddr,dstport,action\n5.0,6.0,::1,::2,443.0,Reject\n")
+          .flows.at(0);
+  EXPECT_EQ(std::tuple(flow.key.transport, flow.key.target_port, flow.is_denied),
+            std::tuple(ip_tcp, 443, true));
 }
 
 TEST(a_table_of_flows, says_nothing_about_their_protocol) {

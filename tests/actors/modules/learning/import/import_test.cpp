@@ -138,6 +138,12 @@ TEST_F(an_import, takes_the_dates_and_numbers_of_spreadsheets) {
   EXPECT_EQ(found.back().last_seen, 45'356);
 }
 
+TEST_F(an_import, takes_a_notice_log_that_a_spreadsheet_has_saved) {
+  ASSERT_TRUE(read("#fields\tts\tnote\tmsg\r1709640000,5\tScan::Port\t\"22, 23\"\t\r"));
+  EXPECT_EQ(found.at(0).last_seen, noon);
+  EXPECT_EQ(found.at(0).summary, "22, 23");
+}
+
 TEST_F(an_import, takes_a_date_with_two_readings_only_with_its_order) {
   const std::string_view text = R"([{"rule": "a", "time": "3/5/2024 12:00"}])";
   EXPECT_PRED2(contains, read(text).error().text, "--date-order");
