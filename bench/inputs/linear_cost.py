@@ -35,8 +35,18 @@ def rows(count: int) -> bytes:
     return b"time;a;b\n" + b"".join(b"5/3/2024 12:00:%02d;%d,5;1.651\n" % (n % 60, n) for n in range(count))
 
 
-# Each input ends in something that is rejected, or names no group, so that nothing but its reading is measured.
+def level(number: int) -> int:
+    return number ** 3 * 7919 % 1009
+
+
+def levels(count: int) -> bytes:
+    """Returns a log of three message types, whose first twelve lines have the values of levels.csv."""
+    return b"".join(b"a5%02x%04x%04x\n" % (n % 3, level(n), level(n + 500)) for n in range(1, 12 + count))
+
+
+# Each input but the first ends in something that is rejected, or names no group, so that only its reading is measured.
 CASES = [
+    Case("search of locate", 50_000, levels, "troupe locate --values levels.csv"),
     Case("readings", 100_000, rows, "troupe locate one.log --values"),
     Case("hints", 4000, lambda n: (b"0:1 = a" + b" +1" * 300 + b"\n") * n + b"!", "troupe discover one.log --hints"),
     Case("configuration", 4000, lambda n: b"a:\n" + b"".join(b" k%d: 1\n" % k for k in range(n)), "troupe config check"),
@@ -86,6 +96,7 @@ def main() -> int:
     with tempfile.TemporaryDirectory() as folder:
         os.chdir(folder)
         pathlib.Path("one.log").write_bytes(LINE * 9)
+        pathlib.Path("levels.csv").write_text("line,level\n" + "".join(f"{n},{level(n)}\n" for n in range(1, 13)))
         for case in CASES:
             sizes = (1, case.units // 10, case.units)
             costs = [[measure(case, units, programs) for _ in range(options.runs)] for units in sizes]

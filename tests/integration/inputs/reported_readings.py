@@ -1,9 +1,12 @@
 """Questions to `troupe locate` that were once answered wrongly or not at all, filled with made-up messages."""
+import binascii
 import json
+import os
 import pathlib
 import random
 import struct
 import unittest
+import unittest.mock
 
 from capped import write
 from first_screen import hex_log, pcap, udp
@@ -104,6 +107,79 @@ class Readings(WithInputs):
         write("input", timed([struct.pack(">BH", 0x5c, level) for level in LEVELS], 2))
         write("readings.csv", "line,time\n" + "".join(f"{level},{2 * row + 1}\n" for row, level in enumerate(LEVELS)))
         self.assertIn("1:2 = line", self.output("locate", "input", "--values", "readings.csv"))
+
+    def first_by_line(self, messages, values):
+        write("input", hex_log(messages))
+        write("readings.csv", "line,level\n" + "".join(f"{line},{value}\n" for line, value in enumerate(values, 1)))
+        [found] = self.best("readings.csv")
+        self.assertGreater(found["confidence"], 0.5, found)
+        return found
+
+    def test_a_button_that_looks_like_a_type_hides_no_number(self):
+        rng = random.Random(4)
+        messages = [bytes([rng.choice([1, 4, 8]), 0x6d, level // 4, rng.randrange(256)]) for level in LEVELS]
+        self.assertEqual(self.first_by_line(messages, [level // 4 - 40 for level in LEVELS])["hint"], "2:1 = level -40")
+
+    def test_a_number_is_found_across_the_types_of_text_lines(self):
+        write("input", timed([f"{['UP', 'DOWN', 'HOLD'][row % 3]},{level},7\r\n".encode()
+                              for row, level in enumerate(LEVELS)], 2))
+        write("readings.csv", "line,level\n" + "".join(f"{line},{level / 10}\n" for line, level in enumerate(LEVELS, 1)))
+        [found] = self.best("readings.csv")
+        self.assertEqual((found["factor"], found["match"]), (0.1, "equal"))
+
+    def test_a_constant_byte_belongs_to_a_number_only_if_it_explains_the_level(self):
+        for high, bias, width in [(0x37, -70, 1), (2, 512, 2)]:
+            messages = [bytes([0x5c, level // 4, high, 9]) for level in LEVELS]
+            found = self.first_by_line(messages, [level // 4 + bias for level in LEVELS])
+            self.assertEqual((found["offset"], found["width"]), (1, width), found)
+
+    def test_a_number_may_have_its_lowest_bit_first_and_then_gets_no_hint(self):
+        for shift in [0, 3]:
+            messages = [b"\xc3" + int(f"{level << shift:016b}"[::-1], 2).to_bytes(2, "big") for level in LEVELS]
+            found = self.first_by_line(messages, [level / 10 for level in LEVELS])
+            self.assertEqual([found[key] for key in ("offset", "factor", "lowest_bit_first", "hint")], [1, 0.1, True, ""])
+            text = self.output("locate", "input", "--values", "readings.csv")
+            self.assertIn("reversed", text)
+            self.assertNotIn("--hint", text)
+
+    def test_times_without_a_zone_are_local_or_share_that_of_the_log(self):
+        rng = random.Random(5)
+        levels = [rng.randrange(100, 900) for _ in range(240)]
+        write("input", "".join(
+            f"2026-01-14 {9 + minute // 60:02}:{minute % 60:02}:00 RX a5 {level >> 8:02x} {level % 256:02x}\n"
+            for minute, level in enumerate(levels)))
+        self.enterContext(unittest.mock.patch.dict(os.environ))
+        for zone, hour, fitting in [("CET-1", 10, "shared"), ("CET-1", 11, "local"),
+                                    ("JST-9", 10, "shared"), ("JST-9", 19, "")]:
+            os.environ["TZ"] = zone
+            write("readings.csv", "time,level\n" + "".join(f"2026-01-14 {hour}:{minute:02}:20,{levels[60 + minute] / 10}\n"
+                                                           for minute in range(0, 60, 6)))
+            [found] = self.best("readings.csv")
+            self.assertEqual([found[key] for key in ("offset", "width", "zone", "chance_matches")], [1, 2, fitting, 0])
+            text = self.output("locate", "input", "--values", "readings.csv")
+            self.assertEqual("fit in the zone of the log" in text, fitting == "shared", text)
+
+    def test_nothing_found_says_what_was_searched(self):
+        write("input", timed([b"\x44\0\0"] * 120, 2))
+        done = troupe("locate", "input", "--values", "loads.csv", "--max-shift", "5")
+        self.assertEqual(done.returncode, 1, done.stderr)
+        self.assertRegex(" ".join(done.stdout.split()), "120 messages in 1 group.*both orders of bits.*within 5 s")
+
+    def test_a_heading_has_one_name_in_both_unicode_forms(self):
+        write("input", hex_log(struct.pack(">BH", 0x5c, level) for level in LEVELS))
+        rows = "".join(f"{line},{level}\n" for line, level in enumerate(LEVELS, 1))
+        composed, decomposed = (self.best(write("readings.csv", f"line,{heading}\n{rows}"))
+                                for heading in ["H\u00f6he", "Ho\u0308he"])
+        self.assertTrue(composed)
+        self.assertEqual(composed, decomposed)
+
+    def test_the_checksum_of_a_quiet_device_is_found_beside_a_busier_one(self):
+        rng = random.Random(6)
+        bodies = [rng.randbytes(6) for _ in range(12)]
+        write("input", pcap([packet for body in bodies for packet in [
+            udp(7001, body + struct.pack(">H", binascii.crc_hqx(body, 0))),
+            *(udp(7002, rng.randbytes(9)) for _ in range(4))]]))
+        self.assertRegex(self.output("checksum", "input"), r"(?s)^CRC-16/XMODEM.*group +UDP/7001")
 
 
 if __name__ == "__main__":

@@ -7,6 +7,7 @@
 #include <ostream>
 
 #include "actors/apps/discovery/pipeline/grammar_training/training_evaluation.hpp"
+#include "messages/unicode.hpp"
 #include "runtime/apps/discovery/cli/labelled_captures.hpp"
 #include "runtime/apps/discovery/models.hpp"
 #include "runtime/cli/table.hpp"
@@ -26,7 +27,7 @@ evaluated_version run_classifier(const model_version& version, std::string title
     const std::string label(classifier::format_label(each.label));
     const std::string name(
         classifier::format_label(namer.classify(each.view()).label.value_or("")));
-    out.matrix.add(label, equal_ignoring_case(name, label) ? label : name);
+    out.matrix.add(label, is_same_name(name, label) ? label : name);
   }
   return out;
 }

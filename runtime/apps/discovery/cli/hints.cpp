@@ -11,6 +11,7 @@
 #include "actors/apps/discovery/pipeline/questions/hint_text.hpp"
 #include "actors/apps/discovery/pipeline/signals/dbc.hpp"
 #include "actors/files/input_file.hpp"
+#include "messages/unicode.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -96,7 +97,7 @@ void hint_usage::add(const traffic_group& group) {
   if (stated_.empty()) return;
   has_group_ = true;
   const signals::stated_message fitting = signals::stated_for(stated_, group);
-  if (const std::string key = tables::lower_case(group.name);
+  if (const std::string key = tables::lower_case(composed(group.name));
       stated_.contains(key) || !fitting.name.empty())
     seen_groups_.insert(key);
   for (const signals::bit_signal& source : fitting.signals) used_names_.insert(source.name);

@@ -52,51 +52,73 @@ struct capture_time {
   double last_seconds = 0;
 };
 
+/// The readings of one quantity, once for each way to understand their times.
+using clock_list = std::vector<questions::readings>;
+
+/// Times without a zone are local, or else in the zone of a log that names none, which counts as UTC.
 /// Says on the error stream what was guessed or left out.
-result<std::vector<questions::readings>> read_readings(const invocation& call,
-                                                       const capture_time& time, console& io) {
+result<std::vector<clock_list>> read_readings(const invocation& call, const capture_time& time,
+                                              console& io) {
   const auto options = tables::notation_options::parse(
       call.value("--decimal-mark"), call.value("--date-order"), call.value("--time-unit"));
   if (!options) return options.error();
   const double start = std::chrono::duration<double>(time.start).count();
-  const auto context = questions::context_of_capture({start, start + time.last_seconds}, *options);
+  auto context = questions::context_of_capture({start, start + time.last_seconds}, *options);
   const std::string file = call.value("--values");
   const bool has_file = !file.empty();
   const auto text = has_file ? read_small_file(file) : std::string();
   if (!text) return text.error();
-  auto read = has_file ? questions::parse_readings(*text, context)
-                       : questions::parse_reading(call.value("--name"), call.value("--value"),
-                                                  call.value("--at"), context);
+  const auto parse = [&] {
+    return has_file ? questions::parse_readings(*text, context)
+                    : questions::parse_reading(call.value("--name"), call.value("--value"),
+                                               call.value("--at"), context);
+  };
+  auto local = parse();
   const std::string origin = has_file ? file + ": " : "";
-  if (!read) return error{read.error().code, origin + read.error().text};
-  for (const std::string& warning : read->warnings) print_error(io, origin + warning);
-  return std::move(read->quantities);
+  if (!local) return error{local.error().code, origin + local.error().text};
+  for (const std::string& warning : local->warnings) print_error(io, origin + warning);
+  context.is_local = false;
+  auto shared = parse();
+  if (!shared) return error{shared.error().code, origin + shared.error().text};
+  std::vector<clock_list> quantities;
+  for (std::size_t i = 0; i < local->quantities.size(); ++i) {
+    clock_list& clocks = quantities.emplace_back(1, std::move(local->quantities[i]));
+    if (shared->quantities.at(i).seconds == clocks[0].seconds) continue;
+    clocks[0].zone = "local";
+    clocks.emplace_back(std::move(shared->quantities[i])).zone = "shared";
+  }
+  return quantities;
 }
 
-/// Removes the readings that lie outside of the capture, and says so. It is an error if none is left.
-error keep_within(questions::readings& measured, const capture_time& time, double max_shift,
-                  console& io) {
-  if (measured.seconds.empty()) return {};
+std::string outside_text(const std::string& title, std::size_t count, const capture_time& time) {
   const auto start = std::chrono::duration<double>(time.start).count();
+  return concat({title, ": ", counted(count, "reading"),
+                 " outside of the capture, which runs from ",
+                 grammar::date_text(start + time.first_seconds), " to ",
+                 grammar::date_text(start + time.last_seconds), " UTC"});
+}
+
+/// Removes the readings that lie outside of the capture, and the clocks that then have none. It is an error if none is left.
+error keep_within(clock_list& clocks, const capture_time& time, double max_shift) {
+  if (clocks[0].seconds.empty()) return {};
   if (time.first_seconds == time.last_seconds)
     return {errc::bad_input,
             "the messages have no times; give --values a first column `line` in place of the "
             "times, or use --value without --at"};
-  const auto begin = std::ranges::lower_bound(measured.seconds, time.first_seconds - max_shift) -
+  const std::string text = outside_text(clocks[0].title, clocks[0].values.size(), time);
+  for (questions::readings& measured : clocks) {
+    const auto begin = std::ranges::lower_bound(measured.seconds, time.first_seconds - max_shift) -
+                       measured.seconds.begin();
+    const auto end = std::ranges::upper_bound(measured.seconds, time.last_seconds + max_shift) -
                      measured.seconds.begin();
-  const auto end = std::ranges::upper_bound(measured.seconds, time.last_seconds + max_shift) -
-                   measured.seconds.begin();
-  const auto outside = measured.seconds.size() - static_cast<std::size_t>(end - begin);
-  const auto text = concat({measured.title, ": ", counted(outside, "reading"),
-                            " outside of the capture, which runs from ",
-                            grammar::date_text(start + time.first_seconds), " to ",
-                            grammar::date_text(start + time.last_seconds), " UTC"});
-  if (begin == end)
+    for (auto* column : {&measured.seconds, &measured.values})
+      *column = {column->begin() + begin, column->begin() + end};
+  }
+  std::erase_if(clocks, [](const auto& measured) { return measured.values.empty(); });
+  if (clocks.empty())
     return {errc::bad_input,
             text + "; set TZ to the time zone of the readings, or raise --max-shift"};
-  if (outside > 0) print_error(io, "not used: " + text);
-  for (auto* column : {&measured.seconds, &measured.values})
-    *column = {column->begin() + begin, column->begin() + end};
+  if (clocks.size() == 1 && clocks[0].zone == "local") clocks[0].zone.clear();
   return {};
 }
 
@@ -150,6 +172,8 @@ void add_notes(table& rows, const traffic_group& group, const questions::locatio
     rows.note("in " + clean_text(group.name), 1);
   if (const std::string condition = condition_of(found); !condition.empty())
     rows.note("in the messages with " + condition, 1);
+  if (found.is_reversed)
+    rows.note("lowest bit first: reverse the bits of each byte; no hint can say that", 1);
   if (found.match.kind == questions::reading_match::level::correlated)
     rows.note("only moves with the readings: probably another quantity", 1);
   if (found.match.kind == questions::reading_match::level::close)
@@ -190,16 +214,35 @@ std::string shift_text(const questions::readings& measured, const questions::loc
       {found.clock_shift >= 0.5 ? "+" : "", std::to_string(std::lround(found.clock_shift)), " s"});
 }
 
-std::string locations_text(const questions::readings& measured, const location_list& locations,
-                           bool has_several_groups, const style& style) {
+/// Says what was searched.
+std::string nothing_text(const clock_list& clocks, const std::vector<traffic_group_ptr>& groups,
+                         double max_shift) {
+  std::size_t messages = 0;
+  for (const traffic_group_ptr& group : groups) messages += group->messages.size();
+  const bool has_times = !clocks[0].seconds.empty();
+  const std::string zones = join(clocks, " and ", [](const questions::readings& measured) {
+    return std::string(measured.zone == "shared" ? "in the zone of the log" : "as written");
+  });
+  return concat(
+      {"No bytes follow these readings better than chance would. The search covered ",
+       counted(messages, "message"), " in ", counted(groups.size(), "group"),
+       ", by type and all together: the inferred fields, and numbers of 1 to 4 bytes in the first "
+       "256 bytes. ",
+       clocks[0].values.size() < 4 ? "Four readings would add " : "It included ",
+       "numbers at any bit of messages with a fixed size of up to 64 bytes, and outside of CAN "
+       "both orders of bits. ",
+       has_times ? concat({"The times were tried ", zones, ", within ", short_number(max_shift, 6),
+                           " s. For times without a zone, set TZ. "})
+                 : "",
+       "It helps to take more readings while the value changes",
+       has_times ? ", or to raise --max-shift." : "."});
+}
+
+std::string answer_text(const questions::readings& measured, const location_list& locations,
+                        const std::string& if_none, bool has_several_groups, const style& style) {
   auto text = paint(style, ink::heading, measured.title) + "  " +
               counted(measured.values.size(), "reading") + '\n';
-  if (locations.empty())
-    return text +
-           "  No bytes follow these readings better than chance would. It helps to take more of\n  "
-           "them while the value changes, or to raise --max-shift. All inferred fields were "
-           "tried,\n  all other numbers in the first 256 bytes, and with four readings those at "
-           "any bit.\n";
+  if (locations.empty()) return text + paragraph(if_none, style);
   const bool has_paths = std::ranges::any_of(
       locations, [](const auto& entry) { return !entry.found.path.text.empty(); });
   table rows({{"type", false, true},
@@ -209,13 +252,14 @@ std::string locations_text(const questions::readings& measured, const location_l
               {"error", true},
               {"sure", true},
               {"by chance", true}});
-  for (const auto& [group, found] : locations) {
+  for (const auto& [group, found, clock] : locations) {
     const auto [position, notation] = reading_texts(found);
     const bool is_can = group->l4 == transport::can;
-    const std::string type = is_can && found.bits ? "" : type_text(found.field, found.path);
-    rows.add({{std::string(trimmed(concat({is_can ? group->name : "", " ", type})))},
+    const std::string type = found.field.type.empty() && !is_can ? "all" : found.field.type;
+    rows.add({{std::string(trimmed(
+                  concat({is_can ? group->name : "", " ", is_can && found.bits ? "" : type})))},
               {position, ink::strong},
-              {notation, ink::strong},
+              {(found.is_reversed ? "reversed " : "") + notation, ink::strong},
               {shift_text(measured, found)},
               {short_number(found.error < measured.resolution / 100 ? 0 : found.error, 2)},
               {percent(found.confidence), score_ink(found.confidence)},
@@ -223,10 +267,13 @@ std::string locations_text(const questions::readings& measured, const location_l
     add_notes(rows, *group, found, has_several_groups);
   }
   text += rows.text(style, 2);
-  if (const std::string advice = advice_for(measured, locations.front().found); !advice.empty())
-    for (const std::string& line : wrapped(advice, style.width - 2))
-      text += concat({"  ", line, "\n"});
-  return text;
+  if (!measured.zone.empty())
+    text += paragraph(measured.zone == "local"
+                          ? "The times fit as local times (TZ), and not in the zone of the log."
+                          : "The times fit in the zone of the log, and not as local times (TZ).",
+                      style);
+  const std::string advice = advice_for(measured, locations.front().found);
+  return advice.empty() ? text : text + paragraph(advice, style);
 }
 
 /// A hint holds in all messages of its type. If only some of them followed the readings, its name says so.
@@ -248,9 +295,8 @@ std::string bits_hint(const traffic_group& group, const signals::bit_signal& sou
 nlohmann::ordered_json locations_json(const questions::readings& measured,
                                       const location_list& locations) {
   auto out = nlohmann::ordered_json::array();
-  for (const auto& [group, found] : locations) {
+  for (const auto& [group, found, clock] : locations) {
     auto& entry = out.emplace_back(hint_json(hint_of(found), found.path));
-    if (!found.path.text.empty() && !found.can_be_hinted) entry["hint"] = "";
     entry.update({{"condition", condition_of(found)},
                   {"clock_shift", found.clock_shift},
                   {"error", found.error},
@@ -258,13 +304,16 @@ nlohmann::ordered_json locations_json(const questions::readings& measured,
                   {"p_value", found.p_value},
                   {"group", group->name},
                   {"match", std::string(to_string(found.match.kind))},
-                  {"advice", advice_for(measured, found)}});
+                  {"advice", advice_for(measured, found)},
+                  {"lowest_bit_first", found.is_reversed},
+                  {"zone", measured.zone}});
     if (found.chance_matches)
       entry.update({{"chance_matches", *found.chance_matches},
                     {"chance_trials", questions::chance_meter::trials}});
     if (found.bits)
       entry.update(
           {{"signal", signals::bits_text(*found.bits)}, {"hint", bits_hint(*group, *found.bits)}});
+    if (found.is_reversed || (!found.path.text.empty() && !found.can_be_hinted)) entry["hint"] = "";
   }
   return out;
 }
@@ -273,7 +322,7 @@ nlohmann::ordered_json locations_json(const questions::readings& measured,
 class located_hints {
  public:
   void add(const questions::readings& measured, const location_list& locations, console& io) {
-    const auto& [group, best] = locations.front();
+    const auto& [group, best, clock] = locations.front();
     const bool has_rival = std::ranges::any_of(
         locations, [&](const auto& entry) { return entry.group != locations.front().group; });
     if (locations.size() > 1 &&
@@ -324,7 +373,7 @@ exit_code answer_locate(question_request& request, console& io) {
   const auto groups = read_all_groups(call.value("file"), call.value("--group"), request, io);
   const capture_time time(groups);
   auto quantities = value_or_throw(read_readings(call, time, io));
-  if (time.first_seconds < -max_shift && !quantities.front().seconds.empty())
+  if (time.first_seconds < -max_shift && !quantities[0][0].seconds.empty())
     print_error(io, concat({"times in plain seconds count from the first message of ",
                             clean_text(groups.front()->name), "; other groups begin ",
                             std::to_string(std::lround(-time.first_seconds)), " s earlier"}));
@@ -333,18 +382,23 @@ exit_code answer_locate(question_request& request, console& io) {
   nlohmann::ordered_json json;
   located_hints hints;
   auto code = exit_code::not_found;
-  for (auto& measured : quantities) {
-    if (const auto error = measured.lines.empty() ? keep_within(measured, time, max_shift, io)
-                                                  : keep_known_lines(measured, groups, io)) {
+  for (clock_list& clocks : quantities) {
+    const std::size_t count = clocks[0].seconds.size();
+    if (const auto error = clocks[0].lines.empty() ? keep_within(clocks, time, max_shift)
+                                                   : keep_known_lines(clocks[0], groups, io)) {
       print_error(io, error.text);
       if (code != exit_code::done) code = exit_code::bad_input;
       continue;
     }
     if (io.poll_signal()) return exit_code::too_late;
-    const auto locations = questions::locate_in_groups(parsed, measured, time.start, max_shift);
+    const auto locations = questions::locate_in_groups(parsed, clocks, time.start, max_shift);
+    const questions::readings& measured = clocks[locations.empty() ? 0 : locations[0].clock];
+    if (const std::size_t outside = count - measured.seconds.size(); outside > 0)
+      print_error(io, "not used: " + outside_text(measured.title, outside, time));
     json[measured.title] = locations_json(measured, locations);
     if (!call.as_json())
-      io.out << locations_text(measured, locations, groups.size() > 1, style_for(io, "auto"))
+      io.out << answer_text(measured, locations, nothing_text(clocks, groups, max_shift),
+                            groups.size() > 1, style_for(io, "auto"))
              << std::flush;
     if (locations.empty() || is_chance(locations.front().found)) continue;
     code = exit_code::done;
@@ -377,8 +431,8 @@ void add_locate_command(command_table& program) {
        save_hints_option()},
       answer_locate, "all that are no carriers");
   locate.notes =
-      concat({"readings.csv has a column for each quantity. Times are local, or seconds since the "
-              "first message:\n"
+      concat({"readings.csv has a column for each quantity. Times are local or in the zone of the "
+              "log,\nor seconds since the first message:\n"
               "  time,temperature,power\n  12:03:10,23.5,1480\n  12:05:00,24.1,\n\n"
               "A first column `line` in place of the times names the message of each reading by "
               "its line or packet.\n"

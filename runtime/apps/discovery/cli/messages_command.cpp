@@ -6,6 +6,7 @@
 
 #include <map>
 
+#include "messages/unicode.hpp"
 #include "runtime/apps/discovery/cli/commands.hpp"
 #include "runtime/apps/discovery/cli/report/formatting.hpp"
 
@@ -31,7 +32,7 @@ std::vector<traffic_group_ptr> named_groups(std::vector<traffic_group_ptr> group
   if (!call.has("--group")) return groups;
   const std::string known = join(groups, ", ", [](const auto& group) { return group->name; });
   const auto names = [](const std::string& name, const traffic_group_ptr& group) {
-    return equal_ignoring_case(name, group->name);
+    return is_same_name(name, group->name);
   };
   for (const std::string& name : call.values("--group"))
     if (std::ranges::none_of(groups, std::bind_front(names, name)))

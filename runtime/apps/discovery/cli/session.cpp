@@ -8,6 +8,7 @@
 #include <stop_token>
 
 #include "actors/apps/packets/tally.hpp"
+#include "messages/unicode.hpp"
 #include "runtime/apps/discovery/cli/packet_stream.hpp"
 #include "runtime/apps/discovery/cli/refine_group.hpp"
 #include "runtime/apps/discovery/cli/report/formatting.hpp"
@@ -151,7 +152,7 @@ exit_code session::check_group_names() {
   if (group_names_.empty()) return final_exit_code();
   std::size_t unknown = 0;
   for (const auto& name : parameters_.groups) {
-    const auto matches = [&](const auto& known) { return equal_ignoring_case(name, known); };
+    const auto matches = [&](const auto& known) { return is_same_name(name, known); };
     if (std::any_of(group_names_.begin(), group_names_.end(), matches)) continue;
     ++unknown;
     print_error(io_,
@@ -202,7 +203,7 @@ std::vector<traffic_group_ptr> session::select_groups(const ingest_result& input
     group_names_.insert(group->name);
     const bool named =
         std::any_of(parameters_.groups.begin(), parameters_.groups.end(),
-                    [&](const auto& name) { return equal_ignoring_case(name, group->name); });
+                    [&](const auto& name) { return is_same_name(name, group->name); });
     if (named) out.push_back(group);
   }
   return out;

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "messages/unicode.hpp"
 #include "runtime/apps/discovery/cli/commands.hpp"
 #include "runtime/apps/discovery/cli/report/formatting.hpp"
 #include "runtime/apps/discovery/models.hpp"
@@ -51,8 +52,8 @@ std::vector<traffic_group_ptr> groups_to_learn(std::vector<traffic_group_ptr> gr
     if (names.empty())
       return classifier::classify(model, *group, {}).overall.confidence >=
              model.rule.early_threshold;
-    return std::ranges::none_of(
-        names, [&](const auto& name) { return equal_ignoring_case(name, group->name); });
+    return std::ranges::none_of(names,
+                                [&](const auto& name) { return is_same_name(name, group->name); });
   });
   if (names.empty() && !groups.empty()) groups.resize(1);
   return groups;

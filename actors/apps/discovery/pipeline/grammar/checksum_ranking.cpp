@@ -7,6 +7,7 @@
 #include <set>
 #include <tuple>
 
+#include "actors/apps/discovery/pipeline/grammar/byte_class.hpp"
 #include "actors/apps/discovery/pipeline/grammar/entropy.hpp"
 #include "actors/apps/discovery/pipeline/parser/checksums.hpp"
 
@@ -108,10 +109,16 @@ bool has_weak_polynomial(const checksum_relation& rule, const checksum_position&
   return rule.polynomial == 1 || (is_square && (!position.in_trailer || position.is_inner));
 }
 
+/// Most rules turn zeros into zeros, or into their complement.
+bool proves_nothing(const codeword& example, std::uint32_t bits) {
+  return example.covered.empty() ||
+         ((example.checksum == 0 || example.checksum == parser::all_ones(bits)) &&
+          are_zeros(example.covered));
+}
+
 /// The examples in which a candidate holds.
 struct agreement {
-  std::vector<codeword>
-      matches;  // without those in which it covers no byte, since they prove nothing
+  std::vector<codeword> matches;  // without those that prove nothing
   std::set<std::uint32_t> values;
   std::size_t count = 0;
   std::size_t work_bytes = 0;
@@ -126,7 +133,7 @@ agreement agreement_of(const checksum_examples& examples, const found_checksum& 
     out.work_bytes += example.covered.size();
     if (compute(example.covered) == example.checksum) {
       ++out.count;
-      if (example.covered.empty()) continue;
+      if (proves_nothing(example, candidate.rule.bits)) continue;
       out.matches.push_back(example);
       out.values.insert(example.checksum);
     } else if (2 * (i + 1 - out.count) >= examples.size()) {

@@ -75,18 +75,20 @@ std::vector<bit_series> bit_series_of(const traffic_group& group, const parsed_t
     return list;
   }
   const std::uint32_t common_size = signals::signal_message_size(group);
-  for (const auto& type : traffic.types()) {
-    const auto& messages = type.messages.occurrences;
-    const auto [min, max] = std::ranges::minmax(messages, {}, &value_series::occurrence::size);
-    if (!type.messages.can_be_hinted || min.size != max.size || max.size == 0 ||
+  const auto add_type = [&](const value_series& type, bool has_all_messages) {
+    const auto [min, max] =
+        std::ranges::minmax(type.occurrences, {}, &value_series::occurrence::size);
+    if (!type.can_be_hinted || min.size != max.size || max.size == 0 ||
         max.size > signals::max_message_bytes)
-      continue;
-    bit_series all{.type = type.messages.field.type,
-                   .can_be_hinted = traffic.types().size() == 1 && common_size == max.size,
-                   .messages = messages};
-    for (const auto& entry : messages) all.payloads.push_back(traffic.bytes_of(entry));
+      return;
+    bit_series all{.type = type.field.type,
+                   .can_be_hinted = has_all_messages && common_size == max.size,
+                   .messages = type.occurrences};
+    for (const auto& entry : all.messages) all.payloads.push_back(traffic.bytes_of(entry));
     add_with_pages(all, signals::find_signals(all.payloads), list);
-  }
+  };
+  for (const auto& type : traffic.types()) add_type(type.messages, traffic.types().size() == 1);
+  if (const auto& all = traffic.across_types()) add_type(all->messages, true);
   return list;
 }
 

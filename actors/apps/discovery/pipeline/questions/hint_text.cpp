@@ -12,6 +12,7 @@
 #include <troupe/tables/saved_text.hpp>
 #include "actors/apps/discovery/pipeline/parser/export_text.hpp"
 #include "actors/apps/discovery/pipeline/parser/numbers.hpp"
+#include "messages/unicode.hpp"
 
 namespace troupe::questions {
 
@@ -154,7 +155,8 @@ error add_signal_hint(std::string_view text, signals::stated_signals& stated) {
   source->name = meaning.front();
   source->factor = scale.number.factor;
   source->bias = scale.number.bias;
-  const std::string group = tables::lower_case(join(std::span(position.begin(), bits), " "));
+  const std::string group =
+      tables::lower_case(composed(join(std::span(position.begin(), bits), " ")));
   // A file of hints grows at its end, so a later hint replaces one of the same name.
   std::erase_if(stated[group].signals,
                 [&](const auto& known) { return known.name == source->name; });

@@ -21,6 +21,9 @@ using occurrence_list = std::vector<value_series::occurrence>;
 
 /// The prior weight of a window of bytes, where that of an inferred number is 1.
 constexpr double window_weight = 0.01;
+/// These multiply the weights of numbers across all types, and of those with the lowest bit first.
+constexpr double across_types_weight = 0.25;
+constexpr double reversed_weight = 0.1;
 constexpr std::uint32_t max_window_bytes = 256;
 constexpr std::size_t min_readings_for_bits = 4;
 constexpr double impossible = -1e9;  // a logarithm
@@ -54,14 +57,34 @@ std::vector<field_hint> notations_of(field_hint field) {
 }
 
 /// A location without a type holds in all types.
+bool share_type(const field_hint& left, const field_hint& right) {
+  return left.type == right.type || left.type.empty() || right.type.empty();
+}
+
 bool overlap(const location& left, const location& right) {
-  const field_hint& first = left.field;
-  const field_hint& second = right.field;
   if (left.multiplexer && right.multiplexer && left.bits && right.bits &&
       left.bits->page != right.bits->page)
     return false;
-  return (first.type == second.type || first.type.empty() || second.type.empty()) &&
-         share_bytes(first, left.path, second, right.path);
+  return share_type(left.field, right.field) &&
+         share_bytes(left.field, left.path, right.field, right.path);
+}
+
+/// Whether a location is read in the same way as another, but claims fewer bytes or only one type of all.
+bool is_narrower(const location& part, const location& whole) {
+  const field_hint& narrow = part.field;
+  const field_hint& wide = whole.field;
+  if (part.is_reversed != whole.is_reversed || part.bits.has_value() != whole.bits.has_value() ||
+      part.path.text != whole.path.text || !whole.path.notation.empty() ||
+      narrow.number.written != wide.number.written)
+    return false;
+  if (narrow.type != wide.type) return wide.type.empty() && narrow.width <= wide.width;
+  // Leading zeros and signs change no value, so the width that inference has found leaves room for larger ones.
+  const auto is_near = [](double left, double right) {
+    return std::abs(left - right) <= 1e-6 * std::abs(right);
+  };
+  const bool is_same_number = is_near(narrow.number.factor, wide.number.factor) &&
+                              is_near(narrow.number.bias, wide.number.bias);
+  return narrow.width < wide.width && part.condition == whole.condition && !is_same_number;
 }
 
 /// Weights count messages. As fractions they can be compared between groups.
@@ -95,28 +118,44 @@ class candidate_search {
         scorer_(scorer) {}
 
   void run() {
-    for (const auto& type : traffic_.types()) {
-      const auto senders = senders_of(group_, traffic_, type);
-      for (const auto& [condition, messages] : senders) {
-        condition_ = condition;
-        // Readings are likelier to come from a type that is sent often.
-        const auto weight = static_cast<double>(messages.size());
-        for (const auto& series : type.fields) {
-          if (series.has_windows)
-            try_windows(sent_by(series, messages), max_window_bytes,
-                        weight * series.prior * 10 * window_weight);
-          else
-            try_field(sent_by(series, messages), weight * series.prior);
-        }
-        try_windows(sent_by(type.messages, messages), type.window_bytes, weight * window_weight);
-      }
-    }
-    condition_.clear();
-    if (group_.l4 == transport::can || measured_.values.size() >= min_readings_for_bits)
-      for (const bit_series& series : bit_series_of(group_, traffic_)) try_bits(series);
+    const bool is_can = group_.l4 == transport::can;
+    const bool has_enough_readings = measured_.values.size() >= min_readings_for_bits;
+    try_bytes(is_can || has_enough_readings);
+    if (is_can || !has_enough_readings) return;  // A CAN controller fixes the order of bits.
+    reversed_ = traffic_.with_reversed_bits();
+    try_bytes(true);
   }
 
  private:
+  [[nodiscard]] const parsed_traffic& bytes() const { return reversed_ ? *reversed_ : traffic_; }
+  [[nodiscard]] double order_weight() const { return reversed_ ? reversed_weight : 1; }
+
+  void try_bytes(bool tries_bits) {
+    for (const auto& type : traffic_.types()) try_type(type, order_weight());
+    if (const auto& all = traffic_.across_types())
+      try_type(*all, order_weight() * across_types_weight);
+    condition_.clear();
+    if (tries_bits)
+      for (const bit_series& series : bit_series_of(group_, bytes())) try_bits(series);
+  }
+
+  void try_type(const parsed_traffic::type_series& type, double prior) {
+    if (reversed_ && !type.messages.can_be_hinted) return;  // Text is readable as it is.
+    for (const auto& [condition, messages] : senders_of(group_, traffic_, type)) {
+      condition_ = condition;
+      // Readings are likelier to come from a type that is sent often.
+      const double weight = prior * static_cast<double>(messages.size());
+      for (const auto& series : type.fields) {
+        if (series.has_windows)
+          try_windows(sent_by(series, messages), max_window_bytes,
+                      weight * series.prior * 10 * window_weight);
+        else if (!reversed_)
+          try_field(sent_by(series, messages), weight * series.prior);
+      }
+      try_windows(sent_by(type.messages, messages), type.window_bytes, weight * window_weight);
+    }
+  }
+
   static value_series sent_by(value_series series, const std::set<std::uint32_t>& messages) {
     std::erase_if(series.occurrences,
                   [&](const auto& value) { return !messages.contains(value.message); });
@@ -220,7 +259,9 @@ class candidate_search {
 
   void try_bits(const bit_series& series) {
     const auto alignments = align(series.messages);
-    const auto count = static_cast<double>(series.messages.size());
+    const bool is_can = group_.l4 == transport::can;
+    const double count = static_cast<double>(series.messages.size()) * order_weight() *
+                         (series.type.empty() && !is_can ? across_types_weight : 1);
     const auto try_signal = [&](const signals::bit_signal& source, double weight) {
       std::vector<double> values;
       for (const signals::payload message : series.payloads)
@@ -229,7 +270,7 @@ class candidate_search {
       return score(location_of(series, source), values, alignments, weight);
     };
     // Outside of CAN, whole bytes are likelier than any signal.
-    const double weight = group_.l4 == transport::can ? 2 * count : count * window_weight / 4;
+    const double weight = is_can ? 2 * count : count * window_weight / 4;
     for (const auto& source : series.inferred) try_signal(source, weight);
     if (measured_.values.size() < min_readings_for_bits) return;
     // The highest bits of a number decide how well it fits. So only the best tops get all their lengths.
@@ -263,7 +304,7 @@ class candidate_search {
     std::vector<double> values;
     for (const auto& value : series.occurrences) {
       const auto quantity =
-          parser::read_quantity(traffic_.bytes_of(value), field.kind, field.order, field.number);
+          parser::read_quantity(bytes().bytes_of(value), field.kind, field.order, field.number);
       if (!quantity) return;
       values.push_back(*quantity);
     }
@@ -283,6 +324,8 @@ class candidate_search {
       return std::ranges::min(numbers) == std::ranges::max(numbers);
     };
     if (is_constant(values) && !is_constant(measured_.values)) return impossible;
+    found.is_reversed = reversed_.has_value();
+    found.can_be_hinted &= !found.is_reversed;
     return scorer_.score(std::move(found), values, alignments, weight);
   }
 
@@ -292,6 +335,7 @@ class candidate_search {
   double max_shift_;
   candidate_scorer& scorer_;
   std::string condition_;  // of the sender that is being tried
+  std::optional<parsed_traffic> reversed_;  // while the lowest bit is tried first
 };
 
 /// Ranks the candidates by how well they follow the readings.
@@ -319,6 +363,7 @@ class location_ranker final : public candidate_scorer {
       // Of equally good shifts the smallest is shown.
       if (const auto rank = fit->log_bayes_factor - 1e-6 * std::abs(shift); rank > best) {
         best = rank;
+        out.log_bayes_factor = fit->log_bayes_factor;
         out.found.field.number.factor = fit->factor;
         out.found.field.number.bias = fit->bias;
         out.found.clock_shift = shift;
@@ -337,29 +382,21 @@ class location_ranker final : public candidate_scorer {
     constexpr std::size_t max_locations = 20;
     std::ranges::stable_sort(candidates_, std::greater{}, &candidate::log_posterior);
     const auto log_unrelated = std::log(total_weight_);
-    std::map<std::string, double> log_total_by_type;
-    // The signals of a CAN identifier compete with the bytes of all its types.
-    const auto scope_of = [&](const field_hint& field) {
-      return group_.l4 == transport::can ? std::string() : field.type;
-    };
     std::vector<candidate> distinct;
     for (const auto& entry : candidates_) {
-      auto& total =
-          log_total_by_type.try_emplace(scope_of(entry.found.field), log_unrelated).first->second;
-      total = log_of_sum(total, entry.log_posterior);
       const auto better = std::ranges::find_if(
           distinct, [&](const candidate& kept) { return overlap(kept.found, entry.found); });
       if (better != distinct.end()) {
         better->log_posterior = log_of_sum(better->log_posterior, entry.log_posterior);
         const double best_score = std::max(better->found.score, entry.found.score);
-        if (replaces(entry.found, better->found)) better->found = entry.found;
+        if (replaces(entry, *better)) better->found = entry.found;
         better->found.score = best_score;
       } else if (distinct.size() < max_locations) {
         distinct.push_back(entry);
       }
     }
     std::vector<location> locations;
-    for (auto& [found, log_posterior] : distinct) {
+    for (auto& [found, log_posterior, log_bayes_factor] : distinct) {
       found.field.name = measured_.name;
       for (auto* number : {&found.field.number.factor, &found.field.number.bias})
         *number = parse_number<double>(short_number(*number, 6)).value_or(*number);
@@ -372,7 +409,7 @@ class location_ranker final : public candidate_scorer {
       // A Bayes factor of B or more has a chance of at most 1/B (Markov's inequality).
       found.p_value = std::min(1.0, std::exp(log_unrelated - log_posterior));
       found.best_fit_probability =
-          std::min(1.0, std::exp(log_posterior - log_total_by_type[scope_of(found.field)]));
+          std::min(1.0, std::exp(log_posterior - log_of_rivals(found.field)));
       found.confidence = found.best_fit_probability * found.match.probability;
       if (found.p_value <= 0.05 || measured_.values.size() < 3)
         locations.push_back(std::move(found));
@@ -384,13 +421,30 @@ class location_ranker final : public candidate_scorer {
   struct candidate {
     location found;
     double log_posterior = impossible;
+    double log_bayes_factor = 0;  // of its best fit
   };
 
-  /// A DBC file knows no types and conditions, so a signal that fits as well stands for such bytes.
-  [[nodiscard]] bool replaces(const location& other, const location& kept) const {
-    if (group_.l4 != transport::can || kept.bits || !other.bits) return false;
-    return (kept.condition.empty() ? traffic_.types().size() > 1 : other.bits->page.has_value()) &&
-           other.error <= kept.error + measured_.resolution / 100;
+  /// Adds up all explanations within the type of a field. On CAN, signals and the bytes of all types compete.
+  [[nodiscard]] double log_of_rivals(const field_hint& field) const {
+    double total = std::log(total_weight_);
+    for (const candidate& entry : candidates_)
+      if (group_.l4 == transport::can || share_type(field, entry.found.field))
+        total = log_of_sum(total, entry.log_posterior);
+    return total;
+  }
+
+  /// Whether a less likely candidate for the same bytes is the better way to name them.
+  [[nodiscard]] bool replaces(const candidate& entry, const candidate& likelier) const {
+    const location& other = entry.found;
+    const location& kept = likelier.found;
+    const double tolerance = measured_.resolution / 100;
+    if (other.error > kept.error + tolerance) return false;
+    // A DBC file knows no types and conditions, so a signal that fits as well stands for such bytes.
+    if (group_.l4 == transport::can && !kept.bits && other.bits)
+      return kept.condition.empty() ? traffic_.types().size() > 1 : other.bits->page.has_value();
+    // A wider number fits better if its constant byte makes the bias a usual one.
+    return other.error >= kept.error - tolerance &&
+           entry.log_bayes_factor > likelier.log_bayes_factor - 0.1 && is_narrower(other, kept);
   }
 
   const traffic_group& group_;

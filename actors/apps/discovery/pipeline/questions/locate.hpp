@@ -30,10 +30,13 @@ struct location {
   double best_fit_probability = 0;  // that no other bytes of the type follow the readings better
   double score = 0;                 // of its best fit, for a `chance_meter`
   std::optional<std::size_t> chance_matches = {};  // of `chance_meter::trials`, if they were made
+  bool is_reversed =
+      false;  // the bits of each byte are reversed before it is read; no hint can say that
 };
 
 /// Finds the fields, the values of an encoding, and any other numbers in the first 256 bytes, whose values follow the readings.
-/// In messages of a fixed size it also tries numbers at any bit; outside of CAN that takes four readings.
+/// It tries each type, and all messages together. In messages of a fixed size it also tries numbers at any bit.
+/// Outside of CAN that takes four readings, and all numbers are then also tried with the lowest bit first.
 /// A reading shows what the last message before it said, and its clock may be off by `max_shift`
 /// seconds. The best location comes first, and none overlap. Three or more readings only give locations
 /// with a `p_value` of at most 5 %. Fewer cannot prove one, and give all that fit. Of more than 64 readings, 64 at even distances are used.

@@ -9,6 +9,7 @@
 #include <troupe/tables/series.hpp>
 #include <troupe/tables/table.hpp>
 #include "actors/apps/discovery/pipeline/parser/export_text.hpp"
+#include "messages/unicode.hpp"
 
 namespace troupe::questions {
 
@@ -18,12 +19,12 @@ constexpr std::size_t max_quantities = 256;
 
 // A name has only ASCII, which leaves nothing of a heading that is mostly in another script.
 readings readings_of(tables::series column, parser::unique_names& names) {
-  const std::string_view heading = column.heading;
+  const std::string heading = composed(column.heading);
   const auto foreign_bytes = std::ranges::count_if(heading, [](char c) { return (c & 0x80) != 0; });
   const bool is_foreign = 2 * foreign_bytes > std::ssize(heading) + 1;
   const std::string name = names.take(heading.empty() ? "value"
                                       : is_foreign    ? "column_" + std::to_string(column.column)
-                                                      : column.heading);
+                                                      : heading);
   return {.name = name,
           .seconds = std::move(column.seconds),
           .values = std::move(column.values),

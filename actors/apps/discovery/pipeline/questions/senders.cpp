@@ -59,6 +59,10 @@ sender_map senders_of(const traffic_group& group, const parsed_traffic& traffic,
   divide(senders, type.messages, [&](const auto& value) {
     return concat({"flow ", std::to_string(group.messages[value.message].flow)});
   });
+  if (type.messages.field.type.empty())
+    divide(senders, type.messages, [&](const auto& value) {
+      return concat({"size = ", std::to_string(group.messages[value.message].size)});
+    });
   return senders;
 }
 

@@ -10,6 +10,7 @@ namespace troupe::questions {
 using sender_map = std::map<std::string, std::set<std::uint32_t>>;
 
 /// Divides the messages of a type by their flow, by each of their first fields, and by their first values with a path.
+/// Those of all types are also divided by their size.
 [[nodiscard]] sender_map senders_of(const traffic_group& group, const parsed_traffic& traffic,
                                     const parsed_traffic::type_series& type);
 

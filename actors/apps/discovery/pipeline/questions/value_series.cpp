@@ -42,6 +42,37 @@ value_series series_of(const parser::parse_tree& tree, const parser::parse_tree:
   return series;
 }
 
+/// Joins the fields in digits that have the same name or bytes in several types. No window of bytes reads them.
+std::vector<value_series> joined_digits(const traffic_group& group,
+                                        const std::vector<parsed_traffic::type_series>& types) {
+  std::map<std::tuple<std::string, std::uint32_t, number_format::digits>, value_series> joined;
+  for (const auto& type : types) {
+    for (const value_series& series : type.fields) {
+      const field_hint& field = series.field;
+      if (field.number.written == number_format::digits::binary) continue;
+      const auto [entry, is_new] =
+          joined.try_emplace({field.inferred_name, field.inferred_name.empty() ? field.offset : 0,
+                              field.number.written},
+                             series);
+      if (is_new || entry->second.field.type == field.type) continue;
+      entry->second.field.type.clear();
+      std::ranges::copy(series.occurrences, std::back_inserter(entry->second.occurrences));
+    }
+  }
+  std::vector<value_series> fields;
+  for (auto& [key, series] : joined) {
+    if (!series.field.type.empty()) continue;
+    std::ranges::sort(series.occurrences, {}, [&](const value_series::occurrence& value) {
+      return std::tuple(group.messages[value.message].since_start, value.message, value.offset);
+    });
+    const auto repeated =
+        std::ranges::unique(series.occurrences, {}, &value_series::occurrence::message);
+    series.occurrences.erase(repeated.begin(), repeated.end());
+    fields.push_back(std::move(series));
+  }
+  return fields;
+}
+
 }  // namespace
 
 std::string value_path::text_with(const field_hint& field) const {
@@ -77,13 +108,15 @@ parsed_traffic::parsed_traffic(const traffic_group& group, const format& inferre
   // Parts of text lines and BER trees have no field, and go by their path.
   using identity = std::pair<const field*, std::string>;
   std::map<std::tuple<std::uint32_t, identity, std::uint32_t>, std::size_t> index_of;
+  value_series all{.field = {}, .can_be_hinted = !inferred.is_text};
   for (const auto message : by_time) {
     reader.parse_into(tree, group.payload(group.messages[message]), group.messages[message].dir);
     bytes_[message] = data_of(tree);
     auto& [messages, fields, window_bytes] = types_[tree.type.type];
     messages.field.type = inferred.types[tree.type.type].name;
     messages.occurrences.push_back({message, 0, static_cast<std::uint32_t>(tree.bytes.size())});
-    messages.can_be_hinted = !inferred.is_text;
+    messages.can_be_hinted = all.can_be_hinted;
+    all.occurrences.push_back(messages.occurrences.back());
     std::map<identity, std::uint32_t> seen;
     for (const auto& leaf : tree.leaves) {
       const identity source{leaf.source, leaf.source == nullptr ? tree.path_of(leaf) : ""};
@@ -99,9 +132,19 @@ parsed_traffic::parsed_traffic(const traffic_group& group, const format& inferre
         series.field.inferred_name = leaf.name;
     }
   }
-  for (const encodings::encoded_type& encoded : encodings::find_encoded_types(group, inferred))
+  across_types_ = type_series{std::move(all), joined_digits(group, types_)};
+  const auto encoded_types = encodings::find_encoded_types(group, inferred);
+  for (const encodings::encoded_type& encoded : encoded_types)
     add_path_series(group, encoded, types_, bytes_);
   std::erase_if(types_, [](const type_series& type) { return type.messages.occurrences.empty(); });
+  if (types_.size() <= 1 && encoded_types.empty()) across_types_.reset();
+}
+
+parsed_traffic parsed_traffic::with_reversed_bits() const {
+  parsed_traffic reversed = *this;
+  for (std::vector<std::uint8_t>& message : reversed.bytes_)
+    for (std::uint8_t& byte : message) byte = static_cast<std::uint8_t>(parser::reflect(byte, 8));
+  return reversed;
 }
 
 }  // namespace troupe::questions

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -61,6 +62,11 @@ class parsed_traffic {
   };
 
   [[nodiscard]] const std::vector<type_series>& types() const { return types_; }
+  /// All messages as one type without a name, since types and encodings may be wrong guesses. Its only fields
+  /// are those in digits that several types have. It is `nullopt` if the only type already has all bytes.
+  [[nodiscard]] const std::optional<type_series>& across_types() const { return across_types_; }
+  /// Returns a copy in which the bits of each byte are in the opposite order.
+  [[nodiscard]] parsed_traffic with_reversed_bits() const;
   [[nodiscard]] std::span<const std::uint8_t> bytes_of(
       const value_series::occurrence& value) const {
     return std::span(bytes_[value.message]).subspan(value.offset, value.size);
@@ -70,6 +76,7 @@ class parsed_traffic {
   std::vector<std::vector<std::uint8_t>>
       bytes_;  // by message; behind it, its decoded values as text
   std::vector<type_series> types_;
+  std::optional<type_series> across_types_;
 };
 
 }  // namespace troupe::questions

@@ -8,6 +8,7 @@
 #include "actors/apps/discovery/pipeline/parser/export_text.hpp"
 #include "actors/apps/discovery/pipeline/signals/j1939.hpp"
 #include "actors/apps/discovery/pipeline/signals/signal_search.hpp"
+#include "messages/unicode.hpp"
 
 namespace troupe::signals {
 namespace {
@@ -57,7 +58,7 @@ error stated_message::add(bit_signal stated) {
 stated_message stated_for(const stated_signals& stated, const traffic_group& group) {
   const std::uint32_t size = signal_message_size(group);
   stated_message fitting;
-  if (const auto own = stated.find(tables::lower_case(group.name)); own != stated.end()) {
+  if (const auto own = stated.find(tables::lower_case(composed(group.name))); own != stated.end()) {
     fitting = {.name = own->second.name, .left_out = own->second.left_out};
     add_fitting(own->second.signals, size, fitting);
   }

@@ -161,4 +161,10 @@ std::string value_text(std::span<const std::uint8_t> bytes, field_kind kind, byt
   return hex_bytes(bytes, value_bytes);
 }
 
+std::string paragraph(const std::string& text, const style& style) {
+  std::string out;
+  for (const auto& part : wrapped(clean_text(text), style.width - 2)) out += "  " + part + '\n';
+  return out;
+}
+
 }  // namespace troupe::cli

@@ -10,6 +10,7 @@
 #include <troupe/discovery/request.hpp>
 #include <troupe/discovery/traffic.hpp>
 #include <troupe/ids.hpp>
+#include "runtime/cli/style.hpp"
 #include "runtime/cli/text_width.hpp"
 
 namespace troupe::cli {
@@ -44,5 +45,8 @@ namespace troupe::cli {
 
 /// Returns text of the traffic in quotes, escaped and cut to `limit` columns.
 [[nodiscard]] std::string quoted(std::string_view raw, std::size_t limit);
+
+/// Wraps the text to the width of the style, with an indent of two columns.
+[[nodiscard]] std::string paragraph(const std::string& text, const style& style);
 
 }  // namespace troupe::cli

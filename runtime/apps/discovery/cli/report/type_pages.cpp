@@ -92,12 +92,6 @@ std::optional<field> shared_field(const format& grammar, std::size_t distance, b
   return shared;
 }
 
-std::string paragraph(const std::string& text, const style& style) {
-  std::string out;
-  for (const auto& part : wrapped(clean_text(text), style.width - 2)) out += "  " + part + '\n';
-  return out;
-}
-
 class manual_writer {
  public:
   manual_writer(const traffic_group& input, const parser::message_parser& reader,

@@ -337,6 +337,19 @@ TEST(checksum_search, a_checksum_that_fails_in_whole_flows_is_told_from_damage) 
   }
 }
 
+TEST(checksum_search, a_message_of_zeros_is_no_evidence_unless_its_checksum_is_more_than_zeros) {
+  const payload data = text("The quick brown fox jumps over");
+  const auto search_with = [&](std::uint32_t init) {
+    const parser::checksum_function crc(
+        {.kind = algorithm::crc, .bits = 16, .polynomial = 0x1021, .init = init});
+    const payload zeros(34);
+    return search(
+        {{0x1b, 0x30}, {0x1b, 0x51, 1}, zeros + big(crc(zeros), 2), data + big(crc(data), 2)});
+  };
+  EXPECT_FALSE(search_with(0));
+  EXPECT_TRUE(search_with(0xffff));
+}
+
 TEST(checksum_search, a_checksum_in_the_header_counts_as_zero) {
   std::mt19937_64 random(1);
   std::vector<payload> messages;

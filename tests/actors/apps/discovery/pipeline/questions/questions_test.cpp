@@ -94,9 +94,9 @@ class locating : public testing::Test {
 TEST_F(locating, each_further_group_is_one_more_chance_of_a_match) {
   const parsed_group parsed{std::make_shared<traffic_group>(group_), {group_, infer(group_)}};
   const readings measured{.name = "volts", .values = {3.298}, .resolution = 0.001};
-  const double alone = locate_in_groups({parsed}, measured, {}, 90).at(0).found.p_value;
+  const double alone = locate_in_groups({parsed}, {measured}, {}, 90).at(0).found.p_value;
   ASSERT_LT(alone, 1);
-  EXPECT_EQ(locate_in_groups({parsed, parsed}, measured, {}, 90).at(0).found.p_value,
+  EXPECT_EQ(locate_in_groups({parsed, parsed}, {measured}, {}, 90).at(0).found.p_value,
             std::min(1.0, 2 * alone));
 }
 
@@ -133,7 +133,7 @@ TEST_F(locating, one_reading_without_a_time_is_sought_in_all_messages) {
 
 TEST_F(locating, no_chance_is_lower_than_the_trials_can_show) {
   const parsed_group parsed{std::make_shared<traffic_group>(group_), {group_, infer(group_)}};
-  const location found = locate_in_groups({parsed}, currents(0.1, 0), {}, 90).at(0).found;
+  const location found = locate_in_groups({parsed}, {currents(0.1, 0)}, {}, 90).at(0).found;
   EXPECT_EQ(found.chance_matches, 0U);
   EXPECT_DOUBLE_EQ(found.p_value, 1.0 / (chance_meter::trials + 1));
 }
