@@ -78,6 +78,44 @@ class Workers(unittest.TestCase):
         self.wait_until((self.folder / "begun").exists)
         return response
 
+    def order(self, line):
+        return subprocess.run([os.environ["TROUPE"], *line.split(), "--node", self.url], check=True, text=True,
+                              stdout=subprocess.PIPE, timeout=120, cwd=self.folder, env={"HOME": self.folder}).stdout
+
+    def deploy(self, code, options):
+        self.serve("--versions", self.enterContext(tempfile.TemporaryDirectory()), "--shadow",
+                   "--run-in", self.enterContext(tempfile.TemporaryDirectory()))
+        (self.folder / "next").mkdir()
+        (self.folder / "next/model.py").write_text(code)
+        self.order(f"deploy model next --version 2.0 {options}")
+
+    def test_a_canary_whose_crashes_no_caller_sees_waits_and_the_metrics_have_its_version(self):
+        self.deploy("import os\ncalls = []\ndef handle(request):\n"
+                    "    calls.append(1)\n    return 1 if len(calls) < 40 else os._exit(1)",
+                    "--steps 50:1h,100 --criteria latency=report")
+
+        def is_waiting():
+            self.assertEqual([self.call()[0] for _ in range(10)], [200] * 10)
+            return "waiting" in self.order("rollout status")
+        self.wait_until(is_waiting)
+        self.assertRegex(self.order("rollout status"), r"workers of 2.0 have crashed \d+ times in \d+ calls, against 0")
+        page = self.send("/metrics")[1]
+        self.assertIn('troupe_worker_crashes_total{service="services/model",version="1.0"} 0\n', page)
+        self.assertRegex(page, 'troupe_worker_crashes_total{service="services/model",version="2.0"} [1-9]')
+
+    def test_the_status_of_a_shadow_says_that_its_pairs_differ(self):
+        self.deploy("def handle(request): return 'new'", "--shadow --criteria values=1%")
+        self.wait_until(lambda: self.call() and "rolled back" in self.order("rollout status"))
+        self.assertRegex(self.order("rollout status"), r"compared with \d+: \d+ of the pairs differ|shape .* is a")
+        self.assertNotIn("no change is proven", self.order("rollout status"))
+
+    def test_a_bad_request_is_an_error_of_its_version_but_no_failure(self):
+        self.serve()
+        self.assertEqual([self.call(request)[0] for request in ("refuse", "pass on")], [400, 503])
+        lines = [f'troupe_version_{name}_total{{service="model",version="1.0"}} {count}\n'
+                 for name, count in (("errors", 2), ("failures", 1))]
+        self.wait_until(lambda: all(line in self.send("/metrics")[1] for line in lines))
+
     def test_a_short_deadline_ends_no_process(self):
         self.serve("--set", "services.model.hang_time=1ms")
         before = self.call()
