@@ -39,8 +39,7 @@ std::optional<std::uint64_t> message_length(const framing& rule, byte_view bytes
 
 stream_cutter::stream_cutter(const framing& rule, std::uint32_t message_limit_bytes,
                              options settings)
-    : limit_(std::max(message_limit_bytes, min_limit_bytes)),
-      delivers_strays_(settings.delivers_strays) {
+    : limit_(std::max(message_limit_bytes, min_limit_bytes)), settings_(std::move(settings)) {
   if (rule.kind == framing::method::length_prefix) packet_rule_ = {.length = length_field_of(rule)};
   if (rule.kind == framing::method::delimiter) packet_rule_ = {.end = rule.delimiter};
   if (rule.kind != framing::method::direction_and_pause || rule.text.empty()) return;
@@ -54,13 +53,13 @@ stream_cutter::stream_cutter(const framing& rule, std::uint32_t message_limit_by
     return;
   }
   for (std::size_t side = 0; side < 2; ++side)
-    if (const auto& own = (*rules)[settings.a_is_client ? side : 1 - side])
+    if (const auto& own = (*rules)[settings_.a_is_client ? side : 1 - side])
       sides_[side].frames = std::make_unique<traced_cutter<piece_origin>>(*own);
 }
 
 void stream_cutter::drain_frames(bool from_a, bool is_last, const sink& on_message) {
   const auto deliver = [&](std::string_view bytes, part_kind kind, const piece_origin& first) {
-    if (kind != part_kind::frame && !delivers_strays_)
+    if (kind != part_kind::frame && !settings_.delivers_strays)
       return unused_.add(kind == part_kind::padding ? padding_reason : unframed_reason, 0,
                          bytes.size(), packet_label(first.origin.packet));
     on_message({.bytes = at_most(as_bytes(bytes), limit_),
@@ -97,6 +96,19 @@ void stream_cutter::feed_without_rule(const stream_piece& piece, bool from_a,
   if (piece.push && !full) emit(side, from_a, on_message);
 }
 
+void stream_cutter::begin_cutting(const frames::framing& rule, const stream_piece& piece,
+                                  bool from_a) {
+  auto& side = sides_[from_a ? 0 : 1];
+  // Without a handshake, a first packet that ends with the delimiter is taken to begin a message.
+  side.synced |= !rule.end.empty() && side.order == 0 && !piece.gap_before &&
+                 as_text(piece.bytes).ends_with(rule.end);
+  frames::start_mark mark;
+  if (settings_.marks) mark = (*settings_.marks)[from_a == settings_.a_is_client ? 0 : 1];
+  side.frames = std::make_unique<traced_cutter<piece_origin>>(
+      rule, side.synced ? frames::packet_start::at_frame : frames::packet_start::unknown,
+      std::move(mark));
+}
+
 void stream_cutter::feed_by_packets(const stream_piece& piece, bool from_a,
                                     const sink& on_message) {
   auto& side = sides_[from_a ? 0 : 1];
@@ -104,15 +116,7 @@ void stream_cutter::feed_by_packets(const stream_piece& piece, bool from_a,
     drop_open_message(side);
     side.synced = piece.starts_stream;
   }
-  if (!side.frames) {
-    // Without a handshake, a first packet that ends with the delimiter is taken to begin a message.
-    const std::string& end = packet_rule_->end;
-    side.synced |=
-        !end.empty() && side.order == 0 && !piece.gap_before && as_text(piece.bytes).ends_with(end);
-    side.frames = std::make_unique<traced_cutter<piece_origin>>(
-        *packet_rule_,
-        side.synced ? frames::packet_start::at_frame : frames::packet_start::unknown);
-  }
+  if (!side.frames) begin_cutting(*packet_rule_, piece, from_a);
   side.frames->add(as_text(piece.bytes), time_of_piece(piece), {piece.order, piece.origin});
   const bool is_pushed = piece.push && piece.wire_bytes < frames::min_full_packet_bytes;
   side.frames->drain(false, [&](std::string_view bytes, part_kind kind, const piece_origin& first) {

@@ -26,6 +26,9 @@ struct cut_message {
 /// that more bytes are needed, `nullopt` that the rule does not apply here.
 [[nodiscard]] std::optional<std::uint64_t> message_length(const framing& rule, byte_view bytes);
 
+/// The marks of the client's messages and of the server's.
+using sender_marks = std::array<frames::start_mark, 2>;
+
 /// Cuts both directions of one TCP connection into messages by a framing rule that was learnt
 /// before. Bytes that belong to no complete message, because the beginning or the end of the stream
 /// was not captured, are counted in `unused`. Holds at most one message per direction in memory.
@@ -37,6 +40,8 @@ class stream_cutter {
     bool a_is_client = true;  // The rule may differ between the directions.
     /// If true, bytes between the frames of `framing::text` are messages too, and not unused.
     bool delivers_strays = false;
+    /// They show where a length prefix goes on behind a gap. All connections of a group share them.
+    std::shared_ptr<const sender_marks> marks = {};
   };
 
   stream_cutter(const framing& rule, std::uint32_t message_limit_bytes)
@@ -95,6 +100,7 @@ class stream_cutter {
 
   void drain_frames(bool from_a, bool is_last, const sink& on_message);
   void feed_without_rule(const stream_piece& piece, bool from_a, const sink& on_message);
+  void begin_cutting(const frames::framing& rule, const stream_piece& piece, bool from_a);
   void feed_by_packets(const stream_piece& piece, bool from_a, const sink& on_message);
   static void count_overrun(side_state& side);
   void drop_open_message(side_state& side);
@@ -104,7 +110,7 @@ class stream_cutter {
 
   std::optional<frames::framing> packet_rule_;  // a length prefix or a delimiter
   std::uint32_t limit_;
-  bool delivers_strays_;
+  options settings_;
   bool has_impossible_length_ = false;
   bool has_overrun_packets_ = false;
   std::array<side_state, 2> sides_;

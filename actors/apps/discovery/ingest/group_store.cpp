@@ -192,8 +192,9 @@ void group_store::release_pending() {
 void group_store::cut_held(service_traffic& service, conversation& flow) {
   auto& tcp = *flow.tcp;
   if (!tcp.cutter)
-    tcp.cutter.emplace(service.cutting->rule, options_.message_limit_bytes,
-                       stream_cutter::options{.a_is_client = a_is_client(flow)});
+    tcp.cutter.emplace(
+        service.cutting->rule, options_.message_limit_bytes,
+        stream_cutter::options{.a_is_client = a_is_client(flow), .marks = service.cutting->marks});
   // Pieces behind a hole are delivered late, possibly after newer ones of the other side.
   std::vector<std::size_t> offsets;
   std::size_t offset = 0;

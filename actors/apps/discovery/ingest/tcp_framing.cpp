@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "actors/apps/discovery/ingest/carriers/carrier.hpp"
-#include "actors/apps/discovery/ingest/cutter.hpp"
 #include "actors/apps/discovery/ingest/frames/packet_fit.hpp"
 
 namespace troupe::ingest {
@@ -112,6 +111,16 @@ framing from_packet_fit(const frames::packet_fit& fit) {
   return rule;
 }
 
+std::shared_ptr<const sender_marks> marks_of(const tcp_samples& samples,
+                                             const frames::framing& rule) {
+  if (!rule.length) return nullptr;
+  std::array<std::vector<const stream_sample*>, 2> streams;
+  for (std::size_t i = 0; i < samples.streams.size(); ++i)
+    streams[samples.from_client[i] ? 0 : 1].push_back(&samples.streams[i]);
+  return std::make_shared<sender_marks>(sender_marks{frames::start_mark(streams[0], *rule.length),
+                                                     frames::start_mark(streams[1], *rule.length)});
+}
+
 constexpr std::string_view mqtt_framing = "length=varint@1";
 
 // The length of MQTT has one byte up to 127, which the search finds, and more from there on.
@@ -211,7 +220,8 @@ tcp_framing choose_tcp_framing(const tcp_samples& samples, std::string_view stat
   for (const std::string text = choice.text(); const frames::packet_fit& fit : fits)
     if (frames::to_string(fit.rule) == text)
       return {.rule = from_packet_fit(fit),
-              .expects_packet_ends = stated.empty() && fit.confirmed_ratio >= 0.5};
+              .expects_packet_ends = stated.empty() && fit.confirmed_ratio >= 0.5,
+              .marks = marks_of(samples, fit.rule)};
   std::vector<std::string> notes;
   if (is_stated) notes = keep_fitting_rules(choice, samples);
   framing rule{

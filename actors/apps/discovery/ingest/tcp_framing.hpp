@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/apps/discovery/ingest/conversation.hpp"
+#include "actors/apps/discovery/ingest/cutter.hpp"
 #include "actors/apps/discovery/ingest/framing_choice.hpp"
 
 namespace troupe::ingest {
@@ -21,6 +22,7 @@ struct tcp_framing {
   bool has_overrun_packets = false;  // in any connection
   // About the directions that a stated rule does not fit.
   std::vector<std::string> notes = {};
+  std::shared_ptr<const sender_marks> marks = {};  // for a length prefix
 };
 
 /// Adds the held pieces of one flow to the samples from which a framing rule is learnt.

@@ -27,8 +27,8 @@ class traced_cutter {
   explicit traced_cutter(frames::framing rule) : cutter_(std::move(rule)) {
     cutter_.allow_padding();
   }
-  traced_cutter(frames::framing rule, frames::packet_start start)
-      : cutter_(std::move(rule), start) {}
+  traced_cutter(frames::framing rule, frames::packet_start start, frames::start_mark mark)
+      : cutter_(std::move(rule), start, std::move(mark)) {}
 
   void add(std::string_view bytes, frames::piece_time time, Origin origin) {
     if (bytes.empty()) return;

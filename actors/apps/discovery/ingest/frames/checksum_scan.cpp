@@ -7,7 +7,7 @@
 #include <cmath>
 #include <map>
 
-#include "actors/apps/discovery/ingest/frames/frame_check.hpp"
+#include "actors/apps/discovery/pipeline/grammar/checksum_search.hpp"
 
 namespace troupe::frames {
 namespace {
@@ -41,7 +41,8 @@ std::vector<checksum_field> checksum_layouts(const framing& rule, bool is_text) 
     layouts.push_back({.trailing_bytes = tail});
     layouts.push_back({.trailing_bytes = tail, .little_endian = true});
     for (std::size_t gap = 0; is_text && gap <= 1; ++gap)
-      layouts.push_back({.trailing_bytes = tail, .is_hex = true, .gap_bytes = gap});
+      layouts.push_back(
+          {.trailing_bytes = tail, .written = checksum_relation::encoding::hex, .gap_bytes = gap});
   }
   return layouts;
 }
@@ -49,7 +50,8 @@ std::vector<checksum_field> checksum_layouts(const framing& rule, bool is_text) 
 // `values` are the checksums of the frame from `field.from` on.
 bool layout_holds(std::string_view frame, const running_checksum& algorithm,
                   const checksum_field& field, std::span<const std::uint32_t> values) {
-  if (field.is_hex) return algorithm.is_common() && frame_check(field, algorithm).holds(frame);
+  if (field.written != checksum_relation::encoding::binary)
+    return algorithm.is_common() && frame_check(field, algorithm).holds(frame);
   const std::size_t tail = algorithm.width() + field.trailing_bytes;
   if (frame.size() <= field.from + tail) return false;
   const std::string_view sent = frame.substr(frame.size() - tail, algorithm.width());
@@ -178,10 +180,54 @@ void rank_rules(std::string_view bytes, std::span<const checked_range> ranges, c
   }
 }
 
+checksum_field field_of(const grammar::found_checksum& found) {
+  const grammar::checksum_position& position = found.position;
+  checksum_field field{.algorithm = found.rule,
+                       .from = found.rule.from,
+                       .little_endian = found.order == byte_order::little && position.width > 1,
+                       .written = position.written};
+  field.algorithm.from = field.algorithm.skip_at_end = 0;
+  field.algorithm.written = checksum_relation::encoding::binary;
+  field.algorithm.ends_at_field = false;
+  if (position.in_trailer) {
+    field.trailing_bytes = position.distance - position.width;
+    field.covers_own_byte = found.rule.skip_at_end < position.distance;
+    field.gap_bytes = field.covers_own_byte ? 0 : found.rule.skip_at_end - position.distance;
+  } else {
+    field.offset = position.distance;
+    field.covers_only_header = found.rule.ends_at_field;
+    field.trailing_bytes = field.covers_only_header ? 0 : found.rule.skip_at_end;
+  }
+  return field;
+}
+
+// The checksum of a header holds wherever its frame is said to end, unless it covers the length.
+bool confirms_ends(const checksum_field& field, const framing& rule) {
+  return !field.covers_only_header || (rule.length && rule.length->offset >= field.from &&
+                                       rule.length->offset + rule.length->width <= field.offset);
+}
+
 }  // namespace
 
+std::optional<checksum_field> solve_checksum(std::span<const std::string_view> frames,
+                                             const framing& rule, bool is_thorough) {
+  std::vector<std::string> plain_frames;
+  plain_frames.reserve(frames.size());
+  for (const std::string_view frame : frames) plain_frames.push_back(unescaped(frame, rule.escape));
+  grammar::scope_list messages;
+  messages.reserve(frames.size());
+  for (const std::string& frame : plain_frames)
+    messages.push_back({.end = static_cast<std::uint32_t>(frame.size()), .bytes = as_bytes(frame)});
+  const std::optional<grammar::found_checksum> found = grammar::find_checksum(
+      messages, {.effort = quality_mode::accurate, .thorough_checksum_search = is_thorough});
+  if (!found) return std::nullopt;
+  const checksum_field field = field_of(*found);
+  return confirms_ends(field, rule) ? std::optional(field) : std::nullopt;
+}
+
 std::optional<checksum_field> find_checksum(std::span<const std::string_view> frames,
-                                            const framing& rule) {
+                                            const framing& rule,
+                                            std::span<const running_checksum> algorithms) {
   const std::vector<std::string> chosen = test_frames(frames, rule.escape);
   if (chosen.size() < min_checked_frames) return std::nullopt;
   // The marks around a text are often control characters.
@@ -192,7 +238,7 @@ std::optional<checksum_field> find_checksum(std::span<const std::string_view> fr
   std::vector<std::uint32_t> values(std::ranges::max(chosen, {}, &std::string::size).size());
   std::optional<checksum_field> best;
   std::size_t best_score = 0;
-  for (const running_checksum& algorithm : running_checksums()) {
+  for (const running_checksum& algorithm : algorithms) {
     if (!algorithm.is_common() && values.size() > frame_check::max_sought_bytes) continue;
     for (const std::size_t from : starts) {
       const std::vector<std::size_t> counts =
@@ -202,34 +248,32 @@ std::optional<checksum_field> find_checksum(std::span<const std::string_view> fr
       if (*top < std::max(min_checked_frames, chosen.size() / 2) || score <= best_score) continue;
       best_score = score;
       best = layouts[static_cast<std::size_t>(top - counts.begin())];
-      best->algorithm = algorithm.index();
+      best->algorithm = algorithm.rule();
       best->from = from;
     }
   }
   return best;
 }
 
-std::vector<framing> checked_candidates(std::string_view bytes) {
+std::vector<framing> checked_candidates(std::string_view bytes,
+                                        std::span<const running_checksum> algorithms) {
   constexpr std::size_t scanned_bytes = 2048;
   constexpr std::size_t max_rules = 24;
   bytes = bytes.substr(0, scanned_bytes);
   ranked_rules ranked;
-  for (const running_checksum& algorithm : running_checksums()) {
+  for (const running_checksum& algorithm : algorithms) {
     if (!algorithm.is_common()) continue;
     const auto ranges = checked_ranges(bytes, algorithm);
     for (const std::size_t order : {0U, 1U})
-      rank_rules(bytes, ranges[order],
-                 {.algorithm = algorithm.index(), .little_endian = order == 1}, algorithm.width(),
-                 ranked);
+      rank_rules(bytes, ranges[order], {.algorithm = algorithm.rule(), .little_endian = order == 1},
+                 algorithm.width(), ranked);
   }
   std::vector<framing> rules;
   for (auto& [bits, rule] : ranked)
     if (rules.size() < max_rules) rules.push_back(std::move(rule));
   // The scan misses frames that are long or mostly the same, and Modbus RTU often has only such.
-  const auto modbus =
-      std::ranges::find(running_checksums(), "CRC-16/MODBUS", &running_checksum::name);
-  const framing rtu{.checksum =
-                        checksum_field{.algorithm = modbus->index(), .little_endian = true}};
+  const framing rtu{.checksum = checksum_field{.algorithm = algorithm_of("CRC-16/MODBUS"),
+                                               .little_endian = true}};
   if (std::ranges::count(rules, rtu) == 0) rules.push_back(rtu);
   return rules;
 }

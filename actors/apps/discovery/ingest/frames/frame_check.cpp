@@ -1,78 +1,43 @@
 #include "actors/apps/discovery/ingest/frames/frame_check.hpp"
 
-#include <troupe/support/hex.hpp>
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
 #include <stdexcept>
 
+#include "actors/apps/discovery/pipeline/parser/checksum_catalogue.hpp"
+
 namespace troupe::frames {
 namespace {
 
-std::uint32_t reflected_bits(std::uint32_t value, std::uint32_t bits) {
-  std::uint32_t mirror = 0;
-  for (std::uint32_t bit = 0; bit < bits; ++bit) mirror = mirror << 1U | (value >> bit & 1U);
-  return mirror;
-}
-
-checksum_relation named_crc(std::uint32_t bits, std::uint32_t polynomial, std::uint32_t init,
-                            bool reflected, std::uint32_t final_xor) {
-  return {.kind = checksum_relation::algorithm::crc,
-          .bits = bits,
-          .polynomial = polynomial,
-          .init = init,
-          .reflected = reflected,
-          .final_xor = final_xor};
-}
-
-// The names are those of the parser's catalogue, and a test compares the values. The common ones come first.
 std::vector<running_checksum> make_running_checksums() {
-  using enum checksum_relation::algorithm;
-  constexpr std::size_t common_count = 16;
-  const std::vector<std::pair<std::string_view, checksum_relation>> rules{
-      {"XOR", {.kind = exclusive_or}},
-      {"SUM-8", {.kind = sum}},
-      {"SUM-8 negated", {.negated = true}},
-      {"SUM-8 complemented", {.final_xor = 0xff}},
-      {"SUM-16", {.bits = 16}},
-      {"Fletcher-16 modulo 256", {.kind = fletcher, .bits = 16, .modulus = 256}},
-      {"CRC-8/SMBUS", named_crc(8, 0x07, 0, false, 0)},
-      {"CRC-8/MAXIM-DOW", named_crc(8, 0x31, 0, true, 0)},
-      {"CRC-8/DVB-S2", named_crc(8, 0xd5, 0, false, 0)},
-      {"CRC-16/MODBUS", named_crc(16, 0x8005, 0xffff, true, 0)},
-      {"CRC-16/CCITT-FALSE", named_crc(16, 0x1021, 0xffff, false, 0)},
-      {"CRC-16/XMODEM", named_crc(16, 0x1021, 0, false, 0)},
-      {"CRC-16/X-25", named_crc(16, 0x1021, 0xffff, true, 0xffff)},
-      {"CRC-16/KERMIT", named_crc(16, 0x1021, 0, true, 0)},
-      {"CRC-16/ARC", named_crc(16, 0x8005, 0, true, 0)},
-      {"CRC-32/ISO-HDLC", named_crc(32, 0x04c11db7, 0xffffffff, true, 0xffffffff)},
-      {"XOR complemented", {.kind = exclusive_or, .init = 0xff}},
-      {"SUM-16 negated", {.bits = 16, .negated = true}},
-      {"SUM-16 complemented", {.bits = 16, .final_xor = 0xffff}},
-      {"Fletcher-16", {.kind = fletcher, .bits = 16, .modulus = 255}},
-      {"CRC-8/NRSC-5", named_crc(8, 0x31, 0xff, false, 0)},
-      {"CRC-8/SAE-J1850", named_crc(8, 0x1d, 0xff, false, 0xff)},
-      {"CRC-8/AUTOSAR", named_crc(8, 0x2f, 0xff, false, 0xff)},
-      {"CRC-16/UMTS", named_crc(16, 0x8005, 0, false, 0)},
-      {"CRC-16/USB", named_crc(16, 0x8005, 0xffff, true, 0xffff)},
-      {"CRC-16/AUG-CCITT", named_crc(16, 0x1021, 0x1d0f, false, 0)},
-      {"CRC-16/GENIBUS", named_crc(16, 0x1021, 0xffff, false, 0xffff)},
-      {"CRC-16/MCRF4XX", named_crc(16, 0x1021, 0xffff, true, 0)},
-      {"CRC-16/DNP", named_crc(16, 0x3d65, 0, true, 0xffff)},
-      {"CRC-16/EN-13757", named_crc(16, 0x3d65, 0, false, 0xffff)},
-      {"CRC-32/ISCSI", named_crc(32, 0x1edc6f41, 0xffffffff, true, 0xffffffff)},
-      {"CRC-32/MPEG-2", named_crc(32, 0x04c11db7, 0xffffffff, false, 0)},
-  };
+  constexpr auto common = std::to_array<std::string_view>(
+      {"XOR", "SUM-8", "SUM-8 negated", "SUM-8 complemented", "SUM-16", "Fletcher-16 modulo 256",
+       "CRC-8/SMBUS", "CRC-8/MAXIM-DOW", "CRC-8/DVB-S2", "CRC-16/MODBUS", "CRC-16/CCITT-FALSE",
+       "CRC-16/XMODEM", "CRC-16/X-25", "CRC-16/KERMIT", "CRC-16/ARC", "CRC-32/ISO-HDLC"});
+  constexpr auto others = std::to_array<std::string_view>(
+      {"XOR complemented", "SUM-16 negated", "SUM-16 complemented", "Fletcher-16", "CRC-8/NRSC-5",
+       "CRC-8/SAE-J1850", "CRC-8/AUTOSAR", "CRC-16/UMTS", "CRC-16/USB", "CRC-16/AUG-CCITT",
+       "CRC-16/GENIBUS", "CRC-16/MCRF4XX", "CRC-16/DNP", "CRC-16/EN-13757", "CRC-32/ISCSI",
+       "CRC-32/MPEG-2"});
   std::vector<running_checksum> checksums;
-  checksums.reserve(rules.size());
-  for (const auto& [name, rule] : rules)
-    checksums.emplace_back(checksums.size(), name, rule, checksums.size() < common_count);
+  checksums.reserve(common.size() + others.size());
+  for (const std::string_view name : common) checksums.emplace_back(algorithm_of(name), true);
+  for (const std::string_view name : others) checksums.emplace_back(algorithm_of(name), false);
   return checksums;
 }
 
-const running_checksum& running_checksum_at(std::size_t index) {
-  if (index >= running_checksums().size()) throw std::invalid_argument("there is no such checksum");
-  return running_checksums()[index];
+// Whether `running_checksum::run` has a step for it.
+bool takes_one_pass(const checksum_relation& rule) {
+  using enum checksum_relation::algorithm;
+  if (rule.kind == crc) return rule.unsent_zeros == 0;
+  if (rule.kind == fletcher) return rule.bits == 16 && rule.modulus >= 255;
+  if (rule.kind == sum) return rule.bits >= 8 && rule.modulus == 0 && !rule.reflected;
+  return rule.kind == exclusive_or;
+}
+
+byte_order order_of(const checksum_field& field) {
+  return field.little_endian ? byte_order::little : byte_order::big;
 }
 
 // The last block brings the zero that ends the frame.
@@ -101,18 +66,24 @@ bool has_only_zeros(std::string_view bytes) { return bytes.find_first_not_of('\0
 
 }  // namespace
 
-running_checksum::running_checksum(std::size_t index, std::string_view name,
-                                   const checksum_relation& rule, bool is_common)
-    : index_(index),
-      name_(name),
-      rule_(rule),
-      reflected_init_(reflected_bits(rule.init, rule.bits)),
-      is_common_(is_common) {
+const checksum_relation& algorithm_of(std::string_view name) {
+  const auto catalogue = parser::checksum_catalogue();
+  const auto entry = std::ranges::find(catalogue, name, &parser::named_checksum::name);
+  if (entry == catalogue.end()) throw std::invalid_argument("there is no such checksum");
+  return entry->rule;
+}
+
+running_checksum::running_checksum(const checksum_relation& rule, bool is_common)
+    : rule_(rule),
+      function_(rule),
+      reflected_init_(parser::reflect(rule.init, rule.bits)),
+      takes_one_pass_(takes_one_pass(rule)),
+      is_common_(is_common && takes_one_pass_) {
   if (rule.kind != checksum_relation::algorithm::crc) return;
-  // NOLINTNEXTLINE(clang-analyzer-core.BitwiseShift): the rules above have 8 bits or more
+  // NOLINTNEXTLINE(clang-analyzer-core.BitwiseShift): a CRC has 8 bits or more
   const std::uint32_t left_aligned = rule.polynomial << (32 - rule.bits);
   const std::uint32_t polynomial =
-      rule.reflected ? reflected_bits(rule.polynomial, rule.bits) : left_aligned;
+      rule.reflected ? parser::reflect(rule.polynomial, rule.bits) : left_aligned;
   for (std::uint32_t byte = 0; byte < table_.size(); ++byte) {
     std::uint32_t value = rule.reflected ? byte : byte << 24U;
     for (int bit = 0; bit < 8; ++bit)
@@ -152,18 +123,18 @@ void running_checksum::run(std::string_view bytes, Sink sink) const {
     loop(rule_.init, 0, [](word state, word byte) { return state ^ byte; });
   } else {
     const word sign = rule_.negated ? ~word{0} : 1;
-    loop(rule_.init, 0, [sign](word state, word byte) { return state + sign * byte; });
+    loop(sign * rule_.init, 0, [sign](word state, word byte) { return state + sign * byte; });
   }
 }
 
 void running_checksum::of_prefixes(std::string_view bytes, std::span<std::uint32_t> values) const {
-  run(bytes, [next = values.begin()](std::uint32_t value) mutable { *next++ = value; });
+  if (takes_one_pass_)
+    return run(bytes, [next = values.begin()](std::uint32_t value) mutable { *next++ = value; });
+  for (std::size_t i = 0; i < bytes.size(); ++i) values[i] = of(bytes.substr(0, i + 1));
 }
 
 std::uint32_t running_checksum::of(std::string_view bytes) const {
-  std::uint32_t last = 0;
-  run(bytes, [&last](std::uint32_t value) { last = value; });
-  return last;
+  return function_(as_bytes(bytes));
 }
 
 std::span<const running_checksum> running_checksums() {
@@ -184,19 +155,41 @@ std::string unescaped(std::string_view frame, escaping escape) {
 }
 
 frame_check::frame_check(const checksum_field& field, escaping escape)
-    : field_(field), algorithm_(&running_checksum_at(field.algorithm)), escape_(escape) {}
+    : field_(field), escape_(escape) {
+  const auto known =
+      std::ranges::find(running_checksums(), field.algorithm, &running_checksum::rule);
+  if (known == running_checksums().end())
+    own_algorithm_ = std::make_shared<running_checksum>(field.algorithm, false);
+  algorithm_ = own_algorithm_ ? own_algorithm_.get() : &*known;
+}
 
 std::optional<std::uint32_t> frame_check::stored(std::string_view bytes) const {
-  if (!field_.is_hex) return read_unsigned(bytes, field_.little_endian);
-  std::uint32_t value = 0;
-  for (const char digit : bytes) {
-    if (hex_digit_value(digit) < 0) return std::nullopt;
-    value = value << 4U | static_cast<std::uint32_t>(hex_digit_value(digit));
-  }
-  return value;
+  if (field_.written == checksum_relation::encoding::binary)
+    return read_unsigned(bytes, field_.little_endian);
+  const std::optional<std::uint64_t> value =
+      parser::stored_checksum({.bits = algorithm_->rule().bits, .written = field_.written},
+                              as_bytes(bytes), order_of(field_));
+  return value ? std::optional(static_cast<std::uint32_t>(*value)) : std::nullopt;
+}
+
+// The parser knows how a checksum that may stand within its own range is computed.
+std::optional<std::uint32_t> frame_check::value_within_range(std::string_view frame) const {
+  const std::size_t tail = field_bytes() + field_.trailing_bytes;
+  if (frame.size() < field_.offset.value_or(0) + tail) return std::nullopt;
+  const std::size_t offset = field_.offset.value_or(frame.size() - tail);
+  checksum_relation rule = algorithm_->rule();
+  rule.from = static_cast<std::uint32_t>(field_.from);
+  rule.skip_at_end = static_cast<std::uint32_t>(field_.trailing_bytes);
+  rule.written = field_.written;
+  rule.ends_at_field = field_.covers_only_header;
+  if (parser::covered_bytes(rule, as_bytes(frame), offset).empty() || has_only_zeros(frame) ||
+      !parser::checksum_holds(rule, as_bytes(frame), offset, field_bytes(), order_of(field_)))
+    return std::nullopt;
+  return stored(frame.substr(offset, field_bytes()));
 }
 
 std::optional<std::uint32_t> frame_check::plain_value(std::string_view frame) const {
+  if (!follows_range()) return value_within_range(frame);
   const std::size_t tail = field_bytes() + field_.trailing_bytes;
   if (frame.size() < field_.from + 1 + field_.gap_bytes + tail) return std::nullopt;
   const std::size_t offset = frame.size() - tail;
@@ -212,6 +205,10 @@ std::optional<std::uint32_t> frame_check::value(std::string_view frame) const {
 }
 
 std::size_t frame_check::first_end(std::string_view bytes) const {
+  if (!follows_range()) {
+    const std::vector<std::size_t> sizes = all_ends(bytes);
+    return sizes.empty() ? 0 : sizes.front();
+  }
   bytes = bytes.substr(0, max_sought_bytes);
   const std::size_t tail = field_.gap_bytes + field_bytes() + field_.trailing_bytes;
   if (bytes.size() < field_.from + tail + 2) return 0;
@@ -243,11 +240,12 @@ std::vector<std::size_t> frame_check::all_ends(std::string_view bytes) const {
   if (bytes.size() <= field_.from + tail) return sizes;
   std::array<std::uint32_t, max_sought_bytes> values{};
   const std::string_view covered = bytes.substr(field_.from, bytes.size() - field_.from - tail);
-  algorithm_->of_prefixes(covered, values);
+  if (follows_range()) algorithm_->of_prefixes(covered, values);
   for (std::size_t count = 1; count <= covered.size(); ++count) {
     const std::size_t size = field_.from + count + tail;
     const auto sent = stored(bytes.substr(field_.from + count + field_.gap_bytes, field_bytes()));
-    if (sent == values[count - 1] && holds(bytes.substr(0, size))) sizes.push_back(size);
+    const bool may_hold = !follows_range() || sent == values[count - 1];
+    if (may_hold && holds(bytes.substr(0, size))) sizes.push_back(size);
   }
   return sizes;
 }

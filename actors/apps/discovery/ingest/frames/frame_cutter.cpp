@@ -298,8 +298,9 @@ frame_cutter::frame_cutter(framing rule) : rule_(std::move(rule)) {
   if (rule_.checksum) checksum_ = std::make_shared<frame_check>(*rule_.checksum, rule_.escape);
 }
 
-frame_cutter::frame_cutter(framing rule, packet_start start)
+frame_cutter::frame_cutter(framing rule, packet_start start, start_mark mark)
     : rule_(std::move(rule)),
+      mark_(std::move(mark)),
       trusts_packets_(true),
       follows_frame_(start == packet_start::at_frame) {}
 
@@ -343,10 +344,10 @@ std::optional<stream_part> frame_cutter::take(bool is_last) {
 std::optional<stream_part> frame_cutter::take_counted(std::string_view rest) {
   if (open_bytes_ == 0) {
     const std::string_view packet = rest.substr(0, pieces_.front().offset - offset_);
-    const bool may_begin =
-        follows_frame_ || (begins_piece_ && begins_with_frame(packet, *rule_.length));
+    const bool may_begin = follows_frame_ || mark_.find(packet, 0, begins_piece_) == 0 ||
+                           (begins_piece_ && begins_with_frame(packet, *rule_.length));
     const std::optional<std::size_t> size = stated_size(*rule_.length, rest);
-    if (!may_begin || !size) return cut(packet.size(), false, false);
+    if (!may_begin || !size) return cut(mark_.find(packet, 1, begins_piece_), false, false);
     if (*size == 0) return std::nullopt;
     open_bytes_ = *size;
   }

@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "actors/apps/discovery/ingest/frames/framing.hpp"
+#include "actors/apps/discovery/ingest/frames/start_mark.hpp"
 
 namespace troupe::frames {
 
@@ -35,8 +36,9 @@ class frame_cutter {
  public:
   explicit frame_cutter(framing rule);
   /// For a bare length or end mark that the packets confirm, in a stream without gaps. No frame then waits for the
-  /// next. It may have megabytes, so its bytes are given out as they arrive.
-  frame_cutter(framing rule, packet_start start);
+  /// next. It may have megabytes, so its bytes are given out as they arrive. Out of step, a length is taken where a
+  /// packet has a whole frame, and at `mark`.
+  frame_cutter(framing rule, packet_start start, start_mark mark = {});
 
   /// Takes bytes 00 or ff from a frame to the end of its piece for padding, behind which the next frame is expected.
   /// It has no effect unless frames have a mark and a known size, since such bytes could else belong to one.
@@ -70,6 +72,7 @@ class frame_cutter {
   [[nodiscard]] stream_part cut(std::size_t size, bool is_frame, bool is_damaged);
 
   framing rule_;
+  start_mark mark_;
   std::shared_ptr<const frame_check> checksum_;
   std::string bytes_;
   std::size_t taken_ = 0;     // of `bytes_`

@@ -46,23 +46,26 @@ struct rated_rule {
   [[nodiscard]] bool outweighs(const rated_rule& other) const {
     const double checked = cut.coverage() * ratio_of(cut.checked_frames(), cut.frames.size());
     return kind == support::checksum && checked > other.cut.coverage() + 0.25 &&
-           running_checksums()[cut.rule.checksum->algorithm].width() > 1;
+           cut.rule.checksum->algorithm.bits > 8;
   }
 };
+
+bool has_xor(const framing& rule) {
+  return rule.checksum &&
+         rule.checksum->algorithm.kind == checksum_relation::algorithm::exclusive_or;
+}
 
 // XOR holds for any four steps of a counter, and for frames of one size wherever they are cut.
 bool has_only_xor(const trial& cut) {
   const framing& rule = cut.rule;
   const bool has_no_marks =
       rule.starts.empty() && rule.end.empty() && !rule.lines && rule.pause.count() == 0;
-  return has_no_marks && cut.distinct_sizes() == 1 &&
-         running_checksums()[rule.checksum->algorithm].is_xor();
+  return has_no_marks && cut.distinct_sizes() == 1 && has_xor(rule);
 }
 
 // Bytes that count up satisfy XOR all along. Then only many different frames that are nearly all right prove it.
 bool is_xor_of_counting_bytes(const trial& cut, double evidence_bits) {
-  return running_checksums()[cut.rule.checksum->algorithm].is_xor() &&
-         (evidence_bits < 32 || cut.damaged * 10 > cut.frames.size()) &&
+  return has_xor(cut.rule) && (evidence_bits < 32 || cut.damaged * 10 > cut.frames.size()) &&
          cut.has_checked_beginnings();
 }
 
@@ -95,7 +98,8 @@ double preference(const trial& cut) {
     frames += is_usual_end(rule) ? 0.1 * static_cast<double>(rule.end.size() + 1) : -0.2;
   if (rule.escape != escaping::none) frames -= 1.5;  // One chance byte is no escape.
   if (rule.checksum)
-    frames -= 0.02 * static_cast<double>(rule.checksum->trailing_bytes - rule.end.size());
+    frames -= 0.02 * (static_cast<double>(rule.checksum->trailing_bytes) -
+                      static_cast<double>(rule.end.size()));
   return frames;
 }
 
@@ -137,6 +141,29 @@ finding stream_finding(rated_rule best, const trial_input& input) {
   return found;
 }
 
+// A rule without a checksum whose frames may have one.
+struct likely_rule {
+  framing rule;
+  double score = 0;
+  std::size_t frames = 0;
+};
+
+// A cycle of requests and responses scores as well as its frames do, wherever it is cut. So the best rules take
+// turns with those that cut most frames and have at least half of the best score.
+std::vector<likely_rule> in_order_of_solving(std::vector<likely_rule> by_score) {
+  std::ranges::stable_sort(by_score, std::greater(), &likely_rule::score);
+  std::vector<likely_rule> by_frames = by_score;
+  std::erase_if(by_frames,
+                [&](const likely_rule& other) { return 2 * other.score < by_score[0].score; });
+  std::ranges::stable_sort(by_frames, std::greater(), &likely_rule::frames);
+  std::vector<likely_rule> rules;
+  for (std::size_t i = 0; i < by_score.size(); ++i) {
+    rules.push_back(by_score[i]);
+    if (i < by_frames.size()) rules.push_back(by_frames[i]);
+  }
+  return rules;
+}
+
 // Tries rules and keeps the best.
 class competition {
  public:
@@ -163,12 +190,38 @@ class competition {
     trial cut(input_, rule);
     if (cut.frames.size() < 3 || cut.coverage() < 0.4) return;
     if (rule.checksum && rule.starts.empty() && cut.gaps > 0) add_types(cut);
-    if (!rule.checksum && (rule.lines || !lines_.contain_marks_of(cut))) add_checksum(cut);
+    if (!rule.checksum && (rule.lines || !lines_.contain_marks_of(cut))) {
+      add_checksum(cut);
+      unchecked_.push_back(rule);
+    }
     rate(std::move(cut));
   }
 
   // So many sets of marks are tried that a short checksum would hold for one of them.
   void enter_marks(const framing& rule) { rate(trial(input_, rule)); }
+
+  // Solves for a checksum of any kind in the lines and in the likeliest frames, until no doubt is left.
+  void enter_solved_checksums() {
+    constexpr std::size_t max_solved_cuts = 6;
+    // A checksum alone finds only short frames.
+    const trial& lines = lines_.cut();
+    const bool has_short_lines =
+        lines.frame_bytes <= lines.frames.size() * frame_check::max_sought_bytes;
+    if (pieces_may_be_frames_ && has_short_lines && enter_solved(lines, false)) return;
+    std::vector<std::vector<std::string_view>> solved;
+    std::size_t sure_frames = 0;
+    for (const likely_rule& likely : in_order_of_solving(std::exchange(likely_, {}))) {
+      // With another initial value, a CRC also holds over two frames. So a finer cut is still tried.
+      if (likely.frames * 4 <= sure_frames * 5) continue;
+      const trial cut(input_, likely.rule);
+      if (std::ranges::count(solved, cut.frames) > 0) continue;
+      // Without a rule, a recording has no messages at all.
+      const bool is_thorough = !pieces_may_be_frames_ && solved.size() < 2;
+      solved.push_back(cut.frames);
+      if (enter_solved(cut, is_thorough)) sure_frames = outcome().checked_frames;
+      if (solved.size() == max_solved_cuts) return;
+    }
+  }
 
   // Whether a search for frames without a mark could find more than there is.
   [[nodiscard]] bool is_open() const {
@@ -231,6 +284,29 @@ class competition {
     rate(trial(input_, std::move(rule)));
   }
 
+  // Returns whether a checksum leaves no doubt afterwards.
+  bool enter_solved(const trial& cut, bool is_thorough) {
+    framing rule = cut.rule;
+    rule.checksum = solve_checksum(cut.frames, rule, is_thorough);
+    if (!rule.checksum && std::exchange(rule.escape, usual_escape(rule)) != usual_escape(rule))
+      rule.checksum = solve_checksum(cut.frames, rule, is_thorough);
+    if (!rule.checksum) return false;
+    const trial checked(input_, rule);
+    rate(checked);
+    if (!rule.lines || checked.damaged > 0) enter_algorithm(rule.checksum->algorithm);
+    return has_checksum() && outcome().doubt.empty();
+  }
+
+  // Constant bytes let a checksum hold in frames that are shifted, so every rule gets its turn with it.
+  void enter_algorithm(const checksum_relation& solved) {
+    if (solved.bits < 8) return;
+    algorithms_ = {running_checksum(solved, true)};
+    checksums_.clear();
+    for (const framing& rule : unchecked_) add_checksum(trial(input_, rule));
+    if (!is_open()) return;
+    for (const framing& rule : checked_candidates(input_.joined.bytes, algorithms_)) enter(rule);
+  }
+
   void add_checksum(const trial& cut) {
     framing rule = cut.rule;
     for (const escaping escape : std::set{rule.escape, usual_escape(rule)}) {
@@ -253,7 +329,7 @@ class competition {
     for (const std::string_view frame : cut.frames)
       hash = hash * 31 + std::hash<std::string_view>()(frame);
     const auto [known, is_new] = checksums_.try_emplace(hash);
-    if (is_new) known->second = find_checksum(cut.frames, rule);
+    if (is_new) known->second = find_checksum(cut.frames, rule, algorithms_);
     return known->second;
   }
 
@@ -276,12 +352,21 @@ class competition {
 
   void keep_if_best(rated_rule rated) {
     if (rated.kind == support::none) return;
+    if (is_worth_solving(rated))
+      likely_.push_back({rated.cut.rule, rated.score, rated.cut.frames.size()});
     const bool is_allowed =
         rated.cut.coverage() >= (rated.kind == support::checksum ? 0.5 : 0.75) &&
         (!pieces_may_be_frames_ ||
          (rated.kind != support::recurrence && lines_.yield_to(rated.cut)));
     std::optional<rated_rule>& slot = is_allowed ? best_ : rejected_;
     if ((is_allowed || rated.evidence_bits > 64) && rated.beats(slot)) slot = std::move(rated);
+  }
+
+  [[nodiscard]] bool is_worth_solving(const rated_rule& rated) const {
+    const trial& cut = rated.cut;
+    if (cut.rule.checksum || cut.coverage() < 0.75) return false;
+    return !pieces_may_be_frames_ || (rated.evidence_bits > lines_.likeness_bits() &&
+                                      lines_.are_changed_by(cut) && !lines_.contain_marks_of(cut));
   }
 
   // Returns whether the pieces yield to the rule, however alike they are. If not, a warning names it.
@@ -354,7 +439,10 @@ class competition {
   // The best evident rule that explains too little, or changes lines without proof.
   std::optional<rated_rule> rejected_;
   std::optional<rated_rule> contesting_;  // the best one that speaks against pieces which are alike
+  std::vector<running_checksum> algorithms_{running_checksums().begin(), running_checksums().end()};
   std::map<std::size_t, std::optional<checksum_field>> checksums_;  // by a hash of the frames
+  std::vector<framing> unchecked_;  // in whose frames a checksum was sought
+  std::vector<likely_rule> likely_;
 };
 
 }  // namespace
@@ -379,10 +467,20 @@ finding find_framing(std::span<const stream_sample> streams, const search_option
   if (rules.is_lost())
     for (const framing& rule : rare_mark_candidates(input.joined.bytes)) rules.enter(rule);
   if (rules.is_open())
-    for (const framing& rule : checked_candidates(input.joined.bytes)) rules.enter(rule);
+    for (const framing& rule : checked_candidates(input.joined.bytes, running_checksums()))
+      rules.enter(rule);
   if (rules.is_open() && !rules.has_checksum() && !input.is_text)
     for (const framing& rule : sized_mark_candidates(input.joined)) rules.enter_marks(rule);
-  return rules.outcome();
+  finding found = rules.outcome();
+  // The search for other checksums is slow, so it only runs where one could change the frames or end a doubt.
+  const bool is_sure = found.rule && found.doubt.empty();
+  if (found.fit || (rules.has_checksum() && !rules.is_lost()) ||
+      (is_sure && !found.rule->lines && found.flaws == 0))
+    return found;
+  rules.enter_solved_checksums();
+  finding solved = rules.outcome();
+  // A checksum that only some types of frames have would cast doubt on a sure rule.
+  return is_sure && !solved.doubt.empty() ? found : solved;
 }
 
 finding evaluate_framing(std::span<const stream_sample> streams, const framing& rule) {

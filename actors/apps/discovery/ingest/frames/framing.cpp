@@ -8,7 +8,9 @@
 #include <set>
 #include <utility>
 
+#include "actors/apps/discovery/ingest/frames/checksum_syntax.hpp"
 #include "actors/apps/discovery/ingest/frames/frame_check.hpp"
+#include "actors/apps/discovery/pipeline/parser/checksum_catalogue.hpp"
 
 namespace troupe::frames {
 namespace {
@@ -18,20 +20,6 @@ constexpr std::size_t max_stated_marks = 64;
 constexpr std::size_t max_stated_offset = 255;
 constexpr std::array<std::string_view, 5> escape_names{"none", "hdlc", "slip", "dle", "cobs"};
 
-std::string_view catalogue_name(std::size_t algorithm) {
-  return running_checksums()[algorithm].name();
-}
-
-// A name without spaces, so that it needs no quotes in a shell.
-std::string plain_name(std::size_t algorithm) {
-  std::string name(catalogue_name(algorithm));
-  for (char& letter : name) {
-    if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter - 'A' + 'a');
-    if (letter == ' ') letter = '-';
-  }
-  return name;
-}
-
 std::string length_text(const length_field& field) {
   if (field.is_varint)
     return concat({"length=varint@", std::to_string(field.offset), field.bias > 0 ? "+" : "",
@@ -40,15 +28,6 @@ std::string length_text(const length_field& field) {
   return concat({"length=u", std::to_string(8 * field.width), field.width > 1 ? order : "", "@",
                  std::to_string(field.offset), field.bias < 0 ? "" : "+",
                  std::to_string(field.bias)});
-}
-
-std::string checksum_text(const checksum_field& field) {
-  std::string text = concat({"checksum=", plain_name(field.algorithm),
-                             field.little_endian ? ":le" : "", field.is_hex ? ":hex" : ""});
-  if (field.from > 0) text += concat({"@", std::to_string(field.from)});
-  if (field.gap_bytes > 0) text += concat({":gap", std::to_string(field.gap_bytes)});
-  if (field.trailing_bytes > 0) text += concat({":tail", std::to_string(field.trailing_bytes)});
-  return text;
 }
 
 // These remove what they read from the front of `text`.
@@ -119,26 +98,9 @@ bool read_escape(std::string_view text, framing& rule) {
   return true;
 }
 
-bool read_checksum_option(std::string_view& text, checksum_field& field) {
-  if (consume(text, "@")) return consume_number(text, max_stated_offset, field.from);
-  if (consume(text, ":gap")) return consume_number(text, max_stated_offset, field.gap_bytes);
-  if (consume(text, ":tail")) return consume_number(text, max_stated_offset, field.trailing_bytes);
-  if (consume(text, ":le")) return !std::exchange(field.little_endian, true) && !field.is_hex;
-  if (consume(text, ":hex")) return !std::exchange(field.is_hex, true) && !field.little_endian;
-  return consume(text, ":be");
-}
-
 bool read_checksum(std::string_view text, framing& rule) {
-  const std::string_view name = text.substr(0, text.find_first_of(":@"));
-  text.remove_prefix(name.size());
-  for (const running_checksum& known : running_checksums())
-    if (equal_ignoring_case(name, plain_name(known.index())) ||
-        equal_ignoring_case(name, catalogue_name(known.index())))
-      rule.checksum = {.algorithm = known.index()};
-  if (!rule.checksum) return false;
-  while (!text.empty())
-    if (!read_checksum_option(text, *rule.checksum)) return false;
-  return true;
+  rule.checksum = parse_checksum_field(text);
+  return rule.checksum.has_value();
 }
 
 bool read_pause(std::string_view text, framing& rule) {
@@ -175,8 +137,8 @@ constexpr auto part_syntaxes = std::to_array<part_syntax>({
     {"end", read_end, "up to 64 bytes in hex, as in end=0d0a"},
     {"escape", read_escape, "escape=hdlc, escape=slip, escape=dle or escape=cobs"},
     {"checksum", read_checksum,
-     "a common sum or CRC, as in checksum=crc-16/modbus:le or "
-     "checksum=xor:hex@1:gap1:tail2"},
+     "a sum or CRC by its name or its parameters, as in checksum=crc-16/modbus:le, "
+     "checksum=xor:hex@1:gap1:tail2 or checksum=crc:bits=8:poly=0x31:init=0xff:reflected"},
     {"pause", read_pause, "a whole number with us, ms or s, as in pause=5ms"},
     {"lines", read_lines, "it without a value"},
     {"whole-lines", read_whole_lines, "it without a value"},
@@ -225,7 +187,7 @@ std::string to_string(const framing& rule) {
   if (!rule.end.empty()) parts.push_back(concat({"end=", to_hex(rule.end)}));
   if (rule.escape != escaping::none)
     parts.push_back(concat({"escape=", escape_names.at(static_cast<std::size_t>(rule.escape))}));
-  if (rule.checksum) parts.push_back(checksum_text(*rule.checksum));
+  if (rule.checksum) parts.push_back(concat({"checksum=", to_string(*rule.checksum)}));
   if (rule.whole_lines) parts.emplace_back("whole-lines");
   return join(parts, ",");
 }
@@ -261,7 +223,7 @@ std::string describe(const framing& rule) {
   if (rule.length) parts.push_back(concat({"the length at ", std::to_string(rule.length->offset)}));
   if (rule.size > 0) parts.push_back(concat({"a size of ", std::to_string(rule.size), " bytes"}));
   if (!rule.end.empty()) parts.push_back(concat({"the end mark ", digits(rule.end)}));
-  if (rule.checksum) parts.emplace_back(catalogue_name(rule.checksum->algorithm));
+  if (rule.checksum) parts.push_back(parser::checksum_name(rule.checksum->algorithm));
   if (parts.size() < 2) return join(parts, "");
   return concat({join(std::span(parts).first(parts.size() - 1), ", "), " and ", parts.back()});
 }

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include <troupe/discovery/checksum.hpp>
 #include <troupe/result.hpp>
 
 namespace troupe::frames {
@@ -35,14 +36,18 @@ struct length_field {
 [[nodiscard]] std::optional<std::size_t> stated_size(const length_field& field,
                                                      std::string_view bytes);
 
-/// A checksum near the end of a frame. It covers the bytes from `from` up to itself, without escapes.
+/// A checksum of a frame without its escapes. Unless it has an `offset`, it stands near the end, and covers the
+/// bytes from `from` up to itself.
 struct checksum_field {
-  std::size_t algorithm = 0;  // index into `running_checksums()`
+  checksum_relation algorithm = {};  // without a range and an encoding
   std::size_t from = 0;
-  std::size_t trailing_bytes = 0;  // behind it, including the end mark
+  std::size_t trailing_bytes = 0;  // at the end that it does not cover, including the end mark
   bool little_endian = false;
-  bool is_hex = false;        // It is written in digits.
-  std::size_t gap_bytes = 0;  // before it that it does not cover, such as the * of NMEA
+  checksum_relation::encoding written = checksum_relation::encoding::binary;
+  std::size_t gap_bytes = 0;     // before it that it does not cover, such as the * of NMEA
+  bool covers_own_byte = false;  // It has fewer than 8 bits, and covers the others of its byte.
+  std::optional<std::size_t> offset = {};  // if it stands in the header
+  bool covers_only_header = false;         // Its range ends at `offset`.
 
   friend bool operator==(const checksum_field&, const checksum_field&) = default;
 };

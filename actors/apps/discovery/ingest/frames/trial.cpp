@@ -195,7 +195,7 @@ double trial::checksum_bits() const {
     start_bits = std::min(start_bits, 1 + std::log2(1 + ratio_of(skipped_bytes, gaps)));
   const double gap_bits = start_bits * real(gaps) / real(frames.size());
   const double each = real(check.bits()) - (chooses_end ? chosen_bits : 0) - gap_bits;
-  return each * real(values.size()) - tried_bits;
+  return each * real(values.size()) - tried_bits - real(check.fitted_bits());
 }
 
 double trial::likeness_bits(const trial_input& input) const {

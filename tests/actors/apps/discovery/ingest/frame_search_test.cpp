@@ -65,7 +65,11 @@ TEST(frame_syntax, a_framing_is_printed_as_it_was_stated) {
        {"lines", "pause=5ms", "pause=1750us,checksum=crc-16/modbus:le", "start=d1/b4,length=u8@1-1",
         "start=b562,length=u16le@4+8,checksum=fletcher-16-modulo-256:le@2",
         "start=24,end=0d0a,checksum=xor:hex@1:gap1:tail2", "size=16", "end=c0,escape=slip",
-        "start=55aa,whole-lines"}) {
+        "start=55aa,whole-lines", "size=8,checksum=crc-8/rohc",
+        "size=8,checksum=sum-modulo-100:bcd",
+        "start=1e,checksum=crc:bits=16:poly=0x5935:init=0x1234:reflected:xorout=0x01:le@1",
+        "size=5,checksum=nibble-sum:bits=4:negated:low:own", "size=9,checksum=xor@3:at2:tail1",
+        "length=u8@1+4,checksum=crc-byte:poly=0x1021:crc-bits=16:crc-shift=8:at3:header"}) {
     const result<framing> rule = parse_framing(text);
     ASSERT_TRUE(rule) << rule.error().text;
     EXPECT_EQ(to_string(*rule), text);
@@ -78,23 +82,44 @@ TEST(frame_syntax, an_error_names_the_part_and_shows_how_to_write_it) {
   EXPECT_EQ(parse_framing("start=aa,size=65601").error().text,
             "the framing is wrong at 'size=65601': write 1 to 65600 bytes, as in size=16");
   EXPECT_TRUE(parse_framing("size=65600"));
-  for (const std::string_view text :
-       {"", "begin=aa", "start=a", "start=aa/", "length=u16@1", "length=u12be@1", "length=u8",
-        "size=0", "pause=5", "checksum=md5", "checksum=xor:up", "escape=slip", "end=0a,end=0d",
-        "size=4,length=u8@0", "lines=1"})
+  for (const std::string_view text : {"",
+                                      "begin=aa",
+                                      "start=a",
+                                      "start=aa/",
+                                      "length=u16@1",
+                                      "length=u12be@1",
+                                      "length=u8",
+                                      "size=0",
+                                      "pause=5",
+                                      "checksum=md5",
+                                      "checksum=xor:up",
+                                      "escape=slip",
+                                      "end=0a,end=0d",
+                                      "size=4,length=u8@0",
+                                      "lines=1",
+                                      "checksum=crc:bits=12",
+                                      "checksum=crc:poly=0x100",
+                                      "checksum=sum:bits=4",
+                                      "checksum=xor:own",
+                                      "checksum=xor:header",
+                                      "checksum=xor@256",
+                                      "checksum=xor:hex:bcd",
+                                      "checksum=fletcher"})
     EXPECT_FALSE(parse_framing(text)) << text;
 }
 
 TEST(frame_check, the_running_checksums_agree_with_the_parser) {
   const std::string bytes = test::drawn_protocol(1).noise(700) + std::string(9, '\xff');
   EXPECT_EQ(std::ranges::count_if(running_checksums(), &running_checksum::is_common), 16);
-  for (const running_checksum& checksum : running_checksums()) {
-    const auto found = std::ranges::find(parser::checksum_catalogue(), checksum.name(),
-                                         &parser::named_checksum::name);
-    ASSERT_NE(found, parser::checksum_catalogue().end()) << checksum.name();
-    const parser::named_checksum& entry = *found;
-    EXPECT_EQ(checksum.of(bytes), parser::checksum_function(entry.rule)(as_bytes(bytes)))
-        << entry.name;
+  std::vector<checksum_relation> rules{{.init = 7, .negated = true}, {.reflected = true}};
+  for (const parser::named_checksum& entry : parser::checksum_catalogue())
+    rules.push_back(entry.rule);
+  for (const checksum_relation& rule : rules) {
+    std::vector<std::uint32_t> values(bytes.size());
+    running_checksum(rule, false).of_prefixes(bytes, values);
+    for (const std::size_t size : {std::size_t{1}, std::size_t{300}, bytes.size()})
+      EXPECT_EQ(values[size - 1], parser::checksum_function(rule)(as_bytes(bytes).first(size)))
+          << parser::checksum_name(rule);
   }
 }
 
@@ -200,13 +225,19 @@ TEST(frame_search, a_first_frame_of_zeros_may_be_the_end_of_a_cut_one) {
 
 TEST(frame_search, streams_that_chance_makes_misleading_get_a_doubt) {
   // Noise passes for a damaged frame; it hides the first frame; a part of the start mark passes for an end
-  // mark; a weak rule with a checksum outranks the evident one; a sum holds before a mark in the data; the only
-  // frame with an escape follows noise.
-  for (const std::uint64_t seed : {810425U, 810481U, 920435U, 920749U, 2040979U, 3100909U}) {
+  // mark; a sum holds before a mark in the data; the only frame with an escape follows noise.
+  for (const std::uint64_t seed : {810425U, 810481U, 920435U, 2040979U, 3100909U}) {
     test::drawn_protocol protocol(seed);
     const test::drawn_stream stream(protocol, protocol.between(30, 200));
     EXPECT_NE(find_framing({&stream.sample, 1}).doubt, "") << "seed " << seed;
   }
+}
+
+TEST(frame_search, a_weak_rule_with_a_checksum_yields_once_that_of_the_evident_rule_is_solved) {
+  test::drawn_protocol protocol(920749);
+  const test::drawn_stream stream(protocol, protocol.between(30, 200));
+  const framing rule = find_framing({&stream.sample, 1}).rule.value_or(framing{.lines = true});
+  EXPECT_TRUE(test::cut_frames(rule, stream.pieces) == stream.frames) << to_string(rule);
 }
 
 TEST(frame_search, a_rule_that_is_shifted_by_constant_bytes_gets_a_doubt) {
@@ -264,6 +295,77 @@ TEST(frame_search, the_usual_serial_protocols_are_found_in_any_pieces) {
     }
     EXPECT_TRUE(search(frames).rule.value().lines) << rule;
   }
+}
+
+std::string little_endian_checksum(const checksum_relation& rule, std::string_view bytes) {
+  const std::uint32_t value = parser::checksum_function(rule)(as_bytes(bytes));
+  return rule.bits <= 8 ? byte_of(value) : byte_of(value) + byte_of(value >> 8U);
+}
+
+// Searches a recording of these frames, and cuts it by the rule as it is printed.
+void expect_exact_frames(const strings& frames) {
+  const finding found = search(in_pieces(frames, 1000), false);
+  const std::string rule = found.rule ? to_string(*found.rule) : "lines";
+  EXPECT_EQ(found.doubt, "") << rule;
+  EXPECT_EQ(found.checked_frames, frames.size()) << rule;
+  const auto digits = [](const std::string& frame) { return to_hex(frame); };
+  EXPECT_TRUE(parts_of(rule, join(frames, "", digits)) == join(frames, " ", digits)) << rule;
+}
+
+TEST(frame_search, a_checksum_that_must_be_solved_confirms_a_bare_mark) {
+  using enum checksum_relation::algorithm;
+  for (const checksum_relation& rule :
+       {checksum_relation{.kind = crc, .polynomial = 0x4d, .init = 0x3c, .reflected = true},
+        checksum_relation{.kind = crc, .bits = 16, .polynomial = 0x6f63, .init = 0x1234},
+        checksum_relation{.init = 0x5a, .negated = true}, checksum_relation{.modulus = 255},
+        checksum_relation{.kind = internet, .bits = 16}}) {
+    SCOPED_TRACE(parser::checksum_name(rule));
+    expect_exact_frames(frames_of(120, [&](const std::string& data) {
+      const std::string body = concat({"\xa5\x5a", data.substr(0, 4 + data.size() % 4)});
+      return body + little_endian_checksum(rule, body);
+    }));
+  }
+}
+
+TEST(frame_search, a_checksum_is_solved_in_the_frames_although_their_cycle_recurs_as_well) {
+  const checksum_relation rule{
+      .kind = checksum_relation::algorithm::crc, .polynomial = 0x4d, .init = 0x3c};
+  strings frames;
+  for (std::size_t round = 0; round < 120; ++round)
+    for (const std::string& body : {bytes_of("b711"), bytes_of("b7423344") + byte_of(round),
+                                    bytes_of("b752"), bytes_of("b7636465") + byte_of(3 * round)})
+      frames.push_back(body + little_endian_checksum(rule, body));
+  expect_exact_frames(frames);
+}
+
+TEST(frame_search, a_checksum_in_the_header_confirms_a_bare_mark) {
+  expect_exact_frames(frames_of(120, [](const std::string& data) {
+    return concat({"\xa5\x5a", checksum_bytes("CRC-16/MODBUS", data), data});
+  }));
+}
+
+TEST(frame_search, a_checksum_that_is_solved_in_whole_lines_joins_the_broken_ones) {
+  const checksum_relation rule{
+      .kind = checksum_relation::algorithm::crc, .bits = 16, .polynomial = 0x6f63, .init = 0x1234};
+  const strings frames = frames_of(90, [&](const std::string& data) {
+    const std::string body = data.substr(0, 6 + data.size() % 3);
+    return body + little_endian_checksum(rule, body);
+  });
+  strings lines;
+  for (std::size_t i = 0; i < frames.size(); ++i) {
+    lines.push_back(frames[i].substr(0, i % 9 == 8 ? 4 : std::string::npos));
+    if (i % 9 == 8) lines.push_back(frames[i].substr(4));
+  }
+  const finding found = search(lines);
+  EXPECT_EQ(found.checked_frames, frames.size());
+  EXPECT_EQ(found.changed_frames, 10U);
+}
+
+TEST(frame_cutter, a_checksum_may_have_four_bits_or_decimal_digits) {
+  EXPECT_EQ(parts_of("size=2,checksum=nibble-sum:bits=4:low:own", "1236 2147 1111 1113"),
+            "1236 2147 1111! 1113");
+  EXPECT_EQ(parts_of("size=3,checksum=sum-modulo-100:bcd", "0a0515 630605 010109 0a0a20"),
+            "0a0515 630605 010109! 0a0a20");
 }
 
 TEST(frame_search, one_chance_byte_is_no_escape) {

@@ -306,6 +306,50 @@ TEST(stream_cutter, a_stream_without_its_beginning_is_cut_from_the_first_packet_
   EXPECT_EQ(cutter.unused().records()[0].bytes, 15U);
 }
 
+// Learns from a clean stream whose messages have this mark, and cuts one that begins within a message.
+std::vector<bytes> cut_behind_gap(const bytes& mark, const bytes& filler,
+                                  const std::vector<bytes>& packets) {
+  stream_sample sample{.starts_stream = true};
+  std::mt19937_64 random(1);
+  for (std::size_t size = 20; size < 40; ++size) {
+    bytes body(size);
+    for (std::uint8_t& byte : body) byte = static_cast<std::uint8_t>(random());
+    sample.bytes += as_text(mark + big(size + filler.size(), 2) + body + filler);
+    end_packet(sample, sample.bytes.size(), true);
+  }
+  const ingest::tcp_framing learnt = ingest::choose_tcp_framing({{sample}, {true}}, "");
+  EXPECT_EQ(learnt.rule.kind, framing::method::length_prefix);
+  ingest::stream_cutter cutter(learnt.rule, 1U << 16U, {.marks = learnt.marks});
+  bytes stream_bytes;
+  std::vector<std::size_t> sizes;
+  for (const bytes& packet : packets) {
+    stream_bytes = stream_bytes + packet;
+    sizes.push_back(packet.size());
+  }
+  return cut_stream(cutter, stream_bytes, sizes, false);
+}
+
+TEST(stream_cutter, behind_a_gap_a_message_of_several_packets_is_found_by_its_mark) {
+  for (const bytes& mark : {text("PU"), text("PUMP")}) {
+    const bytes head = mark + hex("0006 0102");
+    EXPECT_EQ(cut_behind_gap(mark, {}, {text("the rest of one"), head, hex("03040506")}),
+              std::vector<bytes>{head + hex("03040506")});
+  }
+  EXPECT_TRUE(
+      cut_behind_gap(hex("5000"), {}, {text("rest"), hex("5000 0003 01"), hex("0203")}).empty())
+      << "one byte and a zero are no mark";
+}
+
+TEST(stream_cutter, within_a_packet_only_a_mark_of_four_bytes_counts_that_the_data_lacks) {
+  const auto count = [](const bytes& mark, const bytes& filler) {
+    return cut_behind_gap(mark, filler, {text("the rest") + mark + hex("0002 01"), hex("02")})
+        .size();
+  };
+  EXPECT_EQ(count(text("PUMP"), {}), 1U);
+  EXPECT_EQ(count(text("PUMP"), text("PUMP")), 0U);
+  EXPECT_EQ(count(text("PU"), {}), 0U);
+}
+
 TEST(stream_cutter, a_message_over_the_limit_is_truncated_and_cutting_continues) {
   const auto rule = length_rule(0, 2, false, 2);
   ingest::stream_cutter cutter(rule, 100);

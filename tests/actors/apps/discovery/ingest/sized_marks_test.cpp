@@ -161,7 +161,7 @@ TEST(frame_marks, a_constant_that_leads_over_frames_of_a_cycle_is_no_length) {
 
 std::string with_modbus_crc(std::string body) {
   const std::uint32_t crc =
-      std::ranges::find(running_checksums(), "CRC-16/MODBUS", &running_checksum::name)->of(body);
+      parser::checksum_function(algorithm_of("CRC-16/MODBUS"))(as_bytes(body));
   return body.append({static_cast<char>(crc), static_cast<char>(crc >> 8U)});
 }
 
