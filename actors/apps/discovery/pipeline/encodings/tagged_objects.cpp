@@ -3,7 +3,10 @@
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
 
+#include <array>
+#include <charconv>
 #include <cmath>
+#include <limits>
 
 #include "actors/apps/discovery/pipeline/parser/numbers.hpp"
 
@@ -17,9 +20,6 @@ constexpr std::uint64_t negative_big_integer_tag = 3;
 constexpr std::uint64_t decimal_tag = 4;
 constexpr std::uint64_t big_float_tag = 5;
 constexpr std::uint64_t self_description_tag = 55'799;
-
-/// The conversion takes quadratic time, and longer numbers are keys rather than quantities.
-constexpr std::size_t max_big_integer_bytes = 32;
 
 /// A negative number is -1 minus its bytes.
 std::string big_integer_text(byte_span bytes, bool is_negative) {
@@ -54,6 +54,20 @@ std::string decimal_text(std::string_view mantissa, int exponent) {
   return concat({sign, digits});
 }
 
+/// Returns mantissa * 2^exponent with the precision of a double, also beyond its range. Beyond that of a long
+/// double it returns `nullopt`.
+std::optional<std::string> big_float_text(double mantissa, int exponent) {
+  if (const double number = std::ldexp(mantissa, exponent); mantissa == 0 || std::isnormal(number))
+    return exact_number(number);
+  const long double number = std::ldexp(static_cast<long double>(mantissa), exponent);
+  if (!std::isnormal(number)) return std::nullopt;
+  std::array<char, 32> digits{};
+  return std::string(digits.data(), std::to_chars(digits.data(), digits.data() + digits.size(),
+                                                  number, std::chars_format::general,
+                                                  std::numeric_limits<double>::max_digits10)
+                                        .ptr);
+}
+
 /// Reads a list of an exponent and a mantissa.
 std::optional<std::string> fraction_text(const value& pair, bool is_decimal) {
   if (pair.kind != value_kind::list || pair.children.size() != 2) return std::nullopt;
@@ -62,8 +76,8 @@ std::optional<std::string> fraction_text(const value& pair, bool is_decimal) {
   const auto exponent = parse_number<int>(pair.children[0].text);
   const auto mantissa = parse_number<double>(pair.children[1].text);
   if (!exponent || !mantissa) return std::nullopt;
-  return is_decimal ? decimal_text(pair.children[1].text, *exponent)
-                    : exact_number(std::ldexp(*mantissa, *exponent));
+  if (is_decimal) return decimal_text(pair.children[1].text, *exponent);
+  return big_float_text(*mantissa, *exponent);
 }
 
 /// Returns false if the tag is unknown, or does not fit the content.
@@ -73,7 +87,7 @@ bool convert_tagged(std::uint64_t tag, value& content) {
     return true;
   }
   if ((tag == big_integer_tag || tag == negative_big_integer_tag) &&
-      content.kind == value_kind::bytes && content.text.size() <= max_big_integer_bytes) {
+      content.kind == value_kind::bytes && content.text.size() <= limit::big_integer_bytes) {
     content.kind = value_kind::integer;
     content.text = big_integer_text(as_bytes(content.text), tag == negative_big_integer_tag);
     return true;

@@ -16,6 +16,8 @@ using byte_span = std::span<const std::uint8_t>;
 struct limit {
   static constexpr std::size_t depth = 32;
   static constexpr std::size_t values_per_message = 65'536;
+  // The conversion takes quadratic time, and longer numbers are keys rather than quantities.
+  static constexpr std::size_t big_integer_bytes = 32;
   static constexpr std::uint32_t header_bytes = 64;
   static constexpr std::uint32_t trailer_bytes = 8;
   static constexpr std::size_t tree_nodes = 4096;

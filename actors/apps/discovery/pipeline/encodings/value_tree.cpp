@@ -5,8 +5,8 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
-#include <cmath>
 #include <set>
+#include <tuple>
 #include <unordered_set>
 
 namespace troupe::encodings {
@@ -76,6 +76,41 @@ value_kind more_general(value_kind known, value_kind other) {
 std::string item_step(std::uint32_t position, const value* name) {
   if (name == nullptr) return concat({"[", std::to_string(position), "]"});
   return concat({"[", path_word(name->key), "=", path_word(name->text), "]"});
+}
+
+/// A number in decimal, of any size and precision. A double would merge 64-bit numbers, and lose those beyond 1e308.
+struct exact_decimal {
+  int sign = 0;
+  std::int64_t exponent = 0;  // The magnitude is 0.digits * 10^exponent.
+  std::string digits = {};    // without zeros at either end
+
+  friend bool operator<(const exact_decimal& a, const exact_decimal& b) {
+    if (a.sign != b.sign) return a.sign < b.sign;
+    const auto magnitude = [](const exact_decimal& number) {
+      return std::tie(number.exponent, number.digits);
+    };
+    return a.sign > 0 ? magnitude(a) < magnitude(b) : magnitude(b) < magnitude(a);
+  }
+};
+
+/// Returns `nullopt` for "null", "nan" and "inf".
+std::optional<exact_decimal> exact_decimal_of(std::string_view text) {
+  const int sign = text.starts_with('-') ? -1 : 1;
+  if (sign < 0) text.remove_prefix(1);
+  std::string digits(text.substr(0, text.find_first_of("eE")));
+  std::string_view power = digits.size() < text.size() ? text.substr(digits.size() + 1) : "0";
+  power.remove_prefix(power.starts_with('+') ? 1 : 0);
+  const std::optional<int> exponent = parse_number<int>(power);
+  const std::size_t point = std::min(digits.find('.'), digits.size());
+  digits.erase(point, 1);
+  if (!exponent || digits.empty() || digits.find_first_not_of("0123456789") != std::string::npos)
+    return std::nullopt;
+  const std::size_t first = digits.find_first_not_of('0');
+  if (first == std::string::npos) return exact_decimal{};
+  return exact_decimal{
+      .sign = sign,
+      .exponent = *exponent + static_cast<std::int64_t>(point) - static_cast<std::int64_t>(first),
+      .digits = digits.substr(first, digits.find_last_not_of('0') + 1 - first)};
 }
 
 }  // namespace
@@ -166,12 +201,12 @@ value_summary summary_of(const tree_node& leaf) {
   constexpr std::size_t max_examples = 4;
   value_summary summary;
   std::unordered_set<std::string_view> seen;
-  std::map<double, std::string_view> numbers;
+  std::map<exact_decimal, std::string_view> numbers;
   for (const tree_node::occurrence& entry : leaf.occurrences) {
     if (!seen.insert(entry.text).second) continue;
     if (summary.examples.size() < max_examples) summary.examples.emplace_back(entry.text);
-    const auto number = is_number(leaf.kind) ? parse_number<double>(entry.text) : std::nullopt;
-    if (number && std::isfinite(*number)) numbers.emplace(*number, entry.text);
+    const auto number = is_number(leaf.kind) ? exact_decimal_of(entry.text) : std::nullopt;
+    if (number) numbers.emplace(*number, entry.text);
   }
   summary.distinct = seen.size();
   if (numbers.empty()) return summary;

@@ -109,13 +109,20 @@ std::string tree_line(std::string_view text, ink meaning, const style& style) {
   return lines;
 }
 
+std::string limit_of_tag(const encodings::tree_node& node) {
+  const bool is_big_integer = node.unapplied_tag == 2U || node.unapplied_tag == 3U;
+  if (!is_big_integer || node.kind != encodings::value_kind::bytes) return "";
+  return concat({" (over the limit of ", std::to_string(encodings::limit::big_integer_bytes),
+                 " bytes for a number)"});
+}
+
 std::string unapplied_tags_note(const encodings::value_tree& tree, const style& style) {
   constexpr std::size_t max_tags = 8;
   std::vector<std::string> tags;
   for (const encodings::tree_node& node : tree.nodes())
     if (node.unapplied_tag)
       tags.push_back(concat({std::to_string(*node.unapplied_tag), " at ",
-                             node.path.empty() ? "the top" : node.path}));
+                             node.path.empty() ? "the top" : node.path, limit_of_tag(node)}));
   if (tags.empty()) return "";
   if (tags.size() > max_tags) {
     tags[max_tags] = concat({"and ", std::to_string(tags.size() - max_tags), " more"});
@@ -154,7 +161,9 @@ std::string value_tree_text(const encodings::encoded_type& type, const style& st
   if (type.decoded.size() < type.message_count)
     notes += tree_line(concat({std::to_string(type.message_count - type.decoded.size()), " of ",
                                counted(type.message_count, "message"),
-                               " did not decode: other content, damaged, or beyond a limit"}),
+                               " did not decode: other content, damaged, or beyond the limits of ",
+                               std::to_string(encodings::limit::depth), " levels and ",
+                               std::to_string(encodings::limit::values_per_message), " values"}),
                        ink::doubtful, style);
   if (type.tree.is_cut())
     notes += tree_line(concat({"values were left out: a tree has at most ",

@@ -49,6 +49,32 @@ TEST(cbor, tags_make_decimals_and_big_numbers) {
       "[0]=18446744073709551616 [1]=-1000 [2]=1.5 [3]=2.56");
 }
 
+/// Returns the range of the only item of some lists.
+std::string range_of(std::initializer_list<std::string_view> items) {
+  value_tree tree;
+  for (const std::string_view digits : items) {
+    const std::string bytes = unhex(concat({"81", digits}));
+    tree.add(
+        message_decoder({.kind = encoding::cbor}, {}).decode(as_bytes(bytes)).value_or(value()), 0,
+        0);
+  }
+  const value_summary summary = summary_of(*tree.leaves().at(0));
+  return concat({summary.minimum, " to ", summary.maximum});
+}
+
+TEST(cbor, big_numbers_keep_their_range) {
+  EXPECT_EQ(
+      range_of({"c249010000000000000001", "c249010000000000000002", "c249010000000000000000"}),
+      "18446744073709551616 to 18446744073709551618");
+  EXPECT_EQ(range_of({"3bfffffffffffffffe", "3bffffffffffffffff", "3bfffffffffffffffd"}),
+            "-18446744073709551616 to -18446744073709551614");
+  EXPECT_EQ(range_of({"c48219019007", "c48239018f03", "c482200f", "f6", "f97e00"}),
+            "3e-400 to 7e400");
+  EXPECT_EQ(range_of({"c4822105", "c4822024", "00", "c482200f", "c48221188c"}), "-0.5 to 1.5");
+  EXPECT_EQ(decoded_hex(encoding::cbor, "82 c58219040001 c58239044b01"),
+            "[0]=1.7976931348623159e+308 [1]=7.3621518290228627e-332");
+}
+
 value first_item(encoding kind, std::string_view digits) {
   const std::string bytes = unhex(digits);
   const auto root = message_decoder({.kind = kind}, {}).decode(as_bytes(bytes));
@@ -59,6 +85,7 @@ TEST(cbor, a_tag_that_is_unknown_or_has_the_wrong_content_is_reported) {
   EXPECT_EQ(first_item(encoding::cbor, "81 d81e 820103").unapplied_tag, 30U);
   EXPECT_EQ(first_item(encoding::cbor, "81 c4 8101").unapplied_tag, 4U);
   EXPECT_EQ(first_item(encoding::cbor, "81 c4 82 1b7fffffffffffffff 01").unapplied_tag, 4U);
+  EXPECT_EQ(first_item(encoding::cbor, "81 c5 82 1a00100000 01").unapplied_tag, 5U);
   EXPECT_EQ(first_item(encoding::cbor, "81 d864 c1 01").unapplied_tag, 100U);
   for (const auto* digits : {"81 d9d9f7 01", "81 c0 6161", "81 c4 820101"})
     EXPECT_FALSE(first_item(encoding::cbor, digits).unapplied_tag) << digits;
