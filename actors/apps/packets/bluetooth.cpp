@@ -23,6 +23,8 @@ enum att_opcode : std::uint8_t {
 constexpr std::uint16_t signalling_channel = 1;
 constexpr std::uint16_t att_channel = 4;
 constexpr std::uint16_t psm_rfcomm = 3;
+constexpr std::uint16_t first_dynamic_channel = 0x40;
+constexpr std::uint16_t last_dynamic_le_channel = 0x7f;
 
 struct hci_packet {
   std::uint8_t type = 0;  // 0 for a note of the Linux monitor
@@ -57,6 +59,14 @@ std::optional<byte_view> rfcomm_data(byte_view bytes) {
   return bytes.subspan(offset, size);
 }
 
+// Handles above 0xeff are reserved (volume 4 E, section 5.4.2), and Qualcomm's controllers log on 0xedc.
+bool is_vendor_handle(unsigned handle) { return handle > 0xeff || handle == 0xedc; }
+
+decoded_packet controller_message(unsigned handle, bool received, byte_view data) {
+  return host_message({.l4 = transport::bluetooth, .channel = with_number("handle", handle)},
+                      "controller", received, data);
+}
+
 }  // namespace
 
 std::optional<device_result> bluetooth_decoder::open(const raw_packet& packet) {
@@ -69,6 +79,7 @@ std::optional<device_result> bluetooth_decoder::open(const raw_packet& packet) {
   const auto hci = open_hci(link_type, packet.bytes);
   if (hci.type == 0 && link_type == link_hci_monitor) return device_result{};
   if (hci.type == hci_acl) return open_acl(hci.bytes, hci.received, packet.number);
+  if (hci.type == hci_event) note_connection(hci.bytes);
   const bool is_control = hci.type == hci_command || hci.type == hci_event;
   auto message = host_message(
       {.l4 = transport::bluetooth, .channel = is_control ? "HCI" : "audio and other data"},
@@ -77,12 +88,36 @@ std::optional<device_result> bluetooth_decoder::open(const raw_packet& packet) {
   return message;
 }
 
+// The controller assigns a handle with Connection Complete, or with one of the three forms of LE Connection
+// Complete (volume 4 E, sections 7.7.3, 7.7.65.1 and 7.7.65.10). Each has a status before the handle.
+void bluetooth_decoder::note_connection(byte_view event) {
+  if (event.size() < 6) return;
+  const bool is_le = event[0] == 0x3e && (event[2] == 0x01 || event[2] == 0x0a || event[2] == 0x29);
+  const std::size_t status_offset = is_le ? 3 : 2;
+  if ((!is_le && event[0] != 0x03) || event[status_offset] != 0) return;
+  connections_.set(little16(event, status_offset + 1) & 0xfffU);
+  has_connection_event_ = true;
+}
+
+// A log may begin within a connection. So a handle without an event only counts as none if others have one, and
+// as long as it has no frame on a channel that hosts are known to use (volume 3 A, section 2.1).
+bool bluetooth_decoder::is_of_connection(unsigned handle, byte_view frame) {
+  const std::uint16_t channel = little16(frame, 2);
+  if ((channel > 0 && channel <= last_dynamic_le_channel) ||
+      rfcomm_data(frame.subspan(4, little16(frame, 0))))
+    connections_.set(handle);
+  return connections_.test(handle) || !has_connection_event_;
+}
+
 device_result bluetooth_decoder::open_acl(byte_view bytes, bool received,
                                           std::uint64_t packet_number) {
   if (bytes.size() < 4 || bytes.size() < 4U + little16(bytes, 2))
     return rejection{"Bluetooth data cut by the capture"};
   if (links_.size() > links_limit) finish();
   const unsigned connection = little16(bytes, 0) & 0xfffU;
+  const auto data = bytes.subspan(4, little16(bytes, 2));
+  if (is_vendor_handle(connection) && !connections_.test(connection))
+    return controller_message(connection, received, data);
   auto& forward = links_[{connection, received}];
   auto& partial = forward.partial_frame;
   if (const bool continues = (bytes[1] & 0x30U) == 0x10; !continues) {
@@ -91,10 +126,11 @@ device_result bluetooth_decoder::open_acl(byte_view bytes, bool received,
   } else if (partial.empty()) {
     return rejection{"part of an L2CAP frame whose beginning was not seen"};
   }
-  const auto data = bytes.subspan(4, little16(bytes, 2));
   partial.insert(partial.end(), data.begin(), data.end());
   if (partial.size() < 4 || partial.size() < 4U + little16(partial, 0)) return {};
   frame_ = std::exchange(partial, {});
+  if (!is_of_connection(connection, frame_))
+    return controller_message(connection, received, frame_);
   auto content = open_l2cap(frame_, forward, links_[{connection, !received}]);
   return host_message({.l4 = transport::bluetooth, .channel = std::move(content.channel)},
                       with_number("device", connection), received, content.payload);
@@ -116,7 +152,6 @@ bluetooth_decoder::channel_data bluetooth_decoder::open_l2cap(byte_view bytes, l
   }
   const auto known = forward.psm_by_channel.find(channel);
   const unsigned psm = known == forward.psm_by_channel.end() ? 0U : known->second;
-  constexpr std::uint16_t first_dynamic_channel = 0x40;
   if (const auto data = rfcomm_data(body);
       data && channel >= first_dynamic_channel && (psm == 0 || psm == psm_rfcomm))
     return {concat({"RFCOMM ", std::to_string(code >> 3U)}), *data};

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <bitset>
 #include <map>
 #include <vector>
 
@@ -10,6 +11,7 @@ namespace troupe::ingest {
 /// Opens the packets between a host and its Bluetooth controller (Core Specification 5.4, volume 4 E and
 /// volume 3 A and F). It reassembles L2CAP and finds what applications send: the values of each GATT attribute,
 /// and the data of each RFCOMM channel. Everything else is grouped by its L2CAP channel or HCI packet type.
+/// Controllers also send their own logs as ACL data, on a handle that no connection has. Each such handle is a group.
 class bluetooth_decoder {
  public:
   /// `rejected` counts incomplete L2CAP frames, and must outlive the decoder.
@@ -18,7 +20,7 @@ class bluetooth_decoder {
   /// Returns `nullopt` for other links. The payload is valid until the next call.
   [[nodiscard]] std::optional<device_result> open(const raw_packet& packet);
 
-  /// Gives up the frames that are incomplete, and forgets all connections.
+  /// Gives up the frames that are incomplete, and forgets the channels of all connections.
   void finish();
 
  private:
@@ -36,6 +38,8 @@ class bluetooth_decoder {
   };
 
   device_result open_acl(byte_view bytes, bool received, std::uint64_t packet_number);
+  void note_connection(byte_view event);
+  [[nodiscard]] bool is_of_connection(unsigned handle, byte_view frame);
   static channel_data open_l2cap(byte_view bytes, link& forward, link& backward);
   static channel_data open_att(byte_view body, link& forward, link& backward);
   void give_up(link& incomplete);
@@ -43,6 +47,8 @@ class bluetooth_decoder {
   tally& rejected_;
   std::map<std::pair<unsigned, bool>, link> links_;  // by connection handle and direction
   std::vector<std::uint8_t> frame_;
+  std::bitset<4096> connections_;  // the handles that an event or their data shows to be such
+  bool has_connection_event_ = false;
 };
 
 }  // namespace troupe::ingest

@@ -49,7 +49,9 @@ class btsnoop_file final : public capture_file {
                                      std::min<std::size_t>(captured, record_limit_bytes));
     if (record.size() < snoop_record_header_bytes + captured) {
       problem_ = packet_label(number_) + " at byte " + std::to_string(reader_.position()) +
-                 ": it is cut, or its length is absurd";
+                 (captured > record_limit_bytes
+                      ? ": its length is absurd, since the limit of a packet is 1 MiB"
+                      : ": it is cut");
       return std::nullopt;
     }
     begin_packet(record.subspan(8, 4));

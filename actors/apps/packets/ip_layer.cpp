@@ -66,7 +66,7 @@ ip_result open_ipv6(const frame& frame) {
     packet.payload = {};
     packet.wire_bytes = 0;
   }
-  if (!skip_extensions(packet)) return rejection{"IPv6 extension headers cut or too many"};
+  if (!skip_extensions(packet)) return bad_extensions;
   return packet;
 }
 

@@ -40,6 +40,9 @@ struct ip_packet {
 [[nodiscard]] std::optional<std::uint32_t> guess_link_type(byte_view bytes,
                                                            std::uint32_t wire_bytes);
 
+inline constexpr rejection bad_extensions{
+    "IPv6 extension headers that are cut, or more than the limit of 15"};
+
 /// Removes the IPv6 extension headers from the beginning of the payload. Returns false if they are
 /// truncated or too many.
 [[nodiscard]] bool skip_extensions(ip_packet& packet);

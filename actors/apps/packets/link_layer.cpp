@@ -9,7 +9,7 @@ namespace {
 
 constexpr int tags_limit = 8;  // VLAN tags and MPLS labels on one frame
 constexpr rejection unknown_protocol{"frame of a network protocol that is not known here"};
-constexpr rejection too_deep{"too many tunnels inside one another"};
+constexpr rejection too_deep{"more than 6 tunnels inside one another, which is the limit"};
 
 void limit_length(frame& inner, std::uint32_t length) {
   inner.payload = at_most(inner.payload, length);
@@ -101,7 +101,7 @@ frame_result from_mpls(frame inner) {
     if (!inner.drop(4)) return too_short;
     if ((entry[2] & 1U) != 0) return from_mpls_payload(std::move(inner));
   }
-  return rejection{"too many MPLS labels"};
+  return rejection{"more than 8 MPLS labels, which is the limit"};
 }
 
 // IEEE 802.2: the destination service access point takes the place of an EtherType.
@@ -188,7 +188,7 @@ frame_result from_ppi(frame inner) {
   const auto header = inner.payload;
   if (header.size() < 8 || !inner.drop(little16(header, 2))) return too_short;
   const auto link_type = little32(header, 4);
-  if (link_type == link_ppi) return too_deep;
+  if (link_type == link_ppi) return rejection{"more than one PPI header, which is the limit"};
   return open_frame(link_type, std::move(inner));
 }
 
@@ -213,7 +213,7 @@ bool frame::is_ip() const noexcept {
 
 frame_result open_ether_type(std::uint16_t type, frame inner) {
   for (int tag = 1; is_vlan_tag(type); ++tag) {
-    if (tag == tags_limit) return rejection{"too many VLAN tags"};
+    if (tag == tags_limit) return rejection{"more than 7 VLAN tags, which is the limit"};
     if (inner.payload.size() < 4) return too_short;
     type = big16(inner.payload, 2);
     inner.drop(4);

@@ -129,7 +129,7 @@ void packet_decoder::add_reassembled(const reassembled_datagram& datagram) {
                   datagram.received_bytes, packet_label(datagram.first_packet));
   if (packet.payload.empty()) return;
   if (!packet.source.is_v4() && !skip_extensions(packet))
-    return reject({"IPv6 extension headers cut or too many"}, origin, datagram.received_bytes);
+    return reject(bad_extensions, origin, datagram.received_bytes);
   if (packet.part)
     return reject({"IP fragment inside a fragment"}, origin, datagram.received_bytes);
   add_transport(std::move(packet), origin);

@@ -59,7 +59,8 @@ class pcap_file final : public capture_file {
     const auto on_wire = word(12);
     if (captured > record_limit_bytes) {
       return stop(record_position(start) + "its length of " + std::to_string(captured) +
-                  " bytes is absurd; the file is damaged from here on");
+                  " bytes is absurd, since the limit of a packet is 1 MiB; the file is damaged "
+                  "from here on");
     }
     const auto record = reader_.peek(record_header_bytes + captured);
     if (record.size() < record_header_bytes + captured) {

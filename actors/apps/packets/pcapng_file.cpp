@@ -89,7 +89,8 @@ class pcapng_file final : public capture_file {
     }
     if (length > record_limit_bytes + 4096) {
       return stop("a block's length of " + std::to_string(length) +
-                  " bytes is absurd; the file is damaged from here on");
+                  " bytes is absurd, since the limit of a packet is 1 MiB; the file is damaged "
+                  "from here on");
     }
     const auto block = reader_.peek(length);
     if (block.size() < length) return stop("the file ends inside a block");
@@ -145,7 +146,8 @@ class pcapng_file final : public capture_file {
 
   void add_interface(byte_view body) {
     if (body.size() < 8 || interfaces_.size() >= interfaces_limit) {
-      stop("an interface description is too short, or there are too many");
+      stop(body.size() < 8 ? "an interface description is too short"
+                           : "a section has more than 65,536 interfaces, which is the limit");
       return;
     }
     interface_description source;

@@ -85,6 +85,8 @@ declared_protocol declared_protocol_of(const conversation& flow) {
   if (flow.sctp)
     return look_up(sctp_protocols, "SCTP payload protocol", flow.sctp->payload_protocol);
   if (key.channel == "HCI") return {"HCI", "the header has the packet type of commands or events"};
+  if (key.channel.starts_with("handle "))
+    return {"HCI", "the header has a handle that no connection has"};
   if (key.channel == "ATT") return {"ATT", "the header has L2CAP channel 4"};
   return {};
 }

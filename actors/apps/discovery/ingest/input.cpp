@@ -104,7 +104,8 @@ bool is_text_recording(byte_view buffered, const reading_options& options) {
   if (frames_of_all(open_recording(text, options.stated, refusal).get()).explained_share <= 0.5)
     return false;
   byte_reader lines(open_memory(sample));
-  const framing logged = frames_of_all(open_log(lines, options.parser, options.stated).get());
+  const framing logged =
+      frames_of_all(open_log(lines, options.parser, options.stated, refusal).get());
   // A size or a line end fits the text of any log, so then that must have few bytes.
   return logged.explained_share < 0.5 &&
          (!rule->starts.empty() || rule->checksum || logged.skipped_bytes * 16 < sample.size());
@@ -120,7 +121,9 @@ std::unique_ptr<capture_file> open_text(packet_input& input, const reading_optio
   if (may_be_raw && seems_wide)
     if (auto recording = open_recording(*input.reader, options.stated, refusal)) return recording;
   decode_wide_text(input);
-  auto log = open_log(*input.reader, options.parser, options.stated);
+  std::string excess;
+  auto log = open_log(*input.reader, options.parser, options.stated, excess);
+  if (!excess.empty()) refusal = excess;
   if (!may_be_raw || seems_wide || (log && !is_text_recording(input.reader->buffered(), options)))
     return log;
   return open_recording(*input.reader, options.stated, refusal);

@@ -22,9 +22,11 @@ void decode_wide_text(packet_input& input);
 [[nodiscard]] result<packet_input> recognise_input(packet_input input, const std::string& name,
                                                    const log_options& log);
 
-/// Returns null if the reader's text has none of the forms of logs. The reader must outlive the result.
+/// Returns null if the reader's text has none of the forms of logs. `excess` then names the limit that is the
+/// reason, if one is. The reader must outlive the result.
 [[nodiscard]] std::unique_ptr<capture_file> open_log(byte_reader& reader,
                                                      const logs::parser_options& options,
-                                                     const sender_rules& stated = {});
+                                                     const sender_rules& stated,
+                                                     std::string& excess);
 
 }  // namespace troupe::ingest

@@ -120,7 +120,9 @@ layered_flow* layered_flow::inner_flow(std::string_view layer, const packet_orig
     return nullptr;
   }
   if (traffic_.flows.size() >= traffic_.options.flows_limit) {
-    add_problem("a message was not opened, at the limit of inner flows", origin);
+    add_problem(concat({"a message was not opened, at the limit of ",
+                        std::to_string(traffic_.options.flows_limit), " inner flows"}),
+                origin);
     return nullptr;
   }
   flow_.is_opened = true;

@@ -232,8 +232,9 @@ class log_file final : public framed_file {
 std::unique_ptr<capture_file> open_sampled(byte_reader& reader, std::string_view text,
                                            bool is_complete, bool can_grow,
                                            const logs::parser_options& options,
-                                           const sender_rules& stated) {
+                                           const sender_rules& stated, std::string& excess) {
   logs::json_document_choice json = logs::choose_json_document(text, options);
+  excess = json.excess;
   if (json.parser)
     return std::make_unique<log_file>(reader, std::move(json.parser), is_complete ? UINT64_MAX : 0,
                                       options.keeps_lines, stated);
@@ -253,7 +254,7 @@ std::unique_ptr<capture_file> open_sampled(byte_reader& reader, std::string_view
 }  // namespace
 
 std::unique_ptr<capture_file> open_log(byte_reader& reader, const logs::parser_options& options,
-                                       const sender_rules& stated) {
+                                       const sender_rules& stated, std::string& excess) {
   // A slow pipe would need hours to fill the sample, so its form is learnt from the first lines that have one.
   std::ptrdiff_t min_lines = 8;
   auto sample_bytes = min_sample_bytes;
@@ -265,7 +266,10 @@ std::unique_ptr<capture_file> open_log(byte_reader& reader, const logs::parser_o
     if (is_binary(text)) return nullptr;
     const bool is_complete = !has_more && !is_full;
     const bool can_grow = !is_complete && text.size() < max_sample_bytes;
-    if (auto log = open_sampled(reader, text, is_complete, can_grow, options, stated)) return log;
+    if (auto log = open_sampled(reader, text, is_complete, can_grow, options, stated, excess))
+      return log;
+    if (text.size() == max_sample_bytes && excess.empty())
+      excess = "a whole message must stand in the first 1 MiB, which is the limit of that search";
     if (text.size() == max_sample_bytes || is_complete) return nullptr;
     if (is_full) sample_bytes *= 4;
     min_lines = lines + lines / 4;

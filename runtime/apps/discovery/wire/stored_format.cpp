@@ -153,7 +153,9 @@ class format_reader {
   void convert_elements(body& out, const Repeated& proto_elements, std::string_view name) {
     // `check` rejects formats that are nested deeper. Reading stops here, so that the stack stays
     // small.
-    if (++depth_ > parser::format_limit::depth + 1) return fail(name, "is nested too deep");
+    if (++depth_ > parser::format_limit::depth + 1)
+      return fail(name, "is nested too deep: the limit is " +
+                            std::to_string(parser::format_limit::depth) + " levels");
     for (int i = 0; i < proto_elements.size(); ++i) {
       const path_segment segment(*this, name, i);
       convert(out.emplace_back(), proto_elements.Get(i));
@@ -258,9 +260,11 @@ class format_reader {
            .unsent_zeros = static_cast<std::uint8_t>(proto.unsent_zeros()),
            .crc_bits = static_cast<std::uint8_t>(proto.crc_bits()),
            .crc_shift = static_cast<std::uint8_t>(proto.crc_shift())};
-    if (proto.crc_bits() != out.crc_bits) fail("sums.crc_bits", "is too large");
-    if (proto.crc_shift() != out.crc_shift) fail("sums.crc_shift", "is too large");
-    if (proto.unsent_zeros() != out.unsent_zeros) fail("sums.unsent_zeros", "is too large");
+    if (proto.crc_bits() != out.crc_bits) fail("sums.crc_bits", "is too large: the limit is 255");
+    if (proto.crc_shift() != out.crc_shift)
+      fail("sums.crc_shift", "is too large: the limit is 255");
+    if (proto.unsent_zeros() != out.unsent_zeros)
+      fail("sums.unsent_zeros", "is too large: the limit is 255");
   }
 
   void convert(escaping& out, const Escaping& proto) {

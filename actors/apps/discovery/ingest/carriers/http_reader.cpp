@@ -192,7 +192,11 @@ class http_reader final : public carrier {
       return read_data(side, rest);
     const std::size_t end = rest.bytes.find('\n');
     side.line += take(rest.bytes, end == std::string_view::npos ? end : end + 1);
-    if (side.line.size() > max_http_line_bytes) return lose_step(side);
+    if (side.line.size() > max_http_line_bytes) {
+      out_.add_problem("a message was left out that has a line over the limit of 64 KiB",
+                       rest.origin);
+      return lose_step(side);
+    }
     if (end == std::string_view::npos) return;
     const std::string line = std::exchange(side.line, {});
     read_line(side, trimmed(line));

@@ -286,7 +286,9 @@ class hex_log_parser final : public log_parser {
         runs, [&](const auto& run) { return form_ != notation::quoted && run.bytes.size() < 2; });
     if (runs.size() < 2) return false;
     if (main_run(runs.back().after, form_))
-      output_.bad_lines.push_back({record.line, "the end of a line with too many messages"});
+      output_.bad_lines.push_back({record.line,
+                                   "the end of a line whose messages times its size exceed the "
+                                   "limit of 32 MiB; put each message on a line"});
     for (auto& run : runs) {
       record.bytes = std::move(run.bytes);
       pending_ = record;

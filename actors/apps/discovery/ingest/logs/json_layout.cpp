@@ -14,6 +14,7 @@
 #include "actors/apps/discovery/ingest/logs/hex_doubts.hpp"
 #include "actors/apps/discovery/ingest/logs/line_marks.hpp"
 #include "actors/apps/discovery/ingest/logs/re2_text.hpp"
+#include "messages/unicode.hpp"
 
 namespace troupe::logs {
 namespace {
@@ -106,6 +107,10 @@ std::vector<byte_string> messages_in(const key_column& column, const json_data_k
   return messages;
 }
 
+bool is_stated_key(const std::string& name, const parser_options& options) {
+  return composed(name) == composed(options.data_key);
+}
+
 std::optional<json_data_key> as_data_key(const key_column& column, const parser_options& options) {
   static const RE2 sure_names(
       R"(.*(?:hex|payload|base64).*|(?:.* |raw)?(?:data|bytes|raw|b64|pdu|apdu|buf|buffer))",
@@ -120,7 +125,7 @@ std::optional<json_data_key> as_data_key(const key_column& column, const parser_
   key.values = messages.size();
   const std::set<byte_string> distinct(messages.begin(), messages.end());
   for (const byte_string& bytes : distinct) key.distinct_bytes += bytes.size();
-  const bool is_sure = key.name == options.data_key || key_matches(key.name, sure_names);
+  const bool is_sure = is_stated_key(key.name, options) || key_matches(key.name, sure_names);
   key.is_named = is_sure || key.dir || key_matches(key.name, likely_names);
   if (!is_sure && key.distinct_bytes < 3 * distinct.size()) return std::nullopt;
   return key;
@@ -137,7 +142,7 @@ class json_key_choice {
         columns_(key_columns_of(sample, [](const json_entry&) { return true; })) {
     const bool is_stated = !options.data_key.empty() && options.data_key != "*";
     for (const key_column& column : columns_) {
-      if (is_stated ? column.name != options.data_key : names_other_than_data(column.name))
+      if (is_stated ? !is_stated_key(column.name, options) : names_other_than_data(column.name))
         continue;
       if (auto key = as_data_key(column, options)) keys_.push_back(*std::move(key));
     }
@@ -248,9 +253,8 @@ std::array<std::size_t, 2> marks_in(const key_column& column) {
 }
 
 json_side_key sender_key_of(std::span<const key_column> columns) {
-  static const RE2 names("dir|direction|sender|from|src|source|side", RE2::Latin1);
   json_side_key named = first_side_key(columns, [](const key_column& column) {
-    return key_matches(column.name, names) &&
+    return names_sender(column.name) &&
            (column.distinct() == 2 || std::ranges::max(marks_in(column)) > 0);
   });
   if (!named.name.empty()) return named;
@@ -259,6 +263,21 @@ json_side_key sender_key_of(std::span<const key_column> columns) {
     const auto [requests, responses] = marks_in(column);
     return requests > 0 && responses > 0 && requests + responses == column.members.size();
   });
+}
+
+std::vector<awaited_key> awaited_keys_of(std::span<const key_column> columns,
+                                         std::size_t messages) {
+  std::vector<awaited_key> keys;
+  for (const key_column& column : columns) {
+    const awaited_key key{.name = column.name,
+                          .value = column.members[0]->value,
+                          .is_named = names_sender(column.name),
+                          .is_in_all_entries = column.members.size() >= messages};
+    if (column.distinct() == 1 && !column.is_mostly(member_kind::bytes) &&
+        (key.is_named || (key.is_in_all_entries && direction_of_mark(key.value, false))))
+      keys.push_back(key);
+  }
+  return keys;
 }
 
 // An "id" may also number the entries or the devices.
@@ -312,6 +331,9 @@ void find_side_keys(std::span<const json_entry> sample, json_layout& layout) {
            });
   });
   find_can_key(columns, messages, layout);
+  layout.awaits_sender =
+      layout.sender.name.empty() && layout.can_id.name.empty() && !layout.data[0].dir;
+  if (layout.awaits_sender) layout.awaited_keys = awaited_keys_of(columns, messages.size());
 }
 
 // A dump of decoded values has lists of small numbers too, such as the temperatures of cells.
@@ -395,6 +417,11 @@ std::string json_layout::rival_text(const std::string& key) const {
 
 bool names_other_than_data(std::string_view key) {
   static const RE2 names(concat({"(?:.* )?", other_than_data_words}), RE2::Latin1);
+  return key_matches(key, names);
+}
+
+bool names_sender(std::string_view key) {
+  static const RE2 names("dir|direction|sender|from|src|source|side", RE2::Latin1);
   return key_matches(key, names);
 }
 

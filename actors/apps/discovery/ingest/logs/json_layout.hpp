@@ -4,6 +4,7 @@
 
 #include "actors/apps/discovery/ingest/logs/csv_layout.hpp"
 #include "actors/apps/discovery/ingest/logs/json_scanner.hpp"
+#include "actors/apps/discovery/ingest/logs/late_sender.hpp"
 
 namespace troupe::logs {
 
@@ -33,6 +34,8 @@ struct json_layout {
   bool awaits_other_side = false;        // The only key names a direction, so the other may follow.
   json_side_key time = {};
   json_side_key sender = {};
+  bool awaits_sender = false;  // Nothing in the sample gives directions.
+  std::vector<awaited_key> awaited_keys = {};
   json_side_key flow = {};
   json_side_key can_id = {};
   json_side_key length = {};
@@ -51,6 +54,9 @@ struct json_layout {
 
 /// Whether a key such as "id" or "sha256" has something else than messages, however it looks.
 [[nodiscard]] bool names_other_than_data(std::string_view key);
+
+/// Whether a key such as "from" or "dir" says who sent a message.
+[[nodiscard]] bool names_sender(std::string_view key);
 
 /// Returns `nullopt` unless the values of some key are nothing but bytes.
 [[nodiscard]] std::optional<json_layout> find_json_layout(std::span<const json_entry> sample,

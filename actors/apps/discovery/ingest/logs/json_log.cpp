@@ -32,9 +32,9 @@ std::size_t evident_bytes_of(const json_member& member) {
 // The values of one key in an entry. A message takes the one in its own object, or else the entry's first.
 class side_values {
  public:
-  side_values(const json_entry& entry, const json_side_key& key) {
+  side_values(const json_entry& entry, std::string_view key) {
     for (const json_member& member : entry) {
-      if (key.name.empty() || member.key != key.name) continue;
+      if (key.empty() || member.key != key) continue;
       by_object_.try_emplace(member.object, member.value);
       if (first_.empty()) first_ = member.value;
     }
@@ -57,6 +57,7 @@ class json_messages {
                 log_output& output)
       : layout_(std::move(layout)),
         directions_(layout_.sender.values),
+        late_(layout_.awaited_keys),
         times_(layout_.time.values, layout_.time.name, {.options = options.times}),
         output_(output),
         form_(form),
@@ -75,11 +76,12 @@ class json_messages {
   bool add(const json_entry& entry) {
     for (const json_member& member : entry)
       if (layout_.adopt_other_side(member)) describe_keys();
-    const side_keys beside{.time{entry, layout_.time},
-                           .sender{entry, layout_.sender},
-                           .flow{entry, layout_.flow},
-                           .can_id{entry, layout_.can_id},
-                           .length{entry, layout_.length}};
+    if (layout_.awaits_sender && late_.key().empty()) look_for_sender(entry);
+    const side_keys beside{.time{entry, layout_.time.name},
+                           .sender{entry, sender_key()},
+                           .flow{entry, layout_.flow.name},
+                           .can_id{entry, layout_.can_id.name},
+                           .length{entry, layout_.length.name}};
     std::vector<const json_member*> others;
     for (const json_member& member : entry) {
       if (const json_data_key* key = layout_.data_key_of(member)) {
@@ -111,6 +113,24 @@ class json_messages {
     side_values length;
   };
 
+  [[nodiscard]] const std::string& sender_key() const {
+    return layout_.awaits_sender ? late_.key() : layout_.sender.name;
+  }
+
+  void look_for_sender(const json_entry& entry) {
+    const auto is_data = [&](const json_member& member) {
+      return layout_.data_key_of(member) != nullptr;
+    };
+    if (std::ranges::none_of(entry, is_data)) return;
+    for (const json_member& member : entry)
+      late_.observe(member, !layout_.sample_keys.contains(member.key) && names_sender(member.key));
+    if (late_.is_swapped())
+      output_.note(concat({"the first sender counts as the client, whatever ",
+                           tables::quoted_cell(late_.key()),
+                           " calls it, since the other one begins only in line ",
+                           std::to_string(entry.front().line)}));
+  }
+
   void describe_keys() {
     const std::string keys = join(layout_.data, " and ", [](const json_data_key& key) {
       return key.name.empty() ? "an array" : tables::quoted_cell(key.name);
@@ -123,7 +143,7 @@ class json_messages {
 
   void add_left(const json_member& member, bool has_data) {
     const auto is_key = [&](const json_data_key& key) { return key.name == member.key; };
-    if (member.value.empty() || layout_.is_side_key(member.key) ||
+    if (member.value.empty() || layout_.is_side_key(member.key) || late_.explains(member) ||
         std::ranges::any_of(layout_.data, is_key))
       return;
     const std::size_t bytes = evident_bytes_of(member);
@@ -181,13 +201,17 @@ class json_messages {
   // Values without known marks name the senders, of which the first is the client.
   void read_direction(std::string_view sender, log_record& record) {
     if (sender.empty()) return;
-    directions_.read(sender, record);
-    if (!record.dir) {
+    if (layout_.awaits_sender) {
+      record.dir = late_.direction_of(sender);
+    } else {
+      directions_.read(sender, record);
+    }
+    if (!record.dir && !layout_.awaits_sender) {
       if (client_.empty()) client_ = sender;
       record.dir = sender == client_ ? direction::client_to_server : direction::server_to_client;
     }
     if (output_.directions_from.empty())
-      output_.directions_from = concat({"the key ", tables::quoted_cell(layout_.sender.name)});
+      output_.directions_from = concat({"the key ", tables::quoted_cell(sender_key())});
   }
 
   // An array with a number that is no byte has a member for each item, but counts once.
@@ -200,6 +224,7 @@ class json_messages {
 
   json_layout layout_;
   direction_reader directions_;
+  late_sender late_;
   tables::time_reader times_;
   log_output& output_;
   std::string_view form_;
@@ -228,6 +253,14 @@ std::optional<std::vector<json_entry>> entries_of_line(std::string_view line,
   return entries;
 }
 
+std::string reason_against_line(std::string_view line) {
+  json_scanner scanner;
+  scanner.add(line);
+  const std::optional<bad_line>& error = scanner.error();
+  return error && scanner.is_over_limit() ? concat({"JSON that is not read, since ", error->reason})
+                                          : "not JSON";
+}
+
 class json_lines_parser final : public log_parser {
  public:
   json_lines_parser(json_layout layout, const parser_options& options)
@@ -237,7 +270,7 @@ class json_lines_parser final : public log_parser {
     if (is_blank_or_comment(line)) return;
     const auto entries = entries_of_line(line, number);
     if (!entries && trimmed(line).starts_with('{'))
-      return output_.bad_lines.push_back({number, "not JSON"});
+      return output_.bad_lines.push_back({number, reason_against_line(line)});
     if (!entries) return output_.skip(line, number);
     bool has_data = false;
     for (const json_entry& entry : *entries) has_data = messages_.add(entry) || has_data;
@@ -361,6 +394,11 @@ json_document_choice choose_json_document(std::string_view sample, const parser_
   scanner.add(sample);
   scanner.finish();
   if (!may_be_document(scanner, sample, options)) return {};
+  if (const std::optional<bad_line>& error = scanner.error(); error && scanner.is_over_limit()) {
+    const std::string excess = concat(
+        {"line ", std::to_string(error->line), ": the JSON cannot be read, since ", error->reason});
+    return {.doubt = concat({excess, "; so the file was read as lines of text"}), .excess = excess};
+  }
   const std::vector<json_entry> entries = scanner.take_entries();
   // Bare arrays of numbers are also those of C and Python, whose reader knows more of their forms.
   const bool has_keys = count_json_members(entries, has_key_or_text) > 0;

@@ -64,7 +64,7 @@ void json_scanner::finish() {
 }
 
 void json_scanner::add_character(char c) {
-  if (text_.size() > max_json_value_bytes) return fail("a value has more than 4 MiB");
+  if (text_.size() > max_json_value_bytes) return fail_at_limit("a value has more than 4 MiB");
   if (is_in_string_) return add_to_string(c);
   is_in_comment_ = is_in_comment_ && c != '\r' && c != '\n';
   if (is_in_comment_) return;
@@ -138,7 +138,8 @@ void json_scanner::add_scalar(std::string value, json_member::kind type) {
       byte_of_item(value, type)) {
     parent.held_type = type;
     parent.held_items.append(value).push_back(' ');
-    if (parent.held_items.size() > max_json_value_bytes) fail("a value has more than 4 MiB");
+    if (parent.held_items.size() > max_json_value_bytes)
+      fail_at_limit("a value has more than 4 MiB");
     return;
   }
   release_items();
@@ -174,7 +175,8 @@ void json_scanner::release_items() {
 }
 
 void json_scanner::open(bool is_object) {
-  if (containers_.size() == json_limits().max_depth) return fail("it has a depth of more than 200");
+  if (containers_.size() == json_limits().max_depth)
+    return fail_at_limit("it has a depth of more than 200");
   container next{.is_object = is_object,
                  .is_entry = true,
                  .object = ++objects_,
@@ -224,6 +226,11 @@ void json_scanner::emit(json_entry& entry) {
   for (const json_member& member : entry)
     open_bytes_ -= sizeof(json_member) + member.key.size() + member.value.size();
   if (!entry.empty()) entries_.push_back(std::exchange(entry, {}));
+}
+
+void json_scanner::fail_at_limit(std::string_view reason) {
+  is_over_limit_ = is_over_limit_ || !error_;
+  fail(concat({reason, ", which is the limit"}));
 }
 
 void json_scanner::fail(std::string_view reason) {

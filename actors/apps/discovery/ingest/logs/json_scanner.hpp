@@ -34,6 +34,8 @@ class json_scanner {
   [[nodiscard]] std::vector<json_entry> take_entries() { return std::exchange(entries_, {}); }
 
   [[nodiscard]] const std::optional<bad_line>& error() const { return error_; }
+  /// Whether the error is one of size or depth, so that the text may be valid JSON.
+  [[nodiscard]] bool is_over_limit() const { return is_over_limit_; }
   [[nodiscard]] bool is_within_value() const { return !containers_.empty(); }
   /// Whether a value had a line end in it, which JSON lines do not have.
   [[nodiscard]] bool spans_lines() const { return spans_lines_; }
@@ -70,6 +72,7 @@ class json_scanner {
   void close(bool is_object);
   void emit(json_entry& entry);
   void fail(std::string_view reason);
+  void fail_at_limit(std::string_view reason);
 
   std::vector<container> containers_;
   std::vector<json_entry> open_entries_;
@@ -81,6 +84,7 @@ class json_scanner {
   bool is_in_comment_ = false;
   bool is_escaped_ = false;
   bool spans_lines_ = false;
+  bool is_over_limit_ = false;
   char previous_ = 0;
   std::uint64_t line_;
   std::uint64_t objects_ = 0;

@@ -251,8 +251,9 @@ std::optional<std::size_t> counted_bytes(const line_cell& length, cell_span bloc
   const auto count = length.digits() == length.text ? length.whole_number(10) : std::nullopt;
   if (count == size || (hex && (*hex == size || (size > 8 && is_can_length(*hex, size)))))
     return size;
-  // Modems count the digits.
-  if (run.cells == 1 && size > 1 && count == 2 * size) return size;
+  // Modems count the digits, and receivers of remote controls the bits.
+  if (run.cells == 1 && size > 1 && count && (*count == 2 * size || (*count + 7) / 8 == size))
+    return size;
   if (!count || *count > size) return std::nullopt;
   return without_surplus(*count, block, run);
 }

@@ -150,6 +150,8 @@ std::string with_separate_words(std::string_view text) {
   return words;
 }
 
+constexpr std::size_t unmistakable_kinds = 2;  // The others only count if both directions occur.
+
 // Each pattern has a group for outgoing and one for incoming marks.
 std::span<const RE2> mark_kinds() {
   static const RE2 kinds[] = {
@@ -240,8 +242,6 @@ direction_reader::direction_reader(sample_lines texts) {
   std::pair<std::size_t, std::size_t> best_score;
   for (std::size_t kind = 0; kind < mark_kinds().size(); ++kind) {
     const auto counts = count_marks(texts, mark_kinds()[kind]);
-    constexpr std::size_t unmistakable_kinds =
-        2;  // The others only count if both directions occur.
     const std::pair score(std::ranges::min(counts),
                           kind < unmistakable_kinds ? counts[0] + counts[1] : 0);
     const bool has_only_incoming_arrows =
@@ -305,6 +305,14 @@ std::string direction_reader::description() const {
   if (first_marks_[0].empty() != first_marks_[1].empty())
     return concat({first_marks_[0], first_marks_[1], " only"});
   return join(first_marks_, "/");
+}
+
+std::optional<direction> direction_of_mark(std::string_view text, bool must_be_unmistakable) {
+  const std::span<const RE2> kinds = mark_kinds();
+  for (const RE2& kind : must_be_unmistakable ? kinds.first(unmistakable_kinds) : kinds)
+    if (std::string outgoing; RE2::FullMatch(re2_text(text), kind, &outgoing))
+      return outgoing.empty() ? direction::server_to_client : direction::client_to_server;
+  return std::nullopt;
 }
 
 std::array<std::size_t, 2> count_directions(direction_reader marks, sample_lines texts) {

@@ -43,6 +43,11 @@ class direction_reader {
   std::array<std::string, 2> first_marks_;
 };
 
+/// Returns the direction of a text that is nothing but a mark, such as "in", "request" or "<-". With
+/// `must_be_unmistakable`, only words such as "rx" and "sent" count.
+[[nodiscard]] std::optional<direction> direction_of_mark(std::string_view text,
+                                                         bool must_be_unmistakable);
+
 /// Returns how many texts have a mark for each direction.
 [[nodiscard]] std::array<std::size_t, 2> count_directions(direction_reader marks,
                                                           sample_lines texts);

@@ -130,7 +130,11 @@ class dump_parser final : public log_parser {
     const auto missing = end - next_offset();
     if (missing > max_repeated_bytes || pending_.bytes.size() > max_record_bytes)
       return output_.bad_lines.push_back(
-          {number, "too many repeated rows before it; dump with -v"});
+          {number,
+           missing > max_repeated_bytes
+               ? "repeated rows of more than 4,096 bytes before it, which is the limit; dump with "
+                 "-v"
+               : "repeated rows before it, in a message over the limit of 1 MiB; dump with -v"});
     for (std::size_t i = 0; i < missing; ++i)
       pending_.bytes.push_back(previous_.bytes[i % previous_.bytes.size()]);
     previous_.offset += missing;

@@ -13,6 +13,9 @@ namespace {
 
 constexpr std::uint32_t max_number_bytes = 8;
 
+static_assert(format_limit::depth == 32 && format_limit::elements == 1'048'576,
+              "errors state these numbers");
+
 /// Visits all bodies. `problem_` describes the first defect and is empty if there is none.
 class format_checker {
  public:
@@ -45,13 +48,15 @@ class format_checker {
     for (const auto& type_keyword : format.type_selector.keywords)
       require(
           type_keyword.from != keyword::source::tag || type_keyword.offset <= format_limit::depth,
-          "selector", "a tag keyword enters too deep");
+          "selector", "a tag keyword enters too deep: the limit is 32 levels");
   }
 
   void check_body(const body& elements, const std::string& path, std::uint32_t depth) {
-    require(depth <= format_limit::depth, path, "bodies are nested too deep");
+    require(depth <= format_limit::depth, path,
+            "bodies are nested too deep: the limit is 32 levels");
     element_count_ += elements.size();
-    require(element_count_ <= format_limit::elements, path, "the format has too many elements");
+    require(element_count_ <= format_limit::elements, path,
+            "the format has too many elements: the limit is 1,048,576");
     auto element_path = path + ", element ";
     const auto prefix_size = element_path.size();
     for (std::size_t i = 0; i < elements.size() && problem_.empty(); ++i) {

@@ -26,7 +26,7 @@ void message_reader::read_message(const body& elements) {
 bool message_reader::read_body(const body& elements, byte_scope& scope, std::uint32_t parent,
                                std::uint32_t depth) {
   if (depth > format_limit::depth)
-    return fail(scope.offset, parent, {}, "bodies are nested too deep");
+    return fail(scope.offset, parent, {}, "bodies are nested too deep: the limit is 32 levels");
   if (!count_elements(elements.size() + 1, scope, parent)) return false;
   const auto first_extent = static_cast<std::uint32_t>(out_.extents.size());
   out_.extents.resize(first_extent + elements.size());

@@ -48,7 +48,8 @@ bool message_reader::read_node(const ber_tree& b, parse_tree::extent& extent, by
 
 bool message_reader::read_ber_element(byte_scope& scope, std::uint32_t parent,
                                       std::uint32_t depth) {
-  if (depth > format_limit::depth) return fail(scope.offset, parent, {}, "BER is nested too deep");
+  if (depth > format_limit::depth)
+    return fail(scope.offset, parent, {}, "BER is nested too deep: the limit is 32 levels");
   if (!count_elements(4, scope, parent)) return false;
   const auto tag = bytes_[scope.offset];
   const auto head = read_ber_head(bytes_, scope.offset, scope.end);

@@ -1,4 +1,6 @@
 // Edges of carriers and copies. tests/integration/inputs compares the usual cases with tshark.
+#include <troupe/support/text.hpp>
+
 #include "actors/apps/discovery/ingest/input.hpp"
 #include "tests/actors/apps/discovery/ingest/ingest_reading.hpp"
 
@@ -69,9 +71,9 @@ TEST(tunnels, on_another_port_only_valid_ip_inside_makes_a_tunnel) {
   EXPECT_EQ(first_group(text("anything else that is long enough")), "UDP/9000");
 }
 
-bytes acl(bool received, std::uint16_t channel, const bytes& body) {
-  return big(received ? 1 : 0, 4) + hex("02 4020") + little(body.size() + 4, 2) +
-         little(body.size(), 2) + little(channel, 2) + body;
+bytes acl(bool received, std::uint16_t channel, const bytes& body, std::uint16_t handle = 0x40) {
+  return big(received ? 1 : 0, 4) + hex("02") + little(handle | 0x2000U, 2) +
+         little(body.size() + 4, 2) + little(body.size(), 2) + little(channel, 2) + body;
 }
 
 TEST(bluetooth, a_read_response_belongs_to_its_handle_and_serial_data_to_its_channel) {
@@ -82,6 +84,45 @@ TEST(bluetooth, a_read_response_belongs_to_its_handle_and_serial_data_to_its_cha
                                     .done());
   EXPECT_EQ(payload_of(group_named(result, "Bluetooth/ATT 0x0021"), 0), hex("55"));
   EXPECT_EQ(payload_of(group_named(result, "Bluetooth/RFCOMM 1"), 0), text("ab"));
+}
+
+// Returns the group of one frame that follows an event.
+std::string group_behind(const char* event, std::uint16_t handle, std::uint16_t channel) {
+  const auto result = must_read(pcap_builder(201)
+                                    .add(hex("00000001 04") + hex(event))
+                                    .add(acl(true, channel, text("data"), handle))
+                                    .done());
+  for (const auto& group : result.groups)
+    if (group->name != "Bluetooth/HCI")
+      return concat({group->name, " ", group->flows.at(0).declared.name});
+  return "none";
+}
+
+TEST(bluetooth, data_on_a_handle_without_a_connection_is_the_log_of_the_controller) {
+  const char* const other_event = "13 05 01 4100 0100";
+  EXPECT_EQ(group_behind(other_event, 0xedc, 0xff), "Bluetooth/handle 0x0edc HCI");
+  EXPECT_EQ(group_behind(other_event, 0xf00, 0x41), "Bluetooth/handle 0x0f00 HCI");
+  EXPECT_EQ(group_behind("3e 04 01 00 4100", 0x123, 0x80), "Bluetooth/handle 0x0123 HCI");
+  EXPECT_EQ(group_behind("03 04 00 dc0e 00", 0xedc, 0xff), "Bluetooth/L2CAP 0x00ff ");
+}
+
+TEST(bluetooth, a_log_may_begin_within_a_connection) {
+  EXPECT_EQ(group_behind("13 05 01 4100 0100", 0xeff, 0x505), "Bluetooth/L2CAP 0x0505 ");
+  EXPECT_EQ(group_behind("3e 04 01 00 4100", 0x123, 0x7f), "Bluetooth/L2CAP 0x007f ");
+}
+
+TEST(packet_limits, a_rejection_names_the_limit_that_is_exceeded) {
+  const auto frame = [](const char* type, const char* header, int count, const char* last) {
+    bytes packet = bytes(12, 2) + hex(type);
+    for (int i = 1; i < count; ++i) packet = packet + hex(header);
+    return pcap_builder(1).add(packet + hex(last) + question()).done();
+  };
+  EXPECT_EQ(must_read(frame("8100", "0001 8100", 7, "0001 0800")).groups.size(), 1U);
+  EXPECT_NE(must_reject(frame("8100", "0001 8100", 8, "0001 0800")).find("more than 7 VLAN tags"),
+            std::string::npos);
+  EXPECT_EQ(must_read(frame("8847", "00010040", 8, "00010140")).groups.size(), 1U);
+  EXPECT_NE(must_reject(frame("8847", "00010040", 9, "00010140")).find("more than 8 MPLS labels"),
+            std::string::npos);
 }
 
 TEST(carriers, incomplete_messages_of_bluetooth_and_sctp_are_counted) {

@@ -94,6 +94,59 @@ TEST(jsonl, gzip_and_a_last_line_without_line_end_are_read) {
   EXPECT_EQ(result.groups[0]->messages.size(), 2U);
 }
 
+// Returns the directions of the first and of the last two of 3,000 entries, of which only the last has `late`.
+std::string directions_with(const std::string& usual, const std::string& late) {
+  std::string content;
+  for (int i = 1; i <= 3000; ++i)
+    content += concat(
+        {"{", i < 3000 ? usual : late, R"("data": "55aa01b)", std::to_string(10000 + i), "\"}\n"});
+  const auto result = must_read(text(content), {.log = {.keeps_lines = true}});
+  const std::vector<message>& messages = result.groups.at(0)->messages;
+  return concat({to_string(messages.at(0).dir), " ", to_string(messages.at(2998).dir), " ",
+                 to_string(messages.at(2999).dir)});
+}
+
+TEST(json_log, a_sender_that_first_appears_behind_the_sample_gets_its_direction) {
+  EXPECT_EQ(directions_with(R"("from": "panel",)", R"("from": "pump",)"), "c2s c2s s2c");
+  EXPECT_EQ(directions_with(R"("dir": "out",)", R"("dir": "in",)"), "c2s c2s s2c");
+  EXPECT_EQ(directions_with(R"("dir": "in",)", R"("dir": "out",)"), "s2c s2c c2s");
+  EXPECT_EQ(directions_with(R"("dir": 0,)", R"("dir": 1,)"), "c2s c2s s2c");
+  EXPECT_EQ(directions_with(R"("type": "rx",)", R"("type": "tx",)"), "s2c s2c c2s");
+  EXPECT_EQ(directions_with(R"("kind": "request",)", R"("kind": "response",)"), "c2s c2s s2c");
+  EXPECT_EQ(directions_with("", R"("dir": "rx",)"), "c2s c2s s2c");
+}
+
+TEST(json_log, a_late_value_that_is_no_other_sender_changes_no_direction) {
+  EXPECT_EQ(directions_with(R"("type": "tx",)", R"("type": "retry",)"), "c2s c2s c2s");
+  EXPECT_EQ(directions_with(R"("dir": "out",)", R"("dir": "OUT",)"), "c2s c2s c2s");
+  EXPECT_EQ(directions_with(R"("role": "device",)", R"("role": "device",)"), "c2s c2s c2s");
+  EXPECT_EQ(directions_with(R"("room": "hall",)", R"("room": "attic",)"), "c2s c2s c2s");
+}
+
+TEST(json_log, json_that_is_too_deep_or_too_large_is_rejected_by_its_limit) {
+  const auto nested = [](std::size_t depth) {
+    return std::string(depth, '[') + std::string(depth, ']');
+  };
+  EXPECT_NE(must_reject(text(nested(201))).find("depth of more than 200"), std::string::npos);
+  EXPECT_EQ(must_reject(text(nested(200))).find("depth"), std::string::npos);
+  const std::string entry = "{\"data\": \"55aa01b2\"}\n";
+  const auto result =
+      must_read(text(concat({entry, entry, R"({"data": "55aa", "x": )", nested(200), "}\n"})));
+  EXPECT_NE(result.report.rejected.at(0).reason.find("depth of more than 200"), std::string::npos);
+  EXPECT_NE(must_reject(text(concat({R"({"data": ")", std::string(2 << 20, 'g'), "\"}"})))
+                .find("first 1 MiB"),
+            std::string::npos);
+}
+
+TEST(hex_lines, a_count_of_bits_before_a_code_is_no_byte) {
+  const auto result = must_read(text("32 a1c5e380\n32 a1c50f12\n28 a1c577b0\n32 a1c5d9e4\n"));
+  EXPECT_EQ(payload_of(*result.groups.at(0), 0), hex("a1c5e380"));
+  EXPECT_EQ(payload_of(*result.groups.at(0), 2), hex("a1c577b0"));
+  const auto spaced = must_read(text("32 a1 c5 e3 80\n32 a1 c5 0f 12\n32 a1 c5 77 b0\n"));
+  EXPECT_EQ(payload_of(*spaced.groups.at(0), 0), hex("32a1c5e380"))
+      << "it is written like the bytes";
+}
+
 TEST(packed_input, zstd_and_xz_end_at_the_limit_of_what_they_unpack_to) {
   std::string content;
   for (int i = 0; i < 1000; ++i) content += "55aa0102\n";

@@ -181,7 +181,7 @@ TEST(parser, ber_nested_beyond_the_limit_is_an_error) {
       parse(format_of({{ber_tree{.name = "pdu", .confidence = 0, .evidence = {}}}}), nested);
   ASSERT_TRUE(parsed.error);
   EXPECT_EQ(parsed.error->offset, 64U);
-  EXPECT_EQ(parsed.error->reason, "BER is nested too deep");
+  EXPECT_EQ(parsed.error->reason, "BER is nested too deep: the limit is 32 levels");
 }
 
 text_lines lines(text_lines::style first, text_lines::style other) {
