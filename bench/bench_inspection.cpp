@@ -25,11 +25,11 @@
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
+#include <functional>
 #include <future>
 #include <set>
 #include <stdexcept>
 #include <string>
-#include <thread>
 #include <vector>
 
 namespace {
@@ -194,11 +194,11 @@ duration open_views(const std::string& url) {
   return slowest;
 }
 
-template <class Probe, class Outcome>
-longest_step probe_until(const Probe& probe, const std::future<Outcome>& end, const char* title) {
+template <class Probe>
+longest_step probe_until(const Probe& probe, const std::function<bool()>& is_done,
+                         const char* title) {
   longest_step longest;
-  while (end.wait_for(0s) != std::future_status::ready)
-    longest = checked(probe.call(longest, 1min));
+  while (!is_done()) longest = checked(probe.call(longest, 1min));
   std::printf("%-14s %9llu %10.3f %10.3f %10.3f %10.3f\n", title,
               static_cast<unsigned long long>(longest.steps), milliseconds_of(longest.processor),
               milliseconds_of(longest.held), milliseconds_of(longest.stalled),
@@ -224,10 +224,12 @@ bool measure(const std::filesystem::path& token_file) {
   std::printf(
       "The longest step of a worker beside %d actors, in ms\n%-14s %9s %10s %10s %10s %10s\n",
       actor_count, "", "steps", "processor", "held", "stalled", "clock");
-  probe_until(probe, std::async(std::launch::async, [] { std::this_thread::sleep_for(5s); }),
-              "without views");
+  const duration end = read_clock(CLOCK_MONOTONIC) + 5s;
+  probe_until(
+      probe, [end] { return read_clock(CLOCK_MONOTONIC) >= end; }, "without views");
   std::future<duration> views = std::async(std::launch::async, open_views, url);
-  const longest_step longest = probe_until(probe, views, "with views");
+  const longest_step longest = probe_until(
+      probe, [&] { return views.wait_for(0s) == std::future_status::ready; }, "with views");
   std::printf("Each view was opened %d times. The slowest response took %.0f ms.\n", rounds,
               milliseconds_of(views.get()));
   return std::max(longest.processor, longest.held) <= max_hold;

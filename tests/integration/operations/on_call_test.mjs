@@ -225,6 +225,13 @@ def predict(name):
     assert.ok(!printed.includes('\x1b'));
   }
   assert.doesNotMatch(troupe('trace', 'export'), /secret/);
+
+  const ofZoe = (await predict('zoe')).headers.get('traceparent').split('-')[1];
+  const shown = () => [troupe('trace', 'show', ofZoe), troupe('log')];
+  for (const printed of shown()) assert.match(printed, /score for zoe/);
+  troupe('privacy', 'erase', 'zoe');
+  for (const printed of shown()) assert.doesNotMatch(printed, /zoe/);
+  assert.match(troupe('log'), exception, 'the lines of others stay');
 });
 
 test('the figures of members add up, whatever their clocks, and those that have ended count no longer', async () => {
