@@ -75,7 +75,7 @@ function serviceMap(links, causes) {
 function waterfall(spans) {
   const start = Math.min(...spans.map(span => span.start_ms));
   const length = Math.max(1e-6, ...spans.map(span => span.start_ms + span.duration_ms - start));
-  const bar = span => shape('svg', { class: 'span-bar', role: 'img', 'aria-label': `from ${took(span.start_ms - start)}` },
+  const bar = span => shape('svg', { class: 'waterfall-bar', role: 'img', 'aria-label': `from ${took(span.start_ms - start)}` },
     shape('rect', {
       x: `${Math.min(99.6, 100 * (span.start_ms - start) / length)}%`, width: `${Math.max(0.4, 100 * span.duration_ms / length)}%`,
       height: '100%', rx: 2, class: span.error ? 'failed' : span.critical_ms > 0 ? 'critical' : '' }));
