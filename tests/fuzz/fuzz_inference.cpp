@@ -5,7 +5,7 @@
 
 #include "actors/apps/discovery/pipeline/grammar/grammar.hpp"
 #include "actors/apps/discovery/pipeline/parser/format_check.hpp"
-#include "actors/apps/discovery/pipeline/questions/compare.hpp"
+#include "actors/apps/discovery/pipeline/questions/comparison.hpp"
 #include "actors/apps/discovery/pipeline/questions/hint_text.hpp"
 #include "actors/apps/discovery/pipeline/questions/locate.hpp"
 #include "actors/apps/discovery/pipeline/validator/validator.hpp"
@@ -14,7 +14,7 @@
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace troupe;
-  questions::joined_captures captures{.group = {}, .state_of = {}, .state_count = 2};
+  questions::joined_recordings captures;
   auto& group = captures.group;
   group.flows.resize(1);
   group.bytes.assign(data, data + size);
@@ -28,14 +28,16 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       group.hints = {*hint};
     } else {
       group.messages.push_back(next);
-      captures.state_of.push_back(std::size_t{2} * offset / size);
+      captures.recording_of.push_back(std::size_t{2} * offset / size);
     }
   }
   const auto inferred = grammar::infer_format(group, {}, {}, *test::shipped_grammar());
   fuzz::must(!parser::check_format(inferred));
   static_cast<void>(validator::validate(inferred, group, validation_level::enterprise, {}));
   const questions::parsed_traffic traffic(group, inferred);
-  static_cast<void>(questions::compare_states(captures, traffic));
+  questions::comparison compared({.state_of = {0, 1}, .state_count = 2}, {size, size});
+  compared.add(0, captures, traffic);
+  static_cast<void>(compared.ranking());
   if (size % 16 == 0)
     static_cast<void>(
         questions::locate(group, traffic, {"value", {0, 20, 50, 90}, {1, 2, 3, 5}}, 10));

@@ -22,3 +22,6 @@ set_tests_properties(inference.first_example_with_discovery_alone PROPERTIES LAB
 
 add_test(NAME inference.value_trees COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/value_trees.py $<TARGET_FILE:troupe>)
 set_tests_properties(inference.value_trees PROPERTIES LABELS integration TIMEOUT 120)
+
+add_test(NAME inference.experiments COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/experiments.py $<TARGET_FILE:troupe>)
+set_tests_properties(inference.experiments PROPERTIES LABELS integration TIMEOUT 120)

@@ -1,129 +1,267 @@
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/hex.hpp>
+#include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
 
 #include "actors/apps/discovery/pipeline/parser/export_text.hpp"
-#include "actors/apps/discovery/pipeline/questions/compare.hpp"
+#include "actors/apps/discovery/pipeline/questions/comparison.hpp"
 #include "runtime/apps/discovery/cli/commands.hpp"
 #include "runtime/apps/discovery/cli/question.hpp"
 #include "runtime/apps/discovery/cli/report/field_text.hpp"
 #include "runtime/apps/discovery/cli/report/formatting.hpp"
+#include "runtime/apps/discovery/cli/report/shell_word.hpp"
 #include "runtime/cli/output.hpp"
 #include "runtime/cli/table.hpp"
 
 namespace troupe::cli {
 namespace {
 
-struct named_states {
-  questions::joined_captures captures;
-  std::vector<std::string> names;
-  std::string first_path;
+using questions::difference;
+
+constexpr std::array change_names{"differs", "moves", "only in"};
+
+struct recorded_states {
+  questions::experiment recordings;
+  std::vector<std::string> names;           // by state
+  std::vector<std::string> paths;           // by recording
+  std::vector<std::size_t> message_counts;  // by recording
+  std::vector<questions::joined_recordings> groups;
 };
 
-result<named_states> read_states(question_request& request, console& io) {
-  named_states out;
-  auto group_name = request.call.value("--group");
+/// Returns what a group is called in every recording. That of a log begins with the name of its file.
+std::string shared_name(const traffic_group& group, const std::string& path) {
+  const std::string file = std::filesystem::path(path).filename().string();
+  const std::string stem = file.substr(0, file.find('.'));
+  const bool has_stem = group.l4 == transport::none && group.name.starts_with(stem);
+  return group.name.substr(has_stem ? stem.size() : 0);
+}
+
+/// Joins the groups of the same name. If the recordings share none, their first groups are the same device.
+void join_groups(const std::vector<std::vector<traffic_group_ptr>>& read, recorded_states& out) {
+  std::map<std::string, std::size_t> counts;
+  for (std::size_t recording = 0; recording < read.size(); ++recording)
+    for (const traffic_group_ptr& group : read[recording])
+      ++counts[shared_name(*group, out.paths[recording])];
+  const bool shares_none =
+      std::ranges::all_of(counts, [](const auto& entry) { return entry.second == 1; });
+  std::map<std::string, std::size_t> index_of;
+  for (std::size_t recording = 0; recording < read.size(); ++recording) {
+    out.message_counts.push_back(0);
+    for (const traffic_group_ptr& group : read[recording]) {
+      const bool is_same =
+          shares_none && group == read[recording][0] && group->l4 != transport::can;
+      const std::string name = is_same ? "" : shared_name(*group, out.paths[recording]);
+      const auto [entry, is_new] = index_of.try_emplace(name, out.groups.size());
+      if (is_new) out.groups.emplace_back();
+      out.groups[entry->second].add(*group, recording);
+      out.message_counts.back() += group->messages.size();
+    }
+  }
+}
+
+result<recorded_states> read_states(question_request& request, console& io) {
+  recorded_states out;
+  std::vector<std::vector<traffic_group_ptr>> read;
   for (const auto& argument : request.call.values("file")) {
     std::error_code missing;
     const auto equals =
         std::filesystem::exists(argument, missing) ? std::string::npos : argument.find('=');
-    const auto path = argument.substr(equals + 1);
+    const std::string& path = out.paths.emplace_back(argument.substr(equals + 1));
     auto name =
         clean_text(equals == std::string::npos ? stem_of(path) : argument.substr(0, equals));
     if (equals == std::string::npos && std::ranges::count(out.names, name) > 0)
       name = clean_text(path);
-    const auto group = read_group(path, group_name, request, io);
-    if (group->l4 != transport::none) group_name = group->name;
-    if (out.names.empty()) out.first_path = path;
+    read.push_back(read_all_groups(path, request.call.value("--group"), request, io));
     const auto state =
         static_cast<std::size_t>(std::ranges::find(out.names, name) - out.names.begin());
     if (state == out.names.size()) out.names.push_back(name);
-    out.captures.add(*group, state);
+    out.recordings.state_of.push_back(state);
   }
   if (out.names.size() < 2)
     return error{errc::bad_config, "give captures of at least two different states"};
+  out.recordings.state_count = out.names.size();
+  join_groups(read, out);
   return out;
 }
 
-/// Returns the types that some states lack, with the number of their messages in each state.
-std::map<std::string, std::vector<std::size_t>> uneven_types(
-    const questions::joined_captures& captures, const questions::parsed_traffic& traffic) {
-  std::map<std::string, std::vector<std::size_t>> uneven;
+/// Adds the types that some states lack, with the number of their messages in each state.
+void add_uneven_types(const recorded_states& states, std::size_t group,
+                      const questions::parsed_traffic& traffic, nlohmann::ordered_json& uneven) {
+  const questions::joined_recordings& captures = states.groups[group];
   for (const auto& type : traffic.types()) {
-    std::vector<std::size_t> counts(captures.state_count);
+    std::vector<std::size_t> counts(states.names.size());
     for (const auto& message : type.messages.occurrences)
-      ++counts[captures.state_of[message.message]];
-    if (std::ranges::min(counts) == 0) uneven[type.messages.field.type] = std::move(counts);
+      ++counts[states.recordings.state_of[captures.recording_of[message.message]]];
+    if (std::ranges::min(counts) > 0) continue;
+    uneven[(group == 0 ? "" : clean_text(captures.group.name) + " ") + type.messages.field.type] =
+        counts;
   }
-  return uneven;
 }
 
-std::string differences_text(std::span<const questions::state_difference> differences,
-                             const std::map<std::string, std::vector<std::size_t>>& uneven,
-                             const std::vector<std::string>& names, const style& style) {
-  constexpr std::size_t max_rows = 12;
-  if (differences.empty() && uneven.empty())
-    return "No bytes are steady within each state and different between them.\n";
+/// Returns the state with the fewest recordings, other than the last one.
+const std::string& next_state(const recorded_states& states) {
+  const std::vector<std::size_t>& order = states.recordings.state_of;
+  return states.names[std::ranges::min(order, {}, [&](std::size_t state) {
+    return std::pair(state == order.back(), std::ranges::count(order, state));
+  })];
+}
+
+std::string next_text(const recorded_states& states, std::span<const difference> ranked) {
+  std::string text =
+      concat({"Record `", next_state(states),
+              "` once more: what changed with time or by chance will not come back.\n"});
+  if (ranked.front().change.kind != questions::change_kind::differs)
+    text +=
+        "When you record the action, repeat it five times, and look for that number under "
+        "`change`.\n";
+  text += "  troupe compare";
+  for (std::size_t recording = 0; recording < states.paths.size(); ++recording)
+    text += " " + shell_word(states.names[states.recordings.state_of[recording]] + "=" +
+                             states.paths[recording]);
+  return concat({text, " ", shell_word(next_state(states) + "=NEW_FILE"), "\n"});
+}
+
+std::string location_text(const difference& found, const recorded_states& states) {
+  const std::string type = found.field.type.empty() ? "all" : found.field.type;
+  if (states.groups.size() == 1) return type;
+  const std::string group = clean_text(states.groups[found.group].group.name);
+  return type == "type" || type == "all" ? group : group + " " + type;
+}
+
+/// Returns the condition of a candidate, and a message that shows it above its nearest neighbour.
+std::string details_text(const difference& found, const recorded_states& states) {
+  constexpr std::size_t max_bytes = 24;
+  const std::size_t skipped = found.field.offset < max_bytes ? 0 : found.field.offset - 8;
+  const auto line = [&](std::span<const std::uint8_t> bytes, std::size_t state) {
+    if (bytes.size() <= skipped) return std::string();
+    return concat({"    ", skipped > 0 ? "... " : "", hex_bytes(bytes.subspan(skipped), max_bytes),
+                   "  ", states.names[state], "\n"});
+  };
+  return concat({"  ", location_text(found, states), " ", position_text(found.field, found.path),
+                 found.condition.empty() ? "" : ": only where ", found.condition,
+                 found.role.empty() ? "" : "; it looks like a ", found.role, "\n",
+                 line(found.example, found.change.state),
+                 line(found.neighbour, found.change.reference)});
+}
+
+std::string change_text(const questions::contrast& change) {
+  const std::string name = change_names.at(static_cast<std::size_t>(change.kind));
+  if (change.kind == questions::change_kind::differs) return name;
+  return concat({change.kind == questions::change_kind::moves ? name : "new", " ",
+                 std::to_string(change.episodes), "x"});
+}
+
+std::string ranking_text(std::span<const difference> ranked, const recorded_states& states,
+                         const style& style) {
+  constexpr std::size_t max_rows = 8;
   const bool has_paths =
-      std::ranges::any_of(differences, [](const auto& found) { return !found.path.text.empty(); });
+      std::ranges::any_of(ranked, [](const auto& found) { return !found.path.text.empty(); });
   std::vector<column> columns{
-      {"type", false, true}, {has_paths ? "path or bytes" : "bytes"}, {"bits"}, {"score", true}};
-  for (const auto& name : names) columns.push_back({name, false, true});
+      {"messages"}, {has_paths ? "path or bytes" : "bytes"}, {"bits"}, {"change"}, {"score", true}};
+  for (const auto& name : states.names) columns.push_back({name, false, true});
   table rows(columns);
-  for (const auto& found : differences.first(std::min(differences.size(), max_rows))) {
-    std::vector<cell> cells{{type_text(found.field, found.path)},
+  std::string details;
+  for (std::size_t row = 0; row < std::min(ranked.size(), max_rows); ++row) {
+    const difference& found = ranked[row];
+    std::vector<cell> cells{{location_text(found, states)},
                             {position_text(found.field, found.path), ink::strong},
-                            {found.mask != 0 ? "0x" + hex_number(found.mask, 2) : ""},
+                            {found.change.mask != 0 ? "0x" + hex_number(found.change.mask, 2) : ""},
+                            {change_text(found.change)},
                             {percent(found.score), score_ink(found.score)}};
     for (const auto& value : found.values) cells.push_back({value});
     rows.add(std::move(cells));
+    if (row < 3 && found.score * 20 > ranked.front().score) details += details_text(found, states);
   }
-  for (const auto& [type, counts] : uneven) {
-    std::vector<cell> cells{{type}, {"all"}, {""}, {""}};
-    for (const auto count : counts)
-      cells.push_back({count == 0 ? "never sent" : counted(count, "message")});
-    rows.add(std::move(cells));
-  }
-  auto text = rows.text(style, 2);
-  for (const auto& found : differences.first(std::min(differences.size(), max_rows)))
-    if (!found.condition.empty())
-      text += concat({"  ", found.field.type, " ", position_text(found.field), ": only where ",
-                      found.condition, "\n"});
-  if (differences.size() > max_rows)
-    text += "  and " + std::to_string(differences.size() - max_rows) +
-            " more (--format json has all)\n";
-  if (differences.size() > 1)
-    text +=
-        "A second capture of a state sorts out what only changed with time: on=a.pcap off=b.pcap "
-        "on=c.pcap\n";
-  return text;
+  std::string text = rows.text(style, 2);
+  if (ranked.size() > max_rows)
+    text += "  and " + std::to_string(ranked.size() - max_rows) + " more (--format json has all)\n";
+  return concat({text, "\n", details, "\n"});
+}
+
+nlohmann::ordered_json difference_json(const difference& found, const recorded_states& states) {
+  nlohmann::ordered_json entry = hint_json(found.field, found.path);
+  if (!found.can_be_hinted &&
+      (!found.path.text.empty() || found.change.kind == questions::change_kind::only_in))
+    entry["hint"] = "";
+  entry.update({{"mask", found.change.mask},
+                {"values", found.values},
+                {"score", found.score},
+                {"condition", found.condition},
+                {"group", clean_text(states.groups[found.group].group.name)},
+                {"change", change_names.at(static_cast<std::size_t>(found.change.kind))},
+                {"state", states.names[found.change.state]},
+                {"times", found.change.episodes},
+                {"evidence", found.change.bits},
+                {"role", found.role},
+                {"message", to_hex(found.example)},
+                {"neighbour", to_hex(found.neighbour)}});
+  return entry;
+}
+
+std::string searched_text(const recorded_states& states, std::span<const difference> set_aside) {
+  const std::string roles = join(set_aside, ", ", [&](const difference& found) {
+    return concat({location_text(found, states), " ", position_text(found.field, found.path), " (",
+                   found.role, ")"});
+  });
+  const auto count_text = [](std::size_t count) { return std::to_string(count); };
+  return concat({"Searched: ", join(states.message_counts, " and ", count_text), " messages in ",
+                 counted(states.groups.size(), "group"), "; their sizes, fields and first ",
+                 std::to_string(questions::max_searched_bytes), " bytes.\n",
+                 roles.empty() ? "" : "Set aside: " + truncated(roles, 200) + "\n"});
 }
 
 exit_code answer_compare(question_request& request, console& io) {
-  const named_states states = value_or_throw(read_states(request, io));
-  const format inferred = infer_for_question(states.captures.group, request, io);
-  const questions::parsed_traffic traffic(states.captures.group, inferred);
-  auto differences = questions::compare_states(states.captures, traffic);
-  const auto uneven = uneven_types(states.captures, traffic);
-  nlohmann::ordered_json json{{"states", states.names},
-                              {"differences", nlohmann::ordered_json::array()},
-                              {"uneven_types", uneven}};
-  for (auto& found : differences) {
+  const recorded_states states = value_or_throw(read_states(request, io));
+  const auto infer = inference_for(request, io);
+  questions::comparison comparison(states.recordings, states.message_counts);
+  auto uneven = nlohmann::ordered_json::object();
+  for (std::size_t index = 0; index < states.groups.size(); ++index) {
+    if (io.poll_signal()) return exit_code::too_late;
+    const traffic_group& group = states.groups[index].group;
+    const questions::parsed_traffic traffic(group, infer(group));
+    comparison.add(index, states.groups[index], traffic);
+    add_uneven_types(states, index, traffic, uneven);
+  }
+  std::vector<difference> ranked = comparison.ranking();
+  const bool is_sure = !ranked.empty() && ranked.front().score >= questions::comparison::sure_score;
+  nlohmann::ordered_json json{
+      {"states", states.names},
+      {"differences", nlohmann::ordered_json::array()},
+      {"uneven_types", uneven},
+      {"sure", is_sure},
+      {"record_next", is_sure ? "" : next_state(states)},
+      {"searched", {{"groups", states.groups.size()}, {"messages", states.message_counts}}},
+      {"set_aside", nlohmann::ordered_json::array()}};
+  for (difference& found : ranked) {
     found.field.name = parser::unique_names().take(request.call.value("--name"));
     for (auto& value : found.values) value = clean_text(value);
-    auto& entry = json["differences"].emplace_back(hint_json(found.field, found.path));
-    if (!found.path.text.empty() && !found.can_be_hinted) entry["hint"] = "";
-    entry.update({{"mask", found.mask},
-                  {"values", found.values},
-                  {"score", found.score},
-                  {"condition", found.condition}});
+    json["differences"].push_back(difference_json(found, states));
   }
-  io.out << (request.call.as_json()
-                 ? json.dump(2) + '\n'
-                 : differences_text(differences, uneven, states.names, style_for(io, "auto")));
-  if (differences.empty()) return uneven.empty() ? exit_code::not_found : exit_code::done;
-  offer_hints({&differences.front().field, differences.front().can_be_hinted ? 1U : 0U}, request,
-              states.first_path, states.captures.group, io);
+  for (difference found : comparison.set_aside()) {
+    found.field.name = found.role;
+    for (auto& value : found.values) value = clean_text(value);
+    json["set_aside"].push_back(difference_json(found, states));
+  }
+  if (request.call.as_json())
+    io.out << json.dump(2) << '\n';
+  else if (ranked.empty())
+    io.out << "Nothing found: no state has a value or a message of its own, beyond what changes by "
+              "itself.\n"
+           << searched_text(states, comparison.set_aside())
+           << "Record for longer, with the action repeated, and check that the device is in the "
+              "recording.\n";
+  else
+    io.out << (is_sure ? "Sure: the first row follows the state.\n"
+                       : "Not sure: these are candidates.\n")
+           << ranking_text(ranked, states, style_for(io, "auto"))
+           << searched_text(states, comparison.set_aside())
+           << (is_sure ? "" : next_text(states, ranked));
+  if (!is_sure && request.call.has("--save-hints"))
+    print_error(io, "no hint is saved, since the answer is not sure");
+  if (!is_sure) return exit_code::not_found;
+  const questions::joined_recordings& captures = states.groups[ranked.front().group];
+  offer_hints({&ranked.front().field, ranked.front().can_be_hinted ? 1U : 0U}, request,
+              states.paths[captures.recording_of.front()], captures.group, io);
   return exit_code::done;
 }
 
@@ -131,14 +269,16 @@ exit_code answer_compare(question_request& request, console& io) {
 
 void add_compare_command(command_table& program) {
   add_question(
-      program, "compare", "Find the bytes that tell the states of a device apart",
+      program, "compare", "Find the bytes or messages that follow a state or an action",
       "  troupe compare lamp_on.pcap lamp_off.pcap --name lamp\n"
-      "  troupe compare on=first.hex off=second.hex on=third.hex",
-      {argument("file", "[STATE=]FILE", "A capture of each state; several may have the same STATE")
+      "  troupe compare rest=first.log pedal=second.log rest=third.log",
+      {argument(
+           "file", "[STATE=]FILE",
+           "The recordings in their order; repeat a STATE if the answer is not sure (exit code 1)")
            .repeated(2, 32),
        option("--name", "NAME", "What the bytes are called in the hint").or_else("state"),
        save_hints_option()},
-      answer_compare);
+      answer_compare, "all groups");
 }
 
 }  // namespace troupe::cli

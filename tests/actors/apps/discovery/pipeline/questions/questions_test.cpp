@@ -5,7 +5,6 @@
 
 #include "actors/apps/discovery/pipeline/parser/numbers.hpp"
 #include "actors/apps/discovery/pipeline/questions/bus_locate.hpp"
-#include "actors/apps/discovery/pipeline/questions/compare.hpp"
 #include "actors/apps/discovery/pipeline/questions/hint_text.hpp"
 #include "actors/apps/discovery/pipeline/questions/locate.hpp"
 #include "actors/apps/discovery/pipeline/questions/unrelated_readings.hpp"
@@ -209,26 +208,6 @@ TEST(chance_meter, counts_the_same_trials_as_fitting_each_of_them_would) {
     }
     EXPECT_EQ(meter.matches(), std::vector{matched.size()});
   }
-}
-
-TEST(compare_states, a_steady_bit_beats_a_number_that_drifts_and_a_repeated_state_removes_that) {
-  joined_captures captures;
-  auto differences_after = [&, step = 0U](unsigned state) mutable {
-    std::vector<payload> messages;
-    for (int i = 0; i < 12; ++i, ++step)
-      messages.push_back(payload{0xa5, 1} + big(500 + 9 * step + step % 4, 2) + payload{0xff} +
-                         big(0x41 | state << 2U, 1));
-    captures.add(group_of(messages), state);
-    auto single_type = infer(group_of({{1}}));
-    single_type.types = {grammar::infer_single_type(captures.group, {}, *shipped_grammar())};
-    return compare_states(captures, parsed_traffic(captures.group, single_type));
-  };
-  EXPECT_TRUE(differences_after(0).empty());
-  const auto first = differences_after(1).at(0);
-  EXPECT_EQ(first.field.offset, 5U);
-  EXPECT_EQ(first.mask, 4);
-  EXPECT_EQ(first.values, (std::vector<std::string>{"0x41", "0x45"}));
-  EXPECT_EQ(differences_after(0).size(), 1U);
 }
 
 }  // namespace

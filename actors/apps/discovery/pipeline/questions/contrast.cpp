@@ -1,0 +1,211 @@
+#include "actors/apps/discovery/pipeline/questions/contrast.hpp"
+
+#include <algorithm>
+#include <bit>
+#include <cmath>
+#include <map>
+#include <set>
+#include <utility>
+
+namespace troupe::questions {
+
+namespace {
+
+using scale = value_trace::scale;
+
+/// A trace within one state. With a mask, it has only those bits of a byte.
+struct state_values {
+  std::vector<value_trace::sample> samples;
+  std::map<double, std::size_t> visits;                     // by value, how often it is entered
+  std::map<std::size_t, std::pair<double, double>> ranges;  // by recording
+  unsigned moving_bits = 0;
+  double changes = 0;
+
+  void add(const value_trace::sample& next, scale kind) {
+    if (samples.empty() || samples.back().value != next.value) {
+      ++visits[next.value];
+      ++changes;
+    }
+    samples.push_back(next);
+    auto& [low, high] = ranges.try_emplace(next.recording, next.value, next.value).first->second;
+    low = std::min(low, next.value);
+    high = std::max(high, next.value);
+    if (kind == scale::byte)
+      moving_bits |= static_cast<unsigned>(next.value) ^ static_cast<unsigned>(samples[0].value);
+  }
+
+  [[nodiscard]] state_values masked(unsigned mask) const {
+    state_values out;
+    for (value_trace::sample next : samples) {
+      next.value = static_cast<unsigned>(next.value) & mask;
+      out.add(next, scale::byte);
+    }
+    return out;
+  }
+
+  [[nodiscard]] double low() const { return visits.begin()->first; }
+  [[nodiscard]] double high() const { return visits.rbegin()->first; }
+  [[nodiscard]] double width() const { return high() - low(); }
+  [[nodiscard]] double size() const { return static_cast<double>(samples.size()); }
+
+  /// Returns the widest gap between the ranges of two recordings.
+  [[nodiscard]] double disagreement() const {
+    double gap = 0;
+    for (const auto& [recording, range] : ranges)
+      for (const auto& other : ranges) gap = std::max(gap, range.first - other.second.second);
+    return gap;
+  }
+};
+
+/// Returns how far the values of a state reach beyond those of the reference.
+double reach_of(const state_values& state, const state_values& reference) {
+  return std::max({0.0, state.high() - reference.high(), reference.low() - state.low()});
+}
+
+/// It is negative if the ranges overlap.
+double gap_between(const state_values& left, const state_values& right) {
+  return std::max(left.low() - right.high(), right.low() - left.high());
+}
+
+/// Counts the values that the reference has once and leaves for good, as noise, drift and counters do.
+double passing_values(const state_values& reference, const state_values& state) {
+  const auto count = std::ranges::count_if(reference.visits, [&](const auto& entry) {
+    return entry.second == 1 && !state.visits.contains(entry.first);
+  });
+  return std::max(0.0, static_cast<double>(count) - 1);
+}
+
+/// Returns the values of a state that the reference lacks, if all recordings of the two agree on that.
+/// `rate` is how many new values the reference is taken to produce by itself, per message.
+std::optional<contrast> weigh(const value_trace& trace, const state_values& reference,
+                              const state_values& state, double rate) {
+  contrast out;
+  std::set<std::size_t> showing;
+  std::set<double> new_values;
+  bool was_new = false;
+  bool returns = false;
+  for (const value_trace::sample& next : state.samples) {
+    const bool is_new = !reference.visits.contains(next.value);
+    const bool begins = !std::exchange(was_new, is_new);
+    returns |= !begins && !is_new;
+    if (!is_new) continue;
+    if (showing.insert(next.recording).second || begins) ++out.episodes;
+    out.news.push_back(next.bytes);
+    new_values.insert(next.value);
+  }
+  const double tolerance = trace.kind == scale::name ? 0 : reach_of(state, reference) / 2;
+  if (showing.size() < state.ranges.size() ||
+      std::max(state.disagreement(), reference.disagreement()) > tolerance)
+    return std::nullopt;
+  const double chance = std::max(rate, trace.min_rate);
+  const bool rests = reference.visits.size() == 1;
+  if (out.news.size() == state.samples.size()) {
+    // However many messages agree, the value may have changed in the pause between the recordings.
+    out.bits = -std::log2(std::max(chance, 1.0 / 128)) + (new_values.size() == 1 ? 1 : 0);
+  } else {
+    out.kind = rests && out.news.size() > out.episodes ? change_kind::moves : change_kind::only_in;
+    // Drift does not come back, and more than eight episodes are rather noise than a person.
+    const double wait = state.size() / std::min(static_cast<double>(out.episodes), 8.0);
+    const double variety = std::log2(std::min(8.0, static_cast<double>(new_values.size())));
+    out.bits = -std::log2(chance * wait) + (returns ? 2 : 0) + (rests ? variety / 2 : 0);
+  }
+  if (rate > 0.5) out.bits = std::min(out.bits, 0.0) - 2;
+  return out;
+}
+
+/// Returns what a small step costs. It is what drift and the carry of a counter look like.
+double step_cost(const value_trace& trace, const state_values& reference,
+                 const state_values& state) {
+  if (trace.kind == scale::name) return 0;
+  const double reach = reach_of(state, reference);
+  if (reference.width() > 0)
+    return reach > 0 && reach <= std::max(1.0, reference.width() / 2) ? 2 : 0;
+  if (const double gap = gap_between(state, reference); gap > 0 && gap <= state.width()) return 2;
+  if (reach > 3) return 0;
+  // Flags and codes have few bits set.
+  const auto rest = static_cast<std::uint16_t>(std::min(std::abs(reference.low()), 65535.0));
+  return (trace.may_carry ? 1.5 : 0) + (std::popcount(rest) <= 2 ? 0.5 : 2);
+}
+
+std::optional<contrast> weigh_values(const value_trace& trace, const state_values& reference,
+                                     const state_values& state) {
+  const double own =
+      passing_values(reference, state) + std::log2(static_cast<double>(reference.visits.size()));
+  auto found = weigh(trace, reference, state, (own + trace.rate_elsewhere) / reference.size());
+  if (!found) return found;
+  found->bits -= step_cost(trace, reference, state);
+  // Noise that lies far from other noise is no chance, unless it only rises, as a clock does.
+  const double gap = gap_between(state, reference);
+  const double widths = reference.width() + state.width();
+  if (trace.kind != scale::name && gap > widths / 2 &&
+      !std::ranges::is_sorted(reference.samples, {}, &value_trace::sample::value))
+    found->bits +=
+        std::min({2 * std::log2(1 + gap / widths), reference.changes - 2, state.size() - 1, 6.0});
+  return found;
+}
+
+/// Weighs a byte as a whole, and by the bits that stand still in the reference. The better reading counts.
+std::optional<contrast> weigh_byte(const value_trace& trace, const state_values& reference,
+                                   const state_values& state) {
+  auto whole = weigh_values(trace, reference, state);
+  const state_values rest = reference.masked(~reference.moving_bits);
+  const state_values action = state.masked(~reference.moving_bits);
+  const auto changed =
+      static_cast<std::uint8_t>(action.moving_bits | (static_cast<unsigned>(action.low()) ^
+                                                      static_cast<unsigned>(rest.low())));
+  if (whole && reference.moving_bits == 0) whole->mask = changed;
+  if (reference.moving_bits == 0 || reference.disagreement() > 0) return whole;
+  // The upper bits of a number that drifts are steady too, but never those below a bit that moves.
+  const bool is_above = changed > reference.moving_bits;
+  const double passing = passing_values(reference, state);
+  auto bits =
+      weigh(trace, rest, action,
+            ((is_above ? passing + 0.5 : passing / 4) + trace.rate_elsewhere) / reference.size());
+  if (!bits) return whole;
+  bits->mask = changed;
+  if (is_above) bits->bits -= step_cost(trace, reference, state);
+  // During a few changes, some bit of noise stands still by chance.
+  const double changes =
+      reference.changes + (bits->kind == change_kind::differs ? state.changes : 0);
+  bits->bits = std::min(bits->bits, changes - 10);
+  return whole && whole->bits > bits->bits ? whole : bits;
+}
+
+std::optional<contrast> weigh_pair(const value_trace& trace, const state_values& reference,
+                                   const state_values& state) {
+  if (&reference == &state || reference.samples.empty() || state.samples.empty())
+    return std::nullopt;
+  auto found = trace.kind == scale::byte ? weigh_byte(trace, reference, state)
+                                         : weigh_values(trace, reference, state);
+  if (!found || found->bits < -0.5) return std::nullopt;
+  found->bits += 2 * static_cast<double>(state.ranges.size() + reference.ranges.size() - 2);
+  return found;
+}
+
+}  // namespace
+
+std::optional<contrast> find_contrast(const value_trace& trace, const experiment& recordings) {
+  std::vector<state_values> states(recordings.state_count);
+  for (const value_trace::sample& next : trace.samples)
+    states[recordings.state_of[next.recording]].add(next, trace.kind);
+  std::optional<contrast> best;
+  std::map<std::pair<std::size_t, std::size_t>, double> odds;  // by pair of states
+  for (std::size_t index = 0; index < states.size() * states.size(); ++index) {
+    const std::size_t reference = index / states.size();
+    const std::size_t state = index % states.size();
+    auto found = weigh_pair(trace, states[reference], states[state]);
+    if (!found) continue;
+    found->reference = reference;
+    found->state = state;
+    double& bits = odds.try_emplace(std::minmax(reference, state), found->bits).first->second;
+    bits = std::max(bits, found->bits);
+    if (!best || found->bits > best->bits) best = std::move(found);
+  }
+  if (!best) return best;
+  best->bits = 0;
+  for (const auto& [pair, bits] : odds)
+    best->bits += 2 * bits / static_cast<double>(states.size() * (states.size() - 1));
+  return best;
+}
+
+}  // namespace troupe::questions
