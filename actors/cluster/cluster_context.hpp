@@ -61,7 +61,7 @@ class batch_ledger;
 class call_slots;
 
 /// Gets the chunks of a streamed response in their order, and calls `taken` once for each.
-using chunk_callback = std::function<void(std::string payload, std::function<void()> taken)>;
+using chunk_callback = std::function<void(wire::Chunk chunk, std::function<void()> taken)>;
 
 struct call_control {
   std::stop_token cancel = {};

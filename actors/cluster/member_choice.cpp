@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "actors/cluster/call_sequences.hpp"
+#include "actors/cluster/version_contents.hpp"
 
 namespace troupe::cluster {
 namespace {
@@ -61,6 +62,10 @@ result<std::vector<provider>> member_choice::candidates_for(const open_call& ope
       return no_route(open, errc::unavailable,
                       "has moved the key to a member that cannot recognize a retry");
     candidates = {*owner};
+  } else if (const wire::Offer* own = directory_.own_offer(call.service())) {
+    std::erase_if(candidates, [&](const provider& candidate) {
+      return has_other_content(*own, *candidate.offer, call.version());
+    });
   }
   return candidates;
 }
@@ -180,6 +185,7 @@ double member_choice::spill_threshold(const provider& candidate, const wire::Off
   const member& node = *candidate.node;
   const bool takes_calls = !node.is_self && node.is_reachable() && !node.record.draining() &&
                            candidate.offer->signature() == own.signature() &&
+                           !has_other_content(own, *candidate.offer, {}) &&
                            !ranking_.is_ejected(candidate);
   if (!takes_calls) return no_room;
   const service_loads::estimate load = loads_.of(candidate);

@@ -14,6 +14,7 @@ namespace troupe::cluster {
 /// - Other calls with a key go to the same member, unless that has 25 % more than its part of the load
 ///   (Mirrokni, Thorup, Zadimoghaddam, "Consistent Hashing with Bounded Loads", 2018).
 /// - Calls without one go to the less loaded of two members (Mitzenmacher, 2001).
+/// - No call goes to a member that has another content than this node under the name of its version.
 ///
 /// If only others hear the chosen member, one of them relays the call.
 class member_choice {

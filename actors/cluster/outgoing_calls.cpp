@@ -295,7 +295,7 @@ void outgoing_calls::receive(const std::string& name, wire::Chunk&& chunk) {
     send_cancel(open, other);
     end_attempt(open, other);
   }
-  open.request.on_chunk(std::move(*chunk.mutable_payload()), [this, name, id = chunk.id()] {
+  open.request.on_chunk(std::move(chunk), [this, name, id = found->first] {
     const auto read = calls_.find(id);
     if (read == calls_.end() || read->second.untaken_chunks == 0) return;
     --read->second.untaken_chunks;

@@ -5,9 +5,9 @@
 
 namespace troupe::cluster {
 
-void chunk_window::write(std::string payload, std::function<void()> taken) {
+void chunk_window::write(wire::Chunk chunk, std::function<void()> taken) {
   if (cancel_.stop_requested()) return;
-  waiting_.push_back({std::move(payload), std::move(taken)});
+  waiting_.push_back({std::move(chunk), std::move(taken)});
   send_waiting();
 }
 
@@ -37,8 +37,8 @@ void chunk_window::send_waiting() {
   while (!waiting_.empty() && has_room()) {
     waiting_chunk next = std::move(waiting_.front());
     waiting_.pop_front();
-    untaken_sizes_.push_back(next.payload.size());
-    if (const error problem = deps_.send(std::move(next.payload))) {
+    untaken_sizes_.push_back(next.chunk.payload().size());
+    if (const error problem = deps_.send(std::move(next.chunk))) {
       abandon();
       return send_reply(failure(problem));
     }

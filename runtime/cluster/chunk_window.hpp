@@ -17,14 +17,14 @@ class chunk_window {
   static constexpr std::size_t max_untaken_bytes = 256U << 10U;
 
   struct dependencies {
-    std::function<error(std::string payload)> send;
+    std::function<error(wire::Chunk chunk)> send;
     reply_callback respond;
     time_point deadline;
   };
 
   explicit chunk_window(dependencies deps) : deps_(std::move(deps)) {}
 
-  void write(std::string payload, std::function<void()> taken);
+  void write(wire::Chunk chunk, std::function<void()> taken);
   /// The reader has taken a chunk.
   void confirm();
   /// To be called once, with the reply of the service.
@@ -40,7 +40,7 @@ class chunk_window {
 
  private:
   struct waiting_chunk {
-    std::string payload;
+    wire::Chunk chunk;
     std::function<void()> taken;
   };
 

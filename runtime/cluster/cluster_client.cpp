@@ -114,11 +114,15 @@ chunk_callback decoding_writer(const std::shared_ptr<const cluster_client::targe
   const std::type_info* const type = target->codecs.response.type;
   const std::uint32_t attempt = sink->attempt();
   if (attempt == 0 || type == nullptr || *type != sink->type()) return {};
-  return [target, sink, attempt](const std::string& payload, const chunk_taken& taken) {
-    const detail::any_result chunk = decode(target->codecs.response, payload);
-    if (!chunk) return sink->abort(chunk.error());
+  return [target, sink, attempt, receipt = request.attributes->receipt, id = request.id](
+             const wire::Chunk& chunk, const chunk_taken& taken) {
+    const detail::any_result value = decode(target->codecs.response, chunk.payload());
+    if (!value) return sink->abort(value.error());
+    const auto name_version = [&] {
+      if (receipt) *receipt = {chunk.version(), id};
+    };
     // After an error the call is cancelled, or belongs to another attempt.
-    static_cast<void>(sink->write(attempt, *chunk, taken, target->hub->log));
+    static_cast<void>(sink->write(attempt, *value, taken, target->hub->log, name_version));
   };
 }
 

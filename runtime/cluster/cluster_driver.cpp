@@ -5,6 +5,7 @@
 
 #include <utility>
 
+#include "actors/cluster/version_contents.hpp"
 #include "runtime/cluster/hop_spans.hpp"
 #include "runtime/cluster/keys/clustered_keys.hpp"
 #include "runtime/cluster/keys/node_memory.hpp"
@@ -26,6 +27,22 @@ std::set<std::string> lone_services_in(const cluster_view& view) {
     if (count == 1) lone.emplace(service);
   }
   return lone;
+}
+
+wire::Offer with_contents(wire::Offer offer, const desired_state& desired) {
+  if (const auto own = desired.contents.find(offer.service()); own != desired.contents.end())
+    offer.mutable_contents()->Assign(own->second.begin(), own->second.end());
+  return offer;
+}
+
+void renew_contents(const desired_state& desired, service_directory& directory) {
+  for (const auto& [service, contents] : desired.contents) {
+    const wire::Offer* own = directory.own_offer(service);
+    if (own == nullptr) continue;
+    const wire::Offer next = with_contents(*own, desired);
+    if (next.SerializeAsString() != own->SerializeAsString())
+      directory.update_own_offer(service, [&](wire::Offer& offer) { offer = next; });
+  }
 }
 
 }  // namespace
@@ -96,11 +113,12 @@ void cluster_driver::apply_desired_state() {
   desired_ = wanted;
   for (const auto& [name, service] : desired_->services) {
     if (service->offer.signature().empty() || self_ejections_.contains(name)) continue;
-    state_.incoming().offer(service->offer, service->limits);
+    state_.incoming().offer(with_contents(service->offer, *desired_), service->limits);
     if (needs_shared_store(service->offer) || is_keyed(service->offer))
       self_ejections_[name] =
           std::make_shared<self_ejection>(service->offer, state_.context(), state_.members());
   }
+  renew_contents(*desired_, state_.directory());
   state_.links().schedule().set_seeds(desired_->seeds);
   state_.links().connect();
   if (desired_->uses_store) state_.incoming().announce_store();
@@ -160,6 +178,7 @@ void cluster_driver::publish(time_point time) {
   hub_->clock->set(state_.context().clock);
   hub_->clock_problem.set(state_.clock_problem());
   hub_->ejections.set(ejections(time));
+  hub_->differences.set(content_differences(state_.directory()));
   hub_->lone_services.set(lone_services_in(view));
   hub_->view->set(std::move(view));
 }
@@ -194,10 +213,10 @@ void cluster_driver::execute(wire::Call&& call, time_point deadline, call_contro
                              local_services::callback done) {
   if (control.on_chunk) {
     // What `on_actor` returns is for one call, so each chunk gets a copy.
-    control.on_chunk = [post = on_actor(std::move(control.on_chunk))](std::string payload,
+    control.on_chunk = [post = on_actor(std::move(control.on_chunk))](wire::Chunk chunk,
                                                                       std::function<void()> taken) {
       auto once = post;
-      once(std::move(payload), std::move(taken));
+      once(std::move(chunk), std::move(taken));
     };
   }
   auto service = desired_->services.at(call.service());

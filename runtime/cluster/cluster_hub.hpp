@@ -37,6 +37,8 @@ struct service_workers {
 /// What the node wants of the cluster's actor. An actor that is restarted finds it all again.
 struct desired_state {
   std::map<std::string, std::shared_ptr<const local_service>> services;
+  // By service. They may precede it, so that no member takes it for equal in the meantime.
+  std::map<std::string, std::vector<wire::Offer::Content>> contents;
   std::vector<std::string> seeds;
   tls_credentials credentials;
   bool uses_store = false;  // The program does, besides its services.
@@ -109,6 +111,7 @@ struct cluster_hub : std::enable_shared_from_this<cluster_hub> {
   std::atomic<bool> has_cleared_losses = false;   // the same
   published<std::string> clock_problem;           // see `clock_vote::problem`
   published<std::vector<std::string>> ejections;  // see `member_outliers::ejections`
+  published<std::vector<std::string>> differences;  // see `content_differences`
   const std::shared_ptr<published<cluster_view>> view = std::make_shared<published<cluster_view>>();
   // Modules save their state after the node has left, so it may then still write.
   const std::shared_ptr<std::atomic<bool>> is_stopping = std::make_shared<std::atomic<bool>>(false);

@@ -245,6 +245,20 @@ group& cluster_module::services() const {
   return *services_;
 }
 
+detail::content_watcher cluster_module::publisher_for(const std::string& service) const {
+  return [weak = std::weak_ptr(hub_), service](const std::vector<detail::loaded_content>& loaded) {
+    std::vector<wire::Offer::Content> contents;
+    for (const auto& [version, id, takes_calls] : loaded) {
+      wire::Offer::Content& content = contents.emplace_back();
+      content.set_version(version);
+      content.set_id(id);
+      content.set_takes_calls(takes_calls);
+    }
+    if (const std::shared_ptr<cluster_hub> hub = weak.lock())
+      hub->change_desired([&](desired_state& desired) { desired.contents[service] = contents; });
+  };
+}
+
 void cluster_module::add_services(group& root) {
   // What the program adds through the cluster is its own, and does not yield.
   services_ = std::make_unique<group>(root.implementation());
@@ -350,6 +364,7 @@ std::vector<component_health> cluster_module::health_report() const {
   if (problem.empty()) problem = join(*hub_->ejections.get(), "; ");
   auto [problems, pending_work] = monitor_->latest();
   problems.insert(problems.end(), {*hub_->clock_problem.get(), problem});
+  problems.push_back(join(*hub_->differences.get(), "; "));
   std::erase(problems, "");
   std::vector<component_health> parts{
       {"cluster", problems.empty() ? health::healthy : health::degraded, join(problems, "; ")}};

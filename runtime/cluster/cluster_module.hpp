@@ -5,6 +5,7 @@
 #include "runtime/cluster/cluster_hub.hpp"
 #include "runtime/cluster/keys/key_inspection.hpp"
 #include "runtime/node/node_context.hpp"
+#include "runtime/shared/loaded_contents.hpp"
 
 namespace troupe::cluster {
 
@@ -15,6 +16,7 @@ class store_monitor;
 /// In a node that is `alone` it starts nothing, and only reports that.
 class cluster_module final : public node_module,
                              public cluster_handle,
+                             public detail::content_publisher,
                              public detail::background_worker {
  public:
   /// Binds the port and reads the certificate. Throws std::runtime_error if that fails.
@@ -38,6 +40,8 @@ class cluster_module final : public node_module,
       all[name] = client;
     });
   }
+
+  [[nodiscard]] detail::content_watcher publisher_for(const std::string& service) const override;
 
   void add_services(group& root) override;
   [[nodiscard]] std::vector<http_route> routes() override;

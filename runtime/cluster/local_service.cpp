@@ -26,12 +26,16 @@ wire::Reply invalidate(const local_service& service, const wire::Call& call) {
   return problem && problem.code != errc::bad_input ? failure(problem) : wire::Reply();
 }
 
-detail::chunk_reader encoding_reader(const detail::codec& type, chunk_callback on_chunk) {
-  return [type, on_chunk = std::move(on_chunk)](const any_value& chunk,
-                                                const chunk_taken& taken) -> error {
-    result<std::string> payload = encode(type, chunk);
+detail::chunk_reader encoding_reader(const detail::codec& type, chunk_callback on_chunk,
+                                     std::shared_ptr<const call_receipt> receipt) {
+  return [type, on_chunk = std::move(on_chunk), receipt = std::move(receipt)](
+             const any_value& value, const chunk_taken& taken) -> error {
+    result<std::string> payload = encode(type, value);
     if (!payload) return payload.error();
-    on_chunk(*std::move(payload), taken);
+    wire::Chunk chunk;
+    chunk.set_payload(*std::move(payload));
+    if (receipt) chunk.set_version(receipt->version);
+    on_chunk(std::move(chunk), taken);
     return {};
   };
 }
@@ -192,7 +196,9 @@ void local_service::execute(wire::Call&& call, time_point deadline, call_control
   if (!control.on_chunk || !offer.streams() || codecs.response.type == nullptr)
     return client->send(std::move(request), std::move(respond));
   const auto sink = std::make_shared<detail::chunk_sink>(
-      *codecs.response.type, encoding_reader(codecs.response, std::move(control.on_chunk)),
+      *codecs.response.type,
+      encoding_reader(codecs.response, std::move(control.on_chunk),
+                      detail::or_defaults(request.attributes).receipt),
       std::move(respond), detail::chunk_sink::reader_node::other);
   detail::send_with_sink(*client, std::move(request), sink);
 }

@@ -76,10 +76,10 @@ void pending_call::forward_cancellation(const caf::actor_addr& actor) {
 void pending_call::forward_chunks(const caf::actor_addr& actor) {
   chunks_ = std::make_shared<ordered_jobs>();
   request.on_chunk = [actor, jobs = chunks_, read = std::move(request.on_chunk)](
-                         std::string payload, std::function<void()> taken) {
+                         wire::Chunk chunk, std::function<void()> taken) {
     const cluster_task confirm{[taken = std::move(taken)](cluster_state&) { taken(); }};
-    jobs->run([actor, read, confirm, payload = std::move(payload)]() mutable {
-      read(std::move(payload), [actor, confirm] { post_to(actor, confirm); });
+    jobs->run([actor, read, confirm, chunk = std::move(chunk)]() mutable {
+      read(std::move(chunk), [actor, confirm] { post_to(actor, confirm); });
     });
   };
 }

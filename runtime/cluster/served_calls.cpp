@@ -39,10 +39,9 @@ void served_calls::serve(const std::string& caller, wire::Call&& call) {
 void served_calls::serve_stream(const call_key& key, time_point deadline, wire::Call&& call) {
   if (streams_.contains(key))
     return send_reply(key, deadline, rejected({errc::bad_input, "a stream with this id is open"}));
-  const auto send_chunk = [this, key](std::string payload) {
+  const auto send_chunk = [this, key](wire::Chunk chunk) {
     wire::Frame frame;
-    frame.mutable_chunk()->set_id(key.second);
-    frame.mutable_chunk()->set_payload(std::move(payload));
+    (*frame.mutable_chunk() = std::move(chunk)).set_id(key.second);
     const error problem = send_(key.first, frame);
     return problem ? unsent_after_execution(problem) : error{};
   };

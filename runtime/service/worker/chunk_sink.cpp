@@ -59,17 +59,19 @@ kept_chunks chunk_sink::sample() const {
 }
 
 error chunk_sink::write(std::uint32_t writer, const any_value& chunk, const chunk_taken& taken,
-                        const logger& log) {
+                        const logger& log, const std::function<void()>& before_first) {
   std::unique_lock hold(lock_);
   if (failure_) return failure_;
   if (!reader_ || writer != attempt_) return {errc::cancelled, "the stream has ended"};
   if (is_reading_) return {errc::bad_input, "two threads write to one stream at the same time"};
-  has_begun_ = is_reading_ = true;
+  const bool is_first = !std::exchange(has_begun_, true);
+  is_reading_ = true;
   ++sample_.count;
   if (sample_seed_) keep_for_sample(chunk, *sample_seed_);
   hold.unlock();
   error problem;
   try {
+    if (is_first && before_first) before_first();
     problem = reader_(chunk, taken);
   } catch (...) {
     problem = {errc::crashed,

@@ -44,9 +44,10 @@ class chunk_sink {
   void start_sampling(std::uint64_t seed, chunk_budget budget);
   [[nodiscard]] kept_chunks sample() const;
 
-  /// Calls the reader. `log` gets the exception of a response that has waited for that.
+  /// Calls the reader. `log` gets the exception of a response that has waited for that. `before_first` runs
+  /// just before the reader gets its first chunk, and so never after the response.
   [[nodiscard]] error write(std::uint32_t writer, const any_value& chunk, const chunk_taken& taken,
-                            const logger& log);
+                            const logger& log, const std::function<void()>& before_first = {});
   /// Cancels the call. The first reason replaces its response.
   void abort(const error& reason);
   /// To be called once.

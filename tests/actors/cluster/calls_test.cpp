@@ -1,4 +1,5 @@
 #include "actors/cluster/outgoing_calls.hpp"
+#include "actors/cluster/version_contents.hpp"
 #include "tests/actors/cluster/cluster_fixture.hpp"
 
 namespace troupe::cluster {
@@ -155,6 +156,60 @@ TEST_F(calls, the_busiest_member_and_one_that_drains_get_none) {
   on(2, [](cluster_state& state) { state.set_draining(true); });
   wait(1s);
   EXPECT_FALSE(spread(60).contains("node-2"));
+}
+
+/// Each member reports the contents of the versions 1.0 and 2.0 of "echo".
+class contents : public calls {
+ protected:
+  void load(std::size_t host, const std::string& first_id, const std::string& active) {
+    on(host, [&](cluster_state& state) {
+      state.directory().update_own_offer("echo", [&](wire::Offer& offer) {
+        offer.clear_contents();
+        for (const std::string version : {"1.0", "2.0"}) {
+          wire::Offer::Content& content = *offer.add_contents();
+          content.set_version(version);
+          content.set_id(version == "1.0" ? first_id : "same");
+          content.set_takes_calls(version == active);
+        }
+      });
+    });
+    wait(1s);
+  }
+  std::set<std::string> members_for(const std::string& version) {
+    std::set<std::string> served;
+    auto request = request_for("echo");
+    request.call.set_version(version);
+    for (int index = 0; index < 60; ++index) served.insert(call(0, request));
+    return served;
+  }
+  std::vector<std::string> differences() {
+    return content_differences(nodes[2].state().directory());
+  }
+
+  const std::set<std::string> all{"node-0", "node-1", "node-2"};
+  const std::set<std::string> equal{"node-0", "node-2"};
+};
+
+TEST_F(contents, no_call_goes_to_another_content_and_a_member_without_one_counts_as_equal) {
+  load(0, "old", "1.0");
+  load(1, "new", "1.0");
+  EXPECT_EQ(members_for(""), equal);
+  EXPECT_NE(call(0, "echo", key), "node-1");
+  ASSERT_EQ(differences().size(), 1U);
+  EXPECT_TRUE(contains(differences().front(), "echo 1.0 (new on node-1 and old on node-0)"));
+  load(1, "old", "1.0");
+  EXPECT_EQ(members_for(""), all);
+  EXPECT_TRUE(differences().empty());
+}
+
+TEST_F(contents, a_stale_copy_that_takes_no_calls_keeps_away_only_those_that_may_pin_it) {
+  load(0, "old", "2.0");
+  load(1, "new", "2.0");
+  EXPECT_EQ(members_for(""), all);
+  EXPECT_EQ(members_for("2.0"), all);
+  EXPECT_EQ(members_for("1.0"), equal);
+  EXPECT_EQ(members_for("best"), equal);
+  EXPECT_TRUE(differences().empty());
 }
 
 TEST_F(calls, a_key_leaves_its_member_only_beyond_a_quarter_more_than_the_mean_load) {
