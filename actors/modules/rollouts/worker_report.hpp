@@ -19,6 +19,7 @@ struct arm_workers {
   std::uint64_t resident_bytes = 0;  // at present
   // The most that one process has gained since it was ready, which may have been before the rollout.
   std::uint64_t max_growth_bytes = 0;
+  bool is_elsewhere = false;  // Only other nodes run the version.
 
   friend bool operator==(const arm_workers&, const arm_workers&) = default;
 };

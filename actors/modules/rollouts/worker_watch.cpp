@@ -65,6 +65,7 @@ void worker_watch::count(arm_workers& arm, counters& earlier, const sample& curr
                          store_time now) const {
   arm.calls += increase_to(current.calls, earlier.calls);
   arm.resident_bytes = 0;
+  arm.is_elsewhere = current.is_elsewhere;
   if (!current.usage) return;
   const double seconds = earlier.crashes ? seconds_in(now - report_.seen) : 0;
   const std::uint64_t crashes = increase_to(current.usage->independent_crashes, earlier.crashes);

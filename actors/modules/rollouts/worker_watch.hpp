@@ -42,6 +42,7 @@ class worker_watch {
   struct sample {
     std::uint64_t calls = 0;                 // since any fixed time
     std::optional<worker_usage> usage = {};  // empty if the version has no processes on this node
+    bool is_elsewhere = false;               // Only other nodes run it.
   };
 
   /// True once in each second of the clock.

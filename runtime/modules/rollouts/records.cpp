@@ -75,7 +75,7 @@ void members(is<field_counts> auto& r, auto visit) {
 void members(is<answer_tally> auto& r, auto visit) { visit("fields", r.fields, "has_more_fields", r.has_more_fields); }
 void members(is<arm_workers> auto& r, auto visit) {
   visit("calls", r.calls, "process_seconds", r.process_seconds, "crashes", r.crashes, "last_crash_ms", r.last_crash,
-        "resident_bytes", r.resident_bytes, "max_growth_bytes", r.max_growth_bytes);
+        "resident_bytes", r.resident_bytes, "max_growth_bytes", r.max_growth_bytes, "is_elsewhere", r.is_elsewhere);
 }
 void members(is<memory_growth> auto& r, auto visit) {
   visit("bytes", r.bytes, "bytes_per_second", r.bytes_per_second, "seconds_left", r.seconds_left, "is_steady", r.is_steady);

@@ -29,6 +29,12 @@ http_parameter service_parameter(bool is_required = true) {
           .required = is_required};
 }
 
+node_view view_for(const http_request& request, node_view view) {
+  if (request.role >= http_access::operator_) return view;
+  for (auto& [id, node] : view.nodes) hide_file_names(node);
+  return view;
+}
+
 result<json> overview(const rollouts_module& module, const node_view& view, const std::string& only,
                       json (*describe)(const std::string&, const node_view&)) {
   if (!only.empty() && !view.services.contains(only)) return unknown_service(only, view.nodes);
@@ -114,7 +120,7 @@ void add_orders(rollouts_module& module, std::vector<http_route>& routes) {
     const auto answer = [&module, execute](const http_request& request) -> result<json> {
       const std::string service = parameter_of(request, "service");
       if (auto problem = execute(module, service, request)) return problem;
-      return overview(module, module.versions().view(), service, service_json);
+      return overview(module, view_for(request, module.versions().view()), service, service_json);
     };
     routes.push_back(order_route(concat({"/v1/rollouts/", name}), "rollout_order", description,
                                  std::move(parameters), answer));
@@ -156,8 +162,8 @@ void add_orders(rollouts_module& module, std::vector<http_route>& routes) {
 std::vector<http_route> rollout_routes(rollouts_module& module) {
   const auto shown_by = [&module](json (*describe)(const std::string&, const node_view&)) {
     return json_handler([&module, describe](const http_request& request) {
-      return overview(module, module.view_with_workers(), parameter_of(request, "service"),
-                      describe);
+      return overview(module, view_for(request, module.view_with_workers()),
+                      parameter_of(request, "service"), describe);
     });
   };
   std::vector<http_route> routes{

@@ -67,6 +67,7 @@ class rollouts_module final : public node_module,
       const std::string& service, const std::string& version) const override;
   void describe_version(const std::string& service, const std::string& version,
                         const file_sets::version_contents& contents) override;
+  void watch_contents(const std::string& service, const detail::content_watcher& watcher) override;
   void note_data_origin(const std::string& service, const std::string& version,
                         const std::string& origin) override;
   [[nodiscard]] std::string serving_version(const std::string& service) const override;

@@ -68,6 +68,20 @@ void versioned_service::reset_idle_breaker(const std::string& version, entry& ta
   deps_.service->reset_breaker(*target.main.workers);
 }
 
+void versioned_service::announce_contents(const version_routes& routes) {
+  if (!content_watcher_) return;
+  std::vector<detail::loaded_content> contents;
+  for (const auto& [version, each] : versions_) {
+    std::string id = file_sets::content_id_of(each.contents);
+    if (id.empty()) continue;
+    const slot_ptr& slot = each.main.slot;
+    const bool takes_calls =
+        slot && (slot == routes.primary || std::ranges::count(routes.candidates, slot) > 0);
+    contents.push_back({version, std::move(id), takes_calls});
+  }
+  if (std::exchange(announced_, contents) != contents) content_watcher_(contents);
+}
+
 void versioned_service::add_remote_versions(version_routes& routes) {
   for (const std::string& version : deps_.service->offered_versions()) {
     if (routes.ready.contains(version)) continue;

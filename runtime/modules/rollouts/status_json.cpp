@@ -19,7 +19,10 @@ struct version_total {
     };
     for (const auto& [label, lines] : contents)
       out[label] = lines.size() == 1 ? lines.begin()->first : join(lines, "; ", with_nodes);
-    if (contents.contains("id") && contents.at("id").size() > 1) {
+    const auto differs = [this](const char* label) {
+      return contents.contains(label) && contents.at(label).size() > 1;
+    };
+    if (differs("id") || differs("sample")) {
       out["warning"] = concat({"the nodes have different contents under this name",
                                out.contains("warning") ? "; " : "", out.value("warning", "")});
     }

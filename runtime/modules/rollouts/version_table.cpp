@@ -47,8 +47,9 @@ bool is_set_within(const thread_clock& clock, const awaited_value<error>& outcom
   return outcome.wait_until(clock.prepare_wait(is_set, clock.now() + time)).has_value();
 }
 
-worker_watch::sample sample_workers(traffic_split& split, const std::string& version) {
-  worker_watch::sample out;
+worker_watch::sample sample_workers(const versioned_service& service, const std::string& version) {
+  traffic_split& split = service.router()->split();
+  worker_watch::sample out{.is_elsewhere = !service.is_ready(version)};
   split.visit_figures([&](const std::string& each, const version_figures& figures) {
     if (each == version) out.calls = figures.requests;
   });
@@ -63,6 +64,15 @@ bool is_out_of_reach(const readiness& version) {
 }
 
 }  // namespace
+
+void hide_file_names(node_report& node) {
+  for (auto& [name, service] : node.services) {
+    for (auto& [version, report] : service.versions) {
+      if (const auto lost = report.contents.find("loses"); lost != report.contents.end())
+        lost->second = "files whose names an operator sees on that node";
+    }
+  }
+}
 
 version_table::version_table(const module_context& context, group services, identity node,
                              std::function<rollout_settings()> settings,
@@ -257,9 +267,8 @@ void version_table::watch_workers(row& service, const plan& current) const {
   if (!latest.splits() || latest.options.kind != rollout_kind::canary) return;
   if (std::exchange(service.watched_rollout, latest.id) != latest.id) service.workers = {};
   if (!service.workers.is_due(state_.now)) return;
-  traffic_split& split = service.versions.router()->split();
-  service.workers.add(state_.now, sample_workers(split, current.primary),
-                      sample_workers(split, latest.versions.front()));
+  service.workers.add(state_.now, sample_workers(service.versions, current.primary),
+                      sample_workers(service.versions, latest.versions.front()));
 }
 
 void version_table::follow_joining(const node_reports& nodes) {
@@ -430,7 +439,9 @@ plan version_table::plan_of(const std::string& name, const node_reports& nodes) 
 
 node_report version_table::report() const {
   const std::lock_guard hold(lock_);
-  return own_report();
+  node_report shared = own_report();
+  hide_file_names(shared);
+  return shared;
 }
 
 step_tally version_table::tally_of(const std::string& name, const row& service) const {

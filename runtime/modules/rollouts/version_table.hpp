@@ -54,6 +54,9 @@ struct node_view {
   std::map<std::string, service_view> services = {};
 };
 
+/// The names of the files that a version loses may hold personal data, so they are neither stored nor shown to viewers.
+void hide_file_names(node_report& node);
+
 /// All services of this node with their versions. It makes them follow the plans, and says how they are.
 /// Thread-safe. It never uses the store, and blocks only where a function says so.
 class version_table final : public version_keeper {

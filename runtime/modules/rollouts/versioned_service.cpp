@@ -330,6 +330,7 @@ void versioned_service::apply(const plan& current, const surroundings& node) {
   }
   version_routes routes = routes_for(current);
   serving_ = routes.primary->version;
+  announce_contents(routes);
   // All calls of a key come to its node, so no other could count it.
   router_->split().update(std::move(routes), current.latest,
                           deps_.service->is_keyed() ? counting_nodes{} : node.counting, node.now);

@@ -13,6 +13,7 @@
 #include "actors/modules/rollouts/judge.hpp"
 #include "runtime/modules/rollouts/split_router.hpp"
 #include "runtime/modules/rollouts/unused_series.hpp"
+#include "runtime/shared/file_sets/served_versions.hpp"
 
 namespace troupe::rollouts {
 
@@ -77,6 +78,7 @@ class versioned_service {
   void describe(const std::string& version, const std::map<std::string, std::string>& contents) {
     if (versions_.contains(version)) versions_.at(version).contents = contents;
   }
+  void watch_contents(const detail::content_watcher& watcher) { content_watcher_ = watcher; }
   void note_data_origin(const std::string& version, const std::string& origin) {
     if (versions_.contains(version)) versions_.at(version).data_origin = origin;
   }
@@ -153,12 +155,15 @@ class versioned_service {
   void offer(const std::string& version, entry& target, time_point now) const;
   void reset_idle_breaker(const std::string& version, entry& target, const plan& current,
                           time_point now) const;
+  void announce_contents(const version_routes& routes);
   void add_remote_versions(version_routes& routes);
   [[nodiscard]] version_routes routes_for(const plan& current);
 
   dependencies deps_;
   std::string first_;
   std::function<std::string()> first_warning_ = [] { return std::string(); };
+  detail::content_watcher content_watcher_;
+  std::vector<detail::loaded_content> announced_;
   std::optional<deferred_first> deferred_;
   std::shared_ptr<split_router> router_;
   std::map<std::string, entry> versions_;

@@ -34,6 +34,8 @@ file_sets::file_listing listing_of_trees(const std::string& path, std::string_vi
   return listing;
 }
 
+std::string id_of_trees(const file_sets::file_listing& file) { return file.sha256().substr(0, 12); }
+
 std::string bytes_of_trees(const std::string& path) {
   require_file(path);
   if (!std::filesystem::is_regular_file(path)) throw std::runtime_error(path + " is no file");
@@ -66,6 +68,11 @@ detail::service_definition model_workers::first_version() const {
   if (python_) return python_->first_version();
   return first_trees_ ? define_trees(*first_trees_)
                       : define_stand_ins(declared_, "a simulation runs no Python");
+}
+
+std::string model_workers::first_content_id() const {
+  if (python_) return python_->first_content_id();
+  return first_trees_ ? id_of_trees(first_file_) : "";
 }
 
 void model_workers::describe_first() const {
@@ -108,8 +115,7 @@ detail::service_definition model_workers::from_folder(
 void model_workers::describe_trees(const std::string& version,
                                    const file_sets::file_listing& file) const {
   node_.find<file_sets::served_versions>().describe_version(
-      declared_.model.name, version,
-      {{"id", file.sha256().substr(0, 12)}, {"data", file.summary()}});
+      declared_.model.name, version, {{"id", id_of_trees(file)}, {"data", file.summary()}});
 }
 
 tree_scorer model_workers::read_trees(const std::string& name, std::string_view bytes) const {

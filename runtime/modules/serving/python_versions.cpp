@@ -12,6 +12,7 @@
 #include <ranges>
 #include <stdexcept>
 
+#include "runtime/modules/serving/lacking_files.hpp"
 #include "runtime/shared/file_sets/content_folder.hpp"
 
 namespace troupe::serving {
@@ -270,7 +271,8 @@ loaded_model python_versions::finish(composition& parts) {
                       {data.listing.total_bytes()},
                       clean_text(join(parts.warnings, "; "))};
   if (parts.is_trial) return loaded;
-  const watched_run run{code.run, contents_of(code, data)};
+  watched_run run{code.run, contents_of(code, data)};
+  run.contents.merge(lacking_files_of(parts));
   describe(parts.version, run.contents, loaded.warning);
   rollouts_.note_data_origin(declared_.model.name, parts.version, data.origin);
   if (code.run) watched_runs_.update([&](auto& by_version) { by_version[parts.version] = run; });
@@ -420,6 +422,23 @@ error python_versions::check_removal(const std::string& version) const {
               concat({"the ", role, " version ", heir, " uses the data of ", version})};
   }
   return {};
+}
+
+file_sets::version_contents python_versions::lacking_files_of(const composition& parts) const {
+  const rollout_status status =
+      value_for_version(node_.find<rollouts_handle>().status(declared_.model.name));
+  const std::string& before = parts.version == status.active ? status.previous : status.active;
+  const auto loaded = loaded_.get();
+  predecessor earlier{.is_first = before == first_code_.origin};
+  if (const auto found = loaded->find(before); found != loaded->end() && !earlier.is_first)
+    earlier.code_files = found->second.code_files;
+  const options& settings = node_.parts.settings;
+  std::vector<std::filesystem::path> own_of_node{store_file_of(node_), settings.http.token_file,
+                                                 settings.log.file, declared_.run_in};
+  std::ranges::copy(node_.settings<rollout_settings>().code_folders,
+                    std::back_inserter(own_of_node));
+  return parts.code ? lacking_files(declared_, *parts.code, earlier, own_of_node)
+                    : file_sets::version_contents();
 }
 
 void python_versions::warn_of_older_parts(composition& parts) const {

@@ -17,6 +17,9 @@ class python_versions {
   [[nodiscard]] service_definition first_version() const {
     return define(first_code_, first_data_);
   }
+  [[nodiscard]] std::string first_content_id() const {
+    return file_sets::content_id_of(contents_of(first_code_, first_data_));
+  }
   /// Call it once the service has versions.
   void describe_first() const;
   [[nodiscard]] loaded_model from_registry(const detail::model_content& content);
@@ -77,6 +80,7 @@ class python_versions {
   /// While the store is down, it returns what this node has last read or written.
   [[nodiscard]] result<std::optional<inheritance>> recall_inheritance(
       const std::string& version) const;
+  [[nodiscard]] file_sets::version_contents lacking_files_of(const composition& parts) const;
   void warn_of_older_parts(composition& parts) const;
   [[nodiscard]] bool is_first_active() const;
   [[nodiscard]] bool has_other_namesake() const;

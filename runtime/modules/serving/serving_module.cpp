@@ -26,6 +26,12 @@ result<service_definition> define_version(const std::shared_ptr<const model_work
   return error{errc::bad_input, failure.what()};
 }
 
+detail::content_watcher publisher_of_contents(const module_context& node,
+                                              const std::string& model) {
+  if (!node.cluster()) return [](const std::vector<detail::loaded_content>&) {};
+  return node.find<detail::content_publisher>().publisher_for(model);
+}
+
 struct folder_watcher {
   void tick() const { workers->python()->report_lost_folders(); }
   void operator()(const success& /*never_sent*/) const {}
@@ -126,6 +132,9 @@ class model_server final : public node_module, public serving_handle {
   void add_own_model(group& services, served_model& model,
                      const std::shared_ptr<const model_workers>& workers) {
     project_guard(node_, workers->declared()).check_start();
+    // Other members may send calls as soon as the service is there.
+    if (const std::string id = workers->first_content_id(); !id.empty())
+      publisher_of_contents(node_, model.name)({{workers->declared().first_version(), id, true}});
     if (!defers_first_version(*workers)) {
       model.calls = service<payload, payload>(services.add_service(workers->first_version()));
       return add_sources(workers);
@@ -175,6 +184,8 @@ class model_server final : public node_module, public serving_handle {
     node_.find<file_sets::served_versions>().take_versions(
         name, std::bind_front(define_version, workers, project_guard(node_, workers->declared())));
     workers->describe_first();
+    node_.find<file_sets::served_versions>().watch_contents(name,
+                                                            publisher_of_contents(node_, name));
   }
 
   [[nodiscard]] bool is_offered(const std::string& name) const {

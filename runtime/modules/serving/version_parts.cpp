@@ -17,6 +17,7 @@
 #include <stdexcept>
 
 #include "actors/modules/serving/model_data.hpp"
+#include "runtime/modules/serving/data_sample.hpp"
 
 namespace troupe::serving {
 namespace {
@@ -368,6 +369,7 @@ data_part data_of_first(const declaration& declared, const python_package& packa
     data = std::move(listed);
   } catch (const std::exception& failure) {
     data.problem = failure.what();
+    data.sample = sample_hash_of(data.path);
   }
   data.loaded = std::make_shared<const loaded_data>(data.path, !data.listing.files.empty(),
                                                     package.state_folder());
@@ -570,6 +572,7 @@ file_sets::version_contents contents_of(const code_part& code, const data_part& 
           ? data.listing.summary()
           : clean_text(concat({"read in place and no part of the id (", data.problem, ")"}));
   contents["data"] = concat({files, ", from ", data.origin});
+  if (!data.sample.empty()) contents["sample"] = data.sample;
   return contents;
 }
 

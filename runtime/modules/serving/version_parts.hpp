@@ -45,6 +45,7 @@ struct code_part : version_part {
 struct data_part : version_part {
   std::string copy = {};                           // for workers that find `path` changed
   std::string problem = {};                        // why it has no listing
+  std::string sample = {};                         // then its `sample_hash_of`
   std::shared_ptr<const loaded_data> loaded = {};  // only for the user's own `model`
   file_sets::file_listing hidden = {};  // its files that a run folder needs besides `listing`
 };

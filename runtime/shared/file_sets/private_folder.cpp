@@ -17,7 +17,6 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::string_view folder_prefix = "troupe-served-files-";
 // It is written under the lock, so a folder that is just being made is not taken for an abandoned one.
 constexpr const char* marker_name = ".made-by-troupe";
 
@@ -30,7 +29,8 @@ void remove_abandoned(const fs::path& parent) {
   std::error_code ignored;
   for (fs::directory_iterator entry(parent, ignored), end; entry != end; entry.increment(ignored)) {
     const fs::path& path = entry->path();
-    const int folder = path.filename().string().starts_with(folder_prefix) ? open_folder(path) : -1;
+    const int folder =
+        path.filename().string().starts_with(private_folder::name_prefix) ? open_folder(path) : -1;
     if (folder < 0) continue;
     struct stat status {};
     if (::fstat(folder, &status) == 0 && status.st_uid == ::geteuid() &&
@@ -48,7 +48,7 @@ fs::path make_private_folder(const fs::path& state_folder, std::uint64_t bytes) 
   for (const fs::path& parent : parents) {
     if (parent.empty()) continue;
     remove_abandoned(parent);
-    std::string name = fs::absolute(parent) / concat({folder_prefix, "XXXXXX"});
+    std::string name = fs::absolute(parent) / concat({private_folder::name_prefix, "XXXXXX"});
     if (::mkdtemp(name.data()) != nullptr) return fs::canonical(name);
   }
   throw std::runtime_error("no temporary folder can be made; set TMPDIR to one that has room");

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <filesystem>
+#include <string_view>
 
 namespace troupe::file_sets {
 
@@ -9,6 +10,8 @@ namespace troupe::file_sets {
 /// exists, and removed with it. A new one also removes those that a killed node has left.
 class private_folder {
  public:
+  static constexpr std::string_view name_prefix = "troupe-served-files-";
+
   /// It is in TMPDIR, or else in `state_folder`, or else in /dev/shm. For many `bytes`, `state_folder` comes
   /// first if it has room, since TMPDIR may be memory. Throws std::runtime_error if none can be written.
   explicit private_folder(const std::filesystem::path& state_folder = {}, std::uint64_t bytes = 0);

@@ -4,6 +4,7 @@
 
 #include "runtime/shared/file_sets/file_listing.hpp"
 #include "runtime/shared/file_sets/private_folder.hpp"
+#include "runtime/shared/loaded_contents.hpp"
 
 namespace troupe::file_sets {
 
@@ -26,6 +27,13 @@ using fixed_code_ptr = std::shared_ptr<const fixed_code>;
 /// What a version consists of: a line of text for each label.
 using version_contents = std::map<std::string, std::string>;
 
+/// What tells two versions of one name apart: their id, and the sample of data that is no part of that. It may be empty.
+[[nodiscard]] inline std::string content_id_of(const version_contents& contents) {
+  std::string id = contents.contains("id") ? contents.at("id") : "";
+  if (contents.contains("sample")) id += "-" + contents.at("sample");
+  return id;
+}
+
 /// What the rollouts do for served models, beyond `version_source_handle`. Thread-safe, and may block.
 class served_versions : public interface {
  public:
@@ -39,6 +47,9 @@ class served_versions : public interface {
                                                             const std::string& version) const = 0;
   virtual void describe_version(const std::string& service, const std::string& version,
                                 const version_contents& contents) = 0;
+  /// `watcher` learns of each change, with the `content_id_of` each version. It must not block or throw.
+  virtual void watch_contents(const std::string& service,
+                              const detail::content_watcher& watcher) = 0;
   /// A loaded version uses the data of `origin`, so it stops when the key of that is revoked.
   virtual void note_data_origin(const std::string& service, const std::string& version,
                                 const std::string& origin) = 0;

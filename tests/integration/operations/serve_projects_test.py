@@ -104,9 +104,11 @@ class Projects(unittest.TestCase):
         (self.home / "code").mkdir()
         with self.serve("churn", *PYTHON, "--versions", "../code") as url:
             shutil.copy(self.home / "churn/state/troupe/token", self.home / "churn/saved.txt")
+            subprocess.run([os.environ["TROUPE"], "token", "operator", "ci", "-o", self.home / "churn/ci.token"],
+                           env=self.environment, capture_output=True, check=True)
             run = self.order(url, "deploy", "model", "churn", "--version", "2.0")
         self.assertEqual(run.returncode, 0, run.stdout)
-        for name in "state/troupe/token", "saved.txt":
+        for name in "state/troupe/token", "saved.txt", "ci.token":
             self.assertRegex(run.stdout, f"it leaves out .*churn/{name}\n")
         self.assertEqual({path.name for path in (self.home / "code/model/2.0").rglob("*") if path.is_file()},
                          {"model.py", "weights.txt", "troupe-files"})

@@ -1,4 +1,5 @@
 """Runs `troupe serve` and a node with declared models as a user does. TROUPE names the program."""
+import concurrent.futures
 import contextlib
 import io
 import json
@@ -9,6 +10,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import time
 import unittest
 import urllib.error
 import urllib.request
@@ -26,6 +28,13 @@ class Scorer:
 
     def __call__(self, request):
         return request[::-1] if isinstance(request, bytes) else self.factor * sum(request["x"]) + self.offset
+"""
+SLOW_STREAM = """
+import os, time
+
+def score(request, model):
+    time.sleep(0.2)
+    yield os.getppid()
 """
 CONFIGURATION = """
 serving:
@@ -52,6 +61,11 @@ def call(url, name="scorer", body=b'{"x": [1, 2]}', kind="application/json"):
             return response.read(), response.headers["Troupe-Version"]
     except urllib.error.HTTPError as failure:
         return failure.code
+
+
+def answers_to_a_burst(url):
+    with concurrent.futures.ThreadPoolExecutor(4) as pool:
+        return set(pool.map(call, [url] * 12))
 
 
 class Serve(unittest.TestCase):
@@ -121,6 +135,40 @@ class Serve(unittest.TestCase):
                     self.assertEqual([(model["name"], model["platform"], model["ready"])
                                       for model in json.load(page)["services"]],
                                      [("own", "python", True), ("scorer", "remote", True), ("trees", "trees", True)])
+
+    @contextlib.contextmanager
+    def two_nodes(self, first_weights, second_weights):
+        (self.folder / "slow.py").write_text(SLOW_STREAM)
+        options = "serve", "slow.py:score", "--name", "scorer", "--workers", "1", "--set", "store.file=", "--model"
+        with self.node(*options, first_weights, "--cluster", "127.0.0.1:0") as (first, url):
+            address = next(line for line in first.stdout if "--join" in line).split()[-1]
+            with self.node(*options, second_weights, "--join", address):
+                yield url
+
+    def wait_for(self, look, is_right):
+        end = time.monotonic() + 60
+        while not is_right(seen := look()):
+            self.assertLess(time.monotonic(), end, seen)
+            time.sleep(0.05)
+        return seen
+
+    def test_a_stream_that_spills_over_names_its_version(self):
+        (self.folder / "weights").write_text("1")
+        with self.two_nodes("weights", "weights") as url:
+            answers = self.wait_for(lambda: answers_to_a_burst(url), lambda seen: len(seen) == 2)
+        self.assertEqual([version for _, version in answers], ["1.0", "1.0"])
+
+    def test_no_call_spills_over_to_other_weights_of_the_same_name_however_large_they_are(self):
+        for size in 1, 257 << 20:
+            for name in "a", "b":
+                (self.folder / name / "weights").mkdir(parents=True, exist_ok=True)
+                (self.folder / name / "weights/head").write_text(name)
+                with open(self.folder / name / "weights/base", "w") as file:
+                    file.truncate(size)
+            with self.two_nodes("a/weights", "b/weights") as url:
+                self.wait_for(lambda: urllib.request.urlopen(f"{url}/health", timeout=30).read(),
+                              lambda page: b"different contents of scorer 1.0" in page)
+                self.assertEqual(len(answers_to_a_burst(url)), 1)
 
     def test_what_cannot_start_is_named(self):
         (self.folder / "broken.py").write_text("import no_such_module\n")

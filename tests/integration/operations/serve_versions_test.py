@@ -199,6 +199,19 @@ class Versions(unittest.TestCase):
         self.assertIn(f"leaves out {self.home}/own.db", self.deploy(".", "4.0"))
         self.assertEqual(list(self.home.glob("code/model/4.0/own.db*")), [])
 
+    def test_deploy_names_the_files_and_modules_that_a_version_loses_although_no_code_names_them(self):
+        self.write({"weights.threshold": "", "deep/table": "", "tools/util.py": "", "README.md": "", "beside.py": ""})
+        self.serve("--run-in", "runs", "--set", f"store.file={self.home}/own.db", "--set", "log.file=.log")
+        later = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (later / "weights").write_text("2")
+        self.assertRegex(self.deploy(later, "2.0"), r"lacks: tools/util.py\s+loses: loads, log, weights.threshold, deep/table\n")
+        with urllib.request.urlopen(f"{self.url}/v1/rollouts", timeout=30) as page:
+            self.assertRegex(page.read().decode(), '"lacks": ?"tools/util.py",\\s*"loses": ?"files whose names an operator')
+        self.write({"third/model.py": CODE, "third/extra": ""})
+        self.assertIn("lacks: beside.py,", self.deploy("third", "3.0"))
+        self.write({"fourth/model.py": CODE})
+        self.assertIn("loses: extra\n", self.deploy("fourth", "4.0"))
+
     def create_database(self, name):
         self.write({"model.py": ROWS, "next/model.py": ROWS, name: ""})
         with contextlib.closing(sqlite3.connect(self.home / name)) as database:

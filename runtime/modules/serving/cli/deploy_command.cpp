@@ -90,24 +90,33 @@ std::vector<std::string> files_of_stores(const file_sets::file_paths& files) {
   return out;
 }
 
-// The files of tokens that this user has for nodes, and copies of the token that this command sends.
+// The files of tokens that this user has for nodes, and files that hold one of their tokens or the one that this command sends.
 std::vector<std::string> files_of_tokens(const invocation& call, const console& io,
                                          const file_sets::file_paths& files) {
+  constexpr std::uintmax_t max_token_file_bytes = 4096;
   options usual;
   make_server(usual, io);
   std::vector<fs::path> known;
+  std::vector<http::token_set> accepted(1);
+  if (const std::string sent = value_or_throw(call.token()); !sent.empty())
+    accepted[0].add(sent, {});
   for (const std::string& file : {usual.http.token_file, call.value("--token-file")}) {
-    if (!file.empty()) known.insert(known.end(), {file, http::hashes_file_of(file)});
+    if (file.empty()) continue;
+    known.insert(known.end(), {file, http::hashes_file_of(file)});
+    // The node may be another user's, or on another host.
+    if (result<http::token_set> tokens = http::load_tokens(file))
+      accepted.push_back(*std::move(tokens));
   }
-  const std::string sent = value_or_throw(call.token());
   const auto is_token = [&](const fs::path& path) {
     std::error_code missing;
     if (std::ranges::any_of(known,
                             [&](const auto& file) { return fs::equivalent(file, path, missing); }))
       return true;
     std::string word;
-    return !sent.empty() && fs::file_size(path) <= sent.size() + 2 && std::ifstream(path) >> word &&
-           word == sent;
+    return fs::file_size(path) <= max_token_file_bytes && std::ifstream(path) >> word &&
+           std::ranges::any_of(accepted, [&](const http::token_set& tokens) {
+             return tokens.find("Bearer " + word) != nullptr;
+           });
   };
   std::vector<std::string> out;
   for (const auto& [name, path] : files) {

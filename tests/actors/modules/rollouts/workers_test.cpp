@@ -292,5 +292,12 @@ TEST(a_canary_on_several_nodes, has_the_crashes_of_all_and_the_growth_of_those_t
             "");
 }
 
+TEST(a_crashing_canary, is_not_blamed_if_only_nodes_that_measure_nothing_run_the_active_version) {
+  const played_rollout played({});
+  const worker_report alone{.active = {.is_elsewhere = true}, .canary = {.crashes = 20}};
+  EXPECT_EQ(compare_workers(played.current.latest, "1.0", {{"n1", alone}}).proof, "");
+  EXPECT_NE(compare_workers(played.current.latest, "1.0", {{"n1", alone}, {"n2", {}}}).proof, "");
+}
+
 }  // namespace
 }  // namespace troupe::rollouts
