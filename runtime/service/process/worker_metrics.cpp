@@ -53,15 +53,6 @@ void metrics_by_version::remove_all() {
       });
 }
 
-std::optional<std::string> exported_worker_metrics::name_by_version(const std::string& name) {
-  constexpr std::string_view suffix = "_by_version";
-  std::string suffixed = concat({name, suffix});
-  const std::lock_guard hold(lock_);
-  if (name.ends_with(suffix)) suffixed_names_.insert(name);
-  if (name.ends_with(suffix) || suffixed_names_.contains(suffixed)) return std::nullopt;
-  return suffixed;
-}
-
 void exported_worker_metrics::record(const isolation::metric_message& sample, std::size_t worker,
                                      metrics_by_version& of_version) {
   if (sample.labels.size() > 8 || sample.bounds.size() > 64)
@@ -80,9 +71,14 @@ void exported_worker_metrics::record(const isolation::metric_message& sample, st
   is_used_ = true;
   if (sample.type == isolation::metric_message::form::gauge)
     labels.emplace("worker", std::to_string(worker));
+  constexpr std::string_view suffix = "_by_version";
+  if (name.ends_with(suffix)) {
+    record_in(suffixed_series_, sample, name, help, labels);
+    static_cast<void>(node_->replace(name));
+    return;
+  }
   record_in(series_, sample, name, help, labels);
-  if (const std::optional<std::string> suffixed = name_by_version(name))
-    of_version.record(sample, *suffixed, help, std::move(labels));
+  of_version.record(sample, concat({name, suffix}), help, std::move(labels));
 }
 
 }  // namespace troupe::detail

@@ -2,7 +2,6 @@
 
 #include <atomic>
 #include <mutex>
-#include <optional>
 #include <set>
 
 #include "runtime/isolation/frames.hpp"
@@ -40,7 +39,10 @@ class metrics_by_version {
 class exported_worker_metrics {
  public:
   exported_worker_metrics(std::string service, std::shared_ptr<telemetry::metrics> node)
-      : service_(std::move(service)), node_(std::move(node)), series_(node_->registry()) {}
+      : service_(std::move(service)),
+        node_(std::move(node)),
+        series_(node_->registry()),
+        suffixed_series_(node_->replace({}).registry()) {}
 
   /// Records it for the service, and then for its version. Throws std::invalid_argument if the metric is invalid, or
   /// beyond a limit.
@@ -50,15 +52,12 @@ class exported_worker_metrics {
   [[nodiscard]] bool is_used() const noexcept { return is_used_; }
 
  private:
-  /// Notes the name. Returns it with the suffix, unless the handler has such a metric itself.
-  [[nodiscard]] std::optional<std::string> name_by_version(const std::string& name);
-
   const std::string service_;
   const std::shared_ptr<telemetry::metrics> node_;
   telemetry::custom_metrics series_;
+  // The handler's own metrics that end in `_by_version`. They replace those of `metrics_by_version`.
+  telemetry::custom_metrics suffixed_series_;
   std::atomic<bool> is_used_ = false;
-  std::mutex lock_;  // The workers of the service share `suffixed_names_`.
-  std::set<std::string> suffixed_names_;
 };
 
 }  // namespace troupe::detail

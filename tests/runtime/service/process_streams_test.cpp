@@ -182,6 +182,11 @@ TEST(a_meter_table, removes_the_series_of_a_version_five_minutes_after_its_last_
     EXPECT_TRUE(has_part(node->text(), series + R"("1.0"})"));
   }
   EXPECT_TRUE(has_part(node->text(), R"(sales{service="services/shop",version="2.0"} 2)"));
+  service.record(
+      {.type = isolation::metric_message::form::gauge, .name = "sales_by_version", .value = 7}, 1,
+      kept->handler_metrics);
+  EXPECT_TRUE(has_part(node->text(), R"(sales_by_version{service="services/shop",worker="1"} 7)"));
+  EXPECT_FALSE(has_part(node->text(), sales)) << "the handler's own metric takes the name";
 }
 
 }  // namespace
