@@ -6,6 +6,9 @@
 
 #include <nlohmann/json.hpp>
 
+#include <map>
+#include <mutex>
+
 #include "runtime/node/node_context.hpp"
 #include "runtime/node/node_routes.hpp"
 #include "runtime/node/worker_figures.hpp"
@@ -115,16 +118,55 @@ result<json> list_warnings(const node_context& node, const http_request& request
               {"dropped", node.warnings->total() - kept.size()}};
 }
 
+http_response response_of_inspection(const node_context& node, inspection inspect,
+                                     const http_request& request) {
+  result<json> body = inspect(node, request);
+  if (!body) return error_response(body.error());
+  const std::function<cluster_view()>& cluster = *node.parts.cluster;
+  const std::string member = cluster && node.has_started() ? cluster().self : "";
+  (*body)["node"] = member.empty() ? node.parts.settings.node.name : member;
+  return {.body = body->dump(-1, ' ', false, json::error_handler_t::replace) + '\n'};
+}
+
 http_handler handler_of_inspection(const node_context& node, inspection inspect) {
   return [&node, inspect](const http_request& request, const http_responder& respond) {
-    result<json> body = inspect(node, request);
-    if (!body) return respond(error_response(body.error()));
-    const std::function<cluster_view()>& cluster = *node.parts.cluster;
-    const std::string member = cluster && node.has_started() ? cluster().self : "";
-    (*body)["node"] = member.empty() ? node.parts.settings.node.name : member;
-    respond({.body = body->dump(-1, ' ', false, json::error_handler_t::replace) + '\n'});
+    respond(response_of_inspection(node, inspect, request));
   };
 }
+
+/// A search among millions of actors takes a second. Requests that come meanwhile get its result, and so leave the
+/// second thread of their executor to /health.
+class shared_searches {
+ public:
+  void run(const node_context& node, const http_request& request, const http_responder& respond) {
+    const std::string limit(request.parameter("limit").value_or("20"));
+    if (!join(limit, respond)) return;
+    http_response response;
+    try {
+      response = response_of_inspection(node, list_actors, request);
+    } catch (...) {
+      static_cast<void>(take_waiting(limit));  // A responder that ends unused answers with 500.
+      throw;
+    }
+    for (const http_responder& waiting : take_waiting(limit)) waiting(response);
+  }
+
+ private:
+  /// Returns whether it is the first.
+  bool join(const std::string& limit, const http_responder& respond) {
+    const std::lock_guard hold(lock_);
+    std::vector<http_responder>& waiting = by_limit_[limit];
+    waiting.push_back(respond);
+    return waiting.size() == 1;
+  }
+  std::vector<http_responder> take_waiting(const std::string& limit) {
+    const std::lock_guard hold(lock_);
+    return std::move(by_limit_.extract(limit).mapped());
+  }
+
+  std::mutex lock_;  // The two threads of the executor share the map.
+  std::map<std::string, std::vector<http_responder>> by_limit_;
+};
 
 }  // namespace
 
@@ -146,7 +188,8 @@ std::vector<http_route> inspection_routes(const node_context& node) {
        .executor = http_executor::status,
        .parameters = {{"limit", "At most this many, 1 to 500; the default is 20.", "integer"}},
        .response_body = {{.schema = "Mailboxes"}},
-       .handler = handler_of_inspection(node, list_actors),
+       .handler = std::bind_front(&shared_searches::run, std::make_shared<shared_searches>(),
+                                  std::cref(node)),
        .is_traced = false},
       {.path = "/v1/log",
        .name = "log",
