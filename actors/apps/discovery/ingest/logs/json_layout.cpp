@@ -252,10 +252,23 @@ std::array<std::size_t, 2> marks_in(const key_column& column) {
   return count_directions(direction_reader(values), values);
 }
 
+// Counts up to three.
+std::size_t senders_in(const key_column& column) {
+  std::vector<std::string_view> senders;
+  for (const json_member* member : column.members) {
+    const auto is_known = [&](std::string_view name) {
+      return is_same_sender(name, member->value);
+    };
+    if (senders.size() < 3 && std::ranges::none_of(senders, is_known))
+      senders.emplace_back(member->value);
+  }
+  return senders.size();
+}
+
 json_side_key sender_key_of(std::span<const key_column> columns) {
   json_side_key named = first_side_key(columns, [](const key_column& column) {
     return names_sender(column.name) &&
-           (column.distinct() == 2 || std::ranges::max(marks_in(column)) > 0);
+           (senders_in(column) == 2 || std::ranges::max(marks_in(column)) > 0);
   });
   if (!named.name.empty()) return named;
   return first_side_key(columns, [](const key_column& column) {
@@ -273,7 +286,7 @@ std::vector<awaited_key> awaited_keys_of(std::span<const key_column> columns,
                           .value = column.members[0]->value,
                           .is_named = names_sender(column.name),
                           .is_in_all_entries = column.members.size() >= messages};
-    if (column.distinct() == 1 && !column.is_mostly(member_kind::bytes) &&
+    if (!column.is_mostly(member_kind::bytes) && senders_in(column) == 1 &&
         (key.is_named || (key.is_in_all_entries && direction_of_mark(key.value, false))))
       keys.push_back(key);
   }

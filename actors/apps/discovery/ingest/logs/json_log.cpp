@@ -208,7 +208,8 @@ class json_messages {
     }
     if (!record.dir && !layout_.awaits_sender) {
       if (client_.empty()) client_ = sender;
-      record.dir = sender == client_ ? direction::client_to_server : direction::server_to_client;
+      record.dir = is_same_sender(sender, client_) ? direction::client_to_server
+                                                   : direction::server_to_client;
     }
     if (output_.directions_from.empty())
       output_.directions_from = concat({"the key ", tables::quoted_cell(sender_key())});

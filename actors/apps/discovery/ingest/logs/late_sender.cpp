@@ -1,10 +1,22 @@
 #include "actors/apps/discovery/ingest/logs/late_sender.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 
 #include "actors/apps/discovery/ingest/logs/line_marks.hpp"
+#include "messages/unicode.hpp"
 
 namespace troupe::logs {
+
+bool is_same_sender(std::string_view a, std::string_view b) {
+  const auto plain = [](std::string_view name) {
+    name = trimmed(name);
+    if (name.ends_with('.')) name.remove_suffix(1);
+    return composed(name);
+  };
+  return a == b || equal_ignoring_case(plain(a), plain(b));
+}
 
 late_sender::late_sender(std::vector<awaited_key> keys) : keys_(std::move(keys)) {
   // Under any other name, a word such as "device" is no sender until its opposite comes.
@@ -35,7 +47,7 @@ std::optional<direction> late_sender::direction_by(const awaited_key& key,
   if (sender.empty()) return std::nullopt;
   // The messages without the key have a sender too, so only a mark tells which one this is.
   if (!key.is_in_all_entries) return direction_of_mark(sender, false);
-  if (sender == key.value) return first_;
+  if (is_same_sender(sender, key.value)) return first_;
   const std::optional<direction> mark = direction_of_mark(sender, false);
   if (!mark && !key.is_named) return std::nullopt;
   if (mark && mark == direction_of_mark(key.value, false)) return first_;
@@ -46,7 +58,8 @@ std::optional<direction> late_sender::direction_by(const awaited_key& key,
 bool late_sender::explains(const json_member& member) const {
   if (!key().empty() && member.key == key()) return direction_of(member.value).has_value();
   return std::ranges::any_of(keys_, [&](const awaited_key& awaited) {
-    return awaited.is_in_all_entries && awaited.name == member.key && awaited.value == member.value;
+    return awaited.is_in_all_entries && awaited.name == member.key &&
+           is_same_sender(awaited.value, member.value);
   });
 }
 

@@ -4,6 +4,9 @@
 
 namespace troupe::logs {
 
+/// Whether two names differ at most in case, in their Unicode form, or in spaces and a period around them.
+[[nodiscard]] bool is_same_sender(std::string_view a, std::string_view b);
+
 /// A key of JSON that has one value in the sample, and may name the other sender later.
 struct awaited_key {
   std::string name;

@@ -119,6 +119,7 @@ TEST(json_log, a_sender_that_first_appears_behind_the_sample_gets_its_direction)
 TEST(json_log, a_late_value_that_is_no_other_sender_changes_no_direction) {
   EXPECT_EQ(directions_with(R"("type": "tx",)", R"("type": "retry",)"), "c2s c2s c2s");
   EXPECT_EQ(directions_with(R"("dir": "out",)", R"("dir": "OUT",)"), "c2s c2s c2s");
+  EXPECT_EQ(directions_with(R"("from": "panel",)", R"("from": " Panel.",)"), "c2s c2s c2s");
   EXPECT_EQ(directions_with(R"("role": "device",)", R"("role": "device",)"), "c2s c2s c2s");
   EXPECT_EQ(directions_with(R"("room": "hall",)", R"("room": "attic",)"), "c2s c2s c2s");
 }
