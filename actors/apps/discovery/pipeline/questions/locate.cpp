@@ -75,7 +75,7 @@ bool is_narrower(const location& part, const location& whole) {
   const field_hint& wide = whole.field;
   if (part.is_reversed != whole.is_reversed || part.bits.has_value() != whole.bits.has_value() ||
       part.path.text != whole.path.text || !whole.path.notation.empty() ||
-      narrow.number.written != wide.number.written)
+      narrow.number.written != wide.number.written || narrow.kind != wide.kind)
     return false;
   if (narrow.type != wide.type) return wide.type.empty() && narrow.width <= wide.width;
   // Leading zeros and signs change no value, so the width that inference has found leaves room for larger ones.
