@@ -136,13 +136,14 @@ class field_comparer {
 };
 
 // Those that the active version has in half of its answers. An object stands for nothing but its members, and the
-// items of a list are no fields.
+// items of a list and the length of a stream are no fields.
 std::vector<std::string> usual_fields(const answer_tally& tally,
                                       const std::vector<std::string>& ignored_fields) {
   std::vector<std::string> out;
   for (const auto& entry : tally.fields) {
     const std::string& path = entry.first;
-    if (path.empty() || path.ends_with("[]") || is_within_fields(path, ignored_fields) ||
+    if (path.empty() || path.ends_with("[]") || path == "(stream)" ||
+        is_within_fields(path, ignored_fields) ||
         2 * tally.counts(path, 0).present < tally.answers(0))
       continue;
     std::erase_if(out, [&](const std::string& outer) { return is_within_fields(path, {outer}); });

@@ -40,6 +40,11 @@ def text(value: str, max_bytes: int = 8192) -> bytes:
     return sized(value[:max_bytes].encode(errors="replace")[:max_bytes].decode(errors="ignore").encode())
 
 
+def shortened(value: str, max_length: int) -> str:
+    """Leaves out the middle of a longer text."""
+    return value if len(value) <= max_length else f"{value[:max_length // 2]} [...] {value[-(max_length // 2):]}"
+
+
 def read_sized(body: bytes, offset: int) -> tuple[bytes, int]:
     """Returns the content, and the offset behind it."""
     end = offset + 4 + U32.unpack_from(body, offset)[0]

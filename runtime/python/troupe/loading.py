@@ -11,6 +11,7 @@ import traceback
 from types import ModuleType
 from typing import Any, Callable, NamedTuple, Sequence, TypeVar
 
+from .channel import shortened
 from .streams import send_all, send_all_async
 
 Function = TypeVar("Function", bound=Callable[..., Any])
@@ -119,7 +120,7 @@ def describe(error: BaseException) -> str:
         return str(error)
     line = type(error).__name__
     try:
-        line += f": {error}" if str(error) else ""
+        line += f": {shortened(str(error), 7000)}" if str(error) else ""
     except Exception:
         line += ", whose text cannot be formatted"
     stack = [(code.f_code.co_filename, number) for code, number in traceback.walk_tb(error.__traceback__)
@@ -130,7 +131,7 @@ def describe(error: BaseException) -> str:
     if stack:
         line += f" ({os.path.basename(stack[-1][0])}:{stack[-1][1]})"
     if isinstance(error, ModuleNotFoundError):
-        line += f"; install it for {sys.executable}, or choose another Python with --python"
+        line += f"; install it for {sys.executable}, choose another Python with --python, or deploy its file"
     return line
 
 

@@ -4,9 +4,10 @@ from __future__ import annotations
 import logging
 import struct
 import sys
+import traceback
 
 from .calls import running, task_context
-from .channel import LOG, U32, Channel, Closed, frame, text
+from .channel import LOG, U32, Channel, Closed, frame, shortened, text
 
 # In `extra`, the request whose trace gets the traceback of the record.
 FAILED_REQUEST = "troupe_failed_request"
@@ -36,7 +37,9 @@ class NodeHandler(logging.Handler):
 def _body(record: logging.LogRecord) -> bytes:
     fields = [text("logger") + text(record.name, 256), text("text") + text(record.getMessage())]
     if record.exc_info:
-        fields.append(text("traceback") + text(logging.Formatter().formatException(record.exc_info)[-8000:], 32000))
+        # A long message must not push the frames out.
+        parts = traceback.format_exception(*record.exc_info)
+        fields.append(text("traceback") + text("".join(shortened(part, 4000) for part in parts).rstrip()[-8000:], 32000))
     extras = [(key, value) for key, value in vars(record).items() if key not in _STANDARD_KEYS]
     fields += [text(str(key), 64) + text(str(value), 1024) for key, value in extras[:_MAX_EXTRAS]]
     level = sum(record.levelno >= threshold for threshold in _LEVELS[1:5])

@@ -4,6 +4,7 @@
 
 #include <unistd.h>
 
+#include <filesystem>
 #include <fstream>
 #include <sstream>
 
@@ -12,13 +13,15 @@
 namespace troupe::detail {
 namespace {
 
+constexpr std::size_t max_family_size = 256;
+
 struct kernel_figures {
   std::uint64_t resident_bytes = 0;  // 0 once it has ended
   std::uint64_t cpu_ticks = 0;       // with the children that it has waited for
 };
 
 // The fields are numbered as in proc(5). The second is the program's name in parentheses, and may have any letter.
-kernel_figures kernel_figures_of(pid_t process) {
+kernel_figures own_figures_of(pid_t process) {
   constexpr int first_time_field = 14;
   constexpr int last_time_field = 17;
   constexpr int resident_pages_field = 24;
@@ -34,6 +37,31 @@ kernel_figures kernel_figures_of(pid_t process) {
       out.resident_bytes = value * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
   }
   return out;
+}
+
+// Each thread has its own children.
+void add_children(pid_t process, std::vector<pid_t>& family) {
+  std::error_code ended;
+  for (std::filesystem::directory_iterator task(
+           concat({"/proc/", std::to_string(process), "/task"}), ended);
+       task != std::filesystem::directory_iterator(); task.increment(ended)) {
+    std::ifstream children(task->path() / "children");
+    for (pid_t child = 0; family.size() < max_family_size && children >> child;)
+      family.push_back(child);
+  }
+}
+
+// With its descendants, such as a pool of `multiprocessing`. A parent is read first, so no time counts twice.
+kernel_figures kernel_figures_of(pid_t process) {
+  std::vector<pid_t> family{process};
+  kernel_figures total;
+  for (std::size_t index = 0; index < family.size(); ++index) {
+    const kernel_figures own = own_figures_of(family[index]);
+    total.resident_bytes += own.resident_bytes;
+    total.cpu_ticks += own.cpu_ticks;
+    add_children(family[index], family);
+  }
+  return total;
 }
 
 std::uint64_t free_memory_bytes() {

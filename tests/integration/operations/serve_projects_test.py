@@ -106,12 +106,14 @@ class Projects(unittest.TestCase):
             shutil.copy(self.home / "churn/state/troupe/token", self.home / "churn/saved.txt")
             subprocess.run([os.environ["TROUPE"], "token", "operator", "ci", "-o", self.home / "churn/ci.token"],
                            env=self.environment, capture_output=True, check=True)
+            (self.home / "churn/settings").write_text("TOKEN=" + (self.home / "churn/ci.token").read_text())
             run = self.order(url, "deploy", "model", "churn", "--version", "2.0")
         self.assertEqual(run.returncode, 0, run.stdout)
         for name in "state/troupe/token", "saved.txt", "ci.token":
             self.assertRegex(run.stdout, f"it leaves out .*churn/{name}\n")
         self.assertEqual({path.name for path in (self.home / "code/model/2.0").rglob("*") if path.is_file()},
-                         {"model.py", "weights.txt", "troupe-files"})
+                         {"model.py", "weights.txt", "settings", "troupe-files"})
+        self.assertRegex(run.stdout, "it takes .*churn/settings, which has a token")
 
     def test_the_watch_of_a_canary_without_calls_ends_at_its_timeout(self):
         (self.home / "code").mkdir()

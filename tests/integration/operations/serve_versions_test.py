@@ -204,7 +204,8 @@ class Versions(unittest.TestCase):
         self.serve("--run-in", "runs", "--set", f"store.file={self.home}/own.db", "--set", "log.file=.log")
         later = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (later / "weights").write_text("2")
-        self.assertRegex(self.deploy(later, "2.0"), r"lacks: tools/util.py\s+loses: loads, log, weights.threshold, deep/table\n")
+        self.assertRegex(self.deploy(later, "2.0"),
+                         r"lacks: tools/util.py\s+loses: loads, log, weights.threshold, deep/table\n")
         with urllib.request.urlopen(f"{self.url}/v1/rollouts", timeout=30) as page:
             self.assertRegex(page.read().decode(), '"lacks": ?"tools/util.py",\\s*"loses": ?"files whose names an operator')
         self.write({"third/model.py": CODE, "third/extra": ""})

@@ -3,6 +3,7 @@ import concurrent.futures
 import json
 import os
 import pathlib
+import re
 import signal
 import subprocess
 import sys
@@ -13,7 +14,7 @@ import urllib.error
 import urllib.request
 
 MODEL = """
-import asyncio, os, pathlib, time, troupe
+import asyncio, os, pathlib, subprocess, sys, time, troupe
 
 assert not os.path.exists("broken")
 while os.path.exists("slow"):
@@ -28,6 +29,10 @@ def handle(request):
         troupe.context().call("absent", None)
     if request == "orphan":
         return int(os.popen("sleep 0.1 & echo $!").read())
+    if request == "child":
+        code = "held = b'x' * (200 << 20); print(flush=True); input()"
+        handle.child = subprocess.Popen([sys.executable, "-c", code], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        handle.child.stdout.readline()
     if isinstance(request, dict):
         return os.path.exists(request["path"])
     if request == "hold":
@@ -102,6 +107,15 @@ class Workers(unittest.TestCase):
         page = self.send("/metrics")[1]
         self.assertIn('troupe_worker_crashes_total{service="services/model",version="1.0"} 0\n', page)
         self.assertRegex(page, 'troupe_worker_crashes_total{service="services/model",version="2.0"} [1-9]')
+
+    def test_the_memory_of_a_worker_includes_that_of_its_children(self):
+        self.serve("--workers", "1")
+
+        def memory():
+            return float(re.search(r"^troupe_worker_resident_memory_bytes{.*} (.*)", self.send("/metrics")[1], re.M)[1])
+        before = memory()
+        self.assertEqual(self.call("child")[0], 200)
+        self.wait_until(lambda: memory() > before + (200 << 20))
 
     def test_the_status_of_a_shadow_says_that_its_pairs_differ(self):
         self.deploy("def handle(request): return 'new'", "--shadow --criteria values=1%")

@@ -387,6 +387,11 @@ class Workers(TestCase):
         self.assertIn("secret", node.logs[0][3]["traceback"])
         self.assertIn("secret", node.output.read_text())
 
+    def test_a_huge_exception_keeps_its_position_and_its_frames(self):
+        node = self.enterContext(PlayedNode("raise OSError('x' * 1_000_000)"))
+        self.assertRegex(node.expect(CRASH)[1].text(), r"x \[\.\.\.\] x+ \(\w+\.py:\d+\)$")
+        self.assertIn("raise OSError", node.logs[0][3]["traceback"])
+
 
 class Metrics(TestCase):
     def test_they_check_their_arguments_also_outside_of_a_worker(self):

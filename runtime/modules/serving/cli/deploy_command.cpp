@@ -5,7 +5,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <cctype>
 #include <fstream>
+#include <sstream>
 
 #include "actors/modules/rollouts/plan.hpp"
 #include "messages/versions.hpp"
@@ -90,39 +92,72 @@ std::vector<std::string> files_of_stores(const file_sets::file_paths& files) {
   return out;
 }
 
-// The files of tokens that this user has for nodes, and files that hold one of their tokens or the one that this command sends.
-std::vector<std::string> files_of_tokens(const invocation& call, const console& io,
-                                         const file_sets::file_paths& files) {
-  constexpr std::uintmax_t max_token_file_bytes = 4096;
-  options usual;
-  make_server(usual, io);
-  std::vector<fs::path> known;
-  std::vector<http::token_set> accepted(1);
-  if (const std::string sent = value_or_throw(call.token()); !sent.empty())
-    accepted[0].add(sent, {});
-  for (const std::string& file : {usual.http.token_file, call.value("--token-file")}) {
-    if (file.empty()) continue;
-    known.insert(known.end(), {file, http::hashes_file_of(file)});
-    // The node may be another user's, or on another host.
-    if (result<http::token_set> tokens = http::load_tokens(file))
-      accepted.push_back(*std::move(tokens));
+/// Knows the tokens of this user's nodes, and the one that the command sends.
+class secret_finder {
+ public:
+  enum class finding : std::uint8_t { none, only_a_token, token_in_text, private_key };
+
+  secret_finder(const invocation& call, const console& io) {
+    options usual;
+    make_server(usual, io);
+    if (const std::string sent = value_or_throw(call.token()); !sent.empty())
+      accepted_.emplace_back().add(sent, {});
+    for (const std::string& file : {usual.http.token_file, call.value("--token-file")}) {
+      if (file.empty()) continue;
+      token_files_.insert(token_files_.end(), {file, http::hashes_file_of(file)});
+      // The node may be another user's, or on another host.
+      if (result<http::token_set> tokens = http::load_tokens(file))
+        accepted_.push_back(*std::move(tokens));
+    }
   }
-  const auto is_token = [&](const fs::path& path) {
-    std::error_code missing;
-    if (std::ranges::any_of(known,
-                            [&](const auto& file) { return fs::equivalent(file, path, missing); }))
-      return true;
-    std::string word;
-    return fs::file_size(path) <= max_token_file_bytes && std::ifstream(path) >> word &&
-           std::ranges::any_of(accepted, [&](const http::token_set& tokens) {
-             return tokens.find("Bearer " + word) != nullptr;
-           });
-  };
-  std::vector<std::string> out;
-  for (const auto& [name, path] : files) {
-    if (is_token(path)) out.push_back(name);
+
+  [[nodiscard]] finding search(const fs::path& path) const {
+    const auto is_it = [&](const fs::path& file) {
+      std::error_code missing;
+      return fs::equivalent(file, path, missing);
+    };
+    if (std::ranges::any_of(token_files_, is_it)) return finding::only_a_token;
+    if (fs::file_size(path) > max_searched_bytes) return finding::none;
+    std::string text;
+    std::getline(std::ifstream(path), text, '\0');
+    if (is_token(trimmed(text))) return finding::only_a_token;
+    if (text.find(" PRIVATE KEY-----") != std::string::npos) return finding::private_key;
+    std::ranges::replace_if(
+        text, [](unsigned char letter) { return std::isxdigit(letter) == 0; }, ' ');
+    std::istringstream words(text);
+    for (std::string word; words >> word;) {
+      if (word.size() == issued_token_digits && is_token(word)) return finding::token_in_text;
+    }
+    return finding::none;
   }
-  return out;
+
+ private:
+  static constexpr std::uintmax_t max_searched_bytes = 64U << 10U;
+  static constexpr std::size_t issued_token_digits = 64;
+
+  [[nodiscard]] bool is_token(std::string_view word) const {
+    return std::ranges::any_of(accepted_, [&](const http::token_set& tokens) {
+      return tokens.find(concat({"Bearer ", word})) != nullptr;
+    });
+  }
+
+  std::vector<fs::path> token_files_;
+  std::vector<http::token_set> accepted_;
+};
+
+// The code may need a file that also has other settings, or a key for its own connections.
+void remove_tokens(invocation& call, const console& io, file_sets::file_paths& files) {
+  using enum secret_finder::finding;
+  const secret_finder secrets(call, io);
+  std::erase_if(files, [&](const auto& file) {
+    const secret_finder::finding found = secrets.search(file.second);
+    const std::string shown = clean_text(file.second.native());
+    if (found == only_a_token) call.warn("it leaves out " + shown);
+    if (found == token_in_text)
+      call.warn(concat({"it takes ", shown, ", which has a token of the node"}));
+    if (found == private_key) call.warn(concat({"it takes ", shown, ", which has a private key"}));
+    return found == only_a_token;
+  });
 }
 
 file_sets::file_paths files_to_deploy(invocation& call, const console& io,
@@ -140,8 +175,7 @@ file_sets::file_paths files_to_deploy(invocation& call, const console& io,
       file_sets::find_files(folder, {.skips = is_left_out, .on_left_out = report});
   if (files.erase(file_sets::listing_name) > 0) report(fs::path(folder) / file_sets::listing_name);
   for (const std::string& name : files_of_stores(files)) report(files.extract(name).mapped());
-  for (const std::string& name : files_of_tokens(call, io, files))
-    report(files.extract(name).mapped());
+  remove_tokens(call, io, files);
   if (files.empty()) throw_if({errc::bad_input, folder + " has no files"});
   warn_of_ignored_files(call, folder, files);
   return files;

@@ -98,6 +98,12 @@ TEST(compared_answers, have_lost_their_fields_only_if_none_is_left) {
     const std::optional<answer_change> lost = compare_answers(tally, 1, {"ignored"}).lost_fields;
     EXPECT_EQ(lost ? lost->statement : "", expected) << active << " -> " << candidate;
   }
+  answer_tally streams;
+  for (std::uint64_t seed = 0; seed < 20; ++seed) {
+    streams.add(0, profile_of(json_answer(R"({"a": 1})"), seed, 3));
+    streams.add(1, profile_of(json_answer("{}"), seed, 3));
+  }
+  EXPECT_TRUE(compare_answers(streams, 1, {}).lost_fields) << "its chunks are no field";
 }
 
 TEST(a_canary_without_fields, waits_unless_the_shape_has_a_criterion) {
