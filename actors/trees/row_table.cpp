@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
+#include <troupe/support/unicode.hpp>
 #include <troupe/tables/numbers.hpp>
 #include <troupe/tables/saved_text.hpp>
 #include <troupe/tables/table.hpp>
@@ -11,8 +12,6 @@
 #include <set>
 #include <stdexcept>
 #include <utility>
-
-#include "messages/unicode.hpp"
 
 namespace troupe::trees {
 namespace {

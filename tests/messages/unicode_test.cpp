@@ -1,4 +1,4 @@
-#include "messages/unicode.hpp"
+#include <troupe/support/unicode.hpp>
 
 #include <gtest/gtest.h>
 

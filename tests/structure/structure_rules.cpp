@@ -199,6 +199,13 @@ std::set<std::string> tested_headers(const source_tree& tree) {
   return tested;
 }
 
+// Framing and `troupe checksum` share one search.
+bool is_checksum_search(std::string_view header) {
+  return header.ends_with("pipeline/grammar/checksum_search.hpp") ||
+         header.ends_with("pipeline/parser/checksums.hpp") ||
+         header.ends_with("pipeline/parser/checksum_catalogue.hpp");
+}
+
 }  // namespace
 
 violations include_directions(const source_tree& tree) {
@@ -231,6 +238,7 @@ violations module_boundaries(const source_tree& tree) {
     // These are plain classes, which have no actor to send a message to.
     if (to == "files") return;
     if (to == "packets" && (from == "ingest" || builds_on_discovery(path))) return;
+    if (from == "ingest" && is_checksum_search(include.target)) return;
     const bool is_library =
         to == "trees" || to == "anomalies" || to == "ingest" || to == "pipeline";
     if (builds_on_discovery(path) && is_library && is_core(include.target)) return;

@@ -4,12 +4,11 @@
 #include <xxhash.h>
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/text.hpp>
+#include <troupe/support/unicode.hpp>
 #include <troupe/tables/saved_text.hpp>
 
 #include <algorithm>
 #include <tuple>
-
-#include "messages/unicode.hpp"
 
 namespace troupe::learning {
 namespace {

@@ -1,13 +1,12 @@
 #include "actors/apps/detection/outside/list_headings.hpp"
 
 #include <troupe/support/text.hpp>
+#include <troupe/support/unicode.hpp>
 #include <troupe/tables/saved_text.hpp>
 
 #include <algorithm>
 #include <array>
 #include <vector>
-
-#include "messages/unicode.hpp"
 
 namespace troupe::detection {
 namespace {

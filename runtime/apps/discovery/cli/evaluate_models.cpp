@@ -3,11 +3,11 @@
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
+#include <troupe/support/unicode.hpp>
 
 #include <ostream>
 
 #include "actors/apps/discovery/pipeline/grammar_training/training_evaluation.hpp"
-#include "messages/unicode.hpp"
 #include "runtime/apps/discovery/cli/labelled_captures.hpp"
 #include "runtime/apps/discovery/models.hpp"
 #include "runtime/cli/table.hpp"

@@ -5,13 +5,13 @@
 #include <algorithm>
 #include <fstream>
 
+#include <troupe/support/unicode.hpp>
 #include <troupe/tables/saved_text.hpp>
 #include "actors/apps/discovery/pipeline/formats/format_rows.hpp"
 #include "actors/apps/discovery/pipeline/grammar/message_body.hpp"
 #include "actors/apps/discovery/pipeline/questions/hint_text.hpp"
 #include "actors/apps/discovery/pipeline/signals/dbc.hpp"
 #include "actors/files/input_file.hpp"
-#include "messages/unicode.hpp"
 
 namespace troupe::cli {
 namespace {

@@ -3,10 +3,10 @@
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/hex.hpp>
 #include <troupe/support/text.hpp>
+#include <troupe/support/unicode.hpp>
 
 #include <map>
 
-#include "messages/unicode.hpp"
 #include "runtime/apps/discovery/cli/commands.hpp"
 #include "runtime/apps/discovery/cli/report/formatting.hpp"
 

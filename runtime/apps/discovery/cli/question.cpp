@@ -1,10 +1,10 @@
 #include "runtime/apps/discovery/cli/question.hpp"
 
 #include <troupe/support/text.hpp>
+#include <troupe/support/unicode.hpp>
 
 #include "actors/apps/discovery/pipeline/grammar/grammar.hpp"
 #include "actors/apps/discovery/pipeline/questions/hint_text.hpp"
-#include "messages/unicode.hpp"
 #include "runtime/apps/discovery/cli/commands.hpp"
 #include "runtime/apps/discovery/cli/hints.hpp"
 #include "runtime/apps/discovery/cli/report/field_text.hpp"

@@ -1,6 +1,7 @@
 #include "runtime/apps/discovery/cli/session.hpp"
 
 #include <troupe/support/text.hpp>
+#include <troupe/support/unicode.hpp>
 
 #include <algorithm>
 #include <future>
@@ -8,7 +9,6 @@
 #include <stop_token>
 
 #include "actors/apps/packets/tally.hpp"
-#include "messages/unicode.hpp"
 #include "runtime/apps/discovery/cli/packet_stream.hpp"
 #include "runtime/apps/discovery/cli/refine_group.hpp"
 #include "runtime/apps/discovery/cli/report/formatting.hpp"

@@ -1,10 +1,10 @@
 #include <troupe/discovery/capture.hpp>
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/text.hpp>
+#include <troupe/support/unicode.hpp>
 
 #include <algorithm>
 
-#include "messages/unicode.hpp"
 #include "runtime/apps/discovery/cli/commands.hpp"
 #include "runtime/apps/discovery/cli/report/formatting.hpp"
 #include "runtime/apps/discovery/models.hpp"

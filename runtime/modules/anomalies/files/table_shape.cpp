@@ -3,14 +3,13 @@
 #include <fmt/core.h>
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
+#include <troupe/support/unicode.hpp>
 #include <troupe/tables/saved_text.hpp>
 #include <troupe/tables/times.hpp>
 
 #include <algorithm>
 #include <map>
 #include <numeric>
-
-#include "messages/unicode.hpp"
 
 namespace troupe::anomalies {
 namespace {

@@ -9,12 +9,12 @@
 #include <ranges>
 #include <set>
 
+#include <troupe/support/unicode.hpp>
 #include <troupe/tables/saved_text.hpp>
 #include "actors/apps/discovery/ingest/logs/encodings.hpp"
 #include "actors/apps/discovery/ingest/logs/hex_doubts.hpp"
 #include "actors/apps/discovery/ingest/logs/line_marks.hpp"
 #include "actors/apps/discovery/ingest/logs/re2_text.hpp"
-#include "messages/unicode.hpp"
 
 namespace troupe::logs {
 namespace {

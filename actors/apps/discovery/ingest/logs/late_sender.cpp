@@ -1,11 +1,11 @@
 #include "actors/apps/discovery/ingest/logs/late_sender.hpp"
 
 #include <troupe/support/text.hpp>
+#include <troupe/support/unicode.hpp>
 
 #include <algorithm>
 
 #include "actors/apps/discovery/ingest/logs/line_marks.hpp"
-#include "messages/unicode.hpp"
 
 namespace troupe::logs {
 

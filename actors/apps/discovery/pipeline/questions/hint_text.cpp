@@ -9,10 +9,10 @@
 #include <iterator>
 #include <sstream>
 
+#include <troupe/support/unicode.hpp>
 #include <troupe/tables/saved_text.hpp>
 #include "actors/apps/discovery/pipeline/parser/export_text.hpp"
 #include "actors/apps/discovery/pipeline/parser/numbers.hpp"
-#include "messages/unicode.hpp"
 
 namespace troupe::questions {
 

@@ -5,11 +5,11 @@
 
 #include <algorithm>
 
+#include <troupe/support/unicode.hpp>
 #include <troupe/tables/saved_text.hpp>
 #include <troupe/tables/series.hpp>
 #include <troupe/tables/table.hpp>
 #include "actors/apps/discovery/pipeline/parser/export_text.hpp"
-#include "messages/unicode.hpp"
 
 namespace troupe::questions {
 

@@ -4,11 +4,11 @@
 
 #include <algorithm>
 
+#include <troupe/support/unicode.hpp>
 #include <troupe/tables/saved_text.hpp>
 #include "actors/apps/discovery/pipeline/parser/export_text.hpp"
 #include "actors/apps/discovery/pipeline/signals/j1939.hpp"
 #include "actors/apps/discovery/pipeline/signals/signal_search.hpp"
-#include "messages/unicode.hpp"
 
 namespace troupe::signals {
 namespace {
