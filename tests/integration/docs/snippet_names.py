@@ -112,8 +112,9 @@ OF_PAGE = {
     "rollouts": """
         using pricing_v2 = pricing; using cart = cart_worker; using cart_v2 = cart_worker;
         extern std::shared_ptr<troupe::call_receipt> receipt;""",
-    "services": """
-        using invoice_printer = pricing; using payment = pricing; void remove_old_files();
+    "services": "using invoice_printer = pricing; void remove_old_files();",
+    "supervision": """
+        using payment = pricing;
         struct order_worker { troupe::service<order, double> payments; double operator()(const order&); };""",
     "general-rules": "void install(troupe::group&, troupe::cluster_handle&);",
     "simulation": """
