@@ -36,7 +36,8 @@ def unit():
         text = page.read_text("utf-8")
         if "```cpp" not in text:
             continue
-        parts.append(f"namespace {re.sub('[^a-z]', '_', page.stem.lower())}_page {{ {OF_PAGE.get(page.stem, '')}")
+        name = re.sub("[^a-z]", "_", str(page.relative_to(ROOT)).lower())  # A guide and a reference may share a stem.
+        parts.append(f"namespace {name} {{ {OF_PAGE.get(page.stem, '')}")
         for block in re.finditer(r"^```cpp\n(.*?)^```", text, re.M | re.S):
             line = text.count("\n", 0, block.start(1)) + 1
             includes |= dict.fromkeys(re.findall(r"^#include <.*?>", block[1], re.M))
