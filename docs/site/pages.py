@@ -13,12 +13,25 @@ from urllib.parse import urlsplit
 CODE_OR_LINK = re.compile(r"^ *```(?s:.*?)^ *```|`[^`\n]*`|(!?)\[((?:`[^`\n]*`|[^][`])*)\]\(([^)\s]+)\)", re.M)
 SHOWN_BY_BROWSERS = {".html", ".png", ".svg"}
 LANGUAGES = {".cpp": "cpp", ".hpp": "cpp", ".py": "python", ".yaml": "yaml", ".proto": "proto", ".sh": "bash"}
+# The pages of docs/ that list the pages for one kind of reader. docs/README.md links to each.
+INDEXES = ("python-models.md", "traffic-analysis.md", "contributors.md")
+
+
+def whole_index(docs: Path) -> str:
+    """Returns docs/README.md with each further index, without its headings, behind the line that links to it."""
+    lines = []
+    for line in (docs / "README.md").read_text("utf-8").splitlines():
+        lines.append(line)
+        for name in INDEXES:
+            if f"]({name})" in line:
+                lines += [entry for entry in (docs / name).read_text("utf-8").splitlines() if not entry.startswith("#")]
+    return "\n".join(lines) + "\n"
 
 
 def sidebar_of(index: str) -> str:
     """Makes each section of the index a part of the sidebar. A page stands where a list first names it."""
     sidebar = ["```{toctree}\n:hidden:\n\ndocs/README\nC++ API reference <docs/reference/headers>\n```"]
-    listed = {"docs/reference/headers"}
+    listed = {"docs/README", "docs/reference/headers"}
     for title, section in re.findall(r"^###? (.*)\n((?:(?!#).*\n)*)", index, re.M):
         linked = dict.fromkeys(os.path.normpath(f"docs/{page}") for page in re.findall(r"\]\(([^)#]+)\.md\)", section))
         pages = "\n".join(page for page in linked if page not in listed)
@@ -63,7 +76,7 @@ class Pages:
         if path.suffix != ".md":
             language = LANGUAGES.get(path.suffix, "text")
             return f"---\norphan: true\nnosearch: true\n---\n# `{name}`\n\n``````{language}\n{text}\n``````\n"
-        sidebar = sidebar_of((self.root / "docs/README.md").read_text("utf-8")) if name == Path("README.md") else ""
+        sidebar = sidebar_of(whole_index(self.root / "docs")) if name == Path("README.md") else ""
         return f"---\norphan: true\n---\n{self.with_links(path.parent, text)}\n{sidebar}"
 
     def with_links(self, folder: Path, text: str) -> str:

@@ -39,11 +39,11 @@ class Pages(unittest.TestCase):
                 if not target.exists() or (anchor and target.suffix == ".md" and anchor not in anchors_of(target))]
         self.assertEqual(dead, [])
 
-    def test_the_index_lists_each_page(self):
-        index = ROOT / "docs/README.md"
+    def test_an_index_lists_each_page(self):
+        indexes = [ROOT / f"docs/{name}.md" for name in ("README", "python-models", "traffic-analysis", "contributors")]
         pages = {page for folder in (".", "tutorials", "guides", "reference", "design")
                  for page in (ROOT / "docs" / folder).glob("*.md")}
-        self.assertEqual(pages - {target for target, _ in links_of(index)}, {index})
+        self.assertEqual(pages - {target for index in indexes for target, _ in links_of(index)}, set())
 
     def test_the_reference_has_the_metrics_of_the_modules_and_no_others(self):
         """Modules define their metrics while they run, so the names are taken from their sources."""

@@ -7,7 +7,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[3]
 sys.path.append(str(ROOT / "docs/site"))
 from headers import marked  # noqa: E402
-from pages import Pages, sidebar_of  # noqa: E402
+from pages import Pages, sidebar_of, whole_index  # noqa: E402
 from peers_chart import PAGE, Rate, chart, tables_of  # noqa: E402
 
 
@@ -67,6 +67,19 @@ class Site(unittest.TestCase):
     def test_a_dead_link_is_named(self):
         with self.assertRaisesRegex(FileNotFoundError, "dead link nothing.md"):
             self.pages.with_links(ROOT, "[a](nothing.md)")
+
+    def test_the_sidebar_has_all_pages_of_the_manual(self):
+        entries = sidebar_of(whole_index(ROOT / "docs")).replace("<", "\n").replace(">", "").splitlines()
+        pages = [str(page.relative_to(ROOT).with_suffix(""))
+                 for folder in (".", "tutorials", "guides", "reference", "design")
+                 for page in (ROOT / "docs" / folder).glob("*.md")]
+        self.assertEqual([page for page in pages if entries.count(page) != 1], [])
+
+    def test_the_pages_of_a_further_index_stand_in_the_section_that_links_to_it(self):
+        (self.folder / "README.md").write_text("# All\n## First\n[c](contributors.md)\n## Second\n[b](b.md)\n")
+        (self.folder / "contributors.md").write_text("# Index\n## Part\n- [a](a.md)\n")
+        sidebar = sidebar_of(whole_index(self.folder))
+        self.assertRegex(sidebar, r"(?s)First\n\ndocs/contributors\ndocs/a\n`.*Second\n\ndocs/b\n`")
 
     def test_the_sidebar_has_each_page_once(self):
         sidebar = sidebar_of("# All\n[a](a.md)\n## First\n- [a](a.md), [b](../B.md)\n### Second\n- [a](a.md), [c](c.md)\n")
