@@ -19,11 +19,13 @@ foreach(library IN LISTS merged)
   target_link_libraries(troupe_cli PUBLIC ${linked})
 endforeach()
 
-set(topics alerts anomalies assessment cluster detection detection_node detection_rules explanations formats
-           gates inputs jobs kafka learning models new-code operations privacy ranking retraining rollouts serving store
-           tracing trees troubleshooting)
+# A topic of `troupe help` is the name of a page's file, so no two of these pages may have the same name.
+set(topics actors alerts anomalies assessment chaos cluster concepts detection detection_node detection_rules explanations
+           formats gates inputs jobs kafka keys learning models new-code operations privacy ranking retraining rollouts
+           services serving store supervision tracing trees troubleshooting)
 list(TRANSFORM topics REPLACE ".+" "guides/\\0")
-list(APPEND topics reference/configuration reference/guarantees reference/http reference/limits reference/metrics)
+list(APPEND topics reference/configuration reference/guarantees reference/http reference/limits reference/metrics
+                   reference/overload)
 list(TRANSFORM topics REPLACE ".+" "../../docs/\\0.md")
 troupe_embed(troupe_cli troupe::app::topic_files ${topics})
 

@@ -87,7 +87,13 @@ test('each manual page has all options of its --help, and man shows it without a
     for (const option of help.match(/--[a-z-]+/g)) assert.ok(shown.stdout.includes(option), `${page} lacks ${option}`);
   }
   assert.equal(run(program, ['help', 'operations']), readText(source('docs/guides/operations.md')));
-  assert.throws(() => run(program, ['help', 'nothing']), /one of the topics .*cluster, configuration, /);
+  assert.throws(() => run(program, ['help', 'nothing']), /one of the topics .*cluster, concepts, configuration, /);
+});
+
+test('help prints each guide of the main path under the topic that the index names', () => {
+  const rows = [...readText(source('docs/README.md')).matchAll(/^\| \d+ \| \[.*\]\((guides\/.*)\) \| .* \| `(.*)` \|$/gm)];
+  assert.equal(rows.length, 8);
+  for (const [, page, topic] of rows) assert.equal(run(program, ['help', topic]), readText(source(`docs/${page}`)), topic);
 });
 
 test('help accepts the topics of earlier releases, and does not list them', () => {
