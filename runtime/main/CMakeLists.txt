@@ -20,9 +20,10 @@ foreach(library IN LISTS merged)
 endforeach()
 
 # A topic of `troupe help` is the name of a page's file, so no two of these pages may have the same name.
-set(topics actors alerts anomalies assessment chaos cluster concepts detection detection_node detection_rules explanations
-           formats gates inputs jobs kafka keys learning models new-code operations privacy ranking retraining rollouts
-           services serving store supervision tracing trees troubleshooting)
+set(topics actors alerts anomalies assessment caller-invariants chaos cluster concepts detection detection_node
+           detection_rules explanations formats gates general-rules inputs jobs kafka keys learning linearizability models
+           new-code operations privacy ranking retraining rollouts services serving store supervision tracing trees
+           troubleshooting)
 list(TRANSFORM topics REPLACE ".+" "guides/\\0")
 list(APPEND topics reference/configuration reference/guarantees reference/http reference/limits reference/metrics
                    reference/overload)
