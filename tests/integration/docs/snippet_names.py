@@ -57,6 +57,7 @@ OF_PAGE = {
         extern troupe::caf_node caf; extern troupe::cluster_node cluster; extern caf::actor accounts;
         extern caf::event_based_actor* self;""",
     "cluster": "extern shop::Order order;",
+    "concepts": "using cart = cart_worker;",
     "coroutines": """
         struct fetcher { void get(std::string, troupe::reply<std::string>); } client;
         struct counting : std::suspend_always { int await_resume(); };
@@ -86,7 +87,8 @@ OF_PAGE = {
     "kafka": "order parse_order(std::string_view); extern troupe::service<shop::Order, shop::Price> quotes;",
     "keys": """
         extern troupe::service<shop::Price, shop::Price> alice; extern shop::Price item, deposit;
-        extern std::string order_id; extern troupe::call_context context; using account = cart_worker;""",
+        extern std::string order_id; extern troupe::call_context context; using account = cart_worker;
+        using cart = cart_worker;""",
     "pending-work": "using account = cart_worker;",
     "migrating-from-caf": """
         struct session_table {}; struct booking { int number; }; struct balance {};
