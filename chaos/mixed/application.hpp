@@ -10,7 +10,7 @@
 
 namespace troupe::chaos::mixed {
 
-/// docs/guides/caller-invariants.md describes them. The last five are pipelines.
+/// docs/reference/chaos.md describes them. The last five are pipelines.
 inline constexpr std::array<std::string_view, 9> all_parts = {
     "service", "outside", "keys", "timers", "stage", "booking", "batches", "quota", "canary"};
 

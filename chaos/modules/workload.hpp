@@ -4,7 +4,7 @@
 
 namespace troupe::chaos {
 
-/// A cluster with all modules of `troupe node` and an `office_module`. docs/guides/chaos.md lists its invariants.
+/// A cluster with all modules of `troupe node` and an `office_module`. docs/reference/chaos.md lists its invariants.
 [[nodiscard]] workload_ptr modules_workload();
 
 }  // namespace troupe::chaos

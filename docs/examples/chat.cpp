@@ -1,4 +1,4 @@
-// A chat: each session is a spawned actor, and each room a named key. docs/guides/actors.md explains it.
+// A chat: each session is a spawned actor, and each room an entity. docs/guides/actors.md explains it.
 #include <troupe/actors.hpp>
 #include <troupe/node.hpp>
 

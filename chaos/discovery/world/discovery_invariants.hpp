@@ -10,7 +10,7 @@ inline constexpr const char* open_breaker_is_left_alone = "open_breaker_is_left_
 inline constexpr const char* age_is_true = "age_is_true";
 
 /// Checks these, the rules of supervision in the tree of discovery, and not_too_old, poison_stops,
-/// invalidated_for_good, as_predicted and bounded_queues. docs/guides/chaos.md describes them.
+/// invalidated_for_good, as_predicted and bounded_queues. docs/reference/chaos.md describes them.
 void check_discovery(const run_history& history, const run_measurements& measurements,
                      violation_list& violations);
 

@@ -55,7 +55,7 @@ inline constexpr std::array<std::string_view, 8> caller_invariant_names = {
     "goodput",       "innocents_succeed", "one_effect",   "ready_can_serve",
     "full_recovery", "linearizable",      "no_late_work", "poison_contained"};
 
-/// What callers must get. docs/guides/caller-invariants.md has the rules.
+/// What callers must get. docs/guides/general-rules.md has the rules.
 struct caller_expectations {
   std::vector<std::string> invariants;  // of `caller_invariant_names`
   double capacity = 0;  // requests a second that all nodes serve without faults; 0 means unknown

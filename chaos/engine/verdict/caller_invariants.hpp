@@ -11,7 +11,7 @@ struct caller_verdict {
   std::optional<history_report> violating_history = {};
 };
 
-/// Checks one of `caller_invariant_names`, which docs/guides/caller-invariants.md describes. Throws
+/// Checks one of `caller_invariant_names`, which docs/guides/general-rules.md describes. Throws
 /// std::out_of_range for another name.
 [[nodiscard]] caller_verdict check_caller_invariant(std::string_view name, const scenario& played,
                                                     const run_history& history,

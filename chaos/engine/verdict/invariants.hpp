@@ -50,7 +50,7 @@ class violation_list {
   std::vector<violation> violations_;
 };
 
-/// Checks the invariants that hold for every workload. docs/guides/chaos.md describes them: answered_once,
+/// Checks the invariants that hold for every workload. docs/reference/chaos.md describes them: answered_once,
 /// right_answer, no_defect, late_is_not_good, retries_in_budget, no_actor_leaked, no_process_died,
 /// no_memory_leaked, no_job_leaked, at_rest, as_new and counts_are_true.
 void check_invariants(const run_history& history, const run_measurements& measurements,

@@ -1,7 +1,7 @@
 #pragma once
 
 // Checks that concurrent calls behaved as if each took effect at one moment between its start and its response.
-// Link troupe::simulation. docs/guides/linearizability.md has an example with a cluster.
+// Link troupe::simulation. docs/guides/general-rules.md has an example with a cluster.
 //
 //   troupe::call_history history;
 //   const auto call = history.begin("account 7", "add", "5");   // before the request is sent

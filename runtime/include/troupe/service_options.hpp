@@ -47,8 +47,8 @@ struct service_retries {
 
 /// How the workers of a service are restarted.
 struct service_restarts {
-  // With more restarts within `period` all parts of the service are restarted, after a pause that
-  // grows up to 10 s.
+  // With more restarts within `period` all workers restart. If that keeps happening, the whole
+  // service does, after a pause that grows up to 10 s.
   std::uint32_t max_restarts = 1000;
   duration period = std::chrono::seconds(10);
   duration pause{0};  // before the first restart of a worker; it doubles with each further one

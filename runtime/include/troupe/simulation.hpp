@@ -170,7 +170,7 @@ class simulation {
   void serve(const std::string& url, simulated_server server);
 
   /// Injects a fault while `run` plays. `fault` and `settings` are those of a scenario file
-  /// (docs/guides/chaos.md, `troupe-chaos explain faults`), for example "latency" and
+  /// (docs/reference/chaos.md, `troupe-chaos explain faults`), for example "latency" and
   /// "share: 20%, from: 10s, lasts: 2s, target: '*/pricing/router'". Paths begin with the number of
   /// the node: "n1/services/pricing/router". Two faults of one kind need a `name`. Throws
   /// std::invalid_argument if the settings are not allowed.
@@ -212,7 +212,7 @@ class simulation {
   /// Plays loads and faults for this time, waits for the open requests, and stops all nodes. To be
   /// called once.
   [[nodiscard]] simulation_report run(duration time);
-  /// The same with the times and the faults of a scenario file (docs/guides/chaos.md). Its workload, load,
+  /// The same with the times and the faults of a scenario file (docs/reference/chaos.md). Its workload, load,
   /// drills, settings and expectations are not used. Throws std::runtime_error if the
   /// file is invalid.
   [[nodiscard]] simulation_report play(const std::string& scenario_file);
@@ -266,7 +266,7 @@ class call_history;       // <troupe/linearizability.hpp>
 struct sequential_model;  // the same
 
 /// Where a workload records what the `expect.invariants` of a scenario cannot see in responses
-/// (docs/guides/caller-invariants.md). An item is work that outlasts its request, and has a name that is unique in the
+/// (docs/guides/general-rules.md). An item is work that outlasts its request, and has a name that is unique in the
 /// run. Call it from the callbacks and rules of the run, or from simulated handlers; it is not thread-safe.
 class workload_ledger : public interface {
  public:

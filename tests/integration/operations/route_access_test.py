@@ -12,7 +12,7 @@ import unittest
 from collections.abc import Iterator
 
 RANKS = {"anybody": 0, "local": 1, "viewer": 1, "operator": 2, "admin": 3}
-# What docs/guides/operations.md allows a token that is limited to projects: status, analyses and findings.
+# What docs/reference/http.md allows a token that is limited to projects: status, analyses and findings.
 FOR_PROJECTS = re.compile(r"/(health(/learning)?|metrics|openapi.json|v1/(caller|tree|sla|breakers|cluster|"
                           r"discover(/batch)?|detect|findings.*|feedback|insights|learning/.*)|"
                           r"troupe.wire.(Discovery|Detection)/.*|grpc.reflection.*|grpc.health.v1.Health/List)")
