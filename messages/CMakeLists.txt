@@ -14,7 +14,7 @@ troupe_library(troupe_codecs SOURCES codecs/base64.cpp codecs/deflate.cpp codecs
 # The reader of the tables and small files that people save.
 troupe_library(troupe_tables
   SOURCES tables/saved_text.cpp tables/numbers.cpp tables/written_time.cpp tables/times.cpp tables/table.cpp
-          tables/series.cpp tables/record_notation.cpp
+          tables/series.cpp tables/record_notation.cpp tables/zeek_table.cpp
   LIBRARIES troupe_messages)
 
 # Names in one Unicode form. libunistring comes with libcurl, and is linked by its file, so no package of headers is needed.

@@ -122,6 +122,13 @@ bool is_customary(date_order order, char separator) {
   return separator != '/' || order != date_order::year_first;
 }
 
+// Such is the default of spreadsheets in the United States. Other countries have it with the day first.
+bool has_slashes_and_am_or_pm(const std::string& cell) {
+  if (cell.find('/') == cell.npos) return false;
+  const std::string text = lower_case(cell);
+  return text.find("am") != text.npos || text.find("pm") != text.npos;
+}
+
 // 20240305, 2024030512 or 202403051200, as seconds of a clock on the wall.
 std::optional<double> compact_date(std::string_view cell) {
   const bool has_length = cell.size() == 8 || cell.size() == 10 || cell.size() == 12;
@@ -202,6 +209,8 @@ void time_reader::decide_order(std::span<const std::string> cells) {
   if (context_.options.order) return;
   std::array<order_candidate, 3> candidates{
       {{date_order::day_first}, {date_order::month_first}, {date_order::year_first}}};
+  // The first of equals is the guess.
+  if (std::ranges::any_of(cells, has_slashes_and_am_or_pm)) std::swap(candidates[0], candidates[1]);
   std::vector<double> clocks;
   for (const std::string& cell : cells) {
     const written_time time = read_written_time(cell).value_or(written_time{});

@@ -4,7 +4,6 @@
 #include <xxhash.h>
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/text.hpp>
-#include <troupe/support/unicode.hpp>
 #include <troupe/tables/saved_text.hpp>
 
 #include <algorithm>
@@ -42,10 +41,8 @@ std::string_view to_string(verdict value) noexcept {
 }
 
 void normalize(finding& item) {
-  for (std::string* name : {&item.origin, &item.rule, &item.category, &item.source, &item.target}) {
-    *name = composed(*name);
+  for (std::string* name : {&item.origin, &item.rule, &item.category, &item.source, &item.target})
     normalize_text(*name, max_name_bytes);
-  }
   for (std::string* text : {&item.summary, &item.location, &item.identity, &item.help})
     normalize_text(*text, max_text_bytes);
 }

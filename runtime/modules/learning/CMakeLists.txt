@@ -2,7 +2,7 @@
 troupe_library(troupe_learning_store
   SOURCES schema.cpp rows.cpp workspace.cpp intake.cpp backlog.cpp changes.cpp
           ranked_pages.cpp views.cpp upkeep.cpp learning_health.cpp documents.cpp
-  LIBRARIES troupe_core_learning_import troupe_store_core troupe_pseudonyms nlohmann_json::nlohmann_json)
+  LIBRARIES troupe_core_learning_import troupe_store_core troupe_pseudonyms troupe_unicode nlohmann_json::nlohmann_json)
 
 # For modules that report findings, also in programs without this one.
 troupe_library(troupe_finding_reporter SOURCES finding_reporter.cpp LIBRARIES troupe_http_rules)

@@ -1,9 +1,11 @@
 #include "runtime/modules/learning/intake.hpp"
 
 #include <troupe/support/sha256.hpp>
+#include <troupe/support/unicode.hpp>
 
 #include <algorithm>
 #include <cmath>
+#include <deque>
 #include <filesystem>
 #include <set>
 #include <utility>
@@ -152,6 +154,30 @@ finding_list unknown_findings(sql_connection& connection, const project_row& pro
   return findings;
 }
 
+// New names are stored in Unicode's form NFC, so that both spellings are one finding. A store may have a finding or
+// its rule in another form. That spelling stays, because the fingerprint and the feedback depend on it.
+std::optional<incoming_finding> with_composed_names(sql_connection& connection,
+                                                    const incoming_finding& next) {
+  constexpr std::array names{&finding::origin, &finding::rule, &finding::category, &finding::source,
+                             &finding::target};
+  const auto is_composed = [&](std::string finding::*name) {
+    return composed(next.item.*name) == next.item.*name;
+  };
+  // The repeat key of an exported finding was made of its names as they are.
+  if (std::ranges::all_of(names, is_composed) || !next.item.repeat_key.empty()) return std::nullopt;
+  const bool is_by_rule = !is_composed(&finding::rule);
+  const store::sql_rows stored = connection.execute(
+      fmt::format("SELECT 1 FROM learning_findings WHERE project = $1 AND {} = $2 LIMIT 1",
+                  is_by_rule ? "rule" : "fingerprint"),
+      {next.project, is_by_rule ? next.item.rule : next.fingerprint});
+  if (!stored.empty()) return std::nullopt;
+  incoming_finding renamed = next;
+  for (std::string finding::*name : names) renamed.item.*name = composed(next.item.*name);
+  normalize(renamed.item);
+  renamed.fingerprint = fingerprint(renamed.item);
+  return renamed;
+}
+
 // The batches are of one project.
 void write_batches_once(sql_connection& connection, std::span<const finding_batch> batches,
                         const learning_settings& settings, intake_counts& counts) {
@@ -176,7 +202,11 @@ void write_batches_once(sql_connection& connection, std::span<const finding_batc
   }
   touch_project(connection, name);
   const project_row project = read_projects(connection, name).at(0);
-  const finding_list findings = unknown_findings(connection, project, batches);
+  finding_list findings = unknown_findings(connection, project, batches);
+  std::deque<incoming_finding> renamed;
+  for (const incoming_finding*& next : findings)
+    if (auto other = with_composed_names(connection, *next))
+      next = &renamed.emplace_back(*std::move(other));
   counts.known += total - findings.size();
   write_findings(connection, project, findings, settings.max_findings, guest_room, counts);
 }

@@ -125,6 +125,33 @@ TEST_P(stored_findings, rows_need_their_parent_and_go_with_it) {
             0);
 }
 
+TEST_P(stored_findings, new_names_are_the_same_in_both_forms_of_unicode) {
+  const finding_batch batch{"p",
+                            {*prepare_finding(team, {.project = "p", .rule = "cafe\u0301"}),
+                             *prepare_finding(team, {.project = "p", .rule = "caf\u00e9"})}};
+  ASSERT_EQ(store_batch(team, batch, counts).text, "");
+  EXPECT_EQ(std::pair(counts.added, counts.repeats), std::pair(1UL, 1UL));
+}
+
+TEST_P(stored_findings, names_that_are_stored_with_separate_accents_keep_their_findings_and_rules) {
+  const std::string name = "cafe\u0301";
+  finding_batch earlier{"p"};
+  for (const finding& item : {finding{.rule = name}, finding{.rule = "r", .source = name}}) {
+    incoming_finding& next = earlier.findings.emplace_back(
+        incoming_finding{.project = "p", .fingerprint = fingerprint(item), .item = item});
+    next.item.repeat_key = next.fingerprint.substr(repeat_key_digits);  // It is stored as it is.
+  }
+  ASSERT_EQ(store_batch(team, earlier, counts).text, "");
+  const finding_batch later{
+      "p",
+      {*prepare_finding(team, {.project = "p", .rule = name}),
+       *prepare_finding(team, {.project = "p", .rule = "r", .source = name}),
+       *prepare_finding(team, {.project = "p", .rule = name, .source = "10.0.0.1"})}};
+  ASSERT_EQ(store_batch(team, later, counts).text, "");
+  EXPECT_EQ(std::pair(counts.added, counts.repeats), std::pair(3UL, 2UL));
+  EXPECT_EQ(team.database.query("SELECT DISTINCT rule FROM learning_findings")->size(), 2U);
+}
+
 TEST_P(stored_findings, feedback_in_any_order_and_from_many_connections_gives_the_same_figures) {
   std::mt19937 rng = rng_with_printed_seed();
   add_findings("ordered", 12);

@@ -171,8 +171,7 @@ class flow_columns::row {
   // A spreadsheet turns a date into its number of days. As seconds, that is the first day of 1970, where captures
   // without a clock begin. `ra -u` writes those with six decimals.
   bool is_number_of_days(std::string_view text) {
-    if (text.find(':') != std::string_view::npos) return false;
-    if (const auto unit = values_.options().unit) return unit == tables::time_unit::days;
+    if (values_.options().unit || text.find(':') != std::string_view::npos) return false;
     const double number = values_.fraction(text).value_or(0);
     const bool fits = number > 30'000 && number < 80'000;
     if (!is_argus()) return fits;
@@ -186,7 +185,8 @@ class flow_columns::row {
         logged_values::time_forms);
   }
   traffic_time interval(column name) {
-    return checked(values_.interval((*this)[name]), name, "a number of seconds");
+    return checked(values_.interval((*this)[name]), name,
+                   logged_values::interval_forms((*this)[name]));
   }
   float count(column name) {
     if (!has(name)) return missing;

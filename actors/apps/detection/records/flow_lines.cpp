@@ -34,8 +34,10 @@ void flow_lines::sample(std::string_view head) {
   // A line that cannot be read is reported when its turn comes.
   while (!head.empty())
     static_cast<void>(trial.read(take_flow_line(head), [](sensed_flow&& /*flow*/) {}));
+  // In a log that no spreadsheet has saved, 1.651 is as ordinary as it is between commas.
+  const char separator_of_log = trial.log_.is_saved() ? '\t' : ',';
   log_.values().decide_by(trial.log_.values(),
-                          trial.table_.has_header() ? trial.table_.separator() : '\t');
+                          trial.table_.has_header() ? trial.table_.separator() : separator_of_log);
 }
 
 void flow_lines::begin_cloudwatch() {

@@ -15,12 +15,6 @@ namespace {
 
 constexpr std::uint8_t unknown_transport = 255;
 
-std::string_view take_log_cell(std::string_view& line) {
-  const std::string_view cell = line.substr(0, line.find('\t'));
-  line.remove_prefix(std::min(line.size(), cell.size() + 1));
-  return cell;
-}
-
 std::uint8_t logged_transport(log_fields& line, const address& source) {
   const std::string_view name = line.text("proto");
   const auto is_plain = [](unsigned char c) {
@@ -263,13 +257,13 @@ std::string_view sniff_wrapped_log(std::string_view head) {
 
 std::string_view flow_log::sniff(std::string_view head) {
   head = trimmed(without_byte_order_mark(head));
-  if (head.starts_with("#separator") || head.starts_with("#fields\t")) return "Zeek log";
+  if (tables::zeek_table::begins_log(head.substr(0, head.find_first_of("\r\n")))) return "Zeek log";
   const auto has = [&](std::string_view part) { return head.find(part) != std::string_view::npos; };
   // Such text may also be the payload in a capture.
   if (!head.starts_with('{') && head.find('\0') != std::string_view::npos) return {};
   if (has("\"note\":") && has("\"ts\":") && has("::")) return "Zeek log";
   if (has("\"ts\":") && has("\"certificate.issuer\":")) return "Zeek log";
-  if (has("orig_h\"") || has("\tid.orig_h\t")) return "Zeek log";
+  if (has("orig_h\"") || has("\tid.orig_h\t") || has(";id.orig_h;")) return "Zeek log";
   if (const std::string_view format = sniff_wrapped_log(head); !format.empty()) return format;
   return has("\"event_type\"") && (has("\"dest_ip\"") || has("\"stats\"")) ? "Suricata EVE" : "";
 }
@@ -285,11 +279,11 @@ result<flow_log::line_kind> flow_log::read_content(std::string_view line, const 
   if (line.size() > max_line_bytes) return error{errc::too_large, "the line has more than 1 MiB"};
   line = without_byte_order_mark(line);
   while (line.ends_with('\r') || line.ends_with(' ')) line.remove_suffix(1);
-  const std::string_view content = without_syslog_header(trimmed(line));
-  if (content.empty() || content.starts_with('#') || content.starts_with("ts\t")) {
-    read_header(content);
-    return line_kind::header;
-  }
+  const std::string_view content =
+      table_.separator() == '\t' ? without_syslog_header(trimmed(line)) : trimmed(line);
+  const tables::zeek_table::line_kind kind = table_.read_header(content);
+  if (kind == tables::zeek_table::line_kind::names) index_columns();
+  if (kind != tables::zeek_table::line_kind::row) return line_kind::header;
   fields_.clear();
   others.clear();
   if (error problem = content.starts_with('{') ? fields_.read_json(content, others)
@@ -311,16 +305,9 @@ result<flow_log::line_kind> flow_log::read_content(std::string_view line, const 
   return line_kind::record;
 }
 
-void flow_log::read_header(std::string_view line) {
-  // `zeek-cut -m` writes the names alone.
-  const std::string_view name = line.starts_with("ts\t") ? "#fields" : take_log_cell(line);
-  if (name == "#unset_field") unset_ = take_log_cell(line);
-  if (name == "#empty_field") empty_ = take_log_cell(line);
-  if (name != "#fields") return;
+void flow_log::index_columns() {
   columns_.clear();
-  headings_.clear();
-  while (!line.empty())
-    columns_.push_back(log_fields::index_of(headings_.emplace_back(take_log_cell(line))));
+  for (const std::string& name : table_.names()) columns_.push_back(log_fields::index_of(name));
   const auto has = [&](log_field_id field) {
     return std::ranges::count(columns_, field.index) > 0;
   };
@@ -331,20 +318,13 @@ error flow_log::read_columns(std::string_view line, other_fields& others) {
   if (columns_.empty() && is_splunk_csv_header(line))
     return {errc::bad_input, "it is the header of Splunk's CSV; export the search as JSON"};
   if (columns_.empty())
-    return {errc::bad_input, "it is no JSON object, and no line #fields with tabs comes before it"};
-  auto cells = static_cast<std::size_t>(std::ranges::count(line, '\t')) + 1;
-  // A spreadsheet fills each row to the width of the line #fields, which has one cell more.
-  for (; cells > columns_.size() && line.ends_with('\t'); --cells) line.remove_suffix(1);
-  if (cells != columns_.size()) {
-    return {errc::bad_input,
-            concat({"it has ", std::to_string(cells), " columns, and #fields names ",
-                    std::to_string(columns_.size())})};
-  }
-  for (std::size_t column = 0; const std::optional<std::size_t>& index : columns_) {
-    const std::string& heading = headings_[column++];
-    const std::string_view cell = tables::without_quotes(take_log_cell(line));
-    if (cell == unset_ || cell == empty_) continue;
-    index ? fields_.set(*index, cell) : others.add(heading, cell);
+    return {errc::bad_input, "it is no JSON object, and no line #fields comes before it"};
+  if (error problem = table_.read_row(line)) return problem;
+  for (std::size_t column = 0; column < columns_.size(); ++column) {
+    const std::string_view cell = table_.cells()[column];
+    const std::optional<std::size_t>& index = columns_[column];
+    if (cell.empty()) continue;
+    index ? fields_.set(*index, cell) : others.add(table_.names()[column], cell);
   }
   return {};
 }

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "actors/apps/detection/records/log_fields.hpp"
+#include "messages/tables/zeek_table.hpp"
 
 namespace troupe::detection {
 
@@ -24,18 +25,18 @@ class flow_log {
                                             other_fields& others);
   [[nodiscard]] logged_values& values() { return fields_.reader(); }
   [[nodiscard]] const logged_values& values() const { return fields_.reader(); }
+  /// Whether a spreadsheet has saved the log.
+  [[nodiscard]] bool is_saved() const { return table_.is_saved(); }
 
  private:
   [[nodiscard]] result<line_kind> read_content(std::string_view line, const record_sink& sink,
                                                other_fields& others, bool is_unwrapped);
-  void read_header(std::string_view line);
+  void index_columns();
   [[nodiscard]] error read_columns(std::string_view line, other_fields& others);
 
+  tables::zeek_table table_;
   std::vector<std::optional<std::size_t>> columns_;  // indices of fields
-  std::vector<std::string> headings_;
-  bool has_content_columns_ = false;  // those in which an absent value is a fact
-  std::string unset_ = "-";
-  std::string empty_ = "(empty)";
+  bool has_content_columns_ = false;                 // those in which an absent value is a fact
   log_fields fields_;
 };
 

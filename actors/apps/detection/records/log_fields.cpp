@@ -236,7 +236,7 @@ traffic_time log_fields::time(log_field_id field) {
 
 traffic_time log_fields::interval(log_field_id field) {
   if (const auto value = reader_.interval(text(field))) return *value;
-  reject(field, "a number of seconds");
+  reject(field, logged_values::interval_forms(text(field)));
   return {};
 }
 

@@ -34,14 +34,23 @@ bool is_rounded_beyond_seconds(std::string_view text) {
 
 }  // namespace
 
+std::string_view logged_values::interval_forms(std::string_view text) {
+  if (!tables::may_be_regrouped_fraction(text)) return "a number of seconds";
+  return "a number of seconds; a spreadsheet that expects another decimal mark turns 4.364000 into "
+         "4.364.000, so use the sensor's own file";
+}
+
 void logged_values::decide_by(const logged_values& trial, char separator) {
-  doubts_ = notation_.decide(trial.sampled_dates_, trial.sampled_fractions_, separator);
+  notation_.decide(trial.sample_, separator);
 }
 
 std::optional<traffic_time> logged_values::time(std::string_view text, const time_zone& zone) {
   const bool has_clock = text.find(':') != std::string_view::npos;
   if (const std::optional<double> number = has_clock ? std::nullopt : fraction(text)) {
+    const std::optional<tables::time_unit> unit = options().unit;
+    if (unit == tables::time_unit::days) return day_number(text, zone);
     if (is_rounded_beyond_seconds(text)) note_once(coarse_remark, text);
+    if (unit) return from_log_seconds(tables::seconds_of_count(*number, *unit));
     // Zeek can be set to write milliseconds.
     if (const auto time = from_log_seconds(*number > 1e11 ? *number / 1e3 : *number)) return time;
   }
@@ -56,7 +65,7 @@ std::optional<traffic_time> logged_values::time(std::string_view text, const tim
 }
 
 std::optional<double> logged_values::seconds_of_saved_date(std::string_view text) {
-  if (is_sampling_) sampled_dates_.emplace_back(text);
+  if (is_sampling_) sample_.dates.emplace_back(text);
   if (std::ranges::count(text, ':') == 1) note_once(coarse_remark, text);
   return notation_.read_date(text);
 }
@@ -66,32 +75,33 @@ std::optional<traffic_time> logged_values::day_number(std::string_view text,
   if (!options().unit)
     note_once(" is read as a spreadsheet's day number; --time-unit s reads it as seconds", text);
   const std::optional<double> days = fraction(text);
-  const auto time = from_log_seconds(days ? tables::seconds_of_day_number(*days) : days);
+  const auto time =
+      from_log_seconds(days ? tables::seconds_of_count(*days, tables::time_unit::days) : days);
   return time ? zone.to_utc(*time) : time;
 }
 
 std::optional<traffic_time> logged_values::interval(std::string_view text) {
+  if (tables::may_be_regrouped_fraction(text)) return std::nullopt;
   const double seconds = text.empty() ? 0 : fraction(text).value_or(-1);
   // Packets that were captured out of order give a little less than 0.
   return from_log_seconds(seconds > -1 ? std::max(seconds, 0.0) : -1);
 }
 
 std::optional<double> logged_values::fraction(std::string_view text) {
-  if (is_sampling_) sampled_fractions_.emplace_back(text);
-  if (options().mark != tables::decimal_mark::comma)
-    if (const auto number = parse_number<double>(text)) return number;
+  if (is_sampling_) sample_.fractions.emplace_back(text);
   return notation_.read_fraction(text);
 }
 
-std::optional<std::uint64_t> logged_values::count(std::string_view text) const {
+std::optional<std::uint64_t> logged_values::count(std::string_view text) {
   if (text.empty()) return std::nullopt;
   if (const auto number = parse_number<std::uint64_t>(text)) return number;
+  if (is_sampling_) sample_.counts.emplace_back(text);
   const std::optional<double> number = notation_.read_whole(text);
   if (!number || *number < 0) return std::nullopt;
   return static_cast<std::uint64_t>(*number);
 }
 
-std::optional<std::uint16_t> logged_values::word(std::string_view text) const {
+std::optional<std::uint16_t> logged_values::word(std::string_view text) {
   const std::optional<std::uint64_t> number = count(text);
   if (!number || *number > UINT16_MAX) return std::nullopt;
   return static_cast<std::uint16_t>(*number);
@@ -102,9 +112,7 @@ void logged_values::note_once(std::string_view remark, std::string_view cell) {
 }
 
 std::vector<std::string> logged_values::notes() const {
-  std::vector<std::string> sentences;
-  sentences.reserve(doubts_.size() + first_cells_.size());
-  for (const tables::doubt& guess : doubts_) sentences.push_back(guess.text);
+  std::vector<std::string> sentences = notation_.notes();
   for (const auto& [remark, cell] : first_cells_)
     sentences.push_back(concat({"the time ", tables::quoted_cell(cell), remark}));
   return sentences;

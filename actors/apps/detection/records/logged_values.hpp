@@ -13,16 +13,20 @@ class logged_values {
  public:
   /// What a time must be, for an error.
   static constexpr std::string_view time_forms =
-      "seconds since 1970, or a date with a time; --date-order says which day 3/5/2024 is";
+      "seconds since 1970, or a date with a time; --date-order says which day 3/5/2024 is, "
+      "and --time-unit what a number counts";
+  /// The same for an interval that could not be read.
+  [[nodiscard]] static std::string_view interval_forms(std::string_view text);
 
   explicit logged_values(tables::notation_options options = {}) : notation_(options) {}
 
   /// From now on, it keeps the cells that it is asked to read. That is for a trial on the first records.
   void begin_sample() { is_sampling_ = true; }
-  /// Decides by the cells that `trial` has kept how dates and fractions are written.
+  /// Decides by the cells that `trial` has kept how dates and numbers are written.
   void decide_by(const logged_values& trial, char separator);
 
-  /// Reads seconds or milliseconds since 1970, or a date with a time. `zone` holds if it names none.
+  /// Reads seconds or milliseconds since 1970, a number in the unit of the options, or a date with a time.
+  /// `zone` holds if it names none.
   [[nodiscard]] std::optional<traffic_time> time(std::string_view text, const time_zone& zone);
   /// Reads a day number of a spreadsheet.
   [[nodiscard]] std::optional<traffic_time> day_number(std::string_view text,
@@ -30,8 +34,8 @@ class logged_values {
   /// Reads seconds. An empty text is 0.
   [[nodiscard]] std::optional<traffic_time> interval(std::string_view text);
   [[nodiscard]] std::optional<double> fraction(std::string_view text);
-  [[nodiscard]] std::optional<std::uint64_t> count(std::string_view text) const;
-  [[nodiscard]] std::optional<std::uint16_t> word(std::string_view text) const;
+  [[nodiscard]] std::optional<std::uint64_t> count(std::string_view text);
+  [[nodiscard]] std::optional<std::uint16_t> word(std::string_view text);
 
   [[nodiscard]] const tables::notation_options& options() const { return notation_.options(); }
   /// What was guessed, and what the spreadsheet has lost.
@@ -43,9 +47,7 @@ class logged_values {
 
   tables::record_notation notation_;
   bool is_sampling_ = false;
-  std::vector<std::string> sampled_dates_;
-  std::vector<std::string> sampled_fractions_;
-  std::vector<tables::doubt> doubts_;
+  tables::notation_sample sample_;
   std::map<std::string_view, std::string> first_cells_;  // by their remark
 };
 

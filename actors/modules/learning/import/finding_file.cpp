@@ -6,12 +6,13 @@
 #include <troupe/tables/saved_text.hpp>
 
 #include <algorithm>
+#include <filesystem>
 #include <set>
 
 #include "actors/files/input_file.hpp"
 #include "actors/modules/learning/import/document.hpp"
 #include "actors/modules/learning/import/json_splitter.hpp"
-#include "messages/tables/record_notation.hpp"
+#include "messages/tables/zeek_table.hpp"
 
 namespace troupe::learning {
 namespace {
@@ -35,8 +36,8 @@ std::size_t end_of_item(std::string_view text) {
 }
 
 // Only one item at a time is a tree, which takes many times the memory of its text.
-void read_array(std::string_view text, std::optional<tables::date_order> order,
-                const record_visitor& visit, const member_visitor& note) {
+void read_array(std::string_view text, file_notation& notation, const record_visitor& visit,
+                const member_visitor& note) {
   // Of an array that breaks off, nothing is kept. This pass builds nothing, and throws then.
   const auto discard = [](int, nlohmann::json::parse_event_t, nlohmann::json&) { return false; };
   nlohmann::json item = nlohmann::json::parse(text, discard);
@@ -45,39 +46,26 @@ void read_array(std::string_view text, std::optional<tables::date_order> order,
     const std::string_view written = trimmed(text.substr(0, end_of_item(text)));
     if (written.empty()) return;
     item = nlohmann::json::parse(written);
-    read_array_item({item, "", order}, number, visit, note);
+    read_array_item({item, "", notation}, number, visit, note);
     text = trimmed(text.substr(static_cast<std::size_t>(written.end() - text.begin())));
   }
 }
 
-std::vector<std::string> cells_of_zeek(std::string_view line) {
-  std::vector<std::string> cells;
-  while (!line.empty()) {
-    const std::string_view cell = line.substr(0, line.find('\t'));
-    cells.emplace_back(tables::without_quotes(cell));
-    line.remove_prefix(std::min(line.size(), cell.size() + 1));
-  }
-  return cells;
-}
-
-nlohmann::json object_of_zeek(const std::vector<std::string>& names, std::string_view line) {
-  const std::vector<std::string> cells = cells_of_zeek(line);
-  if (cells.size() != names.size())
-    throw record_error(
-        fmt::format("it has {} columns, and #fields names {}", cells.size(), names.size()));
+nlohmann::json object_of_zeek(tables::zeek_table& table, std::string_view line) {
+  if (const error problem = table.read_row(line)) throw record_error(problem.text);
+  const std::vector<std::string>& names = table.names();
   if (std::ranges::count(names, "note") == 0)
     throw record_error("this log of Zeek has no column note; import its notice.log");
   nlohmann::json object = nlohmann::json::object();
-  for (std::size_t index = 0; index < cells.size(); ++index)
-    if (cells[index] != "-" && cells[index] != "(empty)") object[names[index]] = cells[index];
+  for (std::size_t index = 0; index < names.size(); ++index)
+    if (!table.cells()[index].empty()) object[names[index]] = std::string(table.cells()[index]);
   return object;
 }
 
 class finding_stream {
  public:
-  finding_stream(unix_seconds now, const finding_sink& sink,
-                 std::optional<tables::date_order> order)
-      : now_(now), sink_(sink), order_(order) {}
+  finding_stream(unix_seconds now, const finding_sink& sink, file_notation& notation)
+      : now_(now), sink_(sink), notation_(notation) {}
 
   /// Returns whether it takes more.
   bool feed(std::string_view bytes) {
@@ -101,6 +89,7 @@ class finding_stream {
       return error{errc::bad_input,
                    concat({report_.problems.front(), report_.notes.empty() ? "" : "; ",
                            join(report_.notes, "; ")})};
+    if (!notation_.note().empty()) report_.notes.push_back(notation_.note());
     return report_;
   }
 
@@ -108,21 +97,21 @@ class finding_stream {
   void read_value(std::string_view bytes, std::uint64_t line) {
     const std::string text = tables::to_utf8(bytes);
     const bool is_row = splitter_.is_in_table();
-    if (is_row && text.starts_with('#')) return read_header(text);
     try {
       if (const error excess =
               is_row ? check_row_size(text) : check_json_limits(text, import_limits))
         throw record_error(excess.text);
+      if (is_row && zeek_.read_header(trimmed(text)) != tables::zeek_table::line_kind::row) return;
       const record_visitor visit = [&](std::string_view position, const record_reader& read) {
         read_record(line, position, read);
       };
       const member_visitor note = [&](std::string_view name, std::string_view known) {
         note_member(line, name, known);
       };
-      if (text.starts_with('[')) return read_array(text, order_, visit, note);
+      if (text.starts_with('[')) return read_array(text, notation_, visit, note);
       const nlohmann::json value =
-          is_row ? object_of_zeek(columns_, text) : nlohmann::json::parse(text);
-      read_document({value, "", order_}, visit, note);
+          is_row ? object_of_zeek(zeek_, text) : nlohmann::json::parse(text);
+      read_document({value, "", notation_}, visit, note);
     } catch (const nlohmann::json::parse_error& problem) {
       reject_syntax(text, line, problem.byte);
     } catch (const nlohmann::json::out_of_range&) {
@@ -136,11 +125,6 @@ class finding_stream {
   static error check_row_size(std::string_view text) {
     if (text.size() <= 1U << 20U) return {};
     return {errc::too_large, "a line of a log of Zeek has at most 1 MiB"};
-  }
-
-  void read_header(std::string_view text) {
-    if (!text.starts_with("#fields\t")) return;
-    columns_ = cells_of_zeek(check_row_size(text) ? "" : text.substr(8));
   }
 
   void note_member(std::uint64_t line, std::string_view name, std::string_view known) {
@@ -191,22 +175,21 @@ class finding_stream {
 
   unix_seconds now_;
   const finding_sink& sink_;
-  std::optional<tables::date_order> order_;
+  file_notation& notation_;
   json_splitter splitter_{
       [this](std::string_view text, std::uint64_t line) { read_value(text, line); }};
-  std::vector<std::string> columns_;  // of a log of Zeek with tabs
+  tables::zeek_table zeek_;
   import_report report_;
   std::set<std::string> noted_;
   error failure_;
 };
 
 result<import_report> read_source(std::unique_ptr<ingest::byte_source> source, unix_seconds now,
-                                  const finding_sink& sink,
-                                  std::optional<tables::date_order> order) {
+                                  const finding_sink& sink, file_notation& notation) {
   std::unique_ptr<ingest::byte_reader> reader = ingest::unpack(std::move(source)).reader;
   const tables::text_encoding encoding = tables::encoding_of(as_text(reader->peek(256)));
   reader = ingest::as_utf8(std::move(reader), encoding);
-  finding_stream stream(now, sink, order);
+  finding_stream stream(now, sink, notation);
   while (!reader->peek(1).empty() && stream.feed(as_text(reader->buffered())))
     reader->skip(reader->buffered().size());
   if (const std::string& problem = reader->problem(); !problem.empty())
@@ -215,13 +198,25 @@ result<import_report> read_source(std::unique_ptr<ingest::byte_source> source, u
   return stream.finish();
 }
 
+// What cannot be read is reported when its turn comes.
+void pass_cells(std::unique_ptr<ingest::byte_source> source, file_notation& notation) {
+  static_cast<void>(read_source(
+      std::move(source), 0, [](const finding&) { return error{}; }, notation));
+}
+
 }  // namespace
 
 result<import_report> read_finding_file(const std::string& path, unix_seconds now,
                                         const finding_sink& sink,
                                         std::optional<tables::date_order> order) {
+  const file_notation::file_reader read_ahead = [&](file_notation& trial) {
+    std::error_code problem;
+    if (path == "-" || !std::filesystem::is_regular_file(path, problem)) return;
+    if (auto again = ingest::open_file(path, {}, {})) pass_cells(*std::move(again), trial);
+  };
+  file_notation notation(order, read_ahead);
   result<std::unique_ptr<ingest::byte_source>> source = ingest::open_file(path, {}, {});
-  if (source) return read_source(*std::move(source), now, sink, order);
+  if (source) return read_source(*std::move(source), now, sink, notation);
   // The caller names the file.
   return error{errc::bad_input, source.error().text.substr(ingest::name_of_input(path).size() + 2)};
 }
@@ -229,7 +224,10 @@ result<import_report> read_finding_file(const std::string& path, unix_seconds no
 result<import_report> read_findings(std::string_view bytes, unix_seconds now,
                                     const finding_sink& sink,
                                     std::optional<tables::date_order> order) {
-  return read_source(ingest::open_memory(as_bytes(bytes)), now, sink, order);
+  file_notation notation(order, [&](file_notation& trial) {
+    pass_cells(ingest::open_memory(as_bytes(bytes)), trial);
+  });
+  return read_source(ingest::open_memory(as_bytes(bytes)), now, sink, notation);
 }
 
 }  // namespace troupe::learning

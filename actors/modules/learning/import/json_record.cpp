@@ -8,27 +8,20 @@
 
 #include <cmath>
 
-#include "messages/tables/record_notation.hpp"
-
 namespace troupe::learning {
 namespace {
 
 constexpr double max_record_time = 4'102'444'800;  // the year 2100
 
 // Returns NaN for anything that is neither a number nor the text of one.
-double number_in_json(const nlohmann::json& value) {
+double number_in_json(const nlohmann::json& value, file_notation& notation) {
   if (value.is_number()) return value.get<double>();
   if (!value.is_string()) return NAN;
-  return tables::record_notation().read_fraction(value.get_ref<const std::string&>()).value_or(NAN);
+  return notation.fraction(value.get_ref<const std::string&>()).value_or(NAN);
 }
 
-// As seconds, these are on the first day of 1970, where captures without a clock begin. Zeek and Troupe
-// write such times, but under other names or without quotes.
-bool is_day_number(std::string_view name, bool is_quoted, double number) {
-  const bool may_be_of_spreadsheet =
-      name == "time" || (is_quoted && name != "ts" && !name.ends_with("_ms"));
-  return may_be_of_spreadsheet && number >= 32'874 && number < 58'440;  // 1990 to 2059
-}
+// 1990 to 2059. As seconds, these are on the first day of 1970, where captures without a clock begin.
+bool may_be_day_number(double number) { return number >= 32'874 && number < 58'440; }
 
 // As seconds, 20261201 would be a day in August 1970.
 bool is_compact_date(std::string_view text) {
@@ -41,20 +34,20 @@ bool is_compact_date(std::string_view text) {
 json_record json_record::operator[](const std::string& key) const {
   if (!*this) return {};
   const auto member = value_->find(key);
-  return member == value_->end() ? json_record() : json_record(*member, member.key(), order_);
+  return member == value_->end() ? json_record() : json_record(*member, member.key(), *notation_);
 }
 
 json_record json_record::item(std::int64_t index) const {
   const auto position = static_cast<std::size_t>(index);
   if (!is_array() || position >= value_->size()) return {};
-  return {(*value_)[position], name_, order_};
+  return {(*value_)[position], name_, *notation_};
 }
 
 std::vector<json_record> json_record::items() const {
   std::vector<json_record> all;
   if (!*this) return all;
   if (!value_->is_structured()) reject("a list");
-  for (const nlohmann::json& each : *value_) all.emplace_back(each, name_, order_);
+  for (const nlohmann::json& each : *value_) all.emplace_back(each, name_, *notation_);
   return all;
 }
 
@@ -78,16 +71,20 @@ std::string json_record::text(std::string_view fallback) const {
 
 std::optional<double> json_record::number(double min, double max) const {
   if (!*this || (is_text() && text().empty())) return std::nullopt;
-  const double parsed = number_in_json(*value_);
+  const double parsed = number_in_json(*value_, *notation_);
   if (!(parsed >= min && parsed <= max)) reject(fmt::format("a number from {} to {}", min, max));
   return parsed;
 }
 
 std::int64_t json_record::integer(std::int64_t min, std::int64_t max, std::int64_t fallback) const {
-  const double grouped =
-      is_text() ? tables::record_notation().read_whole(text()).value_or(NAN) : NAN;
-  if (grouped >= static_cast<double>(min) && grouped <= static_cast<double>(max))
-    return static_cast<std::int64_t>(grouped);
+  if (is_text() && !text().empty()) {
+    const double whole = notation_->count(text()).value_or(NAN);
+    if (whole >= static_cast<double>(min) && whole <= static_cast<double>(max))
+      return static_cast<std::int64_t>(whole);
+    const bool has_mark = tables::number_readings::of_count(text()).is_ambiguous();
+    reject(fmt::format("a whole number from {} to {}{}", min, max,
+                       has_mark ? "; write it without a mark between thousands" : ""));
+  }
   const std::optional<double> parsed = number(static_cast<double>(min), static_cast<double>(max));
   if (parsed && *parsed != std::floor(*parsed)) reject("a whole number");
   return parsed ? static_cast<std::int64_t>(*parsed) : fallback;
@@ -115,16 +112,28 @@ severity json_record::level() const {
   reject("info, low, medium, high or critical");
 }
 
+// Returns NaN if the value is no number. Zeek writes seconds under the name ts, and Troupe without quotes.
+double json_record::seconds_of_number() const {
+  const double number = number_in_json(*value_, *notation_);
+  if (name_.ends_with("_ms") || number > 100 * max_record_time) return number / 1000;
+  if (!may_be_day_number(number) || name_ == "ts") return number;
+  if (is_text()) {
+    notation_->note_time(text(),
+                         " is read as a spreadsheet's day number; without quotes it is seconds");
+    return tables::seconds_of_count(number, tables::time_unit::days).value_or(NAN);
+  }
+  if (name_ == "time")
+    notation_->note_time(
+        text(), " is read as seconds since 1970; in quotes it is a spreadsheet's day number");
+  return number;
+}
+
 unix_seconds json_record::time() const {
   if (text().empty()) return 0;
-  double seconds = number_in_json(*value_);
-  if (is_day_number(name_, is_text(), seconds))
-    seconds = tables::seconds_of_day_number(seconds).value_or(NAN);
-  if (name_.ends_with("_ms") || seconds > 100 * max_record_time) seconds /= 1000;
-  tables::record_notation notation({.order = order_});
-  if (std::isnan(seconds)) seconds = notation.read_date(text()).value_or(NAN);
+  double seconds = seconds_of_number();
+  if (std::isnan(seconds)) seconds = notation_->date(text()).value_or(NAN);
   if (!name_.ends_with("_ms") && !value_->is_number_float() && is_compact_date(text()))
-    seconds = notation.read_date(text().insert(6, "-").insert(4, "-")).value_or(NAN);
+    seconds = notation_->date(text().insert(6, "-").insert(4, "-")).value_or(NAN);
   if (!(seconds >= 0 && seconds < max_record_time))
     reject(
         "a time such as 2024-03-05T12:00:00Z, or seconds since 1970; --date-order says which day "

@@ -1,12 +1,12 @@
 #pragma once
 
 #include <nlohmann/json.hpp>
-#include <troupe/tables/written_time.hpp>
 
 #include <functional>
 #include <stdexcept>
 
 #include "actors/modules/learning/finding.hpp"
+#include "actors/modules/learning/import/file_notation.hpp"
 
 namespace troupe::learning {
 
@@ -20,10 +20,9 @@ struct record_error : std::runtime_error {
 class json_record {
  public:
   json_record() = default;
-  /// `order` holds for the dates in the value and in all of its parts.
-  json_record(const nlohmann::json& value, std::string_view name,
-              std::optional<tables::date_order> order)
-      : value_(&value), name_(name), order_(order) {}
+  /// `notation` reads the dates and numbers in the value and in all of its parts.
+  json_record(const nlohmann::json& value, std::string_view name, file_notation& notation)
+      : value_(&value), name_(name), notation_(&notation) {}
 
   [[nodiscard]] explicit operator bool() const { return value_ != nullptr && !value_->is_null(); }
   [[nodiscard]] bool is_array() const { return *this && value_->is_array(); }
@@ -57,9 +56,11 @@ class json_record {
   [[noreturn]] void reject(std::string_view expected) const;
 
  private:
+  [[nodiscard]] double seconds_of_number() const;
+
   const nlohmann::json* value_ = nullptr;
   std::string_view name_;
-  std::optional<tables::date_order> order_;
+  file_notation* notation_ = nullptr;
 };
 
 /// Gets each record of a document: where it stands, and the function that reads it. That returns

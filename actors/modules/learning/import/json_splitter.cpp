@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "messages/tables/zeek_table.hpp"
+
 namespace troupe::learning {
 namespace {
 
@@ -49,11 +51,13 @@ void json_splitter::finish() {
 void json_splitter::end_line() {
   ++lines_;
   if (line_.starts_with("\xef\xbb\xbf")) line_.erase(0, 3);
-  const bool is_row = line_.starts_with("#separator") || line_.starts_with("#fields\t") ||
-                      (is_in_table_ && !line_.starts_with('{') && !line_.starts_with('['));
+  const bool is_row = !line_.starts_with('{') && !line_.starts_with('[') &&
+                      (is_in_table_ || tables::zeek_table::begins_log(line_));
   if (is_row) end_value();
   is_in_table_ = is_row;
-  const std::int64_t opened = is_row ? 0 : open_brackets(line_);
+  // The empty cells at the end of a row are a part of it.
+  if (is_row) return sink_(std::exchange(line_, {}), lines_);
+  const std::int64_t opened = open_brackets(line_);
   const bool is_whole = line_.starts_with('{') && opened == 0;
   if (is_whole && !expects_json_value(value_)) end_value();
   if (value_.empty()) first_line_ = lines_;

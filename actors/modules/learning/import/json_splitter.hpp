@@ -21,7 +21,7 @@ class json_splitter {
 
   [[nodiscard]] std::size_t buffered_bytes() const { return value_.size() + line_.size(); }
   [[nodiscard]] std::uint64_t lines() const { return lines_; }
-  /// Whether the present text is a line of a log of Zeek with tabs, in which brackets mean nothing.
+  /// Whether the present text is a line of a log of Zeek in columns, in which brackets mean nothing.
   [[nodiscard]] bool is_in_table() const { return is_in_table_; }
 
  private:

@@ -142,6 +142,59 @@ TEST(a_saved_table, has_a_note_on_a_comma_that_may_stand_between_thousands) {
   EXPECT_EQ(read_table(saved_table({"5;1.651;60", "6;0,5;60"})).flows.at(0).end, 1656s);
 }
 
+TEST(a_saved_table, has_one_decimal_mark_for_its_fractions_and_counts) {
+  const table_content guessed = read_table(saved_table({"5;1.651;1.400"}));
+  EXPECT_EQ(std::tuple(guessed.flows.at(0).end, guessed.flows.at(0).sent.bytes),
+            std::tuple(traffic_time(1656s), 1400.0F));
+  EXPECT_PRED2(contains, guessed.notes, "comma was assumed");
+  EXPECT_EQ(read_table(saved_table({"5;0.5;60.000"})).flows.at(0).sent.bytes, 60);
+  const table_content counts = read_table(saved_table({"5;1;2.000"}));
+  EXPECT_EQ(counts.flows.at(0).sent.bytes, 2000);
+  EXPECT_PRED2(contains, counts.notes, "--decimal-mark point");
+}
+
+TEST(a_saved_table, has_a_note_on_cells_that_disagree_on_the_decimal_mark) {
+  const table_content content = read_table(saved_table({"5;2.5;60", "6;2,5;60", "7;1.651;1.400"}));
+  EXPECT_PRED2(contains, content.notes, R"("2.5" and "2,5" disagree)");
+  EXPECT_PRED2(contains, content.unused, "ibyt is '1.400'");
+}
+
+TEST(a_saved_table, has_no_flow_for_a_duration_whose_decimals_were_grouped_as_thousands) {
+  const table_content argus = read_table(
+      "StartTime;Dur;Proto;SrcAddr;DstAddr\n2011/08/10 09:46:53;4.364.000;udp;::1;::2\n");
+  EXPECT_TRUE(argus.flows.empty());
+  EXPECT_PRED2(contains, argus.unused, "turns 4.364000 into 4.364.000");
+  const table_content nfdump = read_table(saved_table({"5;1.234.567;60", "6;4.364;60"}));
+  ASSERT_EQ(nfdump.flows.size(), 1U);
+  EXPECT_EQ(nfdump.flows[0].end, 10'364ms);
+}
+
+TEST(a_saved_table, has_the_month_first_with_am_and_pm_unless_a_row_shows_otherwise) {
+  const table_content guessed = read_table(saved_table({"3/5/2024 12:00:00 PM;1;60"}));
+  EXPECT_EQ(guessed.flows.at(0).start, noon_of_march_5);
+  EXPECT_PRED2(contains, guessed.notes, "--date-order mdy was assumed");
+  const table_content shown =
+      read_table(saved_table({"5/3/2024 12:00:00 PM;1;60", "13/3/2024 1:00:00 AM;1;60"}));
+  EXPECT_EQ(shown.flows.at(0).start, noon_of_march_5);
+}
+
+TEST(flow_lines, the_unit_of_the_options_holds_for_tables_and_logs) {
+  using enum tables::time_unit;
+  for (const auto& [unit, cell, start] :
+       {std::tuple<tables::time_unit, const char*, traffic_time>(milliseconds, "45500", 45'500ms),
+        {microseconds, "1709640000000000", noon_of_march_5},
+        {nanoseconds, "1709640000000000000", noon_of_march_5},
+        {seconds, "45356.5", 45'356'500ms},
+        {minutes, "28494000", noon_of_march_5},
+        {days, "45356.5", noon_of_march_5}}) {
+    for (const std::string& text :
+         {saved_table({concat({cell, ";1;60"})}),
+          concat({"#fields\tts\tid.orig_h\tid.resp_h\tproto\tconn_state\n", cell,
+                  "\t::1\t::2\ttcp\tS0\n"})})
+      EXPECT_EQ(read_table(text, "UTC", {.unit = unit}).flows.at(0).start, start) << text;
+  }
+}
+
 TEST(a_saved_table, has_a_note_on_times_that_have_lost_their_seconds) {
   for (const char* row : {"05.03.2024 12:00;1;60", "1,70964E+09;1;60"})
     EXPECT_PRED2(contains, read_table(saved_table({row})).notes, "has lost its seconds");
@@ -168,6 +221,32 @@ TEST(a_log_of_zeek, may_have_decimal_commas_quotes_and_filled_rows) {
       "1709640000,25\t::1\t::2\ttcp\tS0\t\"2,709\"\t\r");
   EXPECT_EQ(content.flows.at(0).end, noon_of_march_5 + 2959ms);
   EXPECT_EQ(content.notes, "");
+}
+
+TEST(a_log_of_zeek, may_be_saved_with_semicolons_or_commas) {
+  for (const std::string_view text :
+       {"#separator "
+        "\\x09;;;;;;\n#unset_field;?;;;;;\n#fields;ts;id.orig_h;id.resp_h;proto;conn_state;"
+        "duration\n"
+        "1709640000,25;::1;::2;tcp;S0;?;\n;;;;;;\n",
+        "#fields,ts,id.orig_h,id.resp_h,proto,conn_state,service\n1709640000.25,::1,::2,tcp,S0,"
+        "\"krb,smb\",\n",
+        "\"#fields\";\"ts\";\"id.orig_h\";\"id.resp_h\";\"proto\";\"conn_state\"\n1709640000,25;\":"
+        ":1\";\"::2\";\"tcp\";\"S0\"\n",
+        "ts;id.orig_h;id.resp_h;proto;conn_state\n1709640000,25;::1;::2;tcp;S0\n"}) {
+    EXPECT_EQ(record_file::sniff(as_bytes(text)), "Zeek log") << text;
+    const table_content content = read_table(text);
+    EXPECT_EQ(content.unused, "") << text;
+    EXPECT_EQ(content.flows.at(0).start, noon_of_march_5 + 250ms);
+  }
+}
+
+TEST(a_log_of_zeek, keeps_the_quotes_of_its_texts) {
+  for (const char* row : {"1.500000\tA::B\t::1\t\"a\" or \"b\"\n",
+                          "1.5\tA::B\t::1\t\"\"\"a\"\" or \"\"b\"\"\"\t\n"}) {
+    const table_content content = read_table(concat({"#fields\tts\tnote\tsrc\tmsg\n", row}));
+    EXPECT_EQ(content.flows.at(0).alert->text, R"("a" or "b")") << row;
+  }
 }
 
 TEST(a_log_of_zeek, has_a_note_only_on_the_columns_that_are_not_its_own) {

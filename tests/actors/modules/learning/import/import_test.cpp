@@ -151,9 +151,56 @@ TEST_F(an_import, takes_a_date_with_two_readings_only_with_its_order) {
   EXPECT_EQ(found.at(0).last_seen, noon);
 }
 
-TEST_F(an_import, gives_a_rule_one_name_in_both_forms_of_unicode) {
-  ASSERT_TRUE(read(R"([{"rule": "caf\u00e9"}, {"rule": "cafe\u0301"}])"));
-  EXPECT_EQ(found.at(0).rule, found.at(1).rule);
+TEST_F(an_import, decides_the_order_of_dates_by_the_whole_file) {
+  const std::string open = "{\"rule\": \"a\", \"time\": \"3/5/2024 12:00\"}\n";
+  const auto with = [](const char* date) {
+    return fmt::format(R"({{"rule": "b", "time": "{}"}})"
+                       "\n",
+                       date);
+  };
+  std::string far = open;
+  for (int line = 0; line < 30'000; ++line) far += "{\"rule\": \"b\"}\n";
+  EXPECT_EQ(read(far + with("3/13/2024"))->rejected, 0U);
+  EXPECT_EQ(found.at(0).last_seen, noon);
+  found.clear();
+  EXPECT_EQ(read(with("13/3/2024") + open)->rejected, 0U);
+  EXPECT_EQ(found.at(1).last_seen, noon + 59 * 86'400);
+  for (const std::string& others : {with("13/3/2024") + with("3/13/2024"), with("13.03.2024")})
+    EXPECT_PRED2(contains, read(open + others)->problems.at(0), "--date-order");
+}
+
+TEST_F(an_import, takes_a_point_for_thousands_only_in_a_file_with_decimal_commas) {
+  const auto count_of = [&](const char* count, const char* other) {
+    found.clear();
+    const auto report =
+        read(fmt::format(R"([{{"rule": "a", "count": "{}"}}, {{"rule": "b", {}}}])", count, other));
+    return report && report->rejected == 0 ? found.at(0).count : -1;
+  };
+  EXPECT_EQ(count_of("2.000", R"("count": 3)"), 2);
+  EXPECT_EQ(count_of("2.000", R"("confidence": "0.5")"), 2);
+  EXPECT_EQ(count_of("2.000", R"("confidence": "0,5")"), 2000);
+  EXPECT_EQ(count_of("2.000", R"("count": "1.400")"), 2000);
+  EXPECT_EQ(count_of("2,000", R"("confidence": "0.5")"), 2000);
+  EXPECT_EQ(count_of("2,000", R"("count": 3)"), -1);
+  EXPECT_EQ(count_of("1.400", R"("confidence": "0.5")"), -1);
+}
+
+TEST_F(an_import, takes_a_time_for_a_day_number_only_in_quotes_and_says_so) {
+  EXPECT_PRED2(contains, read(R"({"rule": "a", "time": 45000})")->notes.at(0), "read as seconds");
+  EXPECT_EQ(found.back().last_seen, 45'000);
+  EXPECT_PRED2(contains, read(R"({"rule": "a", "time": "45356.5"})")->notes.at(0),
+               "read as a spreadsheet's");
+  EXPECT_EQ(found.back().last_seen, noon);
+}
+
+TEST_F(an_import, keeps_the_quotes_in_the_texts_of_zeek) {
+  for (const char* text : {"#fields\tts\tnote\tmsg\n1.500000\tA::B\t\"a\" or \"b\"\n",
+                           "#fields\tts\tnote\tmsg\n1.5\tA::B\t\"\"\"a\"\" or \"\"b\"\"\"\t\n",
+                           "#separator \\x09;;;\n#fields;ts;note;msg\n;;;\n"
+                           "1,5;A::B;\"\"\"a\"\" or \"\"b\"\"\";\n"}) {
+    EXPECT_EQ(read(text)->rejected, 0U) << text;
+    EXPECT_EQ(found.back().summary, R"("a" or "b")") << text;
+  }
 }
 
 TEST_F(an_import, names_what_is_wrong) {
