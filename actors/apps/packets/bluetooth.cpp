@@ -59,8 +59,13 @@ std::optional<byte_view> rfcomm_data(byte_view bytes) {
   return bytes.subspan(offset, size);
 }
 
-// Handles above 0xeff are reserved (volume 4 E, section 5.4.2), and Qualcomm's controllers log on 0xedc.
-bool is_vendor_handle(unsigned handle) { return handle > 0xeff || handle == 0xedc; }
+// Qualcomm's controllers send their log on a handle that a connection could have, so hosts know it by its number too:
+// Linux sets it aside as QCA_DEBUG_HANDLE (drivers/bluetooth/hci_qca.c; 0x2edc with the flags). In a log without
+// connection events nothing else tells it from a connection that began earlier.
+constexpr unsigned qualcomm_log_handle = 0xedc;
+
+// Handles above 0xeff are reserved (volume 4 E, section 5.4.2).
+bool is_vendor_handle(unsigned handle) { return handle > 0xeff || handle == qualcomm_log_handle; }
 
 decoded_packet controller_message(unsigned handle, bool received, byte_view data) {
   return host_message({.l4 = transport::bluetooth, .channel = with_number("handle", handle)},
