@@ -58,6 +58,15 @@ class Frames(InFolder):
                 self.assertEqual((group["framing_rule"], int(group["skipped_bytes"])), (option[1], 9))
                 self.assertAlmostEqual(group["framing_confidence"], 1 - 9 / len(STREAM))
 
+    def test_frames_that_stay_with_a_wrong_checksum_are_counted(self):
+        frames = [with_crc(b"\xa5\x5a" + random.Random(index).randbytes(6 + index % 9)) for index in range(80)]
+        rule = ("--framing", "start=a55a,checksum=crc-16/ccitt-false")
+        self.messages(b"".join(frames), *rule)
+        self.assertNotIn("wrong checksum", self.remarks)
+        frames[20], frames[50] = frames[20][:5], frames[50][:6]
+        self.assertEqual(self.messages(b"".join(frames), *rule), frames)
+        self.assertRegex(self.remarks, f"2 frames with a wrong checksum.*first at byte {sum(map(len, frames[:20]))}\n")
+
     def test_the_directions_of_a_connection_may_have_different_rules(self):
         turns = [turn for index, piece in enumerate(PIECES) for turn in [(0, b"\5poll%d" % index), (1, piece)]]
         found = self.messages(capture(turns))

@@ -193,6 +193,11 @@ result<ingest_result> read_all(const result<packet_input>& input, const std::str
   for (; const auto packet = input->packets->next(); ++count) collector.add(*packet);
   auto collected = collector.finish(input->report(count), input->frames());
   if (collected.groups.empty()) return nothing_usable(name, collected.report);
+  const auto* file = dynamic_cast<const framed_file*>(input->packets.get());
+  // The groups are not shared yet, so they may still change.
+  for (const traffic_group_ptr& group : collected.groups)
+    std::const_pointer_cast<traffic_group>(group)->lacks_time_zone =
+        file != nullptr && file->lacks_time_zone();
   return collected;
 }
 

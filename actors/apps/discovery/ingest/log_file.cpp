@@ -150,6 +150,9 @@ class log_file final : public framed_file {
   }
 
   [[nodiscard]] framing frames() const override { return framer_.frames(); }
+  [[nodiscard]] bool lacks_time_zone() const override {
+    return parser_->output().lacks_time_zone.value_or(false);
+  }
 
  private:
   void read_records() {

@@ -195,7 +195,11 @@ void piece_framer::cut_frames(logs::record_queue& records, bool is_last) {
 
 void piece_framer::drain(stream& source, bool is_last, logs::record_queue& records) {
   const std::uint64_t known_flaws = source.flaws();
+  const std::uint64_t damaged_elsewhere = damaged_frames_ - source.damaged_frames();
   source.drain(is_last, [&](std::string_view bytes, part_kind kind, const logs::log_record& line) {
+    if (damaged_frames_ == 0)
+      first_damage_ = kind_ == piece_kind::block ? used_bytes_ + skipped_bytes_ : line.line;
+    damaged_frames_ = damaged_elsewhere + source.damaged_frames();
     if (count_part(bytes, kind, line))
       records.emplace_back(line).bytes.assign(bytes.begin(), bytes.end());
   });
@@ -253,6 +257,15 @@ std::string piece_framer::rule_note(const framing& rule) const {
                  has_blocks || is_stated() ? ")" : "); --keep-lines leaves them"});
 }
 
+std::string piece_framer::damage_note() const {
+  const std::string count = concat({"kept: ", std::to_string(damaged_frames_),
+                                    damaged_frames_ == 1 ? " frame" : " frames",
+                                    " with a wrong checksum, as when bytes are lost or changed"});
+  if (has_packets()) return count;  // Their `line` is no number that a user knows.
+  return concat({count, kind_ == piece_kind::block ? ", first at byte " : ", first in line ",
+                 std::to_string(first_damage_)});
+}
+
 void piece_framer::describe(ingest_report& report, std::string_view prefix) const {
   const auto note = [&](const std::string& text) {
     report.notes.push_back(concat({prefix, text}));
@@ -273,6 +286,7 @@ void piece_framer::describe(ingest_report& report, std::string_view prefix) cons
                  skipped_bytes_ == 1 ? " byte that fits" : " bytes that fit", " no frame",
                  kind_ == piece_kind::block ? ", first at byte " : ", first in line ",
                  std::to_string(first_skip_)}));
+  if (damaged_frames_ > 0) note(damage_note());
   if (warning.empty() && skipped_text_lines_ >= 4)
     warning = concat({"the skipped bytes have ", std::to_string(skipped_text_lines_),
                       " lines of text, which may be a second protocol; --framing with their "

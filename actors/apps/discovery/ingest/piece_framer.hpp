@@ -53,6 +53,7 @@ class piece_framer {
                                 const logs::log_record& first);
   [[nodiscard]] std::string settle(framing& rule) const;
   [[nodiscard]] std::string rule_note(const framing& rule) const;
+  [[nodiscard]] std::string damage_note() const;
 
   sender_rules stated_;
   piece_kind kind_;
@@ -71,12 +72,16 @@ class piece_framer {
   std::uint64_t first_skip_ = 0;
   std::uint64_t stray_lines_ = 0;
   std::uint64_t flaws_ = 0;
+  std::uint64_t damaged_frames_ = 0;
+  std::uint64_t first_damage_ = 0;  // like `first_skip_`
 };
 
 /// An input whose messages are cut while it is read.
 class framed_file : public capture_file {
  public:
   [[nodiscard]] virtual framing frames() const = 0;
+  /// Whether its times so far were written without a zone, and so were taken as UTC.
+  [[nodiscard]] virtual bool lacks_time_zone() const { return false; }
 };
 
 }  // namespace troupe::ingest

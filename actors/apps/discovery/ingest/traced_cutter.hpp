@@ -49,6 +49,8 @@ class traced_cutter {
 
   /// Counts the gaps between frames, and the frames with a wrong checksum.
   [[nodiscard]] std::uint64_t flaws() const { return flaws_; }
+  /// Counts the frames with a wrong checksum, including the one that `drain` is giving out.
+  [[nodiscard]] std::uint64_t damaged_frames() const { return damaged_frames_; }
   [[nodiscard]] bool is_in_step() const { return cutter_.is_in_step(); }
   [[nodiscard]] std::size_t pending_bytes() const {
     return cutter_.pending_bytes() + pieces_.size() * sizeof(piece);
@@ -79,6 +81,7 @@ class traced_cutter {
   void count_flaws(const frames::stream_part& part) {
     if (part.is_padding) return;
     if (part.is_damaged || (part.is_frame && follows_gap_)) ++flaws_;
+    if (part.is_damaged) ++damaged_frames_;
     follows_gap_ = !part.is_frame && has_frame_;
     has_frame_ |= part.is_frame;
   }
@@ -88,6 +91,7 @@ class traced_cutter {
   bool has_frame_ = false;
   bool follows_gap_ = false;
   std::uint64_t flaws_ = 0;
+  std::uint64_t damaged_frames_ = 0;
 };
 
 }  // namespace troupe::ingest

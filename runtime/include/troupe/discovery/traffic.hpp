@@ -153,6 +153,8 @@ struct traffic_group {
   // The tunnels that the traffic came through, outermost first: "GRE / VXLAN 7". `name` begins with them.
   std::string tunnels = {};
   group_layers layers = {};
+  // The times come from a log that writes its clock without a zone, and were taken as UTC.
+  bool lacks_time_zone = false;
 
   [[nodiscard]] std::span<const std::uint8_t> payload(const message& m) const {
     return std::span(bytes).subspan(m.offset, m.size);

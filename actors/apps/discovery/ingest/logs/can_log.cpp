@@ -130,6 +130,7 @@ class can_parser final : public log_parser {
                       .line = number,
                       .seconds = parts->time.empty() ? times_.take(text) : seconds_of(parts->time),
                       .flow = parts->bus};
+    output_.lacks_time_zone = times_.lacks_zone();
     const std::size_t length = std::strtoul(parts->length.c_str(), nullptr, 10);
     if (!parts->length.empty() && !is_can_length(length, record.bytes.size()))
       return output_.bad_lines.push_back({number, "its length does not count its bytes"});

@@ -243,8 +243,27 @@ class role_finder {
     layout_.doubts.back().concerns_bytes = true;
   }
 
+  // In "48 9c311d591b5e", 48 may be a byte. It is sure to count bits if it has a name, or follows several sizes.
+  void check_count_of_bits() {
+    const auto index = static_cast<std::size_t>(
+        std::ranges::find(layout_.roles, column_role::length) - layout_.roles.begin());
+    const bool is_last = index == data_.first + 1;
+    if (!is_last && (index + 1 != data_.first || index < data_.block)) return;
+    data_columns with_length = data_;
+    if (is_last) --with_length.trailing;
+    const column_facts column = is_last ? with_length.last_column() : columns_[index];
+    std::multiset<std::size_t> sizes;
+    for (std::size_t i = 0; i < data_.rows.size(); ++i) {
+      const cell_run run = read_run(data_.cells_from(*data_.rows[i], data_.first), data_.form);
+      if (counts_bits(column.cells()[i], run)) sizes.insert(run.bytes.size());
+    }
+    if (sizes.size() * 2 > data_.rows.size() && *sizes.begin() == *sizes.rbegin() &&
+        !names_length(column) && !column.label().starts_with("bit") && may_be_bytes(column, data_))
+      doubt_edge(column, index, false);
+  }
+
   void check_edges() {
-    if (has(column_role::length)) return;
+    if (has(column_role::length)) return check_count_of_bits();
     if (edges_.doubts_first) doubt_edge(data_.column(data_.first), data_.first, true);
     if (edges_.doubts_last) doubt_edge(data_.last_column(), data_.first + 1, true);
     if (edges_.left_over) doubt_edge(*edges_.left_over, data_.first + 1, false);

@@ -174,6 +174,7 @@ class column_parser final : public log_parser {
       return;
     }
     record.wording = wording_of(before, after);
+    output_.lacks_time_zone = times_.lacks_zone();
     record.lacks_boundaries = layout_.has_single_bytes;
     deliver(whole_line, *row, *id, std::move(record));
   }

@@ -186,9 +186,14 @@ class csv_parser final : public log_parser {
     const bool has_minutes = std::ranges::count(cell, ':') == 1 &&
                              cell.find_first_of(".,") != cell.npos && cell.size() < 16 &&
                              cell.find(':') < 3;
-    if (const auto seconds = has_minutes ? std::nullopt : cell_times_.read(cell)) return seconds;
+    if (const auto seconds = has_minutes ? std::nullopt : cell_times_.read(cell)) {
+      output_.note_zone(cell, *seconds);
+      return seconds;
+    }
     std::ranges::replace(cell, ',', '.');
-    return times_.take(cell += " .");
+    const std::optional<double> seconds = times_.take(cell += " .");
+    if (seconds) output_.lacks_time_zone = times_.lacks_zone();
+    return seconds;
   }
 
   // A column without known marks names the senders. The first sender of a flow is its client.

@@ -76,7 +76,7 @@ class json_messages {
   bool add(const json_entry& entry) {
     for (const json_member& member : entry)
       if (layout_.adopt_other_side(member)) describe_keys();
-    if (layout_.awaits_sender && late_.key().empty()) look_for_sender(entry);
+    if (layout_.awaits_sender) look_for_sender(entry);
     const side_keys beside{.time{entry, layout_.time.name},
                            .sender{entry, sender_key()},
                            .flow{entry, layout_.flow.name},
@@ -122,9 +122,11 @@ class json_messages {
       return layout_.data_key_of(member) != nullptr;
     };
     if (std::ranges::none_of(entry, is_data)) return;
+    const bool had_key = !late_.key().empty();
     for (const json_member& member : entry)
-      late_.observe(member, !layout_.sample_keys.contains(member.key) && names_sender(member.key));
-    if (late_.is_swapped())
+      late_.observe(member, !had_key && !layout_.sample_keys.contains(member.key) &&
+                                names_sender(member.key));
+    if (!had_key && late_.is_swapped())
       output_.note(concat({"the first sender counts as the client, whatever ",
                            tables::quoted_cell(late_.key()),
                            " calls it, since the other one begins only in line ",
@@ -187,6 +189,7 @@ class json_messages {
       return reject(member, "its length counts more bytes than it has");
     const std::string_view time = beside.time.beside(member);
     if (!time.empty()) record.seconds = times_.read(time);
+    if (record.seconds) output_.note_zone(time, *record.seconds);
     const std::string_view id = beside.can_id.beside(member);
     if (layout_.can_id.name.empty()) read_direction(beside.sender.beside(member), record);
     if (output_.example.empty()) output_.explain(member.key, record, {{"time", time}, {"id", id}});
@@ -203,6 +206,10 @@ class json_messages {
     if (sender.empty()) return;
     if (layout_.awaits_sender) {
       record.dir = late_.direction_of(sender);
+      if (!record.dir)
+        output_.note(concat({"some values of ", tables::quoted_cell(late_.key()),
+                             " name neither of the two senders; their messages have no direction, "
+                             "and count as the client's"}));
     } else {
       directions_.read(sender, record);
     }

@@ -25,7 +25,7 @@ class late_sender {
   /// Chooses the key of a member if its value is a second sender. `is_new_name` says that the sample lacks the
   /// key, and that it is named like one of senders.
   void observe(const json_member& member, bool is_new_name);
-  /// Returns `nullopt` if a value of `key()` is no sender.
+  /// Returns `nullopt` if a value of `key()` is neither of the two senders.
   [[nodiscard]] std::optional<direction> direction_of(std::string_view sender) const;
   /// Whether the member is known to have no other meaning than that of its sender.
   [[nodiscard]] bool explains(const json_member& member) const;
@@ -33,11 +33,11 @@ class late_sender {
   [[nodiscard]] bool is_swapped() const;
 
  private:
-  [[nodiscard]] std::optional<direction> direction_by(const awaited_key& key,
-                                                      std::string_view sender) const;
+  void choose_key(const json_member& member, bool is_new_name);
 
   std::vector<awaited_key> keys_;
   awaited_key chosen_;
+  std::string second_;  // the sender that the sample lacks, once it has come
   direction first_ = direction::client_to_server;  // of the sender that the sample has
 };
 

@@ -135,6 +135,7 @@ class level_parser final : public log_parser {
     const std::optional<double> seconds = times_.read(row[layout_.time]);
     if (!seconds || !layout_.has_levels(row))
       return output_.bad_lines.push_back({number, "it has no time and levels"});
+    output_.note_zone(row[layout_.time], *seconds);
     for (uart_wire& wire : wires_)
       deliver(wire, wire.decoder.add({*seconds, row[wire.column] == "1"}));
     line_ = number;

@@ -4,6 +4,7 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
+#include <bit>
 #include <charconv>
 
 namespace troupe::logs {
@@ -244,6 +245,15 @@ bool ends_well(cell_span block, const cell_run& run) {
          is_set_apart(block, run.cells, 1);
 }
 
+bool counts_bits(const line_cell& length, const cell_run& run) {
+  const std::size_t size = run.bytes.size();
+  const std::size_t count = length.is_plain() ? length.whole_number(10).value_or(0) : 0;
+  if (run.cells != 1 || size < 2 || (count + 7) / 8 != size) return false;
+  const auto spare_bits = static_cast<int>(8 * size - count);
+  return std::max(std::countl_zero(run.bytes.front()), std::countr_zero(run.bytes.back())) >=
+         spare_bits;
+}
+
 std::optional<std::size_t> counted_bytes(const line_cell& length, cell_span block,
                                          const cell_run& run) {
   const std::size_t size = run.bytes.size();
@@ -252,8 +262,7 @@ std::optional<std::size_t> counted_bytes(const line_cell& length, cell_span bloc
   if (count == size || (hex && (*hex == size || (size > 8 && is_can_length(*hex, size)))))
     return size;
   // Modems count the digits, and receivers of remote controls the bits.
-  if (run.cells == 1 && size > 1 && count && (*count == 2 * size || (*count + 7) / 8 == size))
-    return size;
+  if ((run.cells == 1 && size > 1 && count == 2 * size) || counts_bits(length, run)) return size;
   if (!count || *count > size) return std::nullopt;
   return without_surplus(*count, block, run);
 }

@@ -62,6 +62,9 @@ struct cell_run {
 /// Whether what follows the run in its block can be a remark, and is not more bytes behind a damaged one.
 [[nodiscard]] bool ends_well(cell_span block, const cell_run& run);
 
+/// Whether a length counts the bits of a run of one word, so that only zeros at one of its ends are left over.
+[[nodiscard]] bool counts_bits(const line_cell& length, const cell_run& run);
+
 /// Returns how many bytes of the run a length counts. That is fewer than all only if the others are a
 /// remark, or zeros that fill a CAN frame. `nullopt` means that the length does not fit.
 [[nodiscard]] std::optional<std::size_t> counted_bytes(const line_cell& length, cell_span block,

@@ -61,6 +61,14 @@ void drop_false_zone(re2::StringPiece& stamp, std::string& zone) {
   zone.clear();
 }
 
+// `offset` is the part of the stamp such as +01:00, if it has one.
+bool has_zone(std::string_view line, re2::StringPiece stamp, const std::string& offset) {
+  const std::string_view name = trimmed({stamp.end(), line.data() + line.size()}).substr(0, 4);
+  const bool names_utc =
+      (name.starts_with("UTC") || name.starts_with("GMT")) && name.find_first_of("+-") == name.npos;
+  return !offset.empty() || stamp.ends_with("Z") || names_utc;
+}
+
 // Whether what looks like a zone at the beginning of `text` is joined to bytes in their way, as in -05-aa-01.
 bool begins_with_joined_bytes(std::string_view text) {
   static const RE2 bytes(
@@ -79,7 +87,7 @@ bool is_behind_data(std::string_view before, std::string_view after) {
 
 // Removes a time in the basic format of ISO 8601, such as 20250518T082320.25Z, that ends before `end`. One in front
 // of an extension is the name of a file.
-std::optional<double> take_basic_time(std::string& line, std::size_t end) {
+std::optional<double> take_basic_time(std::string& line, std::size_t end, bool& lacks_zone) {
   static const RE2 stamp(
       R"((?:^|[^\w/+])((\d{4})(\d\d)(\d\d)T([012]\d)([0-5]\d)([0-5]\d)(?:\.(\d{1,9})|,(\d{3}|\d{6}))?(?:Z|([+-]\d\d(?::?\d\d)?))?)(?:$|(\.[A-Za-z]\w\w)|\W))",
       RE2::Latin1);
@@ -102,6 +110,7 @@ std::optional<double> take_basic_time(std::string& line, std::size_t end) {
     zone.clear();
   }
   drop_false_zone(whole, zone);
+  lacks_zone = !has_zone(line, whole, zone);
   blank_out(line, whole);
   return *date + (hour * 3600 + minute * 60 + second +
                   std::stod(concat({"0.", after_point, after_comma})) - zone_seconds(zone));
@@ -109,7 +118,7 @@ std::optional<double> take_basic_time(std::string& line, std::size_t end) {
 
 // Removes a counted time at the beginning of a line. A time in the basic format comes last, because it often names
 // a whole run.
-std::optional<double> take_time_without_clock(std::string& line) {
+std::optional<double> take_time_without_clock(std::string& line, bool& lacks_zone) {
   static const RE2 minutes(R"(^\W*((\d\d?):([0-5]\d(?:\.\d{1,9})?))[\] \t]+\S)", RE2::Latin1);
   static const RE2 seconds(
       R"(^[\s\[(+<>]*?(?:\d+(?:\s+|\s*[,;|]\s*)[\[(]?)?(-?\d{1,10}\.\d+|1[3-9]\d{8}(?:\d{3})?)[^\w.])",
@@ -131,7 +140,7 @@ std::optional<double> take_time_without_clock(std::string& line) {
   const bool has_seconds =
       RE2::PartialMatch(line, seconds, &whole) || RE2::PartialMatch(line, behind_name, &whole);
   if (!has_seconds && !RE2::PartialMatch(line, milliseconds, &whole))
-    return take_basic_time(line, line.size());
+    return take_basic_time(line, line.size(), lacks_zone);
   const double value = std::strtod(std::string(whole).c_str(), nullptr);
   blank_out(line, whole);
   return has_seconds && value < 1e12 ? value : value / 1000;
@@ -149,8 +158,6 @@ std::string with_separate_words(std::string_view text) {
   RE2::GlobalReplace(&words, word_boundary, R"(\1 \2)");
   return words;
 }
-
-constexpr std::size_t unmistakable_kinds = 2;  // The others only count if both directions occur.
 
 // Each pattern has a group for outgoing and one for incoming marks.
 std::span<const RE2> mark_kinds() {
@@ -218,13 +225,15 @@ std::optional<double> time_reader::take(std::string& line) {
   std::string zone;
   if (!RE2::PartialMatch(line, clock, &whole, &hour, &minute, &second, &after_point, &after_comma,
                          &half_of_day, &zone))
-    return take_time_without_clock(line);
+    return take_time_without_clock(line, lacks_zone_);
   const auto offset = static_cast<std::size_t>(whole.data() - line.data());
   const std::string_view before = without_comment(std::string_view(line).substr(0, offset));
   if (before.size() < offset ||
       is_behind_data(before, std::string_view(line).substr(offset + whole.size())))
-    if (const std::optional<double> time = take_basic_time(line, before.size())) return time;
+    if (const std::optional<double> time = take_basic_time(line, before.size(), lacks_zone_))
+      return time;
   drop_false_zone(whole, zone);
+  lacks_zone_ = !has_zone(line, whole, zone);
   if (!half_of_day.empty()) hour = hour % 12 + (half_of_day == "P" ? 12 : 0);
   const double seconds = hour * 3600 + minute * 60 + second +
                          std::stod(concat({"0.", after_point, after_comma})) - zone_seconds(zone);
@@ -242,6 +251,8 @@ direction_reader::direction_reader(sample_lines texts) {
   std::pair<std::size_t, std::size_t> best_score;
   for (std::size_t kind = 0; kind < mark_kinds().size(); ++kind) {
     const auto counts = count_marks(texts, mark_kinds()[kind]);
+    constexpr std::size_t unmistakable_kinds =
+        2;  // The others only count if both directions occur.
     const std::pair score(std::ranges::min(counts),
                           kind < unmistakable_kinds ? counts[0] + counts[1] : 0);
     const bool has_only_incoming_arrows =
@@ -309,7 +320,7 @@ std::string direction_reader::description() const {
 
 std::optional<direction> direction_of_mark(std::string_view text, bool must_be_unmistakable) {
   const std::span<const RE2> kinds = mark_kinds();
-  for (const RE2& kind : must_be_unmistakable ? kinds.first(unmistakable_kinds) : kinds)
+  for (const RE2& kind : must_be_unmistakable ? kinds.first(1) : kinds)
     if (std::string outgoing; RE2::FullMatch(re2_text(text), kind, &outgoing))
       return outgoing.empty() ? direction::server_to_client : direction::client_to_server;
   return std::nullopt;

@@ -13,8 +13,11 @@ class time_reader {
  public:
   /// Removes the time stamp from the line and returns it in seconds.
   std::optional<double> take(std::string& line);
+  /// Whether the latest clock that was taken names no zone. A count of seconds needs none.
+  [[nodiscard]] bool lacks_zone() const { return lacks_zone_; }
 
  private:
+  bool lacks_zone_ = false;
   std::string previous_date_;
   double previous_seconds_ = 0;
   double day_offset_ = 0;
@@ -44,7 +47,7 @@ class direction_reader {
 };
 
 /// Returns the direction of a text that is nothing but a mark, such as "in", "request" or "<-". With
-/// `must_be_unmistakable`, only words such as "rx" and "sent" count.
+/// `must_be_unmistakable`, only words such as "rx" and "sent" count, and not "read" or "notify".
 [[nodiscard]] std::optional<direction> direction_of_mark(std::string_view text,
                                                          bool must_be_unmistakable);
 

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cmath>
 
 #include <troupe/tables/saved_text.hpp>
 #include "actors/apps/discovery/ingest/logs/encodings.hpp"
@@ -113,6 +114,19 @@ void log_output::warn(std::uint64_t line, std::string_view reason, bool concerns
 
 void log_output::note(std::string_view text) {
   if (std::ranges::find(notes, text) == notes.end()) notes.emplace_back(text);
+}
+
+void log_output::note_zone(std::string_view cell, double seconds) {
+  using enum tables::decimal_mark;
+  if (lacks_time_zone.has_value()) return;
+  if (const auto written = tables::read_written_time(cell)) {
+    lacks_time_zone = !written->zone;
+  } else if (const auto count =
+                 tables::read_number(cell, cell.find(',') == cell.npos ? point : comma)) {
+    // Unix time is the seconds times a power of ten. The days of a spreadsheet and 202403051200 are not.
+    lacks_time_zone =
+        seconds > 1e9 && std::abs(std::remainder(std::log10(count->value / seconds), 1)) > 1e-6;
+  }
 }
 
 void log_output::note_time_unit(double seconds) {

@@ -77,6 +77,8 @@ struct log_output {
   std::string doubt_if_framed;      // counts only if a framing joins or splits the records
   std::uint64_t repeats = 0;        // lines that were dropped because they log a message again
   bool has_whole_messages = false;  // Its records must not be joined or split.
+  std::optional<bool>
+      lacks_time_zone;  // Its times show a clock without a zone; `nullopt` if none was seen.
   std::uint64_t excused_lines =
       0;  // those of `other_lines` whose bytes are known to be no messages
   data_evidence evidence = data_evidence::shape;
@@ -89,6 +91,8 @@ struct log_output {
   /// Adds a note, once for each text.
   void note(std::string_view text);
   void note_time_unit(double seconds);
+  /// Sets `lacks_time_zone` by the first cell that `tables::time_reader` has read, as `seconds`.
+  void note_zone(std::string_view cell, double seconds);
   /// Counts a line in which the reader found no bytes. It is a bad line if it seems to have some.
   void skip(std::string_view line, std::uint64_t number);
   /// Counts a line whose bytes are no messages. `kind` names such lines, in the plural.

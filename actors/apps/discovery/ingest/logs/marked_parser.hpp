@@ -19,6 +19,7 @@ class marked_parser : public log_parser {
     std::string marks(before);
     log_record record{
         .line = number, .seconds = times_.take(marks), .wording = wording_of(before, after)};
+    output_.lacks_time_zone = times_.lacks_zone();
     stamp_ = removed_part(before, marks);
     directions_.read(direction_text(marks, after), record);
     output_.directions_from = directions_.description();

@@ -100,6 +100,7 @@ class dump_parser final : public log_parser {
  private:
   log_record marks_of(std::string text, log_record record) {
     if (const auto seconds = times_.take(text)) record.seconds = seconds;
+    output_.lacks_time_zone = times_.lacks_zone();
     directions_.read(text, record);
     return record;
   }

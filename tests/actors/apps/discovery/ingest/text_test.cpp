@@ -122,6 +122,49 @@ TEST(json_log, a_late_value_that_is_no_other_sender_changes_no_direction) {
   EXPECT_EQ(directions_with(R"("from": "panel",)", R"("from": " Panel.",)"), "c2s c2s c2s");
   EXPECT_EQ(directions_with(R"("role": "device",)", R"("role": "device",)"), "c2s c2s c2s");
   EXPECT_EQ(directions_with(R"("room": "hall",)", R"("room": "attic",)"), "c2s c2s c2s");
+  EXPECT_EQ(directions_with(R"("op": "read",)", R"("op": "read",)"), "c2s c2s c2s");
+  EXPECT_EQ(directions_with(R"("mode": "write",)", R"("mode": "in",)"), "c2s c2s c2s");
+  EXPECT_EQ(directions_with(R"("dir": "out",)", R"("dir": "error",)"), "c2s c2s c2s");
+  EXPECT_EQ(directions_with(R"("from": "panel",)", R"("from": "unknown",)"), "c2s c2s c2s");
+  EXPECT_EQ(directions_with(R"("from": "?",)", R"("from": "panel",)"), "c2s c2s c2s");
+}
+
+TEST(json_log, a_third_late_sender_gets_no_direction_and_a_note) {
+  std::string content;
+  for (int i = 1; i <= 3000; ++i) {
+    const char* const late = i == 2999 ? "valve" : "pump";
+    content += concat({R"({"from": ")", i < 2998 ? "panel" : late, R"(", "data": "55aa01b)",
+                       std::to_string(10000 + i), "\"}\n"});
+  }
+  const auto result = must_read(text(content), {.log = {.keeps_lines = true}});
+  const std::vector<message>& messages = result.groups.at(0)->messages;
+  EXPECT_EQ(messages.at(2997).dir, direction::server_to_client);
+  EXPECT_EQ(messages.at(2998).dir, direction::client_to_server);
+  EXPECT_EQ(messages.at(2999).dir, direction::server_to_client);
+  EXPECT_NE(join(result.report.notes, " ").find("neither of the two senders"), std::string::npos);
+}
+
+TEST(logs, a_group_says_whether_its_clock_lacks_a_zone) {
+  const auto lacks_zone = [](std::string_view before, std::string_view time, std::string_view after,
+                             std::string content = "") {
+    for (const char* bytes : {"55 aa 01 0b", "55 aa 02 1c", "55 aa 03 2d"})
+      content += concat({before, time, after, bytes, before.empty() ? "\n" : "\"}\n"});
+    return must_read(text(content)).groups.at(0)->lacks_time_zone;
+  };
+  const std::pair<const char*, bool> times[] = {{"2026-01-14 09:00:00", true},
+                                                {"20260114T090000", true},
+                                                {"2026-01-14T09:00:00Z", false},
+                                                {"20260114T090000Z", false},
+                                                {"2026-01-14T09:00:00+01:00", false},
+                                                {"2026-01-14 09:00:00 UTC", false},
+                                                {"1768381200.5", false},
+                                                {"1768381200500", false}};
+  for (const auto& [time, expected] : times) {
+    EXPECT_EQ(lacks_zone("", time, " RX "), expected) << time;
+    EXPECT_EQ(lacks_zone("", time, ",", "time,data\n"), expected) << time;
+    EXPECT_EQ(lacks_zone(R"({"time": ")", time, R"(", "data": ")"), expected) << time;
+  }
+  EXPECT_TRUE(lacks_zone("", "202601140900", ",", "time,data\n"));
 }
 
 TEST(json_log, json_that_is_too_deep_or_too_large_is_rejected_by_its_limit) {
@@ -146,6 +189,28 @@ TEST(hex_lines, a_count_of_bits_before_a_code_is_no_byte) {
   const auto spaced = must_read(text("32 a1 c5 e3 80\n32 a1 c5 0f 12\n32 a1 c5 77 b0\n"));
   EXPECT_EQ(payload_of(*spaced.groups.at(0), 0), hex("32a1c5e380"))
       << "it is written like the bytes";
+}
+
+TEST(hex_lines, a_count_of_bits_that_may_be_a_byte_is_not_left_out_in_silence) {
+  for (const char* content :
+       {"32 a1c5e380\n32 a1c50f12\n32 a1c577b0\n", "a1c5e380,32\na1c50f12,32\na1c577b0,32\n"})
+    EXPECT_NE(join(must_read(text(content)).report.warnings, " ").find("--columns data"),
+              std::string::npos)
+        << content;
+  const auto stated =
+      must_read(text("32 a1c5e380\n32 a1c50f12\n32 a1c577b0\n"), {.log = {.columns = "data"}});
+  EXPECT_EQ(payload_of(*stated.groups.at(0), 0), hex("32a1c5e380"));
+}
+
+TEST(hex_lines, a_count_of_bits_is_sure_if_it_follows_several_sizes) {
+  const auto result = must_read(text("32 a1c5e380\n24 a1c50f\n32 a1c577b0\n40 a1c5d9e4f1\n"));
+  EXPECT_EQ(payload_of(*result.groups.at(0), 1), hex("a1c50f"));
+  EXPECT_EQ(result.report.warnings, std::vector<std::string>());
+}
+
+TEST(hex_lines, a_first_byte_counts_no_bits_if_the_word_has_more) {
+  const auto result = must_read(text("55 aa01c5e380b2f1\n55 aa02c50f12c3e7\n55 aa03c577b0d4a9\n"));
+  EXPECT_EQ(payload_of(*result.groups.at(0), 0), hex("55aa01c5e380b2f1"));
 }
 
 TEST(packed_input, zstd_and_xz_end_at_the_limit_of_what_they_unpack_to) {
