@@ -133,6 +133,25 @@ class Readings(WithInputs):
             found = self.first_by_line(messages, [level // 4 + bias for level in LEVELS])
             self.assertEqual((found["offset"], found["width"]), (1, width), found)
 
+    def test_a_number_in_bcd_is_found_with_all_its_digits(self):
+        def in_hex(data):
+            return b":" + data.hex().upper().encode() + b"\r\n"
+
+        for high, step, form, offset, width in [("12", 1, bytes, 1, 3), ("123456", -1, bytes, 1, 5),
+                                                ("12345678", 1, bytes, 1, 6), ("12", 1, in_hex, 3, 6)]:
+            with self.subTest(high=high, width=width):
+                numbers = [f"{high}{level:04}" for level in random.Random(7).sample(range(3000), 40)]
+                write("input", timed([form(b"\xa8" + bytes.fromhex(number)[::step] + b"\xe5") for number in numbers], 2))
+                write("readings.csv", "line,level\n" + "".join(f"{line},{int(number) / 100:.2f}\n"
+                                                               for line, number in enumerate(numbers[:12], 1)))
+                [found] = self.best("readings.csv")
+                self.assertEqual([found[key] for key in ("offset", "width", "factor", "bias")], [offset, width, 0.01, 0])
+
+    def test_a_message_without_a_value_hides_no_bcd(self):
+        numbers = random.Random(8).sample(range(100_000, 999_999), 12)
+        messages = [bytes.fromhex(f"a8{digits}e5") for digits in [*numbers, "ffffff"]]
+        self.assertIn("1:3 = level bcd /100", self.first_by_line(messages, [number / 100 for number in numbers])["hint"])
+
     def test_a_number_may_have_its_lowest_bit_first_and_then_gets_no_hint(self):
         for shift in [0, 3]:
             messages = [b"\xc3" + int(f"{level << shift:016b}"[::-1], 2).to_bytes(2, "big") for level in LEVELS]
@@ -142,22 +161,56 @@ class Readings(WithInputs):
             self.assertIn("reversed", text)
             self.assertNotIn("--hint", text)
 
-    def test_times_without_a_zone_are_local_or_share_that_of_the_log(self):
-        rng = random.Random(5)
-        levels = [rng.randrange(100, 900) for _ in range(240)]
-        write("input", "".join(
-            f"2026-01-14 {9 + minute // 60:02}:{minute % 60:02}:00 RX a5 {level >> 8:02x} {level % 256:02x}\n"
+    def write_clock(self, zone, stamp="2026-01-14 {}:00 RX ", heading="", period=240):
+        """Writes a log with a level each minute from 09:00 to 12:59, and returns the levels."""
+        self.enterContext(unittest.mock.patch.dict(os.environ, TZ=zone))
+        levels = random.Random(5).sample(range(100, 900), period) * (240 // period)
+        write("input", heading + "".join(
+            stamp.format(f"{9 + minute // 60:02}:{minute % 60:02}") + f"a5 {level >> 8:02x} {level % 256:02x}\n"
             for minute, level in enumerate(levels)))
-        self.enterContext(unittest.mock.patch.dict(os.environ))
+        return levels
+
+    def write_hour(self, levels, hour, date="2026-01-14"):
+        """Writes readings of the log's second hour."""
+        write("readings.csv", "time,level\n" + "".join(f"{date} {hour}:{minute:02}:20,{levels[60 + minute] / 10}\n"
+                                                       for minute in range(0, 60, 6)))
+
+    def test_times_without_a_zone_are_local_or_share_that_of_the_log(self):
         for zone, hour, fitting in [("CET-1", 10, "shared"), ("CET-1", 11, "local"),
-                                    ("JST-9", 10, "shared"), ("JST-9", 19, "")]:
-            os.environ["TZ"] = zone
-            write("readings.csv", "time,level\n" + "".join(f"2026-01-14 {hour}:{minute:02}:20,{levels[60 + minute] / 10}\n"
-                                                           for minute in range(0, 60, 6)))
+                                    ("JST-9", 10, "shared"), ("JST-9", 19, "local")]:
+            self.write_hour(self.write_clock(zone), hour)
             [found] = self.best("readings.csv")
-            self.assertEqual([found[key] for key in ("offset", "width", "zone", "chance_matches")], [1, 2, fitting, 0])
+            self.assertEqual([found[key] for key in ("offset", "width", "zone", "fits_both_zones", "chance_matches")],
+                             [1, 2, fitting, False, 0])
             text = self.output("locate", "input", "--values", "readings.csv")
-            self.assertEqual("fit in the zone of the log" in text, fitting == "shared", text)
+            self.assertEqual("in the zone of the log" in text, fitting == "shared", text)
+
+    def test_a_log_with_a_zone_shares_none(self):
+        levels = self.write_clock("CET-1", "2026-01-14T{}:00Z RX ")
+        self.write_hour(levels, 10)
+        self.assertEqual(self.best("readings.csv"), [])
+        self.write_hour(levels, 11)
+        self.assertEqual([found["zone"] for found in self.best("readings.csv")], ["local"])
+
+    def test_the_answer_says_if_both_zones_fit(self):
+        self.write_hour(self.write_clock("CET-1", period=60), 11)
+        self.assertEqual([found["fits_both_zones"] for found in self.best("readings.csv")], [True])
+        self.assertIn("fit about as well in the zone of the log",
+                      " ".join(self.output("locate", "input", "--values", "readings.csv").split()))
+
+    def test_two_readings_of_many_do_not_make_the_zone_of_the_log_fit(self):
+        levels = self.write_clock("JST-9")
+        write("readings.csv", f"time,level\n2026-01-14 12:50:20,{levels[230]}\n2026-01-14 12:55:20,{levels[235]}\n"
+              + "".join(f"2026-01-14 13:{minute}:20,{7 * minute}\n" for minute in range(10, 60, 10)))
+        done = troupe("locate", "input", "--values", "readings.csv")
+        self.assertEqual(done.returncode, 3, done.stdout)
+        self.assertIn("7 readings outside of the capture", done.stderr)
+
+    def test_the_order_of_dates_holds_for_the_log_unless_that_parts_it_from_the_readings(self):
+        for log_date, date in [("03/05/2026", "03/05/2026"), ("03/05/2026", "2026-03-05"), ("05.03.2026", "03/05/2026")]:
+            self.write_hour(self.write_clock("UTC", log_date + " {}:00,", "time,data\n"), 10, date)
+            text = self.output("locate", "input", "--values", "readings.csv", "--date-order", "mdy")
+            self.assertIn("1:2 = level /10", text)
 
     def test_nothing_found_says_what_was_searched(self):
         write("input", timed([b"\x44\0\0"] * 120, 2))

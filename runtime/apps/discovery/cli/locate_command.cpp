@@ -1,7 +1,9 @@
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
+#include <troupe/support/unicode.hpp>
 
+#include <filesystem>
 #include <set>
 
 #include "actors/apps/discovery/pipeline/grammar/clocks.hpp"
@@ -34,7 +36,7 @@ bool is_same_traffic(const traffic_group& left, const traffic_group& right) {
 /// so that stray packets of others do not move them.
 struct capture_time {
   explicit capture_time(const std::vector<traffic_group_ptr>& groups)
-      : start(groups.front()->start_time) {
+      : start(groups.front()->start_time), lacks_zone(groups.front()->lacks_time_zone) {
     for (const traffic_group_ptr& group : groups)
       if (is_same_traffic(*groups.front(), *group)) start = std::min(start, group->start_time);
     for (const traffic_group_ptr& group : groups) {
@@ -48,6 +50,7 @@ struct capture_time {
   }
 
   duration start;
+  bool lacks_zone;
   double first_seconds = 0;
   double last_seconds = 0;
 };
@@ -55,10 +58,15 @@ struct capture_time {
 /// The readings of one quantity, once for each way to understand their times.
 using clock_list = std::vector<questions::readings>;
 
+struct quantity_list {
+  std::vector<clock_list> quantities = {};
+  std::vector<std::string> warnings = {};  // what was guessed or left out
+};
+
 /// Times without a zone are local, or else in the zone of a log that names none, which counts as UTC.
-/// Says on the error stream what was guessed or left out.
-result<std::vector<clock_list>> read_readings(const invocation& call, const capture_time& time,
-                                              console& io) {
+/// `text` is that of --values.
+result<quantity_list> read_readings(const invocation& call, const std::string& text,
+                                    const capture_time& time) {
   const auto options = tables::notation_options::parse(
       call.value("--decimal-mark"), call.value("--date-order"), call.value("--time-unit"));
   if (!options) return options.error();
@@ -66,28 +74,66 @@ result<std::vector<clock_list>> read_readings(const invocation& call, const capt
   auto context = questions::context_of_capture({start, start + time.last_seconds}, *options);
   const std::string file = call.value("--values");
   const bool has_file = !file.empty();
-  const auto text = has_file ? read_small_file(file) : std::string();
-  if (!text) return text.error();
   const auto parse = [&] {
-    return has_file ? questions::parse_readings(*text, context)
+    return has_file ? questions::parse_readings(text, context)
                     : questions::parse_reading(call.value("--name"), call.value("--value"),
                                                call.value("--at"), context);
   };
   auto local = parse();
   const std::string origin = has_file ? file + ": " : "";
   if (!local) return error{local.error().code, origin + local.error().text};
-  for (const std::string& warning : local->warnings) print_error(io, origin + warning);
+  quantity_list read;
+  for (const std::string& warning : local->warnings) read.warnings.push_back(origin + warning);
   context.is_local = false;
   auto shared = parse();
   if (!shared) return error{shared.error().code, origin + shared.error().text};
-  std::vector<clock_list> quantities;
   for (std::size_t i = 0; i < local->quantities.size(); ++i) {
-    clock_list& clocks = quantities.emplace_back(1, std::move(local->quantities[i]));
+    clock_list& clocks = read.quantities.emplace_back(1, std::move(local->quantities[i]));
     if (shared->quantities.at(i).seconds == clocks[0].seconds) continue;
     clocks[0].zone = "local";
-    clocks.emplace_back(std::move(shared->quantities[i])).zone = "shared";
+    if (time.lacks_zone) clocks.emplace_back(std::move(shared->quantities[i])).zone = "shared";
   }
-  return quantities;
+  return read;
+}
+
+/// Whether some reading is less than a day away from the capture, or has no time.
+bool meets_capture(const quantity_list& read, const capture_time& time) {
+  const auto is_near = [&](double seconds) {
+    return seconds > time.first_seconds - 86'400 && seconds < time.last_seconds + 86'400;
+  };
+  return std::ranges::any_of(read.quantities, [&](const clock_list& clocks) {
+    return clocks[0].seconds.empty() || std::ranges::any_of(clocks[0].seconds, is_near);
+  });
+}
+
+struct locate_input {
+  std::vector<traffic_group_ptr> groups;
+  std::vector<clock_list> quantities;
+};
+
+/// --time-unit describes the readings. --date-order describes both files, unless that puts them on different days.
+locate_input read_input(question_request& request, console& io) {
+  const invocation& call = request.call;
+  const std::string path = call.value("file");
+  request.log.time_unit.clear();
+  auto groups = read_all_groups(path, call.value("--group"), request, io);
+  const std::string file = call.value("--values");
+  const std::string text = file.empty() ? "" : value_or_throw(read_small_file(file));
+  auto read = value_or_throw(read_readings(call, text, capture_time(groups)));
+  std::error_code unknown;
+  if (!request.log.date_order.empty() && groups.front()->start_time >= std::chrono::days(1) &&
+      !meets_capture(read, capture_time(groups)) &&
+      std::filesystem::is_regular_file(path, unknown)) {
+    print_error(io, path +
+                        ": with --date-order it has none of the days of the readings, so it is "
+                        "read again without");
+    request.log.date_order.clear();
+    request.has_doubtful_input = false;
+    groups = read_all_groups(path, call.value("--group"), request, io);
+    read = value_or_throw(read_readings(call, text, capture_time(groups)));
+  }
+  for (const std::string& warning : read.warnings) print_error(io, warning);
+  return {std::move(groups), std::move(read.quantities)};
 }
 
 std::string outside_text(const std::string& title, std::size_t count, const capture_time& time) {
@@ -98,7 +144,7 @@ std::string outside_text(const std::string& title, std::size_t count, const capt
                  grammar::date_text(start + time.last_seconds), " UTC"});
 }
 
-/// Removes the readings that lie outside of the capture, and the clocks that then have none. It is an error if none is left.
+/// Removes the readings that lie outside of the capture, and the clocks that then have too few. It is an error if none is left.
 error keep_within(clock_list& clocks, const capture_time& time, double max_shift) {
   if (clocks[0].seconds.empty()) return {};
   if (time.first_seconds == time.last_seconds)
@@ -106,6 +152,7 @@ error keep_within(clock_list& clocks, const capture_time& time, double max_shift
             "the messages have no times; give --values a first column `line` in place of the "
             "times, or use --value without --at"};
   const std::string text = outside_text(clocks[0].title, clocks[0].values.size(), time);
+  const std::size_t enough = std::min(clocks[0].values.size(), questions::min_tested_readings);
   for (questions::readings& measured : clocks) {
     const auto begin = std::ranges::lower_bound(measured.seconds, time.first_seconds - max_shift) -
                        measured.seconds.begin();
@@ -114,11 +161,15 @@ error keep_within(clock_list& clocks, const capture_time& time, double max_shift
     for (auto* column : {&measured.seconds, &measured.values})
       *column = {column->begin() + begin, column->begin() + end};
   }
-  std::erase_if(clocks, [](const auto& measured) { return measured.values.empty(); });
+  // One or two readings fit by chance, so they are no reason to assume the zone of the log.
+  const bool has_enough = std::ranges::any_of(
+      clocks, [&](const auto& measured) { return measured.values.size() >= enough; });
+  std::erase_if(clocks, [&](const questions::readings& measured) {
+    return measured.values.size() < (has_enough || measured.zone == "shared" ? enough : 1);
+  });
   if (clocks.empty())
     return {errc::bad_input,
             text + "; set TZ to the time zone of the readings, or raise --max-shift"};
-  if (clocks.size() == 1 && clocks[0].zone == "local") clocks[0].zone.clear();
   return {};
 }
 
@@ -226,7 +277,8 @@ std::string nothing_text(const clock_list& clocks, const std::vector<traffic_gro
   return concat(
       {"No bytes follow these readings better than chance would. The search covered ",
        counted(messages, "message"), " in ", counted(groups.size(), "group"),
-       ", by type and all together: the inferred fields, and numbers of 1 to 4 bytes in the first "
+       ", by type and all together: the inferred fields, and numbers of 1 to 4 bytes or 12 digits "
+       "in the first "
        "256 bytes. ",
        clocks[0].values.size() < 4 ? "Four readings would add " : "It included ",
        "numbers at any bit of messages with a fixed size of up to 64 bytes, and outside of CAN "
@@ -236,6 +288,16 @@ std::string nothing_text(const clock_list& clocks, const std::vector<traffic_gro
                  : "",
        "It helps to take more readings while the value changes",
        has_times ? ", or to raise --max-shift." : "."});
+}
+
+std::string zone_text(const questions::readings& measured, const questions::group_location& best) {
+  const bool is_local = measured.zone == "local";
+  const std::string_view local = "as local times (TZ)";
+  const std::string_view shared = "in the zone of the log";
+  const std::string text = concat({"This answer takes the times ", is_local ? local : shared, "."});
+  if (!best.has_rival_clock) return text;
+  return concat({text, " They fit about as well ", is_local ? shared : local,
+                 ". To decide, write +01:00 or the like behind them, or Z for the log's zone."});
 }
 
 std::string answer_text(const questions::readings& measured, const location_list& locations,
@@ -252,7 +314,7 @@ std::string answer_text(const questions::readings& measured, const location_list
               {"error", true},
               {"sure", true},
               {"by chance", true}});
-  for (const auto& [group, found, clock] : locations) {
+  for (const auto& [group, found, clock, has_rival_clock] : locations) {
     const auto [position, notation] = reading_texts(found);
     const bool is_can = group->l4 == transport::can;
     const std::string type = found.field.type.empty() && !is_can ? "all" : found.field.type;
@@ -267,11 +329,8 @@ std::string answer_text(const questions::readings& measured, const location_list
     add_notes(rows, *group, found, has_several_groups);
   }
   text += rows.text(style, 2);
-  if (!measured.zone.empty())
-    text += paragraph(measured.zone == "local"
-                          ? "The times fit as local times (TZ), and not in the zone of the log."
-                          : "The times fit in the zone of the log, and not as local times (TZ).",
-                      style);
+  if (!measured.zone.empty() && locations.front().group->lacks_time_zone)
+    text += paragraph(zone_text(measured, locations.front()), style);
   const std::string advice = advice_for(measured, locations.front().found);
   return advice.empty() ? text : text + paragraph(advice, style);
 }
@@ -283,7 +342,7 @@ field_hint hint_of(const questions::location& found) {
   auto condition = found.condition;
   if (const auto equals = condition.find(" = "); equals != std::string::npos)
     condition.replace(equals, 3, "_");
-  hint.name = parser::unique_names().take(concat({hint.name, "_if_", condition}));
+  hint.name = parser::unique_names().take(concat({hint.name, "_if_", without_accents(condition)}));
   return hint;
 }
 
@@ -295,7 +354,7 @@ std::string bits_hint(const traffic_group& group, const signals::bit_signal& sou
 nlohmann::ordered_json locations_json(const questions::readings& measured,
                                       const location_list& locations) {
   auto out = nlohmann::ordered_json::array();
-  for (const auto& [group, found, clock] : locations) {
+  for (const auto& [group, found, clock, has_rival_clock] : locations) {
     auto& entry = out.emplace_back(hint_json(hint_of(found), found.path));
     entry.update({{"condition", condition_of(found)},
                   {"clock_shift", found.clock_shift},
@@ -306,7 +365,8 @@ nlohmann::ordered_json locations_json(const questions::readings& measured,
                   {"match", std::string(to_string(found.match.kind))},
                   {"advice", advice_for(measured, found)},
                   {"lowest_bit_first", found.is_reversed},
-                  {"zone", measured.zone}});
+                  {"zone", measured.zone},
+                  {"fits_both_zones", has_rival_clock}});
     if (found.chance_matches)
       entry.update({{"chance_matches", *found.chance_matches},
                     {"chance_trials", questions::chance_meter::trials}});
@@ -322,7 +382,7 @@ nlohmann::ordered_json locations_json(const questions::readings& measured,
 class located_hints {
  public:
   void add(const questions::readings& measured, const location_list& locations, console& io) {
-    const auto& [group, best, clock] = locations.front();
+    const auto& [group, best, clock, has_rival_clock] = locations.front();
     const bool has_rival = std::ranges::any_of(
         locations, [&](const auto& entry) { return entry.group != locations.front().group; });
     if (locations.size() > 1 &&
@@ -368,11 +428,9 @@ std::vector<questions::parsed_group> parse_groups(const std::vector<traffic_grou
 
 exit_code answer_locate(question_request& request, console& io) {
   const invocation& call = request.call;
-  request.log.date_order = request.log.time_unit = "";  // Here they describe the readings.
   const auto max_shift = call.number<double>("--max-shift");
-  const auto groups = read_all_groups(call.value("file"), call.value("--group"), request, io);
+  auto [groups, quantities] = read_input(request, io);
   const capture_time time(groups);
-  auto quantities = value_or_throw(read_readings(call, time, io));
   if (time.first_seconds < -max_shift && !quantities[0][0].seconds.empty())
     print_error(io, concat({"times in plain seconds count from the first message of ",
                             clean_text(groups.front()->name), "; other groups begin ",
@@ -425,14 +483,14 @@ void add_locate_command(command_table& program) {
            .between(0.0, 86'400.0)
            .or_else("90"),
        option("--decimal-mark", "point|comma", "Decides what 1,651 and 1.651 are"),
-       option("--date-order", "dmy|mdy|ymd", "Decides which day 3/5/2024 is"),
+       option("--date-order", "dmy|mdy|ymd", "Decides which day 3/5/2024 is, in both files"),
        option("--time-unit", "ns|us|ms|s|min|h|days",
               "What times in plain numbers count; days are those of spreadsheets"),
        save_hints_option()},
       answer_locate, "all that are no carriers");
   locate.notes =
-      concat({"readings.csv has a column for each quantity. Times are local or in the zone of the "
-              "log,\nor seconds since the first message:\n"
+      concat({"readings.csv has a column for each quantity. Times are local, in the zone of a "
+              "log that names none,\nor seconds since the first message:\n"
               "  time,temperature,power\n  12:03:10,23.5,1480\n  12:05:00,24.1,\n\n"
               "A first column `line` in place of the times names the message of each reading by "
               "its line or packet.\n"

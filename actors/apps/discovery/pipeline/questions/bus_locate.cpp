@@ -46,7 +46,7 @@ std::vector<group_location> best_locations(const std::vector<parsed_group>& grou
       if (group->l4 == transport::can && has_all_types && !found.bits && found.condition.empty() &&
           found.can_be_hinted)
         found.bits = signals::signal_of(found.field);
-      if (found.p_value <= 0.05 || measured.values.size() < 3)
+      if (found.p_value <= 0.05 || measured.values.size() < min_tested_readings)
         all.push_back({group, std::move(found)});
     }
   }
@@ -57,23 +57,50 @@ std::vector<group_location> best_locations(const std::vector<parsed_group>& grou
   return all;
 }
 
+bool can_be_tested(const readings& measured) {
+  return measured.values.size() >= min_tested_readings;
+}
+
+/// Takes the locations of each clock, and returns those of the one that fits best.
+std::vector<group_location> choose_clock(std::vector<std::vector<group_location>> by_clock) {
+  std::erase_if(by_clock, [](const auto& locations) { return locations.empty(); });
+  if (by_clock.empty()) return {};
+  const auto is_far_better = [](const auto& left, const auto& right) {
+    return left[0].found.log_evidence > right[0].found.log_evidence + std::log(10);
+  };
+  std::vector<group_location> best = by_clock[0];
+  for (const auto& other : by_clock)
+    if (is_far_better(other, best)) best = other;
+  for (const auto& other : by_clock) {
+    if (other[0].clock == best[0].clock || is_far_better(best, other)) continue;
+    const location& rival = other[0].found;
+    for (group_location& entry : best) {
+      entry.has_rival_clock = true;
+      if (entry.group != other[0].group ||
+          !share_bytes(entry.found.field, entry.found.path, rival.field, rival.path))
+        entry.found.confidence /= 2;
+    }
+  }
+  return best;
+}
+
 }  // namespace
 
 std::vector<group_location> locate_in_groups(const std::vector<parsed_group>& groups,
                                              const std::vector<readings>& clocks, duration start,
                                              double max_shift) {
-  std::vector<group_location> best;
+  const bool is_tested = std::ranges::any_of(clocks, can_be_tested);
+  std::vector<std::vector<group_location>> by_clock(clocks.size());
   for (std::size_t clock = 0; clock < clocks.size(); ++clock) {
-    auto all =
+    if (is_tested && !can_be_tested(clocks[clock])) continue;
+    by_clock[clock] =
         best_locations(groups, clocks[clock], start, max_shift, groups.size() * clocks.size());
-    for (group_location& entry : all) entry.clock = clock;
-    if (best.empty() ||
-        (!all.empty() && all[0].found.log_evidence > best[0].found.log_evidence + std::log(10)))
-      best = std::move(all);
+    for (group_location& entry : by_clock[clock]) entry.clock = clock;
   }
-  if (best.empty() || clocks[best[0].clock].values.size() < 3) return best;
+  std::vector<group_location> best = choose_clock(std::move(by_clock));
+  if (best.empty() || !is_tested) return best;
   for (const readings& measured : clocks) {
-    if (measured.values.size() < 3) continue;
+    if (!can_be_tested(measured)) continue;
     const auto matches = chance_matches(best, groups, measured, start, max_shift);
     best.resize(matches.size());
     for (std::size_t i = 0; i < matches.size(); ++i)

@@ -25,6 +25,8 @@ constexpr double window_weight = 0.01;
 constexpr double across_types_weight = 0.25;
 constexpr double reversed_weight = 0.1;
 constexpr std::uint32_t max_window_bytes = 256;
+constexpr std::uint32_t max_binary_bytes = 4;
+constexpr std::uint32_t max_digits = 12;  // as in the longest BCD of M-Bus
 constexpr std::size_t min_readings_for_bits = 4;
 constexpr double impossible = -1e9;  // a logarithm
 
@@ -243,18 +245,68 @@ class candidate_search {
                         [&](const auto& message) { return message.size < end; }) > 0 ||
           end == 1)
         alignments = align(messages.occurrences);
-      for (std::uint32_t width = 1; width <= std::min(end, 4U); ++width) {
-        auto window = messages;
-        for (auto& value : window.occurrences)
-          value = {value.message, value.offset + end - width, width};
-        const std::uint32_t offset = messages.path.offset + end - width;
-        for (auto& notation :
-             notations_of({.type = messages.field.type, .offset = offset, .width = width})) {
-          window.field = std::move(notation);
-          evaluate(window, alignments, width == 3 ? weight / 10 : weight);
-        }
-      }
+      try_windows_before(end, messages, alignments, weight);
     }
+  }
+
+  /// Numbers in digits may be wider than binary ones. A part of one would fit too, with the other digits as its bias.
+  void try_windows_before(std::uint32_t end, const value_series& messages,
+                          const std::vector<alignment>& alignments, double weight) {
+    bool has_digits = true;
+    for (std::uint32_t width = 1;
+         width <= std::min(end, has_digits ? max_digits : max_binary_bytes); ++width) {
+      auto window = messages;
+      for (auto& value : window.occurrences)
+        value = {value.message, value.offset + end - width, width};
+      const field_hint field{.type = messages.field.type,
+                             .offset = messages.path.offset + end - width,
+                             .width = width};
+      const double prior = width == 3 || width > max_binary_bytes ? weight / 10 : weight;
+      for (const field_hint& notation : notations_of(field)) {
+        if (width > max_binary_bytes || notation.number.written != number_format::digits::binary)
+          continue;
+        window.field = notation;
+        evaluate(window, alignments, prior);
+      }
+      window.field = field;
+      has_digits = has_digits && try_digits(std::move(window), alignments, prior);
+    }
+  }
+
+  /// Tries a window as BCD and as decimal characters. Returns false if it has anything else, as all wider ones then do.
+  bool try_digits(value_series window, const std::vector<alignment>& all_alignments,
+                  double weight) {
+    const auto consists_of = [&](auto test) {
+      return [this, test](const auto& value) {
+        return std::ranges::all_of(bytes().bytes_of(value), test);
+      };
+    };
+    // Meters fill BCD with ff while they have no value.
+    const std::size_t blanks =
+        std::erase_if(window.occurrences, consists_of([](auto byte) { return byte == 0xff; }));
+    if (blanks >= window.occurrences.size() ||
+        !std::ranges::all_of(window.occurrences,
+                             consists_of([](auto byte) { return byte < 0xa0 && byte % 16 < 10; })))
+      return false;
+    const std::vector<alignment> without_blanks =
+        blanks > 0 ? align(window.occurrences) : std::vector<alignment>();
+    const std::vector<alignment>& alignments = blanks > 0 ? without_blanks : all_alignments;
+    const field_hint field = window.field;
+    for (const field_hint& notation : notations_of(field)) {
+      if (2 * field.width > max_digits || notation.number.written != number_format::digits::bcd)
+        continue;
+      window.field = notation;
+      evaluate(window, alignments, weight);
+    }
+    // Lines of text have their numbers as fields. Messages in hex digits may have one across several.
+    if (window.can_be_hinted && !reversed_ &&
+        std::ranges::all_of(window.occurrences,
+                            consists_of([](auto byte) { return byte / 16 == 3; }))) {
+      window.field = field;
+      window.field.number.written = number_format::digits::decimal;
+      evaluate(window, alignments, weight);
+    }
+    return true;
   }
 
   void try_bits(const bit_series& series) {

@@ -19,7 +19,7 @@ struct readings {
   std::string title = {};  // for people: the name, or a heading in a script that a name cannot have
   std::vector<double> lines = {};  // in place of times: the `message::source` of each, ascending
   std::string zone =
-      {};  // "local" or "shared" (with a log that names none), if that is in question
+      {};  // "local" or "shared" (with a log that names none), if the zone changes the times
 };
 
 /// Returns at most 64 of the readings, at even distances.

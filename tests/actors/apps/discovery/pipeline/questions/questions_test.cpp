@@ -63,6 +63,14 @@ TEST(readings, a_table_may_have_titles_gaps_decimal_commas_and_any_order) {
   EXPECT_TRUE(contains(parse_readings("noon,2\n", {}).error().text, "line 1: \"noon\" is no time"));
 }
 
+TEST(readings, a_name_has_the_letters_of_its_heading_without_their_accents) {
+  const auto read = parse_readings("time,température,été,Größe\n10,1,2,3\n", {});
+  ASSERT_TRUE(read) << read.error().text;
+  EXPECT_EQ(read->quantities.at(0).name, "temperature");
+  EXPECT_EQ(read->quantities.at(1).name, "ete");
+  EXPECT_EQ(read->quantities.at(2).name, "grosse");
+}
+
 /// The battery answers every 10 s.
 class locating : public testing::Test {
  protected:
@@ -135,6 +143,17 @@ TEST_F(locating, no_chance_is_lower_than_the_trials_can_show) {
   const location found = locate_in_groups({parsed}, {currents(0.1, 0)}, {}, 90).at(0).found;
   EXPECT_EQ(found.chance_matches, 0U);
   EXPECT_DOUBLE_EQ(found.p_value, 1.0 / (chance_meter::trials + 1));
+}
+
+TEST_F(locating, a_clock_with_too_few_readings_for_a_test_does_not_win_over_one_with_enough) {
+  const parsed_group parsed{std::make_shared<traffic_group>(group_), {group_, infer(group_)}};
+  readings unrelated = currents(0.1, 0);
+  std::ranges::reverse(unrelated.values);
+  readings two = currents(0.1, 0);
+  two.seconds.resize(2);
+  two.values.resize(2);
+  ASSERT_FALSE(locate_in_groups({parsed}, {two}, {}, 90).empty());
+  EXPECT_TRUE(locate_in_groups({parsed}, {unrelated, two}, {}, 90).empty());
 }
 
 readings each_second(std::vector<double> values, double resolution) {
