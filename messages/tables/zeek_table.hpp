@@ -35,6 +35,7 @@ class zeek_table {
   [[nodiscard]] bool is_saved() const { return is_saved_; }
 
  private:
+  void read_absent_marks(std::string_view line);
   void split(std::string_view line, char separator, bool has_quotes);
 
   std::vector<std::string> names_;

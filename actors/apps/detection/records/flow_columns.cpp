@@ -63,6 +63,17 @@ std::string_view take_table_cell(std::string_view& line, char separator) {
   return trimmed(cell);
 }
 
+// #VALUE! is no comment, but what a spreadsheet leaves of a cell.
+bool is_table_remark(std::string_view line, char separator) {
+  if (line.starts_with('#')) return !tables::is_missing(line.substr(0, line.find(separator)));
+  return line.starts_with("Summary") || line.starts_with("No matching flows");
+}
+
+// nfdump ends with "Summary", the names of its sums, and these.
+bool names_sums(std::string_view line) {
+  return line.starts_with("flows") && plain_table_name(line).starts_with("flowsbytes");
+}
+
 bool is_default_vpc_row(std::string_view line) {
   return line.starts_with("2 ") && line.find(" eni-") != std::string_view::npos &&
          std::ranges::count(line, ' ') == std::ranges::count(default_vpc_header, ' ');
@@ -326,12 +337,8 @@ result<flow_log::line_kind> flow_columns::read_row(std::string_view line, const 
                                                    other_fields& others) {
   if (separator_ == ' ' && start_name_ == "start") line = cloudwatch::without_time(line);
   if (line.find_first_not_of(",; \t") == std::string_view::npos) return flow_log::line_kind::header;
-  // nfdump ends with "Summary", the names of its sums, and these.
-  const bool has_sums =
-      std::exchange(is_in_summary_,
-                    line.starts_with("flows") && plain_table_name(line).starts_with("flowsbytes"));
-  if (has_sums || is_in_summary_ || line.starts_with("Summary") ||
-      line.starts_with("No matching flows") || line.starts_with('#'))
+  const bool has_sums = std::exchange(is_in_summary_, names_sums(line));
+  if (has_sums || is_in_summary_ || is_table_remark(line, separator_))
     return flow_log::line_kind::header;
   row cells(*this, zone, values);
   const bool ends_with_separator = line.ends_with(separator_);
@@ -342,7 +349,8 @@ result<flow_log::line_kind> flow_columns::read_row(std::string_view line, const 
     cells[columns_[index]] = cell;
     if (columns_[index] == column::other) others.add(headings_[index], cell);
   }
-  if (count != columns_.size() && (count != columns_.size() + 1 || !ends_with_separator)) {
+  const std::size_t max_count = columns_.size() + static_cast<std::size_t>(ends_with_separator);
+  if (count < columns_.size() || count > max_count) {
     return error{errc::bad_input,
                  concat({"it has ", std::to_string(count), " columns, and the header names ",
                          std::to_string(columns_.size())})};

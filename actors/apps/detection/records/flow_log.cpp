@@ -207,9 +207,9 @@ std::string_view without_byte_order_mark(std::string_view text) {
 }
 
 // syslog puts a time, a host and a tag in front of the object.
-std::string_view without_syslog_header(std::string_view line) {
+std::string_view without_syslog_header(std::string_view line, char separator) {
   if (line.starts_with('{') || !line.ends_with('}')) return line;
-  const std::size_t start = line.find_first_of("{\t");
+  const std::size_t start = std::min(line.find('{'), line.find(separator));
   return start != std::string_view::npos && line[start] == '{' ? line.substr(start) : line;
 }
 
@@ -279,11 +279,8 @@ result<flow_log::line_kind> flow_log::read_content(std::string_view line, const 
   if (line.size() > max_line_bytes) return error{errc::too_large, "the line has more than 1 MiB"};
   line = without_byte_order_mark(line);
   while (line.ends_with('\r') || line.ends_with(' ')) line.remove_suffix(1);
-  const std::string_view content =
-      table_.separator() == '\t' ? without_syslog_header(trimmed(line)) : trimmed(line);
-  const tables::zeek_table::line_kind kind = table_.read_header(content);
-  if (kind == tables::zeek_table::line_kind::names) index_columns();
-  if (kind != tables::zeek_table::line_kind::row) return line_kind::header;
+  const std::string_view content = without_syslog_header(trimmed(line), table_.separator());
+  if (read_header(content)) return line_kind::header;
   fields_.clear();
   others.clear();
   if (error problem = content.starts_with('{') ? fields_.read_json(content, others)
@@ -305,13 +302,17 @@ result<flow_log::line_kind> flow_log::read_content(std::string_view line, const 
   return line_kind::record;
 }
 
-void flow_log::index_columns() {
+bool flow_log::read_header(std::string_view line) {
+  const tables::zeek_table::line_kind kind = table_.read_header(line);
+  if (kind != tables::zeek_table::line_kind::names)
+    return kind != tables::zeek_table::line_kind::row;
   columns_.clear();
   for (const std::string& name : table_.names()) columns_.push_back(log_fields::index_of(name));
   const auto has = [&](log_field_id field) {
     return std::ranges::count(columns_, field.index) > 0;
   };
   has_content_columns_ = has("server_name") || (has("user_agent") && has("referrer"));
+  return true;
 }
 
 error flow_log::read_columns(std::string_view line, other_fields& others) {

@@ -31,7 +31,8 @@ class flow_log {
  private:
   [[nodiscard]] result<line_kind> read_content(std::string_view line, const record_sink& sink,
                                                other_fields& others, bool is_unwrapped);
-  void index_columns();
+  /// Returns whether the line is no record.
+  [[nodiscard]] bool read_header(std::string_view line);
   [[nodiscard]] error read_columns(std::string_view line, other_fields& others);
 
   tables::zeek_table table_;

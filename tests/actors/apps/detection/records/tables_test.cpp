@@ -233,12 +233,21 @@ TEST(a_log_of_zeek, may_be_saved_with_semicolons_or_commas) {
         "\"krb,smb\",\n",
         "\"#fields\";\"ts\";\"id.orig_h\";\"id.resp_h\";\"proto\";\"conn_state\"\n1709640000,25;\":"
         ":1\";\"::2\";\"tcp\";\"S0\"\n",
+        "#fields\tts\tid.orig_h\tid.resp_h\tproto\tconn_state\n1709640000,25;::1;::2;tcp;S0\n",
         "ts;id.orig_h;id.resp_h;proto;conn_state\n1709640000,25;::1;::2;tcp;S0\n"}) {
     EXPECT_EQ(record_file::sniff(as_bytes(text)), "Zeek log") << text;
     const table_content content = read_table(text);
     EXPECT_EQ(content.unused, "") << text;
     EXPECT_EQ(content.flows.at(0).start, noon_of_march_5 + 250ms);
   }
+}
+
+TEST(flow_lines, a_row_that_begins_with_the_error_of_a_spreadsheet_is_no_comment) {
+  for (const std::string& text :
+       {saved_table({"#VALUE!;1;60"}),
+        std::string(
+            "#fields\tts\tid.orig_h\tid.resp_h\tproto\tconn_state\n#VALUE!\t::1\t::2\ttcp\tS0\n")})
+    EXPECT_PRED2(contains, read_table(text).unused, "line 2: ts is '#VALUE!'");
 }
 
 TEST(a_log_of_zeek, keeps_the_quotes_of_its_texts) {
