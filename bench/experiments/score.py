@@ -89,7 +89,7 @@ def plant(experiment: Experiment, action: str, rng: random.Random) -> set[str]:
 
 
 def compare(troupe: str, experiment: Experiment) -> tuple[bool, list[dict[str, Any]]]:
-    """Returns whether the exit code calls the answer sure, and the first three candidates."""
+    """Returns whether the answer is called sure, and the first three candidates."""
     with tempfile.TemporaryDirectory() as folder:
         paths = [pathlib.Path(folder, name) for name in ("rest.jsonl", "action.jsonl")]
         for path, messages in zip(paths, (experiment.rest, experiment.action)):
@@ -99,7 +99,7 @@ def compare(troupe: str, experiment: Experiment) -> tuple[bool, list[dict[str, A
     if done.returncode not in (0, 1):
         sys.exit(f"{experiment.log}: {done.stderr}")
     answer = json.loads(done.stdout)
-    return done.returncode == 0 or answer.get("sure", False), answer["differences"][:3]
+    return answer.get("sure", done.returncode == 0), answer["differences"][:3]
 
 
 def is_right(found: dict[str, Any], offset: int, planted: set[str]) -> bool:

@@ -46,7 +46,7 @@ class Experiments(unittest.TestCase):
     def ask(self, *words):
         done = self.run_compare(*words, "--json")
         answer = json.loads(done.stdout)
-        self.assertEqual(done.returncode, 0 if answer["sure"] else 1, done.stderr)
+        self.assertIn(done.returncode, [0] if answer["sure"] else [0, 1] if answer["differences"] else [1], done.stderr)
         return answer
 
     def assert_sure_of(self, answer, **wanted):
@@ -84,15 +84,21 @@ class Experiments(unittest.TestCase):
                  for key, code in (("up", 0x40), ("down", 0xc0), ("mute", 0x90))]
         self.assert_sure_of(self.ask(*files), offset=2, values=["0x40", "0xc0", "0x90"])
 
+    def test_one_message_of_each_state_gives_the_hint_of_the_setting_and_not_of_its_checksum(self):
+        done = self.run_compare(*(self.log(f"{degrees}.hex", [frame(1, 0xda, 0x27, degrees)]) for degrees in (21, 22)))
+        self.assertEqual((done.returncode, done.stdout[:8]), (0, "Not sure"))
+        self.assertIn('3:1 = state', done.stdout)
+
     def test_two_candidates_are_not_sure_until_the_advised_recording_tells_them_apart(self):
         def record(name, lamp, temperature):
             return self.bus(name, x2b0=lambda i: frame(i, 0, lamp), x300=lambda i: frame(i, 0, temperature))
 
         files = record("off.log", 0, 50), record("on.log", 8, 54)
-        done = self.run_compare(*files, "--save-hints", "saved")
-        self.assertEqual((done.returncode, done.stdout[:8]), (1, "Not sure"))
+        done = self.run_compare(*files, "--save-hints", "unsure")
+        self.assertEqual((done.returncode, done.stdout[:8]), (0, "Not sure"))
         self.assertIn("troupe compare off=off.log on=on.log off=NEW_FILE", done.stdout.replace("'", ""))
-        self.assertFalse((self.folder / "saved").exists())
+        self.assertIn("not sure", done.stderr)
+        self.assertIn("2:1 = state", (self.folder / "unsure").read_text())
         answer = self.ask(*files, "off=" + record("again.log", 0, 58), "--save-hints", "saved")
         self.assert_sure_of(answer, group="CAN/0x2b0", offset=2)
         self.assertNotIn("CAN/0x300", [found["group"] for found in answer["differences"]])
@@ -106,6 +112,8 @@ class Experiments(unittest.TestCase):
     def test_noise_is_never_sure_and_nothing_found_says_what_was_searched(self):
         files = self.bus("a.log", x1a4=frame), self.bus("b.log", 40, x1a4=frame)
         self.assertFalse(self.ask(*files)["sure"])
+        self.assertEqual(self.run_compare(*files, "--save-hints", "saved").returncode, 1)
+        self.assertFalse((self.folder / "saved").exists())
         done = self.run_compare(*files, "--group", "CAN/0x1a4")
         self.assertEqual((done.returncode, done.stdout[:13]), (1, "Nothing found"))
         self.assertIn("60 and 40 messages in 1 group", done.stdout)

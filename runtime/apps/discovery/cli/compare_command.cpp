@@ -210,6 +210,29 @@ std::string searched_text(const recorded_states& states, std::span<const differe
                  roles.empty() ? "" : "Set aside: " + truncated(roles, 200) + "\n"});
 }
 
+/// Offers the hint of the first row if that is sure or `differs`. A type that some state lacks is
+/// a finding too, but single new values are none: any two recordings have some.
+exit_code offer_answer(std::span<const difference> ranked, bool is_sure, bool has_uneven_types,
+                       const recorded_states& states, const question_request& request,
+                       console& io) {
+  if (ranked.empty()) return exit_code::not_found;
+  const difference& first = ranked.front();
+  // Noise differs in some of the many classes that are tried, with less evidence than this.
+  constexpr double min_class_bits = 2;
+  const bool is_answer =
+      is_sure || (first.change.kind == questions::change_kind::differs &&
+                  (first.condition.empty() || first.change.bits >= min_class_bits));
+  if (!is_sure && request.call.has("--save-hints"))
+    print_error(io, is_answer && first.can_be_hinted
+                        ? "the saved hint is that of the first row, which is not sure"
+                        : "no hint is saved, since the answer is not sure");
+  if (!is_answer) return has_uneven_types ? exit_code::done : exit_code::not_found;
+  const questions::joined_recordings& captures = states.groups[first.group];
+  offer_hints({&first.field, first.can_be_hinted ? 1U : 0U}, request,
+              states.paths[captures.recording_of.front()], captures.group, io);
+  return exit_code::done;
+}
+
 exit_code answer_compare(question_request& request, console& io) {
   const recorded_states states = value_or_throw(read_states(request, io));
   const auto infer = inference_for(request, io);
@@ -256,29 +279,21 @@ exit_code answer_compare(question_request& request, console& io) {
            << ranking_text(ranked, states, style_for(io, "auto"))
            << searched_text(states, comparison.set_aside())
            << (is_sure ? "" : next_text(states, ranked));
-  if (!is_sure && request.call.has("--save-hints"))
-    print_error(io, "no hint is saved, since the answer is not sure");
-  if (!is_sure) return exit_code::not_found;
-  const questions::joined_recordings& captures = states.groups[ranked.front().group];
-  offer_hints({&ranked.front().field, ranked.front().can_be_hinted ? 1U : 0U}, request,
-              states.paths[captures.recording_of.front()], captures.group, io);
-  return exit_code::done;
+  return offer_answer(ranked, is_sure, !uneven.empty(), states, request, io);
 }
 
 }  // namespace
 
 void add_compare_command(command_table& program) {
-  add_question(
-      program, "compare", "Find the bytes or messages that follow a state or an action",
-      "  troupe compare lamp_on.pcap lamp_off.pcap --name lamp\n"
-      "  troupe compare rest=first.log pedal=second.log rest=third.log",
-      {argument(
-           "file", "[STATE=]FILE",
-           "The recordings in their order; repeat a STATE if the answer is not sure (exit code 1)")
-           .repeated(2, 32),
-       option("--name", "NAME", "What the bytes are called in the hint").or_else("state"),
-       save_hints_option()},
-      answer_compare, "all groups");
+  add_question(program, "compare", "Find the bytes or messages that follow a state or an action",
+               "  troupe compare lamp_on.pcap lamp_off.pcap --name lamp\n"
+               "  troupe compare rest=first.log pedal=second.log rest=third.log",
+               {argument("file", "[STATE=]FILE",
+                         "The recordings in their order; repeat a STATE if the answer is not sure")
+                    .repeated(2, 32),
+                option("--name", "NAME", "What the bytes are called in the hint").or_else("state"),
+                save_hints_option()},
+               answer_compare, "all groups");
 }
 
 }  // namespace troupe::cli

@@ -72,7 +72,7 @@ traffic_group_ptr group_named(const std::vector<traffic_group_ptr>& groups,
 }
 
 std::vector<traffic_group_ptr> choose_groups(const ingest_result& read, const std::string& path,
-                                             const std::string& name, bool takes_all, console& io) {
+                                             const std::string& name, console& io) {
   const auto name_of = [](const traffic_group_ptr& group) { return group->name; };
   const std::string names = truncated(join(read.groups, ", ", name_of), 200);
   const traffic_group_ptr first = group_named(read.groups, name);
@@ -81,22 +81,23 @@ std::vector<traffic_group_ptr> choose_groups(const ingest_result& read, const st
                                      name, "; the groups are ", names}));
   std::vector<traffic_group_ptr> chosen{first};
   if (!name.empty()) return chosen;
-  if (takes_all)
-    std::ranges::copy_if(read.groups, std::back_inserter(chosen),
-                         [&](const traffic_group_ptr& entry) {
-                           return entry != first && !entry->messages.empty() &&
-                                  !is_background(*entry, read.groups) && !is_ciphertext(*entry);
-                         });
+  std::ranges::copy_if(read.groups, std::back_inserter(chosen),
+                       [&](const traffic_group_ptr& entry) {
+                         return entry != first && !entry->messages.empty() &&
+                                !is_background(*entry, read.groups) && !is_ciphertext(*entry);
+                       });
   if (read.groups.size() > chosen.size())
     print_error(io, concat({path, ": using ", truncated(join(chosen, ", ", name_of), 200),
                             "; --group chooses among ", names}));
   return chosen;
 }
 
-std::vector<traffic_group_ptr> read_groups(const std::string& path, const std::string& name,
-                                           bool takes_all, question_request& request, console& io) {
+}  // namespace
+
+std::vector<traffic_group_ptr> read_all_groups(const std::string& path, const std::string& name,
+                                               question_request& request, console& io) {
   const ingest_result read = read_for_question(path, request, io);
-  std::vector<traffic_group_ptr> chosen = choose_groups(read, path, name, takes_all, io);
+  std::vector<traffic_group_ptr> chosen = choose_groups(read, path, name, io);
   // The first note shows a line of the log, which is only of interest if there is a doubt.
   for (const std::string& note : read.report.notes)
     if (!read.report.warnings.empty() || !note.starts_with("line "))
@@ -111,18 +112,6 @@ std::vector<traffic_group_ptr> read_groups(const std::string& path, const std::s
   return chosen;
 }
 
-}  // namespace
-
-traffic_group_ptr read_group(const std::string& path, const std::string& name,
-                             question_request& request, console& io) {
-  return read_groups(path, name, false, request, io).front();
-}
-
-std::vector<traffic_group_ptr> read_all_groups(const std::string& path, const std::string& name,
-                                               question_request& request, console& io) {
-  return read_groups(path, name, true, request, io);
-}
-
 std::function<format(const traffic_group&)> inference_for(const question_request& request,
                                                           console& io) {
   options settings = request.call.settings();
@@ -135,11 +124,6 @@ std::function<format(const traffic_group&)> inference_for(const question_request
   return [model, work](const traffic_group& group) {
     return grammar::infer_format(group, {}, work, *model);
   };
-}
-
-format infer_for_question(const traffic_group& group, const question_request& request,
-                          console& io) {
-  return inference_for(request, io)(group);
 }
 
 void offer_hints(std::span<const field_hint> hints, const question_request& request,
@@ -182,10 +166,6 @@ nlohmann::ordered_json hint_json(const field_hint& hint, const questions::value_
 
 std::string position_text(const field_hint& hint, const questions::value_path& path) {
   return path.text.empty() ? position_text(hint) : path.text_with(hint);
-}
-
-std::string type_text(const field_hint& hint, const questions::value_path& path) {
-  return hint.type.empty() && !path.text.empty() ? "all" : hint.type;
 }
 
 }  // namespace troupe::cli

@@ -17,7 +17,7 @@ struct question_request {
   invocation& call;
   log_options log = log_options_of(call);
   bool thorough_checksum_search = false;
-  bool has_doubtful_input = false;  // set by `read_group`
+  bool has_doubtful_input = false;  // set by `read_all_groups`
 };
 
 /// Adds such a command. An answer from an input that may be misread is no plain success.
@@ -28,23 +28,17 @@ command& add_question(command_table& program, const std::string& name,
                       const std::string& default_groups = "the largest that is no carrier");
 [[nodiscard]] parameter save_hints_option();
 
-/// Reads one group of a capture. What is left out, changed or doubtful is said on the error stream.
-[[nodiscard]] traffic_group_ptr read_group(const std::string& path, const std::string& name,
-                                           question_request& request, console& io);
-
-/// The same, but if no name is given it returns all groups but the background and ciphertext. That of `read_group` is first.
+/// Reads the named group of a capture, or else all but the background and ciphertext, the default group first.
+/// What is left out, changed or doubtful is said on the error stream.
 [[nodiscard]] std::vector<traffic_group_ptr> read_all_groups(const std::string& path,
                                                              const std::string& name,
                                                              question_request& request,
                                                              console& io);
 
-/// Loads the model once, for `infer_for_question` on several groups.
+/// Loads the model once. The function infers the format that `troupe discover` would show, unless a thorough
+/// search finds a checksum.
 [[nodiscard]] std::function<format(const traffic_group&)> inference_for(
     const question_request& request, console& io);
-
-/// Infers the format that `troupe discover` would show, unless a thorough search finds a checksum.
-[[nodiscard]] format infer_for_question(const traffic_group& group, const question_request& request,
-                                        console& io);
 
 /// Saves the hints if that was asked for, and in a text report says how to use them.
 void offer_hints(std::span<const field_hint> hints, const question_request& request,
@@ -60,8 +54,5 @@ void offer_hint_texts(std::span<const std::string> hints, const question_request
 
 /// Returns the path of a value, or else the position of its bytes.
 [[nodiscard]] std::string position_text(const field_hint& hint, const questions::value_path& path);
-
-/// Returns the name of a type for a table. An empty one stands for all types.
-[[nodiscard]] std::string type_text(const field_hint& hint, const questions::value_path& path);
 
 }  // namespace troupe::cli

@@ -3,6 +3,7 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
+#include <bit>
 #include <cmath>
 
 namespace troupe::questions {
@@ -77,6 +78,51 @@ void discount_company(const compared_group& group, std::span<candidate_differenc
   }
 }
 
+/// Half of the bits of wider bytes are taken to change.
+unsigned changed_bits(const candidate_difference& found) {
+  return found.change.mask == 0 ? 4 * found.field.width
+                                : static_cast<unsigned>(std::popcount(found.change.mask));
+}
+
+/// Whether the bytes from `offset` on repeat wherever `tail` repeats, as they do if it is their checksum.
+bool repeats_with(const compared_group& group, const candidate_difference& tail,
+                  std::uint32_t offset) {
+  // Not each message has all bytes of a run.
+  const auto bytes_from = [&](const occurrence& value, std::size_t first, std::size_t count) {
+    const std::string_view bytes = as_text(group.messages[value.message].bytes);
+    return bytes.substr(std::min(first, bytes.size()), count);
+  };
+  const auto contradicts = [&](const occurrence& left, const occurrence& right) {
+    constexpr std::size_t all = std::string_view::npos;
+    return bytes_from(left, left.offset, left.size) ==
+               bytes_from(right, right.offset, right.size) &&
+           bytes_from(left, offset, all) != bytes_from(right, offset, all);
+  };
+  return std::ranges::adjacent_find(tail.change.news, contradicts) == tail.change.news.end();
+}
+
+/// A few different messages do not show their checksum to inference. The last bytes are likely one
+/// if they change in the same messages as earlier bytes, and in at least as many bits.
+void discount_tails(const compared_group& group, std::span<candidate_difference> candidates) {
+  constexpr std::uint32_t max_checksum_bytes = 4;
+  constexpr std::uint32_t max_trailer_bytes = 2;
+  for (candidate_difference& tail : candidates) {
+    const std::uint32_t end = tail.field.offset + tail.field.width;
+    if (!tail.path.text.empty() || tail.field.width > max_checksum_bytes ||
+        end + max_trailer_bytes < group.messages[tail.witness.message].bytes.size())
+      continue;
+    const auto cause = std::ranges::find_if(candidates, [&](const candidate_difference& other) {
+      return other.role.empty() && other.field.offset < tail.field.offset &&
+             changed_bits(other) <= changed_bits(tail) &&
+             std::ranges::equal(other.change.news, tail.change.news, {}, &occurrence::message,
+                                &occurrence::message) &&
+             repeats_with(group, tail, other.field.offset);
+    });
+    if (cause != candidates.end())
+      tail.change.bits = std::min(tail.change.bits, cause->change.bits - 2);
+  }
+}
+
 /// Sets the type, and the condition without what the type implies.
 void describe_carriers(const compared_group& group, candidate_difference& found) {
   const value_series& type = *group.headers[found.witness.message].first;
@@ -131,12 +177,15 @@ void show_neighbour(const compared_group& group, candidate_difference& found) {
     return group.messages[index].state == found.change.reference;
   };
   const std::uint32_t example = found.witness.message;
-  const std::uint32_t neighbour = nearest_message(traffic, example, is_reference).second;
+  std::vector<bool> is_new(group.messages.size());
+  for (const occurrence& value : found.change.news) is_new[value.message] = true;
+  const std::uint32_t neighbour =
+      nearest_message(traffic, example, [&](std::uint32_t index) {
+        return is_reference(index) && (is_new[index] || found.change.kind != change_kind::differs);
+      }).second;
   found.example = copy_of(example);
   if (neighbour == example) return;
   found.neighbour = copy_of(neighbour);
-  std::vector<bool> is_new(group.messages.size());
-  for (const occurrence& value : found.change.news) is_new[value.message] = true;
   const auto plain = nearest_message(
       traffic, example, [&](std::uint32_t index) { return !is_new[index] || is_reference(index); });
   const auto usual = nearest_message(traffic, plain.second,
@@ -158,6 +207,7 @@ std::vector<candidate_difference> choose_candidates(const compared_group& group,
     describe_carriers(group, found);
     show_neighbour(group, found);
   }
+  discount_tails(group, kept);
   return kept;
 }
 

@@ -5,6 +5,7 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
+#include <bit>
 #include <bitset>
 #include <cmath>
 #include <numeric>
@@ -19,15 +20,23 @@ namespace {
 using occurrence = value_series::occurrence;
 using scale = value_trace::scale;
 
+/// Whether the whole byte, and not only some of its bits, has one value in each state.
+bool stands_still(const candidate_difference& found) {
+  return found.change.is_steady && found.shown[found.change.reference].size > 0;
+}
+
 /// Whether `next` lies behind a run of bytes and changes with it. In a class, one equal byte may lie between, as in two colours.
 bool continues_run(const candidate_difference& run, const candidate_difference& next) {
   const std::uint32_t end = run.field.offset + run.field.width;
-  if (next.field.offset < end || next.field.offset > end + (next.clauses.empty() ? 0 : 1))
+  if (next.field.offset < end || next.field.offset > end + (next.is_selected() ? 1 : 0))
     return false;
+  // A flag is no part of the bytes behind it, which may be its checksum.
+  if (std::has_single_bit(run.change.mask)) return false;
   const auto& [fewer, more] =
       std::minmax(run.change.news, next.change.news,
                   [](const auto& left, const auto& right) { return left.size() < right.size(); });
   return run.change.kind == next.change.kind && run.role == next.role &&
+         stands_still(run) == stands_still(next) &&
          std::abs(run.change.bits - next.change.bits) <= 2 && 2 * fewer.size() >= more.size() &&
          std::ranges::includes(more, fewer, {}, &occurrence::message, &occurrence::message);
 }
@@ -62,6 +71,8 @@ class trace_search {
       classes = std::move(parts);
       search_classes(classes, 0);
     }
+    if (const auto twins = classes_of_twins(group_.messages); !twins.empty())
+      search_classes(twins, 0);
     return {std::move(found_), restless_bytes_};
   }
 
@@ -177,13 +188,28 @@ class trace_search {
       std::vector<std::uint32_t>& members = classes.emplace_back().members;
       for (const occurrence& value : type.messages.occurrences) members.push_back(value.message);
       std::ranges::sort(members);
+      search_type_presence(members);
       for (const value_series& series : type.fields) {
         if (series.prior < 1 || series.occurrences.empty()) continue;
         search_field(series);
         search_optional_field(series, members);
       }
     }
-    if (classes.size() > 1) search_classes(classes, 1);
+    if (classes.size() > 1) search_classes(classes, 0.5);
+  }
+
+  /// A type is a guess, so a type that some state lacks counts only where its bytes show nothing.
+  void search_type_presence(std::span<const std::uint32_t> members) {
+    std::set<std::size_t> states;
+    for (const std::uint32_t member : members) states.insert(group_.messages[member].state);
+    if (states.size() == group_.recordings.state_count || members.size() == group_.messages.size())
+      return;
+    value_trace presence{.kind = scale::name};
+    for (std::uint32_t index = 0; index < group_.messages.size(); ++index)
+      presence.samples.push_back(std::ranges::binary_search(members, index)
+                                     ? sample_of(whole(index), 1)
+                                     : sample_of({index, 0, 0}, 0));
+    if (candidate_difference* found = add_whole(presence)) found->change.bits = -1;
   }
 
   void search_field(const value_series& series) {
@@ -211,7 +237,9 @@ class trace_search {
     for (std::uint32_t index = 0; index < width; ++index)
       varying += search_field_byte(series, index) ? 1U : 0U;
     // Constant bytes are no evidence, so a single byte that changes speaks for itself.
-    if (is_number && varying > 1 && 2 * varying >= width) add(numbers, position);
+    if (!is_number || varying < 2 || 2 * varying < width) return;
+    const candidate_difference* found = add(numbers, position);
+    if (found != nullptr && found->change.is_steady && varying < width) found_.pop_back();
   }
 
   /// Returns whether the byte varies. One at a fixed offset is left to the search of the messages.
@@ -307,8 +335,8 @@ class trace_search {
       trace.rate_elsewhere = (all_news - news) / (all_messages - messages);
       trace.min_rate = 0.5 / all_messages;
       // Noise stands still in some of many small classes.
-      if (!part.clauses.empty() && part.clauses.back().mask != 0)
-        trace.min_rate = std::max(trace.min_rate, trace.rate_elsewhere / 4);
+      trace.is_selected = !part.clauses.empty() && part.clauses.back().mask != 0;
+      if (trace.is_selected) trace.min_rate = std::max(trace.min_rate, trace.rate_elsewhere / 4);
       trace.may_carry = moves(part, offset + 1) || (offset > 0 && moves(part, offset - 1));
       candidate_difference* found = add(trace, {{.offset = offset, .kind = field_kind::flags}});
       if (found == nullptr) continue;
@@ -322,8 +350,7 @@ class trace_search {
     const occurrence& byte = found.witness;
     const bool is_encoded = byte.offset >= group_.headers[byte.message].second;
     // A last byte that stands still only within a class may be a checksum that inference has missed.
-    const bool may_be_sum = byte.offset + 1 == whole(byte.message).size && !found.clauses.empty() &&
-                            found.clauses.back().mask != 0;
+    const bool may_be_sum = byte.offset + 1 == whole(byte.message).size && found.is_selected();
     const bool selects = std::ranges::any_of(found.clauses, [&](const class_clause& clause) {
       return clause.mask != 0 && clause.offset == byte.offset;
     });
@@ -338,6 +365,7 @@ class trace_search {
          std::span(found_).subspan(first, found_.size() - first - 1)) {
       if (last.clauses.empty() || other.clauses.size() != last.clauses.size() ||
           other.values != last.values ||
+          other.clauses.back().offset != last.clauses.back().offset ||
           !std::equal(last.clauses.begin(), last.clauses.end() - 1, other.clauses.begin()))
         continue;
       std::vector<std::size_t>& values = other.clauses.back().values;
@@ -364,6 +392,7 @@ class trace_search {
       run->field.width = next.field.offset + 1 - run->field.offset;
       run->field.kind = field_kind::opaque;
       run->change.mask = 0;
+      run->change.may_drift |= next.change.may_drift;
       run->change.bits = std::max(run->change.bits, next.change.bits);
       for (occurrence& value : run->change.news) value.size = run->field.width;
     }

@@ -10,7 +10,7 @@ namespace troupe::questions {
 
 namespace {
 
-/// What inference calls a counter or clock may be a setting, if it stands still in a state.
+/// What inference calls a counter or clock may be a setting, unless it is seen to run within the states.
 bool is_running(const value_series& series, const compared_group& group) {
   const field_kind kind = series.field.kind;
   if (kind != field_kind::sequence && kind != field_kind::timestamp)
@@ -18,8 +18,9 @@ bool is_running(const value_series& series, const compared_group& group) {
   std::map<std::size_t, std::multiset<std::string_view>> values;
   for (const value_series::occurrence& value : series.occurrences)
     values[group.messages[value.message].state].insert(as_text(group.traffic.bytes_of(value)));
-  return std::ranges::none_of(values, [](const auto& entry) {
-    return entry.second.size() > 1 && *entry.second.begin() == *entry.second.rbegin();
+  std::erase_if(values, [](const auto& entry) { return entry.second.size() < 2; });
+  return !values.empty() && std::ranges::none_of(values, [](const auto& entry) {
+    return *entry.second.begin() == *entry.second.rbegin();
   });
 }
 

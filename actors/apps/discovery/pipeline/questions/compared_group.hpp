@@ -10,6 +10,9 @@ struct candidate_difference : difference {
   std::vector<class_clause> clauses = {};
   value_series::occurrence witness = {};             // the value in the example
   std::vector<value_series::occurrence> shown = {};  // by state; the size is 0 unless it is steady
+
+  /// Whether bytes select its class, and not only the type or the size.
+  [[nodiscard]] bool is_selected() const { return !clauses.empty() && clauses.back().mask != 0; }
 };
 
 [[nodiscard]] bool overlap(const value_series::occurrence& left,

@@ -44,8 +44,9 @@ void comparison::add(std::size_t group, const joined_recordings& captures,
 
 std::vector<difference> comparison::ranking() const {
   std::vector<difference> ranked = differences_;
-  std::ranges::stable_sort(ranked, std::greater{},
-                           [](const auto& found) { return found.change.bits; });
+  std::ranges::stable_sort(ranked, {}, [](const auto& found) {
+    return std::pair(-found.change.bits, found.field.width);
+  });
   // What has followed the states back and forth is no rival: a state may show in several places.
   std::vector<std::size_t> visits;
   std::ranges::unique_copy(recordings_.state_of, std::back_inserter(visits));
@@ -59,6 +60,9 @@ std::vector<difference> comparison::ranking() const {
   for (difference& found : ranked) {
     const double odds = std::exp2(found.change.bits);
     found.score = odds / (odds + others - rival_odds(found));
+    // Only a state that comes back tells an action from drift.
+    if (found.change.may_drift && visits.size() == recordings_.state_count)
+      found.score = std::min(found.score, 0.5);
   }
   return ranked;
 }

@@ -39,7 +39,7 @@ struct difference {
 class comparison {
  public:
   /// From this score on, the first difference is sure.
-  static constexpr double sure_score = 0.75;
+  static constexpr double sure_score = 0.9;
 
   /// `message_counts` has the messages of each recording, in all groups.
   comparison(experiment recordings, std::vector<std::size_t> message_counts)

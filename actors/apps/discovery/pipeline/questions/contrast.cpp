@@ -13,6 +13,9 @@ namespace {
 
 using scale = value_trace::scale;
 
+/// The most evidence that a trace gets whose reference has a new value in every second message.
+constexpr double noise_bits = -2;
+
 /// A trace within one state. With a mask, it has only those bits of a byte.
 struct state_values {
   std::vector<value_trace::sample> samples;
@@ -75,6 +78,16 @@ double passing_values(const state_values& reference, const state_values& state) 
   return std::max(0.0, static_cast<double>(count) - 1);
 }
 
+/// Returns what it adds that a value stands still in `count` messages of both states. Among the many
+/// classes that bytes can select, some do so by chance.
+double steady_bits(const value_trace& trace, double count) {
+  constexpr double bits_per_doubling = 1.5;
+  constexpr double max_bits = 6;  // A slow sensor stands still for as long as one likes.
+  constexpr double selected_weight = 0.25;
+  return std::min(bits_per_doubling * std::log2(count), max_bits) *
+         (trace.is_selected ? selected_weight : 1);
+}
+
 /// Returns the values of a state that the reference lacks, if all recordings of the two agree on that.
 /// `rate` is how many new values the reference is taken to produce by itself, per message.
 std::optional<contrast> weigh(const value_trace& trace, const state_values& reference,
@@ -102,6 +115,8 @@ std::optional<contrast> weigh(const value_trace& trace, const state_values& refe
   if (out.news.size() == state.samples.size()) {
     // However many messages agree, the value may have changed in the pause between the recordings.
     out.bits = -std::log2(std::max(chance, 1.0 / 128)) + (new_values.size() == 1 ? 1 : 0);
+    out.is_steady = rests && new_values.size() == 1;
+    if (out.is_steady) out.bits += steady_bits(trace, std::min(reference.size(), state.size()));
   } else {
     out.kind = rests && out.news.size() > out.episodes ? change_kind::moves : change_kind::only_in;
     // Drift does not come back, and more than eight episodes are rather noise than a person.
@@ -109,7 +124,7 @@ std::optional<contrast> weigh(const value_trace& trace, const state_values& refe
     const double variety = std::log2(std::min(8.0, static_cast<double>(new_values.size())));
     out.bits = -std::log2(chance * wait) + (returns ? 2 : 0) + (rests ? variety / 2 : 0);
   }
-  if (rate > 0.5) out.bits = std::min(out.bits, 0.0) - 2;
+  if (rate > 0.5) out.bits = std::min(out.bits, 0.0) + noise_bits;
   return out;
 }
 
@@ -127,6 +142,13 @@ double step_cost(const value_trace& trace, const state_values& reference,
   return (trace.may_carry ? 1.5 : 0) + (std::popcount(rest) <= 2 ? 0.5 : 2);
 }
 
+/// Whether the new values lie within a quarter of the old ones, or are the carry of a moving byte.
+bool is_within_drift(const value_trace& trace, const state_values& reference,
+                     const state_values& state) {
+  const double magnitude = std::max(std::abs(reference.low()), std::abs(reference.high()));
+  return reach_of(state, reference) <= std::max(magnitude / 4, trace.may_carry ? 1.0 : 0.0);
+}
+
 std::optional<contrast> weigh_values(const value_trace& trace, const state_values& reference,
                                      const state_values& state) {
   const double own =
@@ -134,6 +156,7 @@ std::optional<contrast> weigh_values(const value_trace& trace, const state_value
   auto found = weigh(trace, reference, state, (own + trace.rate_elsewhere) / reference.size());
   if (!found) return found;
   found->bits -= step_cost(trace, reference, state);
+  found->may_drift = trace.kind != scale::name && is_within_drift(trace, reference, state);
   // Noise that lies far from other noise is no chance, unless it only rises, as a clock does.
   const double gap = gap_between(state, reference);
   const double widths = reference.width() + state.width();
@@ -154,15 +177,23 @@ std::optional<contrast> weigh_byte(const value_trace& trace, const state_values&
       static_cast<std::uint8_t>(action.moving_bits | (static_cast<unsigned>(action.low()) ^
                                                       static_cast<unsigned>(rest.low())));
   if (whole && reference.moving_bits == 0) whole->mask = changed;
-  if (reference.moving_bits == 0 || reference.disagreement() > 0) return whole;
+  if (reference.moving_bits == 0) return whole;
   // The upper bits of a number that drifts are steady too, but never those below a bit that moves.
   const bool is_above = changed > reference.moving_bits;
+  // A counter beside a flag runs through the same bits in both states.
+  const bool counts = reference.moving_bits > 1 && reference.moving_bits == state.moving_bits;
+  const bool is_near = !counts && changed <= 4 * reference.moving_bits + 3;
+  if (is_above && (is_near || reference.disagreement() > 0)) return whole;
   const double passing = passing_values(reference, state);
   auto bits =
       weigh(trace, rest, action,
             ((is_above ? passing + 0.5 : passing / 4) + trace.rate_elsewhere) / reference.size());
   if (!bits) return whole;
   bits->mask = changed;
+  bits->is_steady = bits->is_steady && (counts || !is_above);
+  const bool counts_through = counts && reference.visits.size() > reference.moving_bits;
+  bits->may_drift =
+      is_above && (bits->is_steady ? !counts_through : is_within_drift(trace, rest, action));
   if (is_above) bits->bits -= step_cost(trace, reference, state);
   // During a few changes, some bit of noise stands still by chance.
   const double changes =
@@ -177,14 +208,31 @@ std::optional<contrast> weigh_pair(const value_trace& trace, const state_values&
     return std::nullopt;
   auto found = trace.kind == scale::byte ? weigh_byte(trace, reference, state)
                                          : weigh_values(trace, reference, state);
-  if (!found || found->bits < -0.5) return std::nullopt;
+  // Further recordings do not confirm noise, whose values are new in each of them.
+  if (!found || found->bits <= noise_bits) return std::nullopt;
+  if (found->kind == change_kind::differs && !found->is_steady && trace.kind != scale::name) {
+    // In the pause, a value that moves by itself may have drifted twice as far as within the states.
+    const double drift = 2 * (reference.width() + state.width());
+    const double excess = std::max(gap_between(state, reference) / drift, 1.0);
+    found->bits = std::min(found->bits, 1 + 2 * std::log2(excess));
+    found->may_drift = true;
+  }
   found->bits += 2 * static_cast<double>(state.ranges.size() + reference.ranges.size() - 2);
-  return found;
+  return found->bits < -0.5 ? std::nullopt : found;
+}
+
+/// Whether a state comes back while the value only rises or only falls.
+bool passes_through(const value_trace& trace, const experiment& recordings) {
+  const auto state_of = [&](const auto& next) { return recordings.state_of[next.recording]; };
+  return !std::ranges::is_sorted(trace.samples, {}, state_of) &&
+         (std::ranges::is_sorted(trace.samples, std::less{}, &value_trace::sample::value) ||
+          std::ranges::is_sorted(trace.samples, std::greater{}, &value_trace::sample::value));
 }
 
 }  // namespace
 
 std::optional<contrast> find_contrast(const value_trace& trace, const experiment& recordings) {
+  if (passes_through(trace, recordings)) return std::nullopt;
   std::vector<state_values> states(recordings.state_count);
   for (const value_trace::sample& next : trace.samples)
     states[recordings.state_of[next.recording]].add(next, trace.kind);

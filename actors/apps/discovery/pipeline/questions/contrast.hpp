@@ -11,7 +11,8 @@ namespace troupe::questions {
 
 /// The recordings of an experiment, in the order in which they were made.
 struct experiment {
-  std::vector<std::size_t> state_of;  // by recording; states are numbered from 0
+  std::vector<std::size_t>
+      state_of;  // by recording; states are numbered from 0, as they first occur
   std::size_t state_count = 0;
 };
 
@@ -29,6 +30,7 @@ struct value_trace {
   double rate_elsewhere = 0.5;  // new values per message at this offset in the other classes
   double min_rate = 0;          // no lower rate can be told from the messages of the group
   bool may_carry = false;       // the byte beside it moves, so this may be its upper byte
+  bool is_selected = false;     // bytes select its class, which is one of many that were tried
 };
 
 enum class change_kind : std::uint8_t { differs, moves, only_in };
@@ -41,6 +43,8 @@ struct contrast {
   std::size_t state = 0;
   std::uint8_t mask = 0;     // the bits of a byte that show it; 0 if the value as a whole does
   std::size_t episodes = 0;  // how often the trace leaves the values of the reference
+  bool is_steady = false;    // it `differs`, and stands still within both states
+  bool may_drift = false;    // a sensor could have gone that far by itself
   std::vector<value_series::occurrence> news = {};  // the samples with such values
 };
 

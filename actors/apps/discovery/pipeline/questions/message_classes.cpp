@@ -27,6 +27,13 @@ int distance(std::span<const std::uint8_t> left, std::span<const std::uint8_t> r
   return selector.mask != 0 && own < shared && left[own] != right[own] ? count - 1 : count;
 }
 
+bool is_of_one_state(std::span<const std::uint32_t> members,
+                     std::span<const stated_message> messages) {
+  return std::ranges::all_of(members, [&](std::uint32_t member) {
+    return messages[member].state == messages[members.front()].state;
+  });
+}
+
 struct division {
   class_clause selector;
   std::map<std::size_t, std::vector<std::uint32_t>> parts = {};  // those that several states have
@@ -38,11 +45,8 @@ division divide(const message_class& whole, const class_clause& selector,
   division out{selector};
   for (const std::uint32_t member : whole.members)
     out.parts[selector.value_in(messages[member].bytes)].push_back(member);
-  std::erase_if(out.parts, [&](const auto& entry) {
-    return std::ranges::all_of(entry.second, [&](std::uint32_t member) {
-      return messages[member].state == messages[entry.second.front()].state;
-    });
-  });
+  std::erase_if(out.parts,
+                [&](const auto& entry) { return is_of_one_state(entry.second, messages); });
   return out;
 }
 
@@ -113,6 +117,24 @@ division best_division(const message_class& whole, std::span<const stated_messag
   return best;
 }
 
+/// Returns clauses for the first bytes that the members share, as far as they exclude other messages.
+std::vector<class_clause> clauses_for(std::span<const std::uint32_t> members,
+                                      std::span<const stated_message> messages) {
+  std::vector<class_clause> clauses;
+  std::vector<stated_message> selected(messages.begin(), messages.end());
+  for (std::uint32_t offset = 0; offset < max_selector_offset; ++offset) {
+    class_clause clause{offset, 0xff};
+    clause.values = {clause.value_in(messages[members.front()].bytes)};
+    const auto is_other = [&](const stated_message& next) {
+      return clause.value_in(next.bytes) != clause.values.front();
+    };
+    if (std::ranges::none_of(members, [&](auto member) { return is_other(messages[member]); }) &&
+        std::erase_if(selected, is_other) > 0)
+      clauses.push_back(clause);
+  }
+  return clauses;
+}
+
 }  // namespace
 
 std::size_t class_clause::value_in(std::span<const std::uint8_t> bytes) const {
@@ -136,6 +158,34 @@ std::vector<message_class> classes_by_size(std::span<const stated_message> messa
   std::vector<message_class> out;
   division sizes = divide(all, {}, messages);
   for (auto& [size, members] : sizes.parts) out.push_back({std::move(members), {{0, 0, {size}}}});
+  return out;
+}
+
+std::vector<message_class> classes_of_twins(std::span<const stated_message> messages) {
+  constexpr std::size_t max_singles = 16;
+  constexpr int max_distance = 4;  // a value and its checksum
+  std::map<std::string_view, message_class> copies;
+  for (std::uint32_t index = 0; index < messages.size(); ++index)
+    copies[as_text(messages[index].bytes)].members.push_back(index);
+  std::vector<message_class> out;
+  std::vector<message_class> singles;
+  for (auto& [bytes, same] : copies)
+    (is_of_one_state(same.members, messages) ? singles : out).push_back(std::move(same));
+  if (singles.empty() || singles.size() > std::min(max_singles, out.size() / 4)) return {};
+  while (!singles.empty()) {
+    const auto bytes = messages[singles.front().members.front()].bytes;
+    std::vector<std::uint32_t> members;
+    std::erase_if(singles, [&](const message_class& other) {
+      const auto other_bytes = messages[other.members.front()].bytes;
+      if (other_bytes.size() != bytes.size() || distance(bytes, other_bytes, {}) > max_distance)
+        return false;
+      std::ranges::copy(other.members, std::back_inserter(members));
+      return true;
+    });
+    std::ranges::sort(members);
+    if (!is_of_one_state(members, messages))
+      out.push_back({members, clauses_for(members, messages)});
+  }
   return out;
 }
 

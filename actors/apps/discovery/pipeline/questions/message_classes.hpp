@@ -38,6 +38,11 @@ struct message_class {
 /// Returns the messages of each size that several states have.
 [[nodiscard]] std::vector<message_class> classes_by_size(std::span<const stated_message> messages);
 
+/// Serves recordings that repeat each other but for a few messages, as the dumps of a memory do. Each message that
+/// several states have is a class without clauses. Each of the others forms a class with those that differ in at most 4 bytes.
+/// There are no classes unless such messages exist, and are at most 16 and a fifth of the different messages.
+[[nodiscard]] std::vector<message_class> classes_of_twins(std::span<const stated_message> messages);
+
 enum class division_aim : std::uint8_t {
   like_messages,  // each message is as like its predecessor as possible
   steady_states  // as many bytes as possible stand still within each state, and differ between states
