@@ -258,9 +258,9 @@ std::string piece_framer::rule_note(const framing& rule) const {
 }
 
 std::string piece_framer::damage_note() const {
-  const std::string count = concat({"kept: ", std::to_string(damaged_frames_),
-                                    damaged_frames_ == 1 ? " frame" : " frames",
-                                    " with a wrong checksum, as when bytes are lost or changed"});
+  std::string count = concat({"kept: ", std::to_string(damaged_frames_),
+                              damaged_frames_ == 1 ? " frame" : " frames",
+                              " with a wrong checksum, as when bytes are lost or changed"});
   if (has_packets()) return count;  // Their `line` is no number that a user knows.
   return concat({count, kind_ == piece_kind::block ? ", first at byte " : ", first in line ",
                  std::to_string(first_damage_)});

@@ -294,7 +294,7 @@ std::string zone_text(const questions::readings& measured, const questions::grou
   const bool is_local = measured.zone == "local";
   const std::string_view local = "as local times (TZ)";
   const std::string_view shared = "in the zone of the log";
-  const std::string text = concat({"This answer takes the times ", is_local ? local : shared, "."});
+  std::string text = concat({"This answer takes the times ", is_local ? local : shared, "."});
   if (!best.has_rival_clock) return text;
   return concat({text, " They fit about as well ", is_local ? shared : local,
                  ". To decide, write +01:00 or the like behind them, or Z for the log's zone."});

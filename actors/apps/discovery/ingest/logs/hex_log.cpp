@@ -166,10 +166,10 @@ class hex_log_parser final : public log_parser {
     split_line parts(line, form_, times_);
     log_record record{.line = number, .seconds = parts.seconds};
     directions_.read(parts.marks, record);
-    if (parts.run) output_.lacks_time_zone = times_.lacks_zone();
     if (!parts.run && record.dir && form_ == notation::spaced) parts.run = typed_run(parts.text);
     if (parts.run) {
       record.wording = wording_of(parts.run->before, parts.run->after);
+      output_.lacks_time_zone = times_.lacks_zone();
       add_bytes(parts, record);
       if (pending_.line == number && !in_array_ && !is_hex_line(line))
         output_.explain(line, pending_, {{"time", parts.stamp}});
