@@ -17,12 +17,6 @@ TEST(unicode, ascii_and_bytes_that_are_no_utf8_stay_as_they_are) {
   EXPECT_EQ(composed("e\u0301\xff"), "e\u0301\xff");
 }
 
-TEST(unicode, latin_letters_lose_their_accents_and_other_scripts_stay) {
-  EXPECT_EQ(without_accents("tempe\u0301rature Größe Łódź"), "temperature Grosse Lodz");
-  EXPECT_EQ(without_accents("й 온도 °C \xcc"), "й 온도 °C \xcc");
-  EXPECT_EQ(without_accents("й 온도 é"), "й 온도 e");
-}
-
 TEST(unicode, names_are_the_same_in_either_form_but_not_without_their_accent) {
   EXPECT_TRUE(is_same_name("MQTT/Ku\u0308che", "mqtt/k\u00fcche"));
   EXPECT_FALSE(is_same_name("k\u00fcche", "kuche"));

@@ -1,7 +1,6 @@
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
-#include <troupe/support/unicode.hpp>
 
 #include <filesystem>
 #include <set>
@@ -342,7 +341,7 @@ field_hint hint_of(const questions::location& found) {
   auto condition = found.condition;
   if (const auto equals = condition.find(" = "); equals != std::string::npos)
     condition.replace(equals, 3, "_");
-  hint.name = parser::unique_names().take(concat({hint.name, "_if_", without_accents(condition)}));
+  hint.name = parser::unique_names().take(concat({hint.name, "_if_", condition}));
   return hint;
 }
 

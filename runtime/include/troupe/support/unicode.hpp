@@ -11,9 +11,6 @@ namespace troupe {
 /// Returns the text in Normalization Form C. Bytes that are no UTF-8 are returned as they are.
 [[nodiscard]] std::string composed(std::string_view text);
 
-/// Returns the composed text with plain Latin letters: "é" becomes "e", and "ß" becomes "ss". Other scripts stay.
-[[nodiscard]] std::string without_accents(std::string_view text);
-
 /// Whether two names differ at most in their Unicode form and in the case of ASCII letters.
 [[nodiscard]] bool is_same_name(std::string_view left, std::string_view right);
 

@@ -19,18 +19,17 @@ constexpr std::size_t max_quantities = 256;
 
 // A name has only ASCII, which leaves nothing of a heading that is mostly in another script.
 readings readings_of(tables::series column, parser::unique_names& names) {
-  const std::string heading = without_accents(column.heading);
+  const std::string heading = composed(column.heading);
   const auto foreign_bytes = std::ranges::count_if(heading, [](char c) { return (c & 0x80) != 0; });
   const bool is_foreign = 2 * foreign_bytes > std::ssize(heading) + 1;
   const std::string name = names.take(heading.empty() ? "value"
                                       : is_foreign    ? "column_" + std::to_string(column.column)
                                                       : heading);
-  return {
-      .name = name,
-      .seconds = std::move(column.seconds),
-      .values = std::move(column.values),
-      .resolution = std::max(column.resolution, 1e-9),
-      .title = is_foreign ? concat({clean_text(composed(column.heading)), " (", name, ")"}) : name};
+  return {.name = name,
+          .seconds = std::move(column.seconds),
+          .values = std::move(column.values),
+          .resolution = std::max(column.resolution, 1e-9),
+          .title = foreign_bytes > 0 ? concat({clean_text(heading), " (", name, ")"}) : name};
 }
 
 /// Beside a column of times, `line` is a quantity like any other.

@@ -63,12 +63,11 @@ TEST(readings, a_table_may_have_titles_gaps_decimal_commas_and_any_order) {
   EXPECT_TRUE(contains(parse_readings("noon,2\n", {}).error().text, "line 1: \"noon\" is no time"));
 }
 
-TEST(readings, a_name_has_the_letters_of_its_heading_without_their_accents) {
-  const auto read = parse_readings("time,température,été,Größe\n10,1,2,3\n", {});
+TEST(readings, a_title_keeps_the_accents_that_a_name_cannot_have) {
+  const auto read = parse_readings("time,température\n10,1\n", {});
   ASSERT_TRUE(read) << read.error().text;
-  EXPECT_EQ(read->quantities.at(0).name, "temperature");
-  EXPECT_EQ(read->quantities.at(1).name, "ete");
-  EXPECT_EQ(read->quantities.at(2).name, "grosse");
+  EXPECT_EQ(read->quantities.at(0).name, "temp__rature");
+  EXPECT_EQ(read->quantities.at(0).title, "température (temp__rature)");
 }
 
 /// The battery answers every 10 s.
