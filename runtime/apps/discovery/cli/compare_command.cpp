@@ -122,7 +122,7 @@ std::string next_text(const recorded_states& states, std::span<const difference>
 }
 
 std::string location_text(const difference& found, const recorded_states& states) {
-  const std::string type = found.field.type.empty() ? "all" : found.field.type;
+  std::string type = found.field.type.empty() ? "all" : found.field.type;
   if (states.groups.size() == 1) return type;
   const std::string group = clean_text(states.groups[found.group].group.name);
   return type == "type" || type == "all" ? group : group + " " + type;
@@ -145,7 +145,7 @@ std::string details_text(const difference& found, const recorded_states& states)
 }
 
 std::string change_text(const questions::contrast& change) {
-  const std::string name = change_names.at(static_cast<std::size_t>(change.kind));
+  std::string name = change_names.at(static_cast<std::size_t>(change.kind));
   if (change.kind == questions::change_kind::differs) return name;
   return concat({change.kind == questions::change_kind::moves ? name : "new", " ",
                  std::to_string(change.episodes), "x"});
@@ -210,6 +210,22 @@ std::string searched_text(const recorded_states& states, std::span<const differe
                  roles.empty() ? "" : "Set aside: " + truncated(roles, 200) + "\n"});
 }
 
+std::string answer_text(std::span<const difference> ranked, bool is_sure,
+                        std::span<const difference> set_aside, const recorded_states& states,
+                        const style& style) {
+  const std::string searched = searched_text(states, set_aside);
+  if (ranked.empty())
+    return concat(
+        {"Nothing found: no state has a value or a message of its own, beyond what changes by "
+         "itself.\n",
+         searched,
+         "Record for longer, with the action repeated, and check that the device is in the "
+         "recording.\n"});
+  return concat(
+      {is_sure ? "Sure: the first row follows the state.\n" : "Not sure: these are candidates.\n",
+       ranking_text(ranked, states, style), searched, is_sure ? "" : next_text(states, ranked)});
+}
+
 /// Offers the hint of the first row if that is sure or `differs`. A type that some state lacks is
 /// a finding too, but single new values are none: any two recordings have some.
 exit_code offer_answer(std::span<const difference> ranked, bool is_sure, bool has_uneven_types,
@@ -265,20 +281,9 @@ exit_code answer_compare(question_request& request, console& io) {
     for (auto& value : found.values) value = clean_text(value);
     json["set_aside"].push_back(difference_json(found, states));
   }
-  if (request.call.as_json())
-    io.out << json.dump(2) << '\n';
-  else if (ranked.empty())
-    io.out << "Nothing found: no state has a value or a message of its own, beyond what changes by "
-              "itself.\n"
-           << searched_text(states, comparison.set_aside())
-           << "Record for longer, with the action repeated, and check that the device is in the "
-              "recording.\n";
-  else
-    io.out << (is_sure ? "Sure: the first row follows the state.\n"
-                       : "Not sure: these are candidates.\n")
-           << ranking_text(ranked, states, style_for(io, "auto"))
-           << searched_text(states, comparison.set_aside())
-           << (is_sure ? "" : next_text(states, ranked));
+  io.out << (request.call.as_json() ? json.dump(2) + '\n'
+                                    : answer_text(ranked, is_sure, comparison.set_aside(), states,
+                                                  style_for(io, "auto")));
   return offer_answer(ranked, is_sure, !uneven.empty(), states, request, io);
 }
 

@@ -12,6 +12,12 @@ namespace {
 
 using occurrence = value_series::occurrence;
 
+bool covers(const candidate_difference& outer, const candidate_difference& inner) {
+  return overlap(inner.witness, {0, outer.field.offset, outer.field.width}) &&
+         std::ranges::includes(outer.change.news, inner.change.news, {}, &occurrence::message,
+                               &occurrence::message);
+}
+
 /// Bytes that differ in all messages of a class say more than the same bytes as exceptions among all messages.
 void prefer_classes(const compared_group& group, std::span<candidate_difference> candidates) {
   std::vector<std::vector<candidate_difference*>> steady(group.messages.size());
@@ -23,9 +29,7 @@ void prefer_classes(const compared_group& group, std::span<candidate_difference>
   for (const candidate_difference& found : candidates) {
     if (found.change.kind == change_kind::differs || found.field.width > 2) continue;
     for (candidate_difference* other : steady[found.witness.message])
-      if (overlap(found.witness, {0, other->field.offset, other->field.width}) &&
-          std::ranges::includes(other->change.news, found.change.news, {}, &occurrence::message,
-                                &occurrence::message))
+      if (covers(*other, found))
         other->change.bits = std::max(other->change.bits, found.change.bits + 0.01);
   }
 }

@@ -88,6 +88,34 @@ double steady_bits(const value_trace& trace, double count) {
          (trace.is_selected ? selected_weight : 1);
 }
 
+/// Sets the evidence of a state whose values are all new.
+void weigh_difference(contrast& found, const value_trace& trace, const state_values& reference,
+                      const state_values& state, double chance) {
+  const bool stands_still = state.visits.size() == 1;
+  // However many messages agree, the value may have changed in the pause between the recordings.
+  found.bits = -std::log2(std::max(chance, 1.0 / 128)) + (stands_still ? 1 : 0);
+  found.is_steady = stands_still && reference.visits.size() == 1;
+  if (found.is_steady) found.bits += steady_bits(trace, std::min(reference.size(), state.size()));
+}
+
+struct excursions {
+  double chance = 0;  // of a new value, per message
+  std::size_t new_values = 0;
+  bool returns = false;  // to a value of the reference
+};
+
+/// Sets the kind and the evidence of a state that has new values only now and then.
+void weigh_episodes(contrast& found, const state_values& reference, const state_values& state,
+                    const excursions& seen) {
+  const bool rests = reference.visits.size() == 1;
+  found.kind =
+      rests && found.news.size() > found.episodes ? change_kind::moves : change_kind::only_in;
+  // Drift does not come back, and more than eight episodes are rather noise than a person.
+  const double wait = state.size() / std::min(static_cast<double>(found.episodes), 8.0);
+  const double variety = std::log2(std::min(8.0, static_cast<double>(seen.new_values)));
+  found.bits = -std::log2(seen.chance * wait) + (seen.returns ? 2 : 0) + (rests ? variety / 2 : 0);
+}
+
 /// Returns the values of a state that the reference lacks, if all recordings of the two agree on that.
 /// `rate` is how many new values the reference is taken to produce by itself, per message.
 std::optional<contrast> weigh(const value_trace& trace, const state_values& reference,
@@ -111,19 +139,10 @@ std::optional<contrast> weigh(const value_trace& trace, const state_values& refe
       std::max(state.disagreement(), reference.disagreement()) > tolerance)
     return std::nullopt;
   const double chance = std::max(rate, trace.min_rate);
-  const bool rests = reference.visits.size() == 1;
-  if (out.news.size() == state.samples.size()) {
-    // However many messages agree, the value may have changed in the pause between the recordings.
-    out.bits = -std::log2(std::max(chance, 1.0 / 128)) + (new_values.size() == 1 ? 1 : 0);
-    out.is_steady = rests && new_values.size() == 1;
-    if (out.is_steady) out.bits += steady_bits(trace, std::min(reference.size(), state.size()));
-  } else {
-    out.kind = rests && out.news.size() > out.episodes ? change_kind::moves : change_kind::only_in;
-    // Drift does not come back, and more than eight episodes are rather noise than a person.
-    const double wait = state.size() / std::min(static_cast<double>(out.episodes), 8.0);
-    const double variety = std::log2(std::min(8.0, static_cast<double>(new_values.size())));
-    out.bits = -std::log2(chance * wait) + (returns ? 2 : 0) + (rests ? variety / 2 : 0);
-  }
+  if (out.news.size() == state.samples.size())
+    weigh_difference(out, trace, reference, state, chance);
+  else
+    weigh_episodes(out, reference, state, {chance, new_values.size(), returns});
   if (rate > 0.5) out.bits = std::min(out.bits, 0.0) + noise_bits;
   return out;
 }
@@ -167,28 +186,29 @@ std::optional<contrast> weigh_values(const value_trace& trace, const state_value
   return found;
 }
 
-/// Weighs a byte as a whole, and by the bits that stand still in the reference. The better reading counts.
-std::optional<contrast> weigh_byte(const value_trace& trace, const state_values& reference,
+/// Returns the bits in which a state ever differs from a byte at rest.
+std::uint8_t bits_between(const state_values& rest, const state_values& state) {
+  return static_cast<std::uint8_t>(
+      state.moving_bits | (static_cast<unsigned>(state.low()) ^ static_cast<unsigned>(rest.low())));
+}
+
+/// Weighs the bits of a byte that stand still in the reference, beside others that move there.
+std::optional<contrast> weigh_bits(const value_trace& trace, const state_values& reference,
                                    const state_values& state) {
-  auto whole = weigh_values(trace, reference, state);
   const state_values rest = reference.masked(~reference.moving_bits);
   const state_values action = state.masked(~reference.moving_bits);
-  const auto changed =
-      static_cast<std::uint8_t>(action.moving_bits | (static_cast<unsigned>(action.low()) ^
-                                                      static_cast<unsigned>(rest.low())));
-  if (whole && reference.moving_bits == 0) whole->mask = changed;
-  if (reference.moving_bits == 0) return whole;
+  const std::uint8_t changed = bits_between(rest, action);
   // The upper bits of a number that drifts are steady too, but never those below a bit that moves.
   const bool is_above = changed > reference.moving_bits;
   // A counter beside a flag runs through the same bits in both states.
   const bool counts = reference.moving_bits > 1 && reference.moving_bits == state.moving_bits;
   const bool is_near = !counts && changed <= 4 * reference.moving_bits + 3;
-  if (is_above && (is_near || reference.disagreement() > 0)) return whole;
+  if (is_above && (is_near || reference.disagreement() > 0)) return std::nullopt;
   const double passing = passing_values(reference, state);
   auto bits =
       weigh(trace, rest, action,
             ((is_above ? passing + 0.5 : passing / 4) + trace.rate_elsewhere) / reference.size());
-  if (!bits) return whole;
+  if (!bits) return bits;
   bits->mask = changed;
   bits->is_steady = bits->is_steady && (counts || !is_above);
   const bool counts_through = counts && reference.visits.size() > reference.moving_bits;
@@ -199,7 +219,19 @@ std::optional<contrast> weigh_byte(const value_trace& trace, const state_values&
   const double changes =
       reference.changes + (bits->kind == change_kind::differs ? state.changes : 0);
   bits->bits = std::min(bits->bits, changes - 10);
-  return whole && whole->bits > bits->bits ? whole : bits;
+  return bits;
+}
+
+/// Weighs a byte as a whole, and by the bits that stand still in the reference. The better reading counts.
+std::optional<contrast> weigh_byte(const value_trace& trace, const state_values& reference,
+                                   const state_values& state) {
+  auto whole = weigh_values(trace, reference, state);
+  if (reference.moving_bits == 0) {
+    if (whole) whole->mask = bits_between(reference, state);
+    return whole;
+  }
+  auto bits = weigh_bits(trace, reference, state);
+  return !bits || (whole && whole->bits > bits->bits) ? whole : bits;
 }
 
 std::optional<contrast> weigh_pair(const value_trace& trace, const state_values& reference,

@@ -157,6 +157,7 @@ std::vector<message_class> classes_by_size(std::span<const stated_message> messa
   std::iota(all.members.begin(), all.members.end(), 0U);
   std::vector<message_class> out;
   division sizes = divide(all, {}, messages);
+  out.reserve(sizes.parts.size());
   for (auto& [size, members] : sizes.parts) out.push_back({std::move(members), {{0, 0, {size}}}});
   return out;
 }

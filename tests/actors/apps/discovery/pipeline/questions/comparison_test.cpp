@@ -83,8 +83,8 @@ TEST(message_classes, the_pages_of_a_report_are_divided_by_their_number_and_then
 }
 
 TEST(message_classes, a_changed_message_among_repeated_ones_forms_a_class_with_its_twin) {
-  std::vector<payload> messages;
-  for (unsigned index = 0; index < 18; ++index) messages.push_back(big(index % 9, 2) + big(7, 1));
+  std::vector<payload> messages(18);
+  for (unsigned index = 0; index < 18; ++index) messages[index] = big(index % 9, 2) + big(7, 1);
   messages[13][2] = 8;
   const message_class twins = classes_of_twins(in_two_states(messages)).at(8);
   EXPECT_EQ(twins.members, (std::vector<std::uint32_t>{4, 13}));
@@ -148,8 +148,7 @@ TEST_F(comparing, a_group_knows_the_state_and_the_checksum_of_each_message) {
 TEST_F(comparing, of_the_readings_that_the_search_has_of_one_change_a_single_one_is_chosen) {
   for (const unsigned state : {0U, 1U})
     record(state, 12, [&](unsigned index) {
-      return index % 2 == 0 ? payload{1, 7, 7, 7}
-                            : payload{2, 9} + big(state * 0x40, 1) + big(9, 3);
+      return index % 2 == 0 ? payload{1, 7, 7, 7} : payload{2, 9} + big(state << 6U, 1) + big(9, 3);
     });
   const parsed_traffic traffic = parsed();
   const compared_group group(order_, captures_, traffic);
@@ -229,7 +228,8 @@ TEST_F(comparing, a_button_comes_before_the_unknown_checksum_that_moves_with_it)
 TEST_F(comparing, a_last_byte_that_stands_still_behind_moving_bytes_is_no_checksum) {
   for (const unsigned state : {0U, 1U})
     record(state, 20, [&](unsigned index) {
-      return big(0x36 + state, 2) + big(0, 2) + big(index * index % 7, 1) + big(0x5c * state, 2);
+      return big(0x36 + state, 2) + big(0, 2) + big(index * index % 7, 1) +
+             big(state == 0 ? 0 : 0x5c, 2);
     });
   EXPECT_EQ(ranking().at(0).field.offset, 6U);
 }
