@@ -90,10 +90,10 @@ TEST(structure_rules, an_include_between_modules_is_found) {
   EXPECT_EQ(only_location(module_boundaries(
                 tree_of({{"actors/sla/x.cpp", "#include \"actors/cache/x.hpp\"\n"}}))),
             "actors/sla/x.cpp:1");
-  EXPECT_EQ(only_location(module_boundaries(
-                tree_of({{"actors/ingest/x.cpp",
-                          "#include \"actors/pipeline/parser/checksums.hpp\"\n"
-                          "#include \"actors/pipeline/parser/parser.hpp\"\n"}}))),
+  EXPECT_EQ(only_location(
+                module_boundaries(tree_of({{"actors/ingest/x.cpp",
+                                            "#include \"actors/pipeline/parser/checksums.hpp\"\n"
+                                            "#include \"actors/pipeline/parser/parser.hpp\"\n"}}))),
             "actors/ingest/x.cpp:2");
   EXPECT_TRUE(clean(module_boundaries(tree_of(
       {{"actors/sla/x_actor.cpp", "#include <troupe/module/actor_base.hpp>\n"},
