@@ -201,7 +201,10 @@ void node_core::start_http() {
   for (auto& route : inspection_routes(context_)) http_.add(std::move(route), true);
   for (std::size_t position = 0; position < by_start_.size(); ++position) {
     const auto& declaration = factories_[plan_.start_order[position]].declaration;
-    for (auto& route : by_start_[position]->routes()) {
+    std::vector<http_route> routes = by_start_[position]->routes();
+    if (routes.empty() && declaration && !declaration->is_built_in)
+      renewable_routes_.try_emplace(position);
+    for (auto& route : routes) {
       if (route.awaits_services) make_renewable(route, position);
       if (declaration && route.handler) route.handler = once_started(std::move(route.handler));
       try {
@@ -229,6 +232,11 @@ void node_core::make_renewable(http_route& route, std::size_t position) {
 void node_core::renew_routes() {
   for (const auto& [position, routes] : std::exchange(renewable_routes_, {})) {
     for (const http_route& renewed : by_start_[position]->routes()) {
+      if (routes.empty()) {
+        telemetry_.log.warn("route_ignored",
+                            {{"path", renewed.path},
+                             {"remedy", "make it in routes(), which precedes add_services"}});
+      }
       for (const auto& route : routes)
         if (route->method == renewed.method && route->path == renewed.path) *route = renewed;
     }

@@ -97,6 +97,26 @@ class a_route : public testing::Test {
   cluster_node node_{serving(), {define_module<journals_module>("journals").needs("cluster")}};
 };
 
+TEST_F(a_route, that_a_module_makes_only_in_add_services_is_reported) {
+  struct late_module : node_module {
+    explicit late_module(const module_context& /*node*/) {}
+    void add_services(group& services) override {
+      paths.push_back(service_route("late", services.add_function("late", journal()), 1min));
+    }
+    std::vector<http_route> routes() override { return paths; }
+
+    std::vector<http_route> paths;
+  };
+  const auto warnings = [this] {
+    return std::ranges::count_if(log_->lines(), [](const std::string& line) {
+      return line.starts_with("warn route_ignored path=/v1/services/");
+    });
+  };
+  EXPECT_EQ(warnings(), 0);
+  const node other(serving(), {define_module<late_module>("late")});
+  EXPECT_EQ(warnings(), 1);
+}
+
 TEST_F(a_route, of_grpc_calls_the_service_of_a_module) {
   http::raw_client client(node_.http_port());
   const http_fields token{{"authorization", std::string(trimmed(token_.header.substr(14)))}};
