@@ -56,7 +56,7 @@ OF_PAGE = {
         extern troupe::actor_ref<listener> reader;
         extern troupe::caf_node caf; extern troupe::cluster_node cluster; extern caf::actor accounts;
         extern caf::event_based_actor* self;""",
-    "cluster": "extern shop::Order order;",
+    "cluster": "extern shop::Order order; struct numbering { shop::Price operator()(const shop::Order&); };",
     "concepts": "using cart = cart_worker;",
     "coroutines": """
         struct fetcher { void get(std::string, troupe::reply<std::string>); } client;
