@@ -24,9 +24,9 @@ struct trace_query {
   std::string service = {};  // only traces that reach it
   bool only_failed = false;
   duration slower_than{0};
-  std::size_t limit = 20;     // of a list
-  bool is_local = false;      // Other members of a cluster are not asked.
-  bool wants_events = false;  // and the baseline
+  std::size_t limit = 20;                     // of a list
+  bool is_local = false;                      // Other members of a cluster are not asked.
+  bool wants_events = false;                  // and the baseline
   failure_texts texts = failure_texts::omit;  // No parameter sets it, only the role of the caller.
 };
 
