@@ -3,6 +3,7 @@ import json
 import os
 import pathlib
 import random
+import struct
 import subprocess
 import sys
 import tempfile
@@ -38,6 +39,15 @@ class Experiments(unittest.TestCase):
 
     def log(self, name, messages):
         (self.folder / name).write_text("".join(message.hex() + "\n" for message in messages))
+        return name
+
+    def capture(self, name, port, setting):
+        """Writes the UDP datagrams of a device, as raw IPv4."""
+        packets = [struct.pack(">BxHxxxxBBxx4s4sHHHxx", 0x45, 36, 64, 17, b"\n\0\0\1", b"\n\0\0\2", 60000, port, 16)
+                   + bytes([index, 0, setting, 1, 2, 3, 4, 5]) for index in range(60)]
+        records = [struct.pack("<IIII", self.seconds + index, 0, 36, 36) + data for index, data in enumerate(packets)]
+        self.seconds += 60
+        (self.folder / name).write_bytes(struct.pack("<IHH8xII", 0xa1b2c3d4, 2, 4, 65535, 101) + b"".join(records))
         return name
 
     def run_compare(self, *words):
@@ -117,6 +127,24 @@ class Experiments(unittest.TestCase):
         done = self.run_compare(*files, "--group", "CAN/0x1a4")
         self.assertEqual((done.returncode, done.stdout[:13]), (1, "Nothing found"))
         self.assertIn("60 and 40 messages in 1 group", done.stdout)
+
+    def test_a_repeat_in_which_the_device_is_silent_does_not_make_drift_sure(self):
+        files = [f"{state}=" + self.bus(f"{level}.log", x123=lambda i: frame(i, 0, level))
+                 for state, level in [("off", 100), ("on", 105)]]
+        self.assertFalse(self.ask(*files, "off=" + self.bus("silent.log"))["sure"])
+        again = self.bus("again.log", x123=lambda i: frame(i, 0, 100))
+        self.assert_sure_of(self.ask(*files, "off=" + again), group="CAN/0x123", offset=2)
+
+    def test_a_device_whose_port_changes_with_the_state_is_followed_with_a_note(self):
+        files = [f"{state}=" + self.capture(f"{index}.pcap", port, bit)
+                 for index, (state, port, bit) in enumerate([("off", 5001, 0), ("on", 5002, 8), ("off", 5001, 0)])]
+        self.assert_sure_of(self.ask(*files), offset=2)
+        self.assertIn("UDP/5001 and UDP/5002 are taken as one device", self.run_compare(*files[:2]).stderr)
+
+    def test_the_advised_command_keeps_the_options(self):
+        files = [self.bus(f"{level}.log", x123=lambda i: frame(i, 0, level)) for level in (100, 105)]
+        text = self.run_compare(*files, "--group", "CAN/0x123", "--name", "lamp").stdout
+        self.assertIn("100=NEW_FILE --group CAN/0x123 --name lamp", text.replace("'", ""))
 
     def test_a_named_group_is_the_only_one_that_is_searched(self):
         files = self.bus("off.log", x2b0=frame), self.bus("on.log", x2b0=lambda i: frame(i, 8))

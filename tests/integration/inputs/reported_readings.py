@@ -207,7 +207,8 @@ class Readings(WithInputs):
         self.assertIn("7 readings outside of the capture", done.stderr)
 
     def test_the_order_of_dates_holds_for_the_log_unless_that_parts_it_from_the_readings(self):
-        for log_date, date in [("03/05/2026", "03/05/2026"), ("03/05/2026", "2026-03-05"), ("05.03.2026", "03/05/2026")]:
+        for log_date, date in [("03/05/2026", "03/05/2026"), ("03/05/2026", "2026-03-05"), ("05.03.2026", "03/05/2026"),
+                               ("25/03/2026", "03/25/2026")]:
             self.write_hour(self.write_clock("UTC", log_date + " {}:00,", "time,data\n"), 10, date)
             text = self.output("locate", "input", "--values", "readings.csv", "--date-order", "mdy")
             self.assertIn("1:2 = level /10", text)

@@ -26,6 +26,7 @@ struct recorded_states {
   std::vector<std::string> paths;           // by recording
   std::vector<std::size_t> message_counts;  // by recording
   std::vector<questions::joined_recordings> groups;
+  std::string options;  // for the advised command
 };
 
 /// Returns what a group is called in every recording. That of a log begins with the name of its file.
@@ -36,20 +37,36 @@ std::string shared_name(const traffic_group& group, const std::string& path) {
   return group.name.substr(has_stem ? stem.size() : 0);
 }
 
-/// Joins the groups of the same name. If the recordings share none, their first groups are the same device.
-void join_groups(const std::vector<std::vector<traffic_group_ptr>>& read, recorded_states& out) {
-  std::map<std::string, std::size_t> counts;
-  for (std::size_t recording = 0; recording < read.size(); ++recording)
-    for (const traffic_group_ptr& group : read[recording])
-      ++counts[shared_name(*group, out.paths[recording])];
-  const bool shares_none =
-      std::ranges::all_of(counts, [](const auto& entry) { return entry.second == 1; });
+using recorded_groups = std::vector<std::vector<traffic_group_ptr>>;  // by recording
+
+/// If the states share no group, their first groups are taken for one device, whose port or name has changed.
+bool has_renamed_device(const recorded_groups& read, const recorded_states& states) {
+  std::map<std::string, std::size_t> state_of_name;
+  const transport first_transport = read.front().front()->l4;
+  for (std::size_t recording = 0; recording < read.size(); ++recording) {
+    if (read[recording].front()->l4 != first_transport) return false;
+    const std::size_t state = states.recordings.state_of[recording];
+    for (const traffic_group_ptr& group : read[recording]) {
+      const std::string name = shared_name(*group, states.paths[recording]);
+      if (state_of_name.try_emplace(name, state).first->second != state) return false;
+    }
+  }
+  return first_transport != transport::can;
+}
+
+/// Joins the groups of the same name, and those of a renamed device.
+void join_groups(const recorded_groups& read, recorded_states& out, console& io) {
+  const bool is_renamed = has_renamed_device(read, out);
+  if (is_renamed) {
+    const auto first_name = [](const auto& groups) { return clean_text(groups.front()->name); };
+    print_error(io, concat({"the states share no group, so ", join(read, " and ", first_name),
+                            " are taken as one device"}));
+  }
   std::map<std::string, std::size_t> index_of;
   for (std::size_t recording = 0; recording < read.size(); ++recording) {
     out.message_counts.push_back(0);
     for (const traffic_group_ptr& group : read[recording]) {
-      const bool is_same =
-          shares_none && group == read[recording][0] && group->l4 != transport::can;
+      const bool is_same = is_renamed && group == read[recording][0];
       const std::string name = is_same ? "" : shared_name(*group, out.paths[recording]);
       const auto [entry, is_new] = index_of.try_emplace(name, out.groups.size());
       if (is_new) out.groups.emplace_back();
@@ -59,9 +76,21 @@ void join_groups(const std::vector<std::vector<traffic_group_ptr>>& read, record
   }
 }
 
+/// Returns the options that a further run needs to read the same files in the same way.
+std::string reading_options(const invocation& call) {
+  std::string text;
+  for (const char* name : {"--group", "--columns", "--data-key", "--encoding", "--time-unit",
+                           "--date-order", "--framing", "--tls-keys"})
+    if (call.has(name)) text += concat({" ", name, " ", shell_word(call.value(name))});
+  for (const char* name : {"--keep-lines", "--no-layers"})
+    if (call.has(name)) text += concat({" ", name});
+  if (call.value("--name") != "state") text += " --name " + shell_word(call.value("--name"));
+  return text;
+}
+
 result<recorded_states> read_states(question_request& request, console& io) {
   recorded_states out;
-  std::vector<std::vector<traffic_group_ptr>> read;
+  recorded_groups read;
   for (const auto& argument : request.call.values("file")) {
     std::error_code missing;
     const auto equals =
@@ -80,7 +109,8 @@ result<recorded_states> read_states(question_request& request, console& io) {
   if (out.names.size() < 2)
     return error{errc::bad_config, "give captures of at least two different states"};
   out.recordings.state_count = out.names.size();
-  join_groups(read, out);
+  out.options = reading_options(request.call);
+  join_groups(read, out, io);
   return out;
 }
 
@@ -118,7 +148,7 @@ std::string next_text(const recorded_states& states, std::span<const difference>
   for (std::size_t recording = 0; recording < states.paths.size(); ++recording)
     text += " " + shell_word(states.names[states.recordings.state_of[recording]] + "=" +
                              states.paths[recording]);
-  return concat({text, " ", shell_word(next_state(states) + "=NEW_FILE"), "\n"});
+  return concat({text, " ", shell_word(next_state(states) + "=NEW_FILE"), states.options, "\n"});
 }
 
 std::string location_text(const difference& found, const recorded_states& states) {
@@ -254,11 +284,13 @@ exit_code answer_compare(question_request& request, console& io) {
   const auto infer = inference_for(request, io);
   questions::comparison comparison(states.recordings, states.message_counts);
   auto uneven = nlohmann::ordered_json::object();
+  bool has_signal = false;
+  const auto is_cancelled = [&] { return has_signal = has_signal || io.poll_signal(); };
   for (std::size_t index = 0; index < states.groups.size(); ++index) {
-    if (io.poll_signal()) return exit_code::too_late;
     const traffic_group& group = states.groups[index].group;
     const questions::parsed_traffic traffic(group, infer(group));
-    comparison.add(index, states.groups[index], traffic);
+    comparison.add(index, states.groups[index], traffic, is_cancelled);
+    if (is_cancelled()) return exit_code::too_late;
     add_uneven_types(states, index, traffic, uneven);
   }
   std::vector<difference> ranked = comparison.ranking();

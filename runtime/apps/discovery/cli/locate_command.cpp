@@ -4,6 +4,7 @@
 
 #include <filesystem>
 #include <set>
+#include <sstream>
 
 #include "actors/apps/discovery/pipeline/grammar/clocks.hpp"
 #include "actors/apps/discovery/pipeline/parser/export_text.hpp"
@@ -110,6 +111,16 @@ struct locate_input {
   std::vector<clock_list> quantities;
 };
 
+/// Reads the log without printing its notes.
+auto start_without_date_order(question_request request, const console& io) {
+  std::ostringstream notes;
+  console muted{.out = notes, .err = notes, .environment = io.environment};
+  request.log.date_order.clear();
+  return read_all_groups(request.call.value("file"), request.call.value("--group"), request, muted)
+      .front()
+      ->start_time;
+}
+
 /// --time-unit describes the readings. --date-order describes both files, unless that puts them on different days.
 locate_input read_input(question_request& request, console& io) {
   const invocation& call = request.call;
@@ -120,9 +131,9 @@ locate_input read_input(question_request& request, console& io) {
   const std::string text = file.empty() ? "" : value_or_throw(read_small_file(file));
   auto read = value_or_throw(read_readings(call, text, capture_time(groups)));
   std::error_code unknown;
-  if (!request.log.date_order.empty() && groups.front()->start_time >= std::chrono::days(1) &&
-      !meets_capture(read, capture_time(groups)) &&
-      std::filesystem::is_regular_file(path, unknown)) {
+  if (!request.log.date_order.empty() && !meets_capture(read, capture_time(groups)) &&
+      std::filesystem::is_regular_file(path, unknown) &&
+      start_without_date_order(request, io) != groups.front()->start_time) {
     print_error(io, path +
                         ": with --date-order it has none of the days of the readings, so it is "
                         "read again without");

@@ -43,7 +43,8 @@ bool continues_run(const candidate_difference& run, const candidate_difference& 
 
 class trace_search {
  public:
-  explicit trace_search(const compared_group& group) : group_(group) {}
+  trace_search(const compared_group& group, cancellation is_cancelled)
+      : group_(group), is_cancelled_(std::move(is_cancelled)) {}
 
   found_candidates run(std::span<const std::size_t> message_counts) && {
     constexpr int max_divisions = 4;
@@ -287,13 +288,18 @@ class trace_search {
 
   /// Whether a byte changes within a recording in more than one of 16 messages.
   [[nodiscard]] bool moves(const message_class& part, std::uint32_t offset) const {
-    const auto samples = column(part, offset).samples;
+    std::size_t samples = 0;
     std::size_t changes = 0;
-    for (std::size_t i = 1; i < samples.size(); ++i)
-      if (samples[i].recording == samples[i - 1].recording &&
-          samples[i].value != samples[i - 1].value)
+    std::pair<std::size_t, std::uint8_t> previous;  // recording and value
+    for (const std::uint32_t member : part.members) {
+      const auto bytes = group_.messages[member].bytes;
+      if (offset >= bytes.size()) continue;
+      const std::pair next(group_.captures.recording_of[member], bytes[offset]);
+      if (samples++ > 0 && next.first == previous.first && next.second != previous.second)
         ++changes;
-    return changes * 16 > samples.size();
+      previous = next;
+    }
+    return changes * 16 > samples;
   }
 
   /// `cost` is taken from the evidence, beside one bit for each clause, so that the simplest reading wins.
@@ -303,6 +309,7 @@ class trace_search {
     const std::size_t first = found_.size();
     std::size_t restless = 0;
     for (std::uint32_t offset = 0; offset < width && offset < max_searched_bytes; ++offset) {
+      if (is_cancelled_ && is_cancelled_()) break;
       search_column(classes, offset, cost);
       if (std::ranges::any_of(classes, [&](const auto& part) { return moves(part, offset); }))
         ++restless;
@@ -401,6 +408,7 @@ class trace_search {
   }
 
   const compared_group& group_;
+  cancellation is_cancelled_;
   std::vector<candidate_difference> found_;
   std::size_t restless_bytes_ = max_searched_bytes;  // in the classes that leave the fewest
 };
@@ -408,8 +416,9 @@ class trace_search {
 }  // namespace
 
 found_candidates search_candidates(const compared_group& group,
-                                   std::span<const std::size_t> message_counts) {
-  return trace_search(group).run(message_counts);
+                                   std::span<const std::size_t> message_counts,
+                                   const cancellation& is_cancelled) {
+  return trace_search(group, is_cancelled).run(message_counts);
 }
 
 }  // namespace troupe::questions

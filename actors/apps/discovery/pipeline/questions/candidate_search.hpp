@@ -13,6 +13,7 @@ struct found_candidates {
 /// Weighs the presence of a group, the sizes of its messages, each inferred field, and each byte: in all messages,
 /// in each type, in ever finer classes, and among twins. `message_counts` has the messages of each recording, in all groups.
 [[nodiscard]] found_candidates search_candidates(const compared_group& group,
-                                                 std::span<const std::size_t> message_counts);
+                                                 std::span<const std::size_t> message_counts,
+                                                 const cancellation& is_cancelled = {});
 
 }  // namespace troupe::questions

@@ -24,10 +24,10 @@ void joined_recordings::add(const traffic_group& capture, std::size_t recording)
 }
 
 void comparison::add(std::size_t group, const joined_recordings& captures,
-                     const parsed_traffic& traffic) {
+                     const parsed_traffic& traffic, const cancellation& is_cancelled) {
   if (captures.recording_of.empty()) return;
   const compared_group messages(recordings_, captures, traffic);
-  found_candidates searched = search_candidates(messages, message_counts_);
+  found_candidates searched = search_candidates(messages, message_counts_, is_cancelled);
   restless_bytes_ += searched.restless_bytes;
   for (difference& found : choose_candidates(messages, std::move(searched.candidates))) {
     found.group = group;
@@ -48,11 +48,8 @@ std::vector<difference> comparison::ranking() const {
     return std::pair(-found.change.bits, found.field.width);
   });
   // What has followed the states back and forth is no rival: a state may show in several places.
-  std::vector<std::size_t> visits;
-  std::ranges::unique_copy(recordings_.state_of, std::back_inserter(visits));
-  const bool is_repeated = visits.size() >= recordings_.state_count + 2;
-  const auto rival_odds = [&](const difference& found) {
-    return is_repeated && found.change.bits >= 8 ? 0 : std::exp2(found.change.bits);
+  const auto rival_odds = [](const difference& found) {
+    return found.change.returns >= 2 && found.change.bits >= 8 ? 0 : std::exp2(found.change.bits);
   };
   // Chance is a rival too, and the more so, the more bytes move by themselves.
   double others = 0.5 + static_cast<double>(restless_bytes_) / 8;
@@ -61,7 +58,7 @@ std::vector<difference> comparison::ranking() const {
     const double odds = std::exp2(found.change.bits);
     found.score = odds / (odds + others - rival_odds(found));
     // Only a state that comes back tells an action from drift.
-    if (found.change.may_drift && visits.size() == recordings_.state_count)
+    if (found.change.may_drift && found.change.returns == 0)
       found.score = std::min(found.score, 0.5);
   }
   return ranked;

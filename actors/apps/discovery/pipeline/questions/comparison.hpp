@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <span>
 #include <string>
 #include <vector>
@@ -9,6 +10,9 @@
 namespace troupe::questions {
 
 constexpr std::uint32_t max_searched_bytes = 2048;
+
+/// Returns true once a search should end early. Its result is then incomplete.
+using cancellation = std::function<bool()>;
 
 /// The messages that the recordings have of one group, one recording after the other.
 struct joined_recordings {
@@ -45,7 +49,8 @@ class comparison {
   comparison(experiment recordings, std::vector<std::size_t> message_counts)
       : recordings_(std::move(recordings)), message_counts_(std::move(message_counts)) {}
 
-  void add(std::size_t group, const joined_recordings& captures, const parsed_traffic& traffic);
+  void add(std::size_t group, const joined_recordings& captures, const parsed_traffic& traffic,
+           const cancellation& is_cancelled = {});
 
   /// The best difference comes first. Checksums, counters and clocks without other evidence are left out.
   [[nodiscard]] std::vector<difference> ranking() const;

@@ -261,6 +261,20 @@ bool passes_through(const value_trace& trace, const experiment& recordings) {
           std::ranges::is_sorted(trace.samples, std::greater{}, &value_trace::sample::value));
 }
 
+/// A recording without a sample, as of a device that was silent, repeats no state.
+std::size_t returns_of(const value_trace& trace, const experiment& recordings) {
+  std::vector<bool> is_visited(recordings.state_count);
+  std::size_t returns = 0;
+  std::size_t previous = recordings.state_count;
+  for (const value_trace::sample& next : trace.samples) {
+    const std::size_t state = recordings.state_of[next.recording];
+    if (state != previous && is_visited[state]) ++returns;
+    is_visited[state] = true;
+    previous = state;
+  }
+  return returns;
+}
+
 }  // namespace
 
 std::optional<contrast> find_contrast(const value_trace& trace, const experiment& recordings) {
@@ -282,6 +296,7 @@ std::optional<contrast> find_contrast(const value_trace& trace, const experiment
     if (!best || found->bits > best->bits) best = std::move(found);
   }
   if (!best) return best;
+  best->returns = returns_of(trace, recordings);
   best->bits = 0;
   for (const auto& [pair, bits] : odds)
     best->bits += 2 * bits / static_cast<double>(states.size() * (states.size() - 1));

@@ -43,6 +43,7 @@ struct contrast {
   std::size_t state = 0;
   std::uint8_t mask = 0;     // the bits of a byte that show it; 0 if the value as a whole does
   std::size_t episodes = 0;  // how often the trace leaves the values of the reference
+  std::size_t returns = 0;   // how often the trace comes back to a state that it has had
   bool is_steady = false;    // it `differs`, and stands still within both states
   bool may_drift = false;    // a sensor could have gone that far by itself
   std::vector<value_series::occurrence> news = {};  // the samples with such values
