@@ -113,6 +113,31 @@ std::string list_of(const std::set<fs::path>& lacking) {
       {join(names, ", "), " and ", std::to_string(lacking.size() - max_named_files), " more"});
 }
 
+class lacking_names {
+ public:
+  /// Without a folder of its own, a version reads the other files of the node.
+  void add(const fs::path& name, bool loses_others) {
+    if (name.extension() == ".py") {
+      modules_.insert(name);
+    } else if (loses_others && !is_for_people(name) && name != python_environment::file_name) {
+      others_.insert(name);
+    }
+  }
+
+  [[nodiscard]] file_sets::version_contents lines(bool is_complete) const {
+    file_sets::version_contents out;
+    if (!others_.empty()) out["loses"] = clean_text(list_of(others_));
+    if (!modules_.empty()) out["lacks"] = clean_text(list_of(modules_));
+    if (!is_complete)
+      out["searched"] = "only the first 10,000 entries of the node's folder for what it lacks";
+    return out;
+  }
+
+ private:
+  std::set<fs::path> modules_;
+  std::set<fs::path> others_;
+};
+
 }  // namespace
 
 file_sets::version_contents lacking_files(const declaration& declared, const code_part& code,
@@ -123,30 +148,17 @@ file_sets::version_contents lacking_files(const declaration& declared, const cod
     std::error_code missing;
     return fs::exists((code.run ? code.run->path() : code.root) / name, missing);
   };
-  std::set<fs::path> modules;
-  std::set<fs::path> others;
-  // Without a folder of its own, a version reads the other files of the node.
-  const auto note = [&](const fs::path& name, bool loses_others) {
-    if (name.extension() == ".py") {
-      modules.insert(name);
-    } else if (loses_others && !is_for_people(name) && name != python_environment::file_name) {
-      others.insert(name);
-    }
-  };
+  lacking_names lacking;
   const project_files project(declared, own_of_node);
   for (const fs::path& file : project.files()) {
     const std::vector<fs::path> names = project.names_of(file);
-    if (std::ranges::none_of(names, is_there)) note(names.front(), earlier.is_first && code.run);
+    if (std::ranges::none_of(names, is_there))
+      lacking.add(names.front(), earlier.is_first && code.run);
   }
   for (const auto& [name, file] : earlier.code_files.files) {
-    if (!is_there(name) && !code.listing.files.contains(name)) note(name, true);
+    if (!is_there(name) && !code.listing.files.contains(name)) lacking.add(name, true);
   }
-  file_sets::version_contents lines;
-  if (!others.empty()) lines["loses"] = clean_text(list_of(others));
-  if (!modules.empty()) lines["lacks"] = clean_text(list_of(modules));
-  if (!project.is_complete())
-    lines["searched"] = "only the first 10,000 entries of the node's folder for what it lacks";
-  return lines;
+  return lacking.lines(project.is_complete());
 }
 
 }  // namespace troupe::serving

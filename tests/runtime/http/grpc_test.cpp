@@ -250,11 +250,12 @@ TEST_F(grpc_serving, a_message_with_deflate_may_inflate_to_the_limit) {
   settings.body_limit_bytes = 5000;
   configure();
   const std::string largest(5000, 'a');
+  const std::string too_large = frames::data(1, deflated(largest + "a"), true);
   for (const auto* method : {"t/Echo", "t/Chat"}) {
     const std::string opening = frames::open(1, method, with_deflate);
     EXPECT_EQ(seen(begin(opening + frames::data(1, deflated(largest), true))).messages,
               texts{largest});
-    auto& rejected = seen(begin(opening + frames::data(1, deflated(largest + "a"), true)));
+    auto& rejected = seen(begin(opening + too_large));
     EXPECT_EQ(rejected.status(), "RESOURCE_EXHAUSTED");
     EXPECT_EQ(
         rejected.fields["grpc-message"],

@@ -445,6 +445,22 @@ class competition {
   std::vector<likely_rule> likely_;
 };
 
+/// The dearer searches run only while no rule has won.
+void enter_candidates(const trial_input& input, competition& rules) {
+  if (const piece_time pause = separating_pause(input.streams))
+    rules.enter(framing{.pause = *pause});
+  for (const framing& rule : delimited_candidates(input.joined.bytes)) rules.enter(rule);
+  for (const framing& rule : marked_candidates(input.joined)) rules.enter(rule);
+  for (const framing& rule : typed_candidates(input.joined.bytes)) rules.enter(rule);
+  if (rules.is_lost())
+    for (const framing& rule : rare_mark_candidates(input.joined.bytes)) rules.enter(rule);
+  if (rules.is_open())
+    for (const framing& rule : checked_candidates(input.joined.bytes, running_checksums()))
+      rules.enter(rule);
+  if (rules.is_open() && !rules.has_checksum() && !input.is_text)
+    for (const framing& rule : sized_mark_candidates(input.joined)) rules.enter_marks(rule);
+}
+
 }  // namespace
 
 void stream_sample::add(std::string_view piece_bytes, piece_time time) {
@@ -459,18 +475,7 @@ finding find_framing(std::span<const stream_sample> streams, const search_option
   for (const packet_fit& fit : options.packet_fits) rules.enter(fit);
   if (input.streams.empty()) return rules.outcome();
   if (options.pieces_may_be_frames) rules.enter(framing{.lines = true});
-  if (const piece_time pause = separating_pause(input.streams))
-    rules.enter(framing{.pause = *pause});
-  for (const framing& rule : delimited_candidates(input.joined.bytes)) rules.enter(rule);
-  for (const framing& rule : marked_candidates(input.joined)) rules.enter(rule);
-  for (const framing& rule : typed_candidates(input.joined.bytes)) rules.enter(rule);
-  if (rules.is_lost())
-    for (const framing& rule : rare_mark_candidates(input.joined.bytes)) rules.enter(rule);
-  if (rules.is_open())
-    for (const framing& rule : checked_candidates(input.joined.bytes, running_checksums()))
-      rules.enter(rule);
-  if (rules.is_open() && !rules.has_checksum() && !input.is_text)
-    for (const framing& rule : sized_mark_candidates(input.joined)) rules.enter_marks(rule);
+  enter_candidates(input, rules);
   finding found = rules.outcome();
   // The search for other checksums is slow, so it only runs where one could change the frames or end a doubt.
   const bool is_sure = found.rule && found.doubt.empty();

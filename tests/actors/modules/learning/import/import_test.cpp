@@ -164,7 +164,7 @@ TEST_F(an_import, decides_the_order_of_dates_by_the_whole_file) {
   EXPECT_EQ(found.at(0).last_seen, noon);
   found.clear();
   EXPECT_EQ(read(with("13/3/2024") + open)->rejected, 0U);
-  EXPECT_EQ(found.at(1).last_seen, noon + 59 * 86'400);
+  EXPECT_EQ(found.at(1).last_seen, noon + 59 * unix_seconds{86'400});
   for (const std::string& others : {with("13/3/2024") + with("3/13/2024"), with("13.03.2024")})
     EXPECT_PRED2(contains, read(open + others)->problems.at(0), "--date-order");
 }
