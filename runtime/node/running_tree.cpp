@@ -154,16 +154,21 @@ bool running_tree::stop_root() {
 bool running_tree::destroy_system() {
   { const foreign_thread_guard guard; }  // The program may have used the system on this thread.
   const auto destroyed = std::make_shared<awaited_value<bool>>();
-  std::thread destroyer(
-      [world = std::shared_ptr<actor_world>(std::move(world_)), destroyed]() mutable {
-        world.reset();
-        destroyed->set(true);
-      });
+  const auto must_stay = std::make_shared<awaited_value<bool>>();
+  std::thread destroyer([world = std::move(world_), destroyed, must_stay]() mutable {
+    if (world->system.await_actors_before_shutdown()) world->system.await_all_actors_done();
+    // The program's actor ends on the thread that drops its last handle. CAF counts it as done, and then
+    // still uses the system's clock there, so no later time is safe for the destructor.
+    if (must_stay->ready()) static_cast<void>(world.release());
+    world.reset();
+    destroyed->set(true);
+  });
   const duration patience = has_lost_threads_ ? std::chrono::milliseconds(100) : stop_time_;
   if (destroyed->wait_until(std::chrono::steady_clock::now() + patience)) {
     destroyer.join();
     return true;
   }
+  if (!has_lost_threads_) must_stay->set(true);
   destroyer.detach();
   log_.error(
       "actor_system_left_behind",
