@@ -128,14 +128,14 @@ std::optional<double> record_notation::read_fraction(std::string_view cell) {
     if (cell.find(',') != cell.npos) return std::nullopt;
     observe(cell, decimal_mark::point);
   }
-  return number.with(mark_.value_or(decimal_mark::point));
+  return number.value_for(mark_.value_or(decimal_mark::point));
 }
 
 std::optional<double> record_notation::read_whole(std::string_view cell) {
   const number_readings number = number_readings::of_count(cell);
   observe(cell, number.shown);
   if (!mark_ && number.is_ambiguous()) return std::nullopt;
-  return number.with(mark_.value_or(decimal_mark::point));
+  return number.value_for(mark_.value_or(decimal_mark::point));
 }
 
 bool may_be_regrouped_fraction(std::string_view cell) {

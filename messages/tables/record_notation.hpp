@@ -17,7 +17,7 @@ struct number_readings {
   [[nodiscard]] static number_readings of_count(std::string_view cell);
 
   [[nodiscard]] bool is_ambiguous() const { return point != comma; }
-  [[nodiscard]] std::optional<double> with(decimal_mark mark) const {
+  [[nodiscard]] std::optional<double> value_for(decimal_mark mark) const {
     return mark == decimal_mark::point ? point : comma;
   }
 };

@@ -49,6 +49,7 @@ class Pages(unittest.TestCase):
         """Modules define their metrics while they run, so the names are taken from their sources."""
         sources = "".join(file.read_text("utf-8") for folder in ("modules", "apps", "bridge")
                           for file in (ROOT / "runtime" / folder).rglob("*.?pp"))
+        sources += (ROOT / "runtime/service/process/meter_table.cpp").read_text("utf-8")
         defined = set(re.findall(r'(?:counter|gauge|latency|Name|add|set)\(\s*"(troupe_\w+)"', sources))
         page = (ROOT / "docs/reference/metrics.md").read_text("utf-8")
         of_detection = "".join(guide.read_text("utf-8") for guide in ROOT.glob("docs/guides/detection*.md"))

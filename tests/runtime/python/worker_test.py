@@ -83,7 +83,7 @@ class Requests(WorkerTest):
                 ("fail(troupe.Error('bad_input', 'no x'))", "bad_input: no x$"),
                 ("troupe.Error('overloaded', 'later')", "overloaded: later$"),
                 ("fail(troupe.Error('teapot', 'no'))", "internal: Error: teapot: no"),
-                ("fail(OSError('é' * 99999))", "internal: OSError: é{4091}$"),
+                ("fail(OSError('é' * 99999))", r"internal: OSError: é{3500} \[\.\.\.\] é{588}$"),
                 ("{1}", "internal: .* cannot be sent: a value of the type set is neither JSON nor an array"),
                 ("float('nan')", "internal: ValueError: the result of the handler cannot be sent: Out of range float"),
                 ("logging.getLogger().setLevel('loud')", r"internal: ValueError: .* \(model.py:6\)$"),

@@ -53,7 +53,7 @@ std::optional<double> file_notation::choose(std::string_view cell,
   read_ahead_once();
   if (shown_marks_.empty() && cell.find(',') == cell.npos)
     shown_marks_.insert(tables::decimal_mark::point);
-  return shown_marks_.size() == 1 ? number.with(*shown_marks_.begin()) : std::nullopt;
+  return shown_marks_.size() == 1 ? number.value_for(*shown_marks_.begin()) : std::nullopt;
 }
 
 void file_notation::read_ahead_once() {

@@ -153,19 +153,19 @@ TEST_F(an_import, takes_a_date_with_two_readings_only_with_its_order) {
 
 TEST_F(an_import, decides_the_order_of_dates_by_the_whole_file) {
   const std::string open = "{\"rule\": \"a\", \"time\": \"3/5/2024 12:00\"}\n";
-  const auto with = [](const char* date) {
+  const auto dated = [](const char* date) {
     return fmt::format(R"({{"rule": "b", "time": "{}"}})"
                        "\n",
                        date);
   };
   std::string far = open;
   for (int line = 0; line < 30'000; ++line) far += "{\"rule\": \"b\"}\n";
-  EXPECT_EQ(read(far + with("3/13/2024"))->rejected, 0U);
+  EXPECT_EQ(read(far + dated("3/13/2024"))->rejected, 0U);
   EXPECT_EQ(found.at(0).last_seen, noon);
   found.clear();
-  EXPECT_EQ(read(with("13/3/2024") + open)->rejected, 0U);
+  EXPECT_EQ(read(dated("13/3/2024") + open)->rejected, 0U);
   EXPECT_EQ(found.at(1).last_seen, noon + 59 * unix_seconds{86'400});
-  for (const std::string& others : {with("13/3/2024") + with("3/13/2024"), with("13.03.2024")})
+  for (const std::string& others : {dated("13/3/2024") + dated("3/13/2024"), dated("13.03.2024")})
     EXPECT_PRED2(contains, read(open + others)->problems.at(0), "--date-order");
 }
 
