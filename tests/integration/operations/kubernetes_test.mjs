@@ -12,7 +12,7 @@ const objectsIn = yaml => parseAllDocuments(yaml).map(document => document.toJS(
 
 async function validate(yaml) {
   for (const object of objectsIn(yaml)) {
-    const { default: models } = await importPackage(`kubernetes-models/${object.apiVersion}/${object.kind}`);
+    const models = await importPackage(`kubernetes-models/${object.apiVersion}/${object.kind}`);
     new models[object.kind](object).validate();
   }
 }

@@ -2,11 +2,11 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';
-import { createRequire } from 'node:module';
+import { registerHooks } from 'node:module';
 import os from 'node:os';
 import path from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { freePort } from '../../support/free_port.mjs';
 
 export const program = process.env.TROUPE_PROGRAM;
@@ -14,8 +14,14 @@ export const source = file => fileURLToPath(new URL(`../../../${file}`, import.m
 export const readText = file => fs.readFileSync(file, 'utf8');
 export const capture = fs.readFileSync(source('tests/captures/modbus_poll.pcap'));
 
+// `require.resolve` could do without a hook, but it does not find packages that are only ES modules.
+registerHooks({
+  resolve: (name, context, next) =>
+    next(name, context.parentURL === import.meta.url ? { ...context, parentURL: pathToFileURL(`${process.cwd()}/`).href } : context),
+});
+
 /** Imports an npm package from the working directory. */
-export const importPackage = name => import(createRequire(`${process.cwd()}/`).resolve(name));
+export const importPackage = name => import(name);
 
 /** Returns the output of a program, and throws if it fails. */
 export const run = (command, args, options) => execFileSync(command, args, { encoding: 'utf8', stdio: 'pipe', ...options });

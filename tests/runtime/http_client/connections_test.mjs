@@ -4,23 +4,15 @@ import fs from 'node:fs';
 import http from 'node:http';
 import http2 from 'node:http2';
 import test from 'node:test';
-import tls from 'node:tls';
 import { listen, newCertificate, startCaller } from './peers.mjs';
 
 const certificate = newCertificate('bank');
 const lost = /^unavailable: .*Server returned nothing/;
 
-/** Unless `allowHTTP1` is set, a handshake without h2 fails. Node.js 18's own server would respond with 403 instead. */
-function secureServer(allowHTTP1) {
-  if (allowHTTP1) return http2.createSecureServer({ ...certificate, allowHTTP1 });
-  const server = tls.createServer({ ...certificate, ALPNCallback: ({ protocols }) => protocols.find(name => name === 'h2') });
-  const plain = http2.createServer((request, response) => server.emit('request', request, response));
-  return server.on('secureConnection', socket => plain.emit('connection', socket));
-}
-
 /** It responds to /together/N when N requests wait. Each of its `faults` takes the place of one response. */
 async function startBank(context, scheme, allowHTTP1 = true) {
-  const bank = await listen(context, scheme, scheme === 'http' ? http.createServer({ keepAliveTimeout: 0 }) : secureServer(allowHTTP1));
+  const server = scheme === 'http' ? http.createServer({ keepAliveTimeout: 0 }) : http2.createSecureServer({ ...certificate, allowHTTP1 });
+  const bank = await listen(context, scheme, server);
   const waiting = [];
   bank.on('request', (request, response) => request.resume().on('end', () => {
     bank.booked.push(request);

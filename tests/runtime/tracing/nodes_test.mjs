@@ -15,11 +15,12 @@ import { eventually, readText, run, startMember, startNode, startProcess, tempor
 
 const load = createRequire(`${process.cwd()}/`);
 const otel = load('@opentelemetry/api');
-const sdk = load('@opentelemetry/sdk-trace-base');
+const sdk = load('@opentelemetry/sdk-trace');
 const { W3CTraceContextPropagator } = load('@opentelemetry/core');
 const { JsonTraceSerializer } = load('@opentelemetry/otlp-transformer');
+// This is an alias of an older otlp-transformer. Current ones have no code generated from OTLP's schema, and cannot decode a request.
 const { ExportTraceServiceRequest: Request, ExportTraceServiceResponse: Response } =
-  load('@opentelemetry/otlp-transformer/build/src/generated/root.js').opentelemetry.proto.collector.trace.v1;
+  load('otlp-schema/build/src/generated/root.js').opentelemetry.proto.collector.trace.v1;
 
 const shop = process.env.TROUPE_SHOP;
 const ids = ['traceId', 'spanId', 'parentSpanId'];
@@ -55,10 +56,7 @@ async function startCollector(context, tls) {
     (collector.answers.shift() ?? (() => response.end()))(response);
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
-  context.after(() => {
-    server.close(); // returns nothing in Node.js 18
-    server.closeAllConnections();
-  });
+  context.after(() => server.close().closeAllConnections());
   return Object.assign(collector, { url: `http${tls ? 's' : ''}://127.0.0.1:${server.address().port}` });
 }
 
@@ -78,7 +76,7 @@ async function startShop(context, name, variables, settings, cluster) {
 
 function newTracer() {
   const exporter = new sdk.InMemorySpanExporter();
-  return { exporter, tracer: new sdk.BasicTracerProvider({ spanProcessors: [new sdk.SimpleSpanProcessor(exporter)] }).getTracer('test') };
+  return { exporter, tracer: new sdk.TracerProvider({ spanProcessors: [new sdk.SimpleSpanProcessor({ exporter })] }).getTracer('test') };
 }
 
 test('three nodes', async context => {
