@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 # The version is defined in the public header, so that programs can test for it.
 file(STRINGS runtime/include/troupe/version.hpp version_lines REGEX "^#define TROUPE_VERSION_[A-Z]+ [0-9]+$")
 string(REGEX REPLACE "[^0-9;]+" "" version_numbers "${version_lines}")

@@ -2,6 +2,9 @@
 # docker run --name troupe -p 127.0.0.1:8080:8080 -v troupe:/var/lib/troupe --stop-timeout 45 troupe
 # docker exec troupe troupe open --print
 FROM debian:12-slim AS build
+COPY --from=mambaorg/micromamba:2 /bin/micromamba /usr/local/bin/
+COPY cmake/install_toolchain /source/cmake/
+RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates && /source/cmake/install_toolchain
 COPY . /source
 RUN /source/dev package
 

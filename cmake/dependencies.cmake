@@ -78,6 +78,9 @@ macro(troupe_find_package name)
     endif()
   else()
     find_package(${name} ${troupe_${name}_FIND} QUIET)
+    if(TARGET SQLite::SQLite3)  # CMake has deprecated this name, but Debian's SQLiteCpp links it.
+      set_property(TARGET SQLite::SQLite3 PROPERTY DEPRECATION)
+    endif()
     if(NOT TARGET ${troupe_target} AND TARGET ${name}::${troupe_target})  # yaml-cpp has a namespace from 0.8 on.
       add_library(${troupe_target} INTERFACE IMPORTED)
       target_link_libraries(${troupe_target} INTERFACE ${name}::${troupe_target})

@@ -68,6 +68,21 @@ install(FILES config/systemd/troupe.service DESTINATION lib/systemd/system COMPO
 install(FILES config/systemd/troupe.yaml DESTINATION /etc/troupe COMPONENT programs EXCLUDE_FROM_ALL)
 install(FILES config/logrotate/troupe DESTINATION /etc/logrotate.d COMPONENT programs EXCLUDE_FROM_ALL)
 
+# Debian's libstdc++ is older than the compiler, so the packages bring the compiler's own.
+foreach(library libstdc++.so.6 libgcc_s.so.1)
+  execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-file-name=${library} OUTPUT_VARIABLE file
+    OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+  if(EXISTS ${file})
+    file(REAL_PATH ${file} file)
+  endif()
+  install(FILES ${file} DESTINATION lib/troupe RENAME ${library} COMPONENT programs EXCLUDE_FROM_ALL)
+endforeach()
+install(FILES cmake/bundle/gcc_runtime.txt DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT programs EXCLUDE_FROM_ALL)
+foreach(program troupe troupe-chaos troupe-demo)
+  # INSTALL_RPATH would pad the path in the build folder with empty entries, which mean the working directory.
+  target_link_options(${program} PRIVATE "LINKER:-rpath,$ORIGIN/../lib/troupe")
+endforeach()
+
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_CONTACT "Troupe <troupe@localhost>")
 set(CPACK_STRIP_FILES ON)

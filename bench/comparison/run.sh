@@ -51,10 +51,10 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cd "$work"
 
-g++ -std=c++20 "${flags[@]}" "$folder/caf.cpp" -o caf -lcaf_core -pthread
+g++ -std=c++23 "${flags[@]}" "$folder/caf.cpp" -o caf -lcaf_core -pthread
 erlc -Werror "$folder/pricing.erl" "$folder/pricing_sup.erl"
 cat >CMakeLists.txt <<END
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(comparison LANGUAGES CXX)
 find_package(troupe REQUIRED COMPONENTS simulation)
 add_executable(pricing "$folder/troupe.cpp")

@@ -17,10 +17,10 @@ from symbol_versions import min_glibc, objdump, use_older_versions
 
 HERE = Path(__file__).resolve().parent
 PYTHON_PACKAGE = HERE.parents[1] / "runtime/python"
-# Every system has these. What a program loads from there later, such as XGBoost, may need newer ones than the build's.
-SYSTEM_PACKAGES = {"libc6", "libgcc-s1", "libstdc++6"}
-NOTICE = """The files in lib/troupe are copies from these packages of {system}.
-Their code is unchanged; some ask for an older version of a function of glibc or libstdc++.
+SYSTEM_PACKAGES = {"libc6"}  # Every system has it.
+GCC_RUNTIME = {"libstdc++.so.6", "libgcc_s.so.1"}  # `cmake --install` has copied them. They belong to no package.
+NOTICE = """Except for those of ../gcc_runtime.txt, the files in lib/troupe are copies from these packages of {system}.
+Their code is unchanged; some ask for an older version of a function of glibc.
 You may replace them by compatible builds. Packages without a file are compiled into the programs.
 This folder has the licence of each, and common-licenses has the texts to which they refer.
 `apt-get source SOURCE=VERSION` fetches a source, and the snapshot archive of Debian keeps older ones.
@@ -55,7 +55,8 @@ def without_architecture(package: str) -> str:
 
 
 def libraries_to_copy(programs: list[Path]) -> dict[Path, str]:
-    return {library: package for library, package in packages_of(libraries_of(programs)).items()
+    libraries = {library for library in libraries_of(programs) if library.name not in GCC_RUNTIME}
+    return {library: package for library, package in packages_of(libraries).items()
             if without_architecture(package) not in SYSTEM_PACKAGES}
 
 
@@ -63,7 +64,6 @@ def add_libraries(prefix: Path) -> dict[Path, str]:
     """Returns the libraries that it has copied, with their packages."""
     programs = sorted((prefix / "bin").iterdir())
     copied = libraries_to_copy(programs)
-    (prefix / "lib/troupe").mkdir(parents=True)
     for library in copied:
         shutil.copy(library, prefix / "lib/troupe")
     for file in *programs, *prefix.glob("lib/troupe/*"):
@@ -106,7 +106,7 @@ def write_wheel(prefix: Path, version: str, output: Path) -> None:
     version += ".post1"
     name = f"{project['name'].replace('-', '_')}-{version}"
     headers = objdump("-p", *prefix.glob("bin/*"), *prefix.glob("lib/troupe/*"))
-    tag = f"py3-none-manylinux_2_{min_glibc(headers, int(platform.libc_ver()[1].split('.')[1]))}_{platform.machine()}"
+    tag = f"py3-none-manylinux_2_{min_glibc(headers)}_{platform.machine()}"
     shutil.copy(HERE / "launcher.py", prefix / "__init__.py")
     shutil.copytree(PYTHON_PACKAGE / "troupe", prefix.parent / "troupe", ignore=shutil.ignore_patterns("__pycache__"))
     info = prefix.parent / f"{name}.dist-info"

@@ -1,21 +1,13 @@
-"""Which versions of glibc and libstdc++ a packed file needs, and how it gets by with those of RHEL 9."""
+"""Which versions of glibc a packed file needs, and how it gets by with those of RHEL 9."""
 import re
 import struct
 import subprocess
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Iterator
 
-# For each manylinux_2_N, the newest symbols of libstdc++ and libgcc that all of its systems have.
-COMPILER_SYMBOLS = {
-    34: {"GLIBCXX": (3, 4, 29), "CXXABI": (1, 3, 13), "GCC": (7, 0, 0)},
-    35: {"GLIBCXX": (3, 4, 30), "CXXABI": (1, 3, 13), "GCC": (12, 0, 0)},
-    39: {"GLIBCXX": (3, 4, 33), "CXXABI": (1, 3, 15), "GCC": (14, 0, 0)},
-}
 # A linker takes the newest version of a function, although libraries keep the older ones. For each new version, these
 # are the functions whose older version does the same for us, and the names of that version on x86-64 and on ARM.
 OLDER_VERSIONS = {
-    # std::condition_variable::wait. The new one lets pthread_cancel unwind it, which the programs do not call.
-    "GLIBCXX_3.4.30": ({"_ZNSt18condition_variable4waitERSt11unique_lockISt5mutexE"}, {"GLIBCXX_3.4.11"}),
     # The new ones lack a wrapper for the error handling of System V, which is off.
     "GLIBC_2.35": ({"hypot", "hypotf"}, {"GLIBC_2.2.5", "GLIBC_2.17"}),
 }
@@ -62,12 +54,7 @@ def use_older_versions(file: Path) -> None:
     file.write_bytes(content)
 
 
-def min_glibc(headers: str, of_this_system: int) -> int:
+def min_glibc(headers: str) -> int:
     """The lowest N of manylinux_2_N for the files of which `objdump -p` has printed these headers."""
-    needed = [(family, tuple(map(int, number.split("."))))
-              for family, number in re.findall(r" (GLIBC|GLIBCXX|CXXABI|GCC)_([\d.]+)$", headers, re.MULTILINE)]
-    for_compiler = min((minor for minor, newest in COMPILER_SYMBOLS.items()
-                        if all(number <= newest[family] for family, number in needed if family in newest)),
-                       default=of_this_system)
-    for_relocations = 36 if "GLIBC_ABI_DT_RELR" in headers else 0
-    return max(for_compiler, for_relocations, *(number[1] for family, number in needed if family == "GLIBC"))
+    minors = [int(minor) for minor in re.findall(r" GLIBC_2\.(\d+)[\d.]*$", headers, re.MULTILINE)]
+    return max([36 if "GLIBC_ABI_DT_RELR" in headers else 0, *minors])

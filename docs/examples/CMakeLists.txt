@@ -1,7 +1,9 @@
 # Builds the examples against an installed Troupe:
 # cmake -B build -DCMAKE_PREFIX_PATH=<prefix> && cmake --build build
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(troupe_examples LANGUAGES CXX)
+set(CMAKE_CXX_STANDARD 23)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # There are none, and ccache cannot keep what is scanned.
 
 find_package(troupe REQUIRED COMPONENTS alerts bridge cluster discovery jobs kafka pipelines program protobuf rollouts simulation tracing)
 find_package(GTest REQUIRED)

@@ -28,7 +28,8 @@ def flags_of(database: Path) -> list[str]:
         for word in shlex.split(entry["command"].replace(" -isystem ", " -isystem")):
             if word.startswith(("-I", "-isystem", "-D")):
                 flags.setdefault(word.removeprefix("-D").split("=")[0], word)
-    return ["-std=c++20", "-w", "-ferror-limit=0", *flags.values()]
+    gcc_folder = Path(subprocess.check_output(["g++", "-print-libgcc-file-name"], text=True)).parent
+    return ["-std=c++23", f"--gcc-install-dir={gcc_folder}", "-w", "-ferror-limit=0", *flags.values()]
 
 
 def batches_of(files: list[str]) -> list[list[str]]:

@@ -10,26 +10,15 @@ from pathlib import Path
 from user_builds import BUILD, ROOT
 
 sys.path.insert(0, str(ROOT / "cmake/bundle"))
-from bundle import libraries_to_copy  # noqa: E402
+from bundle import GCC_RUNTIME, libraries_of, libraries_to_copy  # noqa: E402
 from symbol_versions import min_glibc, objdump, use_older_versions  # noqa: E402
 
-WAITS = """#include <cmath>
-#include <condition_variable>
+USES_HYPOT = """#include <cmath>
 #include <cstdio>
-#include <thread>
-int main(int count, char**) {
-  std::mutex lock;
-  std::condition_variable changed;
-  double length = 0;
-  std::unique_lock hold(lock);
-  std::thread other([&] { std::lock_guard hold(lock); length = std::hypot(3 * count, 4); changed.notify_one(); });
-  changed.wait(hold, [&] { return length > 0; });
-  other.join();
-  std::printf("%g", std::cbrt(length * 25));
-}
+int main(int count, char**) { std::printf("%g", std::cbrt(std::hypot(3 * count, 4) * 25)); }
 """
-NEEDS_GCC_12 = """namespace std { void __glibcxx_assert_fail(const char*, int, const char*, const char*); }
-void fail() { std::__glibcxx_assert_fail("", 0, "", ""); }
+# Like hypot, it has the version GLIBC_2.35, but it has no older one.
+NEEDS_GLIBC_2_35 = """double (*volatile larger)(double, double) = fmaximum;
 """
 
 
@@ -44,33 +33,34 @@ class OlderSystems(unittest.TestCase):
         return program
 
     def test_a_program_runs_with_the_older_versions(self):
-        program = self.compile(WAITS)
-        self.assertEqual(min_glibc(objdump("-p", program), 36), 35)
+        program = self.compile(USES_HYPOT)
+        self.assertEqual(min_glibc(objdump("-p", program)), 35)
         use_older_versions(program)
-        self.assertEqual(min_glibc(objdump("-p", program), 36), 34)
+        self.assertEqual(min_glibc(objdump("-p", program)), 34)
         self.assertEqual(subprocess.check_output(program), b"5")
 
     def test_a_version_stays_if_another_function_needs_it(self):
-        program = self.compile(WAITS + NEEDS_GCC_12)
+        program = self.compile(USES_HYPOT + NEEDS_GLIBC_2_35)
         use_older_versions(program)
-        self.assertEqual(min_glibc(objdump("-p", program), 36), 35)
+        self.assertEqual(min_glibc(objdump("-p", program)), 35)
 
     def test_the_programs_and_their_libraries_need_no_more_than_rhel_9_has(self):
         programs = [BUILD / "bin" / name for name in ("troupe", "troupe-chaos", "troupe-demo")]
-        for file in *programs, *libraries_to_copy(programs):
+        of_gcc = [library for library in libraries_of(programs) if library.name in GCC_RUNTIME]
+        self.assertEqual(len(of_gcc), len(GCC_RUNTIME))
+        for file in *programs, *of_gcc, *libraries_to_copy(programs):
             copy = Path(shutil.copy(file, self.folder / "copy"))
             use_older_versions(copy)
-            self.assertEqual(min_glibc(objdump("-p", copy), 36), 34,
-                             f"`objdump -T {file}` shows a symbol that is newer than GLIBC_2.34 or GLIBCXX_3.4.29")
+            self.assertEqual(min_glibc(objdump("-p", copy)), 34,
+                             f"`objdump -T {file}` shows a symbol that is newer than GLIBC_2.34")
 
 
 class Wheel(unittest.TestCase):
     def test_the_tag_is_the_lowest_that_has_all_symbols(self):
         for versions, minor in [("GLIBC_2.4 GLIBC_2.34 GLIBCXX_3.4.9", 34), ("GLIBC_2.35", 35),
-                                ("GLIBC_2.2.5 GLIBCXX_3.4.30", 35),
-                                ("GLIBC_ABI_DT_RELR", 36), ("GLIBC_2.38 CXXABI_1.3.15", 39), ("GLIBCXX_3.4.99", 50)]:
+                                ("GLIBC_2.3.4 GLIBCXX_3.4.35", 3), ("GLIBC_ABI_DT_RELR", 36), ("GLIBC_2.38", 38)]:
             headers = "".join(f"    0x0d696914 0x00 05 {name}\n" for name in versions.split())
-            self.assertEqual(min_glibc(headers, 50), minor, versions)
+            self.assertEqual(min_glibc(headers), minor, versions)
 
     def failure_of(self, *options, environment=None):
         with tempfile.TemporaryDirectory() as folder:
@@ -79,9 +69,9 @@ class Wheel(unittest.TestCase):
         self.assertEqual(done.returncode, 1)
         return done.stderr
 
-    def test_without_a_compiler_one_line_installs_everything(self):
+    def test_without_a_compiler_one_line_installs_all_libraries(self):
         self.assertRegex(self.failure_of(environment={"PATH": ""}),
-                         r"\n +apt-get install g\+\+ .*libcaf-dev .*libgoogle-perftools-dev\n")
+                         r"\n +apt-get install .*libcaf-dev .*libgoogle-perftools-dev\n")
 
     def test_one_line_installs_the_missing_libraries(self):
         self.assertRegex(self.failure_of("-DCMAKE_DISABLE_FIND_PACKAGE_CAF=ON", "-DCMAKE_DISABLE_FIND_PACKAGE_re2=ON"),

@@ -69,8 +69,4 @@ step(sh -c "${COMPILER} -fsyntax-only ${SOURCE_DIR}/docs/examples/first_service.
 set(object ${work}/build/CMakeFiles/first_service.dir/first_service.cpp.o)
 step(sh -c "${COMPILER} ${object} -o ${work}/without_cmake $(pkg-config --libs troupe)")
 expect("two teas cost 5" ${work}/without_cmake)
-
-set(source ${SOURCE_DIR}/tests/packaging/installed/awaited_attributes.cpp)
-step(sh -c "${COMPILER} ${source} -o ${work}/awaited_attributes $(pkg-config --cflags --libs troupe)")
-expect("services/front/7 billing/ named/" ${work}/awaited_attributes)
 file(REMOVE_RECURSE ${work})

@@ -9,8 +9,8 @@ fresh() { # [PART] [RELEASE]
   [[ ${suites[$release]:-} ]] || fail "fresh makes Debian 12 or 13, not '$release'"
   [[ $EUID -eq 0 ]] || fail "fresh makes a Debian root and needs to be root"
   local tool
-  for tool in debootstrap unshare chroot; do
-    command -v "$tool" >/dev/null || fail "fresh needs $tool (apt-get install debootstrap util-linux coreutils)"
+  for tool in debootstrap unshare chroot micromamba; do
+    command -v "$tool" >/dev/null || fail "fresh needs $tool (apt-get install debootstrap util-linux; conda-forge has micromamba)"
   done
   unshare --mount --pid --fork mount -t tmpfs none /mnt 2>/dev/null || fail "fresh may not mount here (a container?)"
   local sources
@@ -71,6 +71,7 @@ fresh_inside() { # in the namespace: the mounts, then the commands
   mount -t proc proc "$fresh_root/proc"
   mount --rbind /dev "$fresh_root/dev"
   mount --bind "$archives/packages" "$fresh_root/var/cache/apt/archives"
+  [[ $part == wheel || -e $fresh_root/usr/local/bin/cmake ]] || toolchain_inside
   local capture begun
   capture=$(cd "$root" && git ls-files 'tests/captures/*.pcap' 'tests/captures/*.pcapng' | head -n 1)
   [[ $capture ]] || fail "there is no capture in tests/captures to try"
@@ -84,6 +85,12 @@ fresh_inside() { # in the namespace: the mounts, then the commands
   [[ $((${EPOCHREALTIME/./} - begun)) -lt 2000000 ]] || fail "the second ./dev run demo took 2 s or more"
   inside test
   setup_inside
+}
+
+toolchain_inside() { # What the README expects a machine to have.
+  cp "$(command -v micromamba)" "$fresh_root/usr/local/bin/"
+  chroot "$fresh_root" env -i HOME=/root PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
+    MAMBA_SSL_VERIFY=/etc/ssl/certs/machine.crt /troupe/cmake/install_toolchain >&2
 }
 
 enabled_services() { # of the bare root, but for systemd's own
@@ -103,14 +110,15 @@ all_inside() { # CAPTURE
 
 packages_inside() { # CAPTURE: installs both packages, and uses them as a developer and as an analyst would
   cp "$root"/build/packages/*.deb "$fresh_root/" || fail "there are no packages; run ./dev package first"
-  chroot "$fresh_root" env -i HOME=/root PATH=/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive sh -ec "
+  chroot "$fresh_root" env -i HOME=/root PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive sh -ec "
     apt-get -q update
-    apt-get -q -y install --no-install-recommends g++ pkg-config systemd man-db /*.deb
+    apt-get -q -y install --no-install-recommends libc6-dev pkg-config systemd man-db /*.deb
     systemd-analyze verify troupe.service
     systemd-analyze security --offline=true --threshold=20 troupe.service >/exposure
     tail -n 1 /exposure
     g++ /usr/share/doc/troupe/docs/examples/first_service.cpp -o /first_service \$(pkg-config --cflags --libs troupe)
     /first_service
+    ldd /usr/bin/troupe | grep lib/troupe/libstdc++
     troupe demo
     troupe discover /troupe/$1 | head -n 12" >&2
 }
@@ -132,7 +140,7 @@ wheel_inside() { # CAPTURE: follows the tutorial for Python, and runs the progra
 }
 
 subproject_inside() { # Without a build type nothing is optimized, which is the quickest to build.
-  chroot "$fresh_root" env -i HOME=/root PATH=/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive sh -ec "
+  chroot "$fresh_root" env -i HOME=/root PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive sh -ec "
     apt-get -q update
     apt-get -q -y install --no-install-recommends ${runtime_packages[*]}
     cmake -S /troupe/tests/packaging/subproject -B /shop -G Ninja -DTROUPE_URL=file:///troupe \
@@ -143,7 +151,7 @@ subproject_inside() { # Without a build type nothing is optimized, which is the 
 
 inside() { # ARGS...: ./dev ARGS in the bare root, with nothing of this machine's environment but the way to npm's registry
   local begun=${EPOCHREALTIME/./}
-  chroot "$fresh_root" env -i HOME=/root PATH=/usr/sbin:/usr/bin:/sbin:/bin LANG=C.UTF-8 TERM="${TERM:-dumb}" \
+  chroot "$fresh_root" env -i HOME=/root PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin LANG=C.UTF-8 TERM="${TERM:-dumb}" \
     ${npm_registry:+NPM_CONFIG_REGISTRY="$npm_registry"} NPM_CONFIG_CAFILE=/etc/ssl/certs/machine.crt /troupe/dev "$@" ||
     fail "in the bare root, ./dev $* failed"
   local spent=$((${EPOCHREALTIME/./} - begun))

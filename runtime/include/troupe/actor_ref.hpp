@@ -14,43 +14,6 @@ namespace troupe {
 
 namespace detail {
 
-/// Refers to an argument until the end of its expression.
-template <class Value>
-struct borrowed {
-  borrowed() = default;
-  // NOLINTNEXTLINE(google-explicit-constructor): it stands for a member of an aggregate
-  borrowed(const Value& argument) : value(&argument) {}
-  [[nodiscard]] Value copy() const { return value != nullptr ? *value : Value(); }
-
-  const Value* value = nullptr;
-};
-
-/// A braced list of `call_attributes` that owns nothing. GCC 12 destroys the members of an aggregate twice
-/// if it stands in the operand of `co_await`.
-struct attribute_views {
-  std::string_view caller = {};
-  std::string_view routing_key = {};
-  call_priority priority = call_priority::normal;
-  borrowed<std::stop_token> cancel = {};
-  std::string_view version = {};
-  borrowed<std::shared_ptr<call_receipt>> receipt = {};
-  std::string_view trace_state = {};
-  std::string_view idempotency_key = {};
-  bool accepts_changed_request = false;
-
-  [[nodiscard]] call_attributes copy() const {
-    return {.caller = std::string(caller),
-            .routing_key = std::string(routing_key),
-            .priority = priority,
-            .cancel = cancel.copy(),
-            .version = std::string(version),
-            .receipt = receipt.copy(),
-            .trace_state = std::string(trace_state),
-            .idempotency_key = std::string(idempotency_key),
-            .accepts_changed_request = accepts_changed_request};
-  }
-};
-
 template <class Worker, class Message>
 constexpr bool takes() {
   constexpr bool is_taken = std::is_convertible_v<Message, typename handler_of<Worker>::request>;
@@ -157,7 +120,6 @@ class actor_ref {
   }
   template <class Message>
   task<success> send_when_ready(Message&& message) const {
-    detail::check_awaited_temporary<Message>();
     return detail::posting_task(
         client_, detail::request_for<Worker>(std::forward<Message>(message)), attributes_);
   }
@@ -165,7 +127,6 @@ class actor_ref {
   /// For `co_await`.
   template <class Message>
   auto call(Message&& message) const {
-    detail::check_awaited_temporary<Message>();
     auto out =
         detail::choosing_task<response<Message>, typename detail::handler_of<Worker>::response>(
             plan(std::forward<Message>(message)));
@@ -227,12 +188,8 @@ class actor_ref {
   error stop() const { return detail::stop_actor(*client_); }
 
   /// Returns a handle whose calls carry the attributes, as `service::with_attributes` does.
-  template <class = void>  // so that a braced list prefers the other form
   [[nodiscard]] actor_ref with_attributes(call_attributes attributes) const {
     return as_service().with_attributes(std::move(attributes));
-  }
-  [[nodiscard]] actor_ref with_attributes(const detail::attribute_views& attributes) const {
-    return with_attributes(attributes.copy());
   }
   /// For pipelines, topics and loads. With `requests`, both of its types are a `one_of`.
   [[nodiscard]] auto as_service() const { return detail::service_of<Worker>(client_, attributes_); }

@@ -24,7 +24,6 @@ class async_store {
   /// Calls `work(const durable_store&)` like `blocking_pool::run`, for example for a transaction.
   template <class Work>
   [[nodiscard]] auto run(Work&& work) const {
-    detail::check_temporary_function<Work>();
     const auto job = [store = store_, work = std::forward<Work>(work)] { return work(store); };
     return pool_.run(job);
   }

@@ -10,17 +10,6 @@
 
 namespace troupe {
 
-namespace detail {
-
-template <class Function>
-constexpr void check_temporary_function() {
-  static_assert(has_safe_temporaries || std::is_lvalue_reference_v<Function> ||
-                    std::is_trivially_destructible_v<Function>,
-                "GCC 12 destroys a temporary lambda in co_await twice: pass it as a variable");
-}
-
-}  // namespace detail
-
 /// Runs functions that block. It is a supervised service whose requests are these functions, so it has
 /// deadlines, a bounded queue and metrics. It still takes work while the node drains. Thread-safe.
 class blocking_pool {
@@ -59,7 +48,6 @@ class blocking_pool {
   /// coroutine, so it captures by value.
   template <class Work>
   [[nodiscard]] auto run(Work&& work) const {
-    detail::check_temporary_function<Work>();
     using value = typename detail::response_of<decltype(as_result(work()))>::type;
     job wrapped = [work = std::forward<Work>(work)] { return detail::to_any(as_result(work())); };
     return unwrap<value>(detail::call_task<detail::any_value>(

@@ -6,7 +6,7 @@
 
 namespace troupe {
 
-// GCC 12 warns of each frame that holds a type of an anonymous namespace.
+// GCC warns of each frame that holds a type of an anonymous namespace.
 #pragma GCC diagnostic push
 #ifndef __clang__
 #pragma GCC diagnostic ignored "-Wsubobject-linkage"
@@ -76,9 +76,6 @@ task<T> awaitable_task(Awaitable awaited) {
 /// cancellation ends the wait with its error, but not the work of the other library.
 template <class T = success, class Start>
 task<T> from_callback(Start&& start) {
-  static_assert(detail::has_safe_temporaries || std::is_lvalue_reference_v<Start> ||
-                    std::is_trivially_destructible_v<Start>,
-                "GCC 12 destroys a temporary lambda in co_await twice: pass it as a variable");
   return detail::callback_task<T>(std::forward<Start>(start));
 }
 
@@ -86,9 +83,6 @@ task<T> from_callback(Start&& start) {
 /// on. It is kept until it has ended, also after the wait.
 template <class T = success, class Awaitable>
 task<T> from_awaitable(Awaitable&& awaited) {
-  static_assert(detail::has_safe_temporaries || !std::is_aggregate_v<Awaitable> ||
-                    std::is_trivially_destructible_v<Awaitable>,
-                "GCC 12 destroys a temporary aggregate in co_await twice: pass it as a variable");
   return detail::awaitable_task<T>(std::forward<Awaitable>(awaited));
 }
 

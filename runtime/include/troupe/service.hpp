@@ -169,14 +169,6 @@ task<success> posting_task(std::shared_ptr<service_client> client, T message,
   co_return co_await std::move(waiting);
 }
 
-template <class Request>
-constexpr void check_awaited_temporary() {
-  static_assert(has_safe_temporaries || !std::is_aggregate_v<Request> ||
-                    std::is_trivially_destructible_v<Request>,
-                "GCC 12 destroys a temporary aggregate in co_await twice: pass the request as a "
-                "variable, or give its type a constructor");
-}
-
 /// Answers every call with `unavailable`, at once. It is always the same object.
 [[nodiscard]] std::shared_ptr<service_client> missing_service();
 
@@ -229,9 +221,6 @@ task<Response> call_task(planned_call call) {
   co_return typed<Response>(co_await awaited_call(call));
 }
 
-template <class Service>
-class service_with_attributes;
-
 }  // namespace detail
 
 /// Calls one service of a node. `node::add` returns it. Copies call the same service.
@@ -262,9 +251,8 @@ class service {
   ///   prices.with_attributes({.caller = "billing", .routing_key = user}).call(order, 50ms);
   ///
   /// Members that have their defaults are taken from this handle, or else from the `call_context`.
-  [[nodiscard]] detail::service_with_attributes<service> with_attributes(
-      call_attributes attributes) const {
-    detail::service_with_attributes<service> out(*this);
+  [[nodiscard]] service with_attributes(call_attributes attributes) const {
+    service out(*this);
     out.attributes_ =
         detail::merged(std::make_shared<const call_attributes>(std::move(attributes)), attributes_);
     return out;
@@ -330,10 +318,7 @@ class service {
   /// For coroutines: `co_await prices.call(order)` has the deadline, the ids and the attributes of the
   /// request that the task handles.
   task<Response> call(const Request& request) const& { return task_of(request); }
-  task<Response> call(Request&& request) const& {
-    detail::check_awaited_temporary<Request>();
-    return task_of(std::move(request));
-  }
+  task<Response> call(Request&& request) const& { return task_of(std::move(request)); }
 
   /// Sends a message, and ignores its response. Does not block. Returns an error if the message is rejected at once.
   /// That and each later failure is counted and logged. Within a handler, it continues the trace of the request, but
@@ -352,7 +337,6 @@ class service {
     return detail::posting_task<Request>(client_, message, attributes_);
   }
   task<success> send_when_ready(Request&& message) const {
-    detail::check_awaited_temporary<Request>();
     return detail::posting_task<Request>(client_, std::move(message), attributes_);
   }
 
@@ -399,19 +383,6 @@ class service {
 
   std::shared_ptr<detail::service_client> client_;
   detail::shared_attributes attributes_;
-};
-
-/// A `service` in all but one point: GCC 12 would destroy the argument of `with_attributes` twice in
-/// `co_await prices.with_attributes({...}).call(order)`. Keep the handle in a variable there.
-template <class Service>
-class detail::service_with_attributes : public Service {
- public:
-  // NOLINTNEXTLINE(google-explicit-constructor): a variable of this type takes any handle
-  service_with_attributes(Service plain) : Service(std::move(plain)) {}
-
-  using Service::call;
-  void call(const typename Service::request_type&) const&& requires(!has_safe_temporaries) = delete;
-  void call(typename Service::request_type&&) const&& requires(!has_safe_temporaries) = delete;
 };
 
 }  // namespace troupe

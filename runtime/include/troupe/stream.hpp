@@ -82,10 +82,6 @@ class response_stream {
   /// The same for coroutines. This object must outlive the task.
   task<success> send(const Response& chunk) const { return writer_.send(detail::to_any(chunk)); }
   task<success> send(Response&& chunk) const {
-    static_assert(
-        detail::has_safe_temporaries || !std::is_aggregate_v<Response> ||
-            std::is_trivially_destructible_v<Response>,
-        "GCC 12 destroys a temporary aggregate in co_await twice: pass the chunk as a variable");
     return writer_.send(detail::to_any(std::move(chunk)));
   }
 

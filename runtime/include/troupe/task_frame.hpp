@@ -15,15 +15,12 @@
 #include <type_traits>
 #include <vector>
 
-namespace troupe::detail {
-
-/// GCC before version 13 destroys the members of an aggregate and the captures of a lambda twice, if that
-/// is a temporary in the operand of `co_await` (its bugs 99576 and 101367).
 #if defined(__GNUC__) && !defined(__clang__) && __GNUC__ < 13
-inline constexpr bool has_safe_temporaries = false;
-#else
-inline constexpr bool has_safe_temporaries = true;
+#error \
+    "Use GCC 16. This compiler destroys temporaries in the operand of co_await twice (its bug 99576)."
 #endif
+
+namespace troupe::detail {
 
 /// The base of all that a task may await. Anything else might resume it on another thread.
 struct awaitable {

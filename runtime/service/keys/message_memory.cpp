@@ -1,9 +1,5 @@
 #include "runtime/service/keys/message_memory.hpp"
 
-#ifndef __has_feature
-#define __has_feature(name) 0  // NOLINT(bugprone-reserved-identifier): GCC 12 lacks it
-#endif
-
 namespace troupe::detail {
 namespace {
 
