@@ -8,14 +8,9 @@ need_conda() { # FOLDER PACKAGE...: installs programs that Debian lacks from con
   micromamba create -q -y -p "$root/build/$1" -c conda-forge "${@:2}" || fail "micromamba could not install: ${*:2}"
 }
 
-go_in() { # FOLDER ARGS...: runs Go there. One that is missing, or older than go.mod asks for, comes from conda-forge.
-  local -x CGO_ENABLED=0 GOTOOLCHAIN=local
-  local go=go
-  if ! go -C "$1" list -m &>/dev/null; then
-    need_conda go go </dev/null
-    go=$root/build/go/bin/go
-  fi
-  "$go" -C "$@"
+go_in() { # FOLDER ARGS...: runs Go there. Go itself says so if it is older than go.mod asks for.
+  command -v go >/dev/null || fail "this step needs Go 1.27 or later on the PATH"
+  CGO_ENABLED=0 GOTOOLCHAIN=local go -C "$@"
 }
 
 check_released() {
