@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from statistics import median
 
-ERLANG_VERSION, JDK_VERSION, PEKKO_VERSION = "29.0.1", "25.0.2", "1.7.0"
+ERLANG_VERSION, JDK_VERSION, PEKKO_VERSION = "29.0.1", "25.0.2", "1.7.1"
 SOURCES = Path(__file__).resolve().parent
 BUILD = SOURCES.parents[1] / "build" / "peers"
 WORKLOADS = {"request": "request and response", "fan_out": "fan-out to 8", "chain": "chain of 5", "keys": "100,000 keys",
@@ -65,7 +65,7 @@ def prepare_java(sources: Path = SOURCES, heap: str = "1g") -> list[str]:
         print(f"peers: installing Pekko {PEKKO_VERSION}", file=sys.stderr)
         output_of("mvn", "-q", "-B", "-f", shutil.copy(SOURCES / "pom.xml", BUILD), f"-Dmaven.repo.local={BUILD}/maven",
                   f"-Dpekko.version={PEKKO_VERSION}", f"-DoutputDirectory={jars}",
-                  "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies")
+                  "validate", "dependency:copy-dependencies")
     output_of(programs / "javac", "-cp", jars / "*", "-d", BUILD / "classes", *sources.glob("*.java"))
     return [str(programs / "java"), "-XX:+UseParallelGC", f"-Xms{heap}", f"-Xmx{heap}", "-cp", f"{BUILD}/classes:{jars}/*"]
 

@@ -2,8 +2,9 @@
 # Three brokers of Apache Kafka 4 from Maven. TROUPE_CASES selects cases by a part of their names.
 
 need_kafka() {
-  command -v mvn >/dev/null || need_packages default-jre-headless maven
-  mvn -B -q -f "$root/tests/engines/kafka_brokers/pom.xml" org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies \
+  command -v mvn >/dev/null || fail "this step needs Maven 3.10 and Java 25 on the PATH"
+  rm -rf "$root/build/kafka_brokers/jars" # The jars of another version must not stay on the class path.
+  mvn -B -q -f "$root/tests/engines/kafka_brokers/pom.xml" validate dependency:copy-dependencies \
     -DoutputDirectory="$root/build/kafka_brokers/jars" || fail "Maven could not fetch Kafka"
 }
 
