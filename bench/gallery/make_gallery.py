@@ -6,7 +6,7 @@
 
 --captures: the true fields are those that tshark's dissectors show. Only messages within one packet are used.
 --labelled: a folder of <protocol>.jsonl.gz with one message in each line: hex, direction, t, flow, fields.
-The names of protocols restrict the page to these. Needs Python 3.9, and tshark for --captures.
+The names of protocols restrict the page to these. Needs Python 3.15, and tshark for --captures.
 """
 
 import argparse

@@ -5,7 +5,7 @@
 
 For each <protocol>.jsonl.gz in the folder, a format is inferred from the first half of the messages,
 refined with the second half, and applied to all of them. Writes refined.json and whole.json, the input of
-the scorer of labelled messages (score_discovery.py --result). Needs Python 3.9.
+the scorer of labelled messages (score_discovery.py --result). Needs Python 3.15.
 """
 
 import argparse

@@ -3,8 +3,8 @@
 
 bench_serving() {
   local tools=${root:?}/build/serving_peers
-  need_packages python3-venv wrk iproute2
-  [[ -x $tools/bin/pip ]] || python3 -m venv "$tools"
+  need_packages wrk iproute2
+  need_venv "$tools" "$root/bench/serving" # Ray has no build for Python 3.15.
   "$tools/bin/pip" install -q -r "$root/bench/serving/requirements.txt" || fail "pip could not install the peers"
   configure release
   build release troupe

@@ -8,6 +8,17 @@ need_conda() { # FOLDER PACKAGE...: installs programs that Debian lacks from con
   micromamba create -q -y -p "$root/build/$1" -c conda-forge "${@:2}" || fail "micromamba could not install: ${*:2}"
 }
 
+need_venv() { # FOLDER SOURCES: makes an environment in FOLDER with the Python of SOURCES/.python-version
+  local version python
+  version=$(<"$2/.python-version") && python=python$version
+  [[ -x $1/bin/pip && $("$1/bin/python" --version) == "Python $version."* ]] && return
+  if ! "$python" -c 'import ensurepip' &>/dev/null; then
+    need_conda "$python" "python=$version" pip
+    python=$root/build/$python/bin/python
+  fi
+  "$python" -m venv --clear "$1" || fail "Python $version could not make an environment in $1"
+}
+
 go_in() { # FOLDER ARGS...: runs Go there. Go itself says so if it is older than go.mod asks for.
   command -v go >/dev/null || fail "this step needs Go 1.27 or later on the PATH"
   CGO_ENABLED=0 GOTOOLCHAIN=local go -C "$@"

@@ -13,12 +13,10 @@ import tokenizers
 class MiniLM:
     def __init__(self, folder: str) -> None:
         self.session = onnxruntime.InferenceSession(f"{folder}/onnx/model.onnx")
-        self.tokenizer = tokenizers.Tokenizer.from_file(f"{folder}/tokenizer.json")
-        self.tokenizer.no_padding()
-        self.tokenizer.enable_truncation(256)
+        self.tokenizer = tokenizers.Tokenizer.from_file(f"{folder}/tokenizer.json").compile()
 
     def tokens_of(self, text: str) -> list[int]:
-        return list(self.tokenizer.encode(text).ids)
+        return list(self.tokenizer.encode(text, padding=None, truncation=tokenizers.Truncation(256)).ids)
 
     def embed(self, tokens: list[int]) -> Any:
         ids = numpy.array([tokens])
@@ -32,7 +30,7 @@ class SmolLM:
 
     def __init__(self, folder: str) -> None:
         self.config = json.loads(pathlib.Path(folder, "config.json").read_text())
-        self.tokenizer = tokenizers.Tokenizer.from_file(f"{folder}/tokenizer.json")
+        self.tokenizer = tokenizers.Tokenizer.from_file(f"{folder}/tokenizer.json").compile()
         self.weights: dict[str, Any] = {}
         for name, tensor in safetensors.deserialize(pathlib.Path(folder, "model.safetensors").read_bytes()):
             bits = numpy.frombuffer(tensor["data"], "<u2").astype("u4") << 16  # bfloat16 is the upper half of a float.
@@ -45,7 +43,7 @@ class SmolLM:
     def write(self, tokens: list[int]) -> Iterator[str]:
         """Yields the text of each further token."""
         cache: dict[str, Any] = {}
-        decoder = tokenizers.decoders.DecodeStream(skip_special_tokens=True)
+        decoder = self.tokenizer.decode_stream(skip_special_tokens=True)
         while True:
             rows = self.weights["embed_tokens"][tokens]
             for layer in (f"layers.{number}." for number in range(self.config["num_hidden_layers"])):
@@ -54,7 +52,7 @@ class SmolLM:
             tokens = [int((self.weights["embed_tokens"] @ self._norm(rows[-1], "norm")).argmax())]
             if tokens[0] == self.config["eos_token_id"]:
                 return
-            yield decoder.step(self.tokenizer, tokens[0]) or ""
+            yield decoder.step(tokens[0]) or ""
 
     def _norm(self, rows: Any, name: str) -> Any:
         return rows / numpy.sqrt((rows * rows).mean(-1, keepdims=True) + self.config["rms_norm_eps"]) * self.weights[name]

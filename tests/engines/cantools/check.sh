@@ -3,9 +3,8 @@
 
 check_cantools() {
   local tools=${root:?}/build/cantools
-  need_packages python3-venv
-  [[ -x $tools/bin/pip ]] || python3 -m venv "$tools"
-  "$tools/bin/pip" install -q cantools==45.1.0 || fail "pip could not install cantools"
+  need_venv "$tools" "$root"
+  "$tools/bin/pip" install -q cantools==46.0.0 || fail "pip could not install cantools"
   configure release
   build release troupe
   TROUPE=$root/build/release/bin/troupe "$tools/bin/python" -B "$root/tests/engines/cantools/cantools_test.py"

@@ -4,8 +4,7 @@
 check_live_causes() {
   local folder=${root:?}/tests/engines/causes sdk=$root/build/causes
   need_node
-  need_packages python3-venv
-  [[ -x $sdk/bin/pip ]] || python3 -m venv "$sdk"
+  need_venv "$sdk" "$root"
   "$sdk/bin/pip" install -q -r "$folder/requirements.txt" || fail "pip could not install OpenTelemetry's SDK"
   configure release TROUPE_BUILD_TESTS
   build release tracing_test_shop

@@ -272,7 +272,8 @@ class Inference(WithNode):
 
     def test_the_clients_of_kserve_work(self):
         # Both packages define the messages of the protocol, so one process cannot import both.
-        done = subprocess.run([sys.executable, "-B", pathlib.Path(__file__).with_name("kserve_client.py"), self.address],
+        script = pathlib.Path(__file__).with_name("kserve_client.py")
+        done = subprocess.run([os.environ["KSERVE_PYTHON"], "-B", script, self.address],
                               text=True, capture_output=True, timeout=3 * TIME)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 

@@ -4,8 +4,7 @@
 check_openai() {
   local tools=${root:?}/build/serving
   local -x HF_HUB_DISABLE_TELEMETRY=1 HF_HOME=$tools/hub
-  need_packages python3-venv
-  [[ -x $tools/bin/pip ]] || python3 -m venv "$tools"
+  need_venv "$tools" "$root/docs/examples/openai_api"
   "$tools/bin/pip" install -q -r "$root/docs/examples/openai_api/requirements.txt" || fail "pip could not install the libraries"
   configure release
   build release troupe

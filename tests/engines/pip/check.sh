@@ -2,7 +2,9 @@
 # Both ways to get the server with pip. Each follows the tutorial in a new virtual environment outside the checkout.
 
 follow_model_tutorial() { # WHEEL
-  python3 -B "${root:?}/tests/integration/docs/tutorial.py" "$root/docs/tutorials/model.md" "$1"
+  local tools=${root:?}/build/tutorial
+  need_venv "$tools" "$root/tests/engines/serving" # The tutorial uses ONNX Runtime as well.
+  python3 -B "$root/tests/integration/docs/tutorial.py" "$root/docs/tutorials/model.md" "$1" "$tools/bin/python3"
 }
 
 check_wheel() (

@@ -5,10 +5,9 @@
 check_serving() {
   local tools=${root:?}/build/serving
   local -x ORT_DISABLE_TELEMETRY=1 HF_HUB_DISABLE_TELEMETRY=1 HF_HOME=$tools/hub
-  need_packages python3-venv
-  [[ -x $tools/bin/pip ]] || python3 -m venv "$tools"
-  "$tools/bin/pip" install -q numpy==2.4.6 scikit-learn==1.9.1 onnx==1.24.0 onnxruntime==1.32.0 skl2onnx==1.20.0 \
-    huggingface_hub==1.33.0 safetensors==0.8.0 tokenizers==0.22.1 \
+  need_venv "$tools" "$root/tests/engines/serving" # ONNX Runtime has no build for Python 3.15.
+  "$tools/bin/pip" install -q numpy==2.6.0 scikit-learn==1.10.0 onnx==1.24.0 onnxruntime==1.32.0 skl2onnx==1.21.0 \
+    huggingface_hub==1.33.0 safetensors==0.8.0 tokenizers==1.0.1 \
     "$root/runtime/python" || fail "pip could not install the package and the libraries of the models"
   configure release
   build release troupe

@@ -8,7 +8,7 @@ class Writer:
     def __init__(self, model):
         weights = safetensors.numpy.load_file(f"{model}/model.safetensors")
         self.weights = {name.removeprefix("transformer."): array for name, array in weights.items()}
-        self.tokenizer = tokenizers.Tokenizer.from_file(f"{model}/tokenizer.json")
+        self.tokenizer = tokenizers.Tokenizer.from_file(f"{model}/tokenizer.json").compile()
 
     def linear(self, rows, name):
         return rows @ self.weights[f"{name}.weight"] + self.weights[f"{name}.bias"]
