@@ -7,7 +7,7 @@
 namespace troupe::routing {
 
 void batch_costs::record(std::size_t size, duration elapsed) {
-  size_class& measured = classes_.at(std::bit_width(size - 1));
+  size_class& measured = classes_.at(static_cast<std::size_t>(std::bit_width(size - 1)));
   const double weight = batches_ < measured.known_until ? 0.25 : 1.0;
   point& mean = measured.mean;
   mean.size = std::lerp(mean.size, static_cast<double>(size), weight);
