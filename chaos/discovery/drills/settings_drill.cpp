@@ -79,18 +79,16 @@ class settings_drill {
                                                  {"node.example", host_kind::listed},
                                                  {"other.example:80", host_kind::listed},
                                                  {"localhost.example", host_kind::unlisted}});
-    const auto foreign =
-        node_.rng.chance(0.7)
-            ? choice<bool>{"", false}
-            : any_of<choice<bool>>(
-                  {{concat({"Origin: HTTPS://", host.text, "\r\nSec-Fetch-Site: cross-site\r\n"}),
-                    false},
-                   {concat({"Origin: http://", host.text, "0\r\nSec-Fetch-Dest: document\r\n"}),
-                    true},
-                   {"Origin: null\r\n", true},
-                   {"Sec-Fetch-Site: same-origin\r\n", false},
-                   {"Sec-Fetch-Site: cross-site\r\nSec-Fetch-Dest: iframe\r\n", true},
-                   {"Sec-Fetch-Site: same-site\r\nSec-Fetch-Dest: document\r\n", false}});
+    choice<bool> foreign{"", false};
+    if (!node_.rng.chance(0.7)) {
+      foreign = any_of<choice<bool>>(
+          {{concat({"Origin: HTTPS://", host.text, "\r\nSec-Fetch-Site: cross-site\r\n"}), false},
+           {concat({"Origin: http://", host.text, "0\r\nSec-Fetch-Dest: document\r\n"}), true},
+           {"Origin: null\r\n", true},
+           {"Sec-Fetch-Site: same-origin\r\n", false},
+           {"Sec-Fetch-Site: cross-site\r\nSec-Fetch-Dest: iframe\r\n", true},
+           {"Sec-Fetch-Site: same-site\r\nSec-Fetch-Dest: document\r\n", false}});
+    }
     const auto proxy = any_of<std::string>({"", "", "Forwarded: a\r\n", "X-Forwarded-For: a\r\n"});
     const auto token = any_of<choice<std::optional<http_access>>>(
         {{"", {}},

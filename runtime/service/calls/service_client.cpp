@@ -410,7 +410,8 @@ std::shared_ptr<service_call> routed_service_client::make_begun_call(
   if (!deps_.traces || !deps_.traces->wants(request.trace)) return reason;
   trace_id trace = request.trace;
   if (trace == trace_id{}) trace = deps_.traces->new_trace_id();
-  const auto& source = routing::call_operation({deps_.traces, deps_.span_name, deps_.version});
+  const routing::span_target target{deps_.traces, deps_.span_name, deps_.version};
+  const auto& source = routing::call_operation(target);
   if (auto span = deps_.traces->begin(source, trace, now())) {
     span->code = reason.code;
     span->details = std::make_shared<const tracing::span_details>(
@@ -422,7 +423,8 @@ std::shared_ptr<service_call> routed_service_client::make_begun_call(
 
 [[gnu::noinline]] void routed_service_client::trace_call(
     outgoing_request& request, std::function<void(any_result)>& done) const {
-  const auto& source = routing::call_operation({deps_.traces, deps_.span_name, deps_.version});
+  const routing::span_target target{deps_.traces, deps_.span_name, deps_.version};
+  const auto& source = routing::call_operation(target);
   auto begun = deps_.traces->begin(source, request.trace, now());
   if (!begun) return;
   done = [traces = deps_.traces, span = *std::move(begun),

@@ -289,7 +289,8 @@ TEST_F(hot_keys, leave_a_held_worker_for_another) {
 TEST_F(hot_keys, answer_calls_beside_a_key_that_never_stops_sending) {
   using worker = runner<false>;
   const auto keys = node_.add_keyed<worker>("keys");
-  for (int key = 0; key < 8; ++key) keys.for_key(std::to_string(key)).send(worker::step{LONG_MAX});
+  for (int key = 0; key < 8; ++key)
+    keys.for_key(std::to_string(key)).send(worker::step{std::numeric_limits<long>::max()});
   for (long count = 1; count <= 50; ++count) {
     EXPECT_EQ(count_in(keys.for_key("other").call(worker::step{}, 1min)), count);
     EXPECT_TRUE(keys.for_key("0").call(worker::read{}, 1min));
