@@ -33,3 +33,9 @@ if(CAF_FOUND AND NOT TARGET CAF::core)
   target_link_libraries(CAF::io INTERFACE CAF::core)
   target_link_libraries(CAF::openssl INTERFACE CAF::io OpenSSL::SSL OpenSSL::Crypto)
 endif()
+
+# CAF dereferences a null pointer to an empty tuple when it spawns a function without arguments. That reads nothing, but
+# libstdc++ checks it in unoptimized code, and aborts. Troupe's own build sets this for such targets only (units.cmake).
+if(TARGET CAF::core AND NOT troupe_IS_TOP_LEVEL)
+  set_property(TARGET CAF::core PROPERTY INTERFACE_COMPILE_DEFINITIONS _GLIBCXX_NO_ASSERTIONS)
+endif()
