@@ -3,6 +3,7 @@ import contextlib
 import gzip
 import json
 import lzma
+import os
 import re
 import socket
 import sqlite3
@@ -68,8 +69,9 @@ def formats_in(text):
 
 
 class Files(InFolder):
-    def check(self, release):
-        options = self.programs.options | {"env": self.programs.options["env"] | {"CHECK_PORT": str(self.three_ports())}}
+    def check(self, release, **variables):
+        variables["CHECK_PORT"] = str(self.three_ports())
+        options = self.programs.options | {"env": self.programs.options["env"] | variables}
         self.assertRegex(run(release / "check", BUILD / "bin", **options).stdout, r"(\d+) of \1 open")
 
     def test_the_files_and_names_of_0_2_pass_its_own_check(self):
@@ -81,12 +83,17 @@ class Files(InFolder):
     def test_the_files_and_names_of_0_4_pass_its_own_check(self):
         self.check(FOURTH)
 
-    @unittest.skipUnless(sys.version_info[:2] == (3, 11), "the deployed version of 0.5 has recorded Python 3.11")
+    def check_with_python_of_debian_12(self, release):
+        """A node warns of a deployed version that has recorded another Python, which these checks count as a failure."""
+        if Path("/usr/bin/python3").resolve().name != "python3.11":
+            self.skipTest("the deployed versions of 0.5 and 0.6 have recorded Python 3.11")
+        self.check(release, PATH="/usr/bin:" + os.environ["PATH"])
+
     def test_the_files_and_names_of_0_5_pass_its_own_check(self):
-        self.check(FIFTH)
+        self.check_with_python_of_debian_12(FIFTH)
 
     def test_the_files_and_names_of_0_6_pass_its_own_check(self):
-        self.check(SIXTH)
+        self.check_with_python_of_debian_12(SIXTH)
 
     def test_a_kill_during_the_migration_of_0_5_or_0_6_loses_no_row(self):
         for release in FIFTH, SIXTH:
