@@ -83,17 +83,17 @@ class Files(InFolder):
     def test_the_files_and_names_of_0_4_pass_its_own_check(self):
         self.check(FOURTH)
 
-    def check_with_python_of_debian_12(self, release):
-        """A node warns of a deployed version that has recorded another Python, which these checks count as a failure."""
-        if Path("/usr/bin/python3").resolve().name != "python3.11":
-            self.skipTest("the deployed versions of 0.5 and 0.6 have recorded Python 3.11")
-        self.check(release, PATH="/usr/bin:" + os.environ["PATH"])
-
+    @unittest.skipUnless(Path("/usr/bin/python3").resolve().name == "python3.11",
+                         "the deployed version of 0.5 has recorded Python 3.11")
     def test_the_files_and_names_of_0_5_pass_its_own_check(self):
-        self.check_with_python_of_debian_12(FIFTH)
+        self.check(FIFTH, PATH="/usr/bin:" + os.environ["PATH"])
 
     def test_the_files_and_names_of_0_6_pass_its_own_check(self):
-        self.check_with_python_of_debian_12(SIXTH)
+        """The stored id of a version covers its interpreter and packages, and the check fails at the warning of a change."""
+        recorded = {"PYENV_VERSION": "3.11.7"}
+        if run("python3", "--version", env=os.environ | recorded, codes=(0, 1, 127)).stdout != "Python 3.11.7\n":
+            self.skipTest("the store of 0.6 has the id of a version that ran with pyenv's Python 3.11.7")
+        self.check(SIXTH, **recorded)
 
     def test_a_kill_during_the_migration_of_0_5_or_0_6_loses_no_row(self):
         for release in FIFTH, SIXTH:
