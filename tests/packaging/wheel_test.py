@@ -51,8 +51,8 @@ class OlderSystems(unittest.TestCase):
         for file in *programs, *of_gcc, *libraries_to_copy(programs):
             copy = Path(shutil.copy(file, self.folder / "copy"))
             use_older_versions(copy)
-            self.assertEqual(min_glibc(objdump("-p", copy)), 34,
-                             f"`objdump -T {file}` shows a symbol that is newer than GLIBC_2.34")
+            self.assertLessEqual(min_glibc(objdump("-p", copy)), 34,
+                                 f"`objdump -T {file}` shows a symbol that is newer than GLIBC_2.34")
 
 
 class Wheel(unittest.TestCase):
