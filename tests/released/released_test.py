@@ -90,10 +90,10 @@ class Files(InFolder):
 
     def test_the_files_and_names_of_0_6_pass_its_own_check(self):
         """The stored id of a version covers its interpreter and packages, and the check fails at the warning of a change."""
-        recorded = {"PYENV_VERSION": "3.11.7"}
-        if run("python3", "--version", env=os.environ | recorded, codes=(0, 1, 127)).stdout != "Python 3.11.7\n":
+        programs = Path(os.environ.get("PYENV_ROOT", Path.home() / ".pyenv"), "versions/3.11.7/bin")
+        if not programs.is_dir():
             self.skipTest("the store of 0.6 has the id of a version that ran with pyenv's Python 3.11.7")
-        self.check(SIXTH, **recorded)
+        self.check(SIXTH, PATH=f"{programs}:{os.environ['PATH']}")
 
     def test_a_kill_during_the_migration_of_0_5_or_0_6_loses_no_row(self):
         for release in FIFTH, SIXTH:
