@@ -109,7 +109,7 @@ void ensemble::predict(std::span<const double> row, std::span<double> out) const
   if (function == link::increments) return add_increments(out);
   if (function == link::sorted)
     return std::sort(out.begin(), out.end(),
-                     [](double a, double b) { return std::strong_order(a, b) < 0; });
+                     [](double a, double b) { return std::is_lt(std::strong_order(a, b)); });
   const double shift = function == link::softmax ? std::ranges::max(out) : 0;
   for (double& score : out) score = linked(function, (score - shift) * content_.link_factor);
   if (function != link::softmax) return;

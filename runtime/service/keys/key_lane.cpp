@@ -570,7 +570,7 @@ void key_lane::end_pause() {
 void key_lane::complete(key_request& request, attempt_outcome&& outcome, time_point now) {
   key_requests& requests = keys_->requests();
   if (!key_requests::claim(request)) return;
-  any_value* const response = std::get_if<any_value>(&outcome);
+  auto* const response = std::get_if<any_value>(&outcome);
   const duration elapsed = now - request.start;
   if (response == nullptr || now > request.deadline || elapsed > options_.max_quick_time ||
       runner_ == nullptr) {
