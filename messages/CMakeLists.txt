@@ -3,6 +3,8 @@
 troupe_library(troupe_messages
   SOURCES ids.cpp error.cpp failure_rules.cpp objective.cpp breaker_state.cpp hex.cpp number_text.cpp rng.cpp text.cpp
           json_limits.cpp clean_text.cpp output_file.cpp)
+# Public headers wait too, and the linker keeps one copy of each template for the program and for Troupe.
+target_compile_definitions(troupe_messages INTERFACE ${troupe_steady_waits})
 
 troupe_library(troupe_spans SOURCES span.cpp failure_text.cpp LIBRARIES troupe_messages)
 

@@ -36,8 +36,7 @@ void timer_thread::run() {
     const time_point due = schedule_.empty() ? time_point::max() : schedule_.begin()->first;
     if (due > now()) {
       sleeps_until_ = due;
-      // Some builds of libstdc++ convert the time to the system clock, where the largest one overflows.
-      changed_.wait_until(hold, std::min<time_point>(due, now() + std::chrono::hours(1)));
+      changed_.wait_until(hold, due);
       sleeps_until_ = time_point::min();
       continue;
     }

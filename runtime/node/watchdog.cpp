@@ -39,9 +39,7 @@ void watchdog::run() {
       hold.lock();
       next_check_ = std::min(next_check_.load(), due);
     } else {
-      // The largest time would overflow, as in timer_thread.
-      const time_point latest = std::chrono::steady_clock::now() + std::chrono::hours(1);
-      changed_.wait_until(hold, std::min({next_check_.load(), next_tick_, latest}));
+      changed_.wait_until(hold, std::min(next_check_.load(), next_tick_));
     }
   }
 }
