@@ -37,5 +37,5 @@ endif()
 # CAF dereferences a null pointer to an empty tuple when it spawns a function without arguments. That reads nothing, but
 # libstdc++ checks it in unoptimized code, and aborts. Troupe's own build sets this for such targets only (units.cmake).
 if(TARGET CAF::core AND NOT troupe_IS_TOP_LEVEL)
-  set_property(TARGET CAF::core PROPERTY INTERFACE_COMPILE_DEFINITIONS _GLIBCXX_NO_ASSERTIONS)
+  set_property(TARGET CAF::core APPEND PROPERTY INTERFACE_COMPILE_DEFINITIONS _GLIBCXX_NO_ASSERTIONS)
 endif()

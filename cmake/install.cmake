@@ -72,10 +72,10 @@ install(FILES config/logrotate/troupe DESTINATION /etc/logrotate.d COMPONENT pro
 foreach(library libstdc++.so.6 libgcc_s.so.1)
   execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-file-name=${library} OUTPUT_VARIABLE file
     OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
-  if(EXISTS ${file})
-    file(REAL_PATH ${file} file)
-  endif()
-  install(FILES ${file} DESTINATION lib/troupe RENAME ${library} COMPONENT programs EXCLUDE_FROM_ALL)
+  # Packing strips only targets.
+  install(CODE "execute_process(COMMAND [[${CMAKE_STRIP}]] --strip-unneeded -o [[${PROJECT_BINARY_DIR}/${library}]] [[${file}]]
+    COMMAND_ERROR_IS_FATAL ANY)" COMPONENT programs EXCLUDE_FROM_ALL)
+  install(FILES ${PROJECT_BINARY_DIR}/${library} DESTINATION lib/troupe COMPONENT programs EXCLUDE_FROM_ALL)
 endforeach()
 install(FILES cmake/bundle/gcc_runtime.txt DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT programs EXCLUDE_FROM_ALL)
 foreach(program troupe troupe-chaos troupe-demo)

@@ -71,7 +71,7 @@ fresh_inside() { # in the namespace: the mounts, then the commands
   mount -t proc proc "$fresh_root/proc"
   mount --rbind /dev "$fresh_root/dev"
   mount --bind "$archives/packages" "$fresh_root/var/cache/apt/archives"
-  [[ $part == wheel || -e $fresh_root/usr/local/bin/cmake ]] || toolchain_inside
+  [[ $part == wheel || -L $fresh_root/usr/local/bin/cmake ]] || toolchain_inside
   local capture begun
   capture=$(cd "$root" && git ls-files 'tests/captures/*.pcap' 'tests/captures/*.pcapng' | head -n 1)
   [[ $capture ]] || fail "there is no capture in tests/captures to try"
