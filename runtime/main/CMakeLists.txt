@@ -26,7 +26,7 @@ set(topics actors alerts anomalies assessment caller-invariants chaos cluster co
            troubleshooting)
 list(TRANSFORM topics REPLACE ".+" "guides/\\0")
 list(APPEND topics reference/configuration reference/guarantees reference/http reference/limits reference/metrics
-                   reference/overload)
+                   reference/overload reference/tables reference/workers)
 list(TRANSFORM topics REPLACE ".+" "../../docs/\\0.md")
 troupe_embed(troupe_cli troupe::app::topic_files ${topics})
 
