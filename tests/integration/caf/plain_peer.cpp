@@ -28,7 +28,10 @@ caf::behavior group_server(caf::event_based_actor* self) {
 
 class commands {
  public:
-  explicit commands(caf::actor_system& system) : self_(system) {}
+  /// The published actor has the name "own". A connection to itself would end without TLS's notice, and the error that
+  /// this leaves in OpenSSL's queue makes caf_openssl close each other connection at its next read.
+  commands(caf::actor_system& system, const caf::actor& own)
+      : self_(system), handles_{{"own", own}} {}
 
   /// Each command names a handle. The other words are a message: numbers, `:atom`, texts, and `unknown` for a
   /// type that the members do not register.
@@ -124,12 +127,12 @@ int main(int argc, char** argv) try {
   config.openssl_key = files.at(1);
   config.openssl_cafile = files.at(2);
   caf::actor_system system(config);
+  const caf::actor own = system.spawn(office, std::make_shared<std::string>());
   const bool is_published =
-      caf::openssl::publish(system.spawn(office, std::make_shared<std::string>()), 7200, "0.0.0.0",
-                            true) &&
+      caf::openssl::publish(own, 7200, "0.0.0.0", true) &&
       caf::openssl::publish(system.spawn(group_server), 7201, "0.0.0.0", true);
   std::cout << (is_published ? "ready\n" : "a port is in use\n") << std::flush;
-  commands user(system);
+  commands user(system, own);
   for (std::string line; std::getline(std::cin, line);)
     std::cout << user.execute(std::istringstream(line)) + "\n" << std::flush;
   std::_Exit(0);  // The system would wait for the published actors.

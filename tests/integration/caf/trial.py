@@ -67,8 +67,16 @@ def count_all_keys(till, handle, wanted):
     """A key is tried again only if it has not counted."""
     for key in "abcdefghijklmnop":
         wait_for(lambda key=key: till.execute(f"ask {handle} {key} :add 0") == str(wanted - 1), f"{key} responds")
-        assert till.execute(f"ask {handle} {key} :add 1") == str(wanted)
+        printed = till.execute(f"ask {handle} {key} :add 1")
+        assert printed == str(wanted), f"{key} through {handle}: {printed}"
     print(f"ok   16 keys have counted to {wanted} through {handle}", flush=True)
+
+
+def connect_again(till, index, host):
+    """CAF keeps the handle of a port for a moment after its connection has ended."""
+    wait_for(lambda: till.execute(f"connect_typed counters{index} {host.address} {COUNTERS}") == "connected"
+             and till.execute(f"ask counters{index} a :add 0").isdigit(), f"member-{index} responds again")
+    till.await_response(f"connect desk{index} {host.address} {DESK}", "connected")
 
 
 def use_the_office(till, office, members, text):
@@ -79,7 +87,6 @@ def use_the_office(till, office, members, text):
         wait_for(lambda desk=f"desk{index}": office.execute(f"publish news {text}")
                  and till.execute(f"ask {desk} :get") == text, "a member hears the group")
     till.expect(f"ask desk0 :put {text}", "0")
-    office.expect(f"connect own {office.host.address} 7200", "connected")
     office.await_response("ask own :get", text)
     till.expect("ask desk0 :subscribe", "0")
 
@@ -115,6 +122,8 @@ def play(bed):
 
     stranger = Program(Host(5), peer, *issue(bed, "stranger", "other")[:2], office_files[2])
     assert stranger.execute(f"connect desk {hosts[0].address} {DESK}") != "connected"
+    till.expect("ask desk0 6", "42")
+    assert not any("caf_disconnected" in log.read_text() for log in bed.folder.glob("member-*.log"))
 
     office.process.send_signal(signal.SIGSTOP)
     till.expect("ask desk0 6", "it has not responded for `caf.timeout`")
@@ -132,11 +141,11 @@ def play(bed):
     members[1].kill()
     till.expect("await_down counters1", "down")
     members[1] = start_member(bed, "member-1", hosts[1], hosts, office_host)
-    # The end of one TLS peer can make a plain node drop its other connections too.
-    for index, member in enumerate(members):
-        for name, port, command in (("counters", COUNTERS, "connect_typed"), ("desk", DESK, "connect")):
-            till.await_response(f"{command} {name}{index} {member.host.address} {port}", "connected")
-        count_all_keys(till, f"counters{index}", index + 3)
+    # From the end of a TLS peer until its next handshake, a plain node drops each connection that it reads from.
+    # So the new member comes first.
+    for index, wanted in (1, 3), (0, 4):
+        connect_again(till, index, hosts[index])
+        count_all_keys(till, f"counters{index}", wanted)
     use_the_office(till, office, members, "last")
     for member in members:
         member.process.stdin.close()
