@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <map>
+#include <ranges>
 #include <tuple>
 
 namespace troupe::tracing {
@@ -157,10 +158,9 @@ comparison_list comparisons_for(std::map<operation_key, weighted_times> roots) {
   }
   std::ranges::stable_sort(frequent, std::greater{},
                            [](const auto* root) { return root->second.size(); });
-  frequent.resize(std::min(frequent.size(), max_roots));
   comparison_list out;
-  out.reserve(frequent.size());
-  for (auto* root : frequent) {
+  out.reserve(max_roots);
+  for (auto* root : frequent | std::views::take(max_roots)) {
     weighted_times& times = root->second;
     std::ranges::sort(times);
     out.emplace_back(root->first, std::min(2 * quantile_of(times, 0.5), quantile_of(times, 0.95)));
