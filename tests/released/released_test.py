@@ -69,10 +69,14 @@ def formats_in(text):
 
 
 class Files(InFolder):
-    def check(self, release, **variables):
+    def check(self, release, failures=(), **variables):
         variables["CHECK_PORT"] = str(self.three_ports())
         options = self.programs.options | {"env": self.programs.options["env"] | variables}
-        self.assertRegex(run(release / "check", BUILD / "bin", **options).stdout, r"(\d+) of \1 open")
+        output = run(release / "check", BUILD / "bin", codes=(1 if failures else 0,), **options).stdout
+        if failures:
+            self.assertEqual(re.findall(r"^FAILED (.*)", output, re.M), failures)
+        else:
+            self.assertRegex(output, r"(\d+) of \1 open")
 
     def test_the_files_and_names_of_0_2_pass_its_own_check(self):
         self.check(SECOND)
@@ -89,11 +93,13 @@ class Files(InFolder):
         self.check(FIFTH, PATH="/usr/bin:" + os.environ["PATH"])
 
     def test_the_files_and_names_of_0_6_pass_its_own_check(self):
-        """The stored id of a version covers its interpreter and packages, and the check fails at the warning of a change."""
+        """The stored id of a version covers its interpreter and packages. With another Python than the one that it has
+        recorded, the node warns of the change, and that part of the check fails."""
         programs = Path(os.environ.get("PYENV_ROOT", Path.home() / ".pyenv"), "versions/3.11.7/bin")
-        if not programs.is_dir():
-            self.skipTest("the store of 0.6 has the id of a version that ran with pyenv's Python 3.11.7")
-        self.check(SIXTH, PATH=f"{programs}:{os.environ['PATH']}")
+        if programs.is_dir():
+            self.check(SIXTH, PATH=f"{programs}:{os.environ['PATH']}")
+        else:
+            self.check(SIXTH, failures=["log: nothing is left out"])
 
     def test_a_kill_during_the_migration_of_0_5_or_0_6_loses_no_row(self):
         for release in FIFTH, SIXTH:
