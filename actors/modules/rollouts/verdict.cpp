@@ -250,6 +250,13 @@ void note_losses(assessment& out, const rollout& running, const std::string& pri
   }
 }
 
+bool heads_for_rollback(const assessment& found, const rollout_criterion& errors) {
+  return std::ranges::any_of(found.criteria, [&](const criterion_result& each) {
+    return each.name == "errors" && !each.only_reports &&
+           each.value - each.active_value > errors.margin;
+  });
+}
+
 double log_factorial(double count) {
   int sign = 0;  // std::lgamma writes a global.
   return ::lgamma_r(count + 1, &sign);
@@ -343,7 +350,8 @@ assessment assess(const rollout& running, const std::string& primary, const step
   note_losses(out, running, primary);
   if (running.options.kind != rollout_kind::canary) return out;
   out.workers = compare_workers(running, primary, tally.workers);
-  note_finding(out, out.workers.proof, true);
+  // A canary that waits gets no calls, so its errors would never be proven.
+  note_finding(out, out.workers.proof, !heads_for_rollback(out, running.criteria().errors));
   note_finding(out, out.workers.suspicion, false);
   return out;
 }

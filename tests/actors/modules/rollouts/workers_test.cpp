@@ -240,6 +240,27 @@ TEST(a_crashing_canary, is_held_back_by_two_crashes_and_waits_after_eight) {
             "the workers of 2.0 have crashed 8 times in 34 calls, against 0 in 34 of 1.0");
 }
 
+TEST(a_crashing_canary, whose_calls_fail_goes_on_until_it_is_rolled_back) {
+  watched_canary rollout;
+  rollout.played.current.latest.options.criteria.errors = {0.2};
+  const auto make_calls = [&](int count) {
+    for (int number = 0; number < count; ++number) {
+      rollout.played.call({}, [](std::uint32_t arm) {
+        return step_recorder::outcome{arm != 0, 1ms};
+      });
+    }
+  };
+  rollout.after(1);
+  while (rollout.played.recorder->tally().arms.at(1).errors.units == 0) make_calls(1);
+  rollout.canary.independent_crashes = 8;
+  const assessment early = rollout.after(1);
+  EXPECT_NE(early.workers.proof, "");
+  EXPECT_EQ(early.concern, "");
+  EXPECT_EQ(early.verdict, rollout_verdict::inconclusive);
+  make_calls(200);
+  EXPECT_EQ(rollout.after(1).verdict, rollout_verdict::fail);
+}
+
 TEST(a_growing_canary, is_only_a_warning_if_its_memory_lasts_longer_than_a_day) {
   for (const std::uint64_t seconds_left : {86'400U, 86'401U}) {
     watched_canary rollout;
