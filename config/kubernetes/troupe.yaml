@@ -62,7 +62,7 @@ spec:
             matchLabels: {app: troupe}
       containers:
         - name: troupe
-          image: troupe:0.7.0
+          image: troupe:0.8.0
           # Links `token`, and `token.hashes` if the secret has it, to where the node and its commands look for them.
           command: [sh, -c, 'ln -sf /run/troupe/secrets/token* /var/lib/troupe && exec troupe "$@"', sh]
           args:

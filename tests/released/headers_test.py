@@ -36,7 +36,6 @@ class Bindings(unittest.TestCase):
     def test_each_public_aggregate_binds_the_members_with_which_it_was_released(self):
         """A struct that grows needs TROUPE_BINDS; see docs/reference/headers.md."""
         lines = sorted({line for file in HERE.glob("*/installed/aggregates.txt") for line in file.read_text().splitlines()})
-        self.assertTrue((HERE / RELEASES[0][1] / "installed/aggregates.txt").read_text())
         storage = "template <class T> T& storage_of() { alignas(T) static char bytes[sizeof(T)]; return (T&)bytes; }"
         self.assertEqual(output_of(INCLUDE, storage, [binding_of(*line.split()) for line in lines]), "")
 

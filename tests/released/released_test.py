@@ -19,7 +19,7 @@ from servers import postgresql, redis
 from user_builds import BUILD, PREFIX, build
 
 FIRST, SECOND, THIRD, FOURTH = HERE / "a11a076", HERE / "6f3ceb9", HERE / "8acc372", HERE / "00a7140"
-FIFTH, SIXTH = HERE / "5714fd0", HERE / "d250096"
+FIFTH, SIXTH, SEVENTH = HERE / "5714fd0", HERE / "d250096", HERE / "19704dd"
 EXAMPLES = ROOT / "docs/examples"
 CAPTURES = ROOT / "tests/captures"
 COLUMNS_OF_TABLES = """SELECT tables.name, group_concat('"' || columns.name || '"')
@@ -100,6 +100,9 @@ class Files(InFolder):
             self.check(SIXTH, PATH=f"{programs}:{os.environ['PATH']}")
         else:
             self.check(SIXTH, failures=["log: nothing is left out"])
+
+    def test_the_files_of_0_7_pass_its_own_check(self):
+        self.check(SEVENTH)
 
     def test_a_kill_during_the_migration_of_0_5_or_0_6_loses_no_row(self):
         for release in FIFTH, SIXTH:
@@ -274,6 +277,12 @@ class Sources(InFolder):
         built.options["env"]["CHECK_PORT"] = str(free_port())
         driven = run(sys.executable, SIXTH / "programs/drive.py", built.binaries / "accounts", **built.options)
         self.assertIn("ok     metrics and health", driven.stdout)
+
+    def test_the_program_of_0_7_goes_on_with_its_stores_in_sqlite_and_postgresql(self):
+        built = self.build(SEVENTH / "programs", "tills")
+        built.options["env"]["CHECK_PORT"] = str(free_port())
+        driven = run(sys.executable, SEVENTH / "programs/drive.py", built.binaries / "tills", **built.options)
+        self.assertRegex(driven.stdout, "ok     PostgreSQL")
 
     def test_the_actors_of_0_6_chat(self):
         built = self.build(EXAMPLES if equals_example(SIXTH / "programs", "chat.cpp") else SIXTH / "programs", "chat")

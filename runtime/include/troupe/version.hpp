@@ -2,5 +2,5 @@
 
 /// The version of Troupe. The build reads it from here.
 #define TROUPE_VERSION_MAJOR 0
-#define TROUPE_VERSION_MINOR 7
+#define TROUPE_VERSION_MINOR 8
 #define TROUPE_VERSION_PATCH 0
