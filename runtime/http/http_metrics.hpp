@@ -33,22 +33,18 @@ class http_metrics {
     for (const int status : {429, 500, 503, 504})
       static_cast<void>(responses_of(route.name, status));
     static_cast<void>(seconds_of(route.name));
-    static_cast<void>(own_seconds_of(route));
   }
 
   /// `route` is null for a request that has none.
   void count_response(const http_route* route, int status, duration elapsed) {
-    auto& [responses, seconds, own_seconds] = series_[{route, status}];
+    auto& [responses, seconds] = series_[{route, status}];
     if (responses == nullptr) {
       responses = &responses_of(route == nullptr ? "other" : route->name, status);
-      if (route != nullptr && route->executor == http_executor::work) {
+      if (route != nullptr && route->executor == http_executor::work)
         seconds = &seconds_of(route->name);
-        own_seconds = own_seconds_of(*route);
-      }
     }
     responses->Increment();
-    for (auto* histogram : {seconds, own_seconds})
-      if (histogram != nullptr) histogram->Observe(std::chrono::duration<double>(elapsed).count());
+    if (seconds != nullptr) seconds->Observe(std::chrono::duration<double>(elapsed).count());
   }
 
   prometheus::Gauge& connections;
@@ -62,7 +58,6 @@ class http_metrics {
   struct series {
     prometheus::Counter* responses = nullptr;
     prometheus::Histogram* seconds = nullptr;
-    prometheus::Histogram* own_seconds = nullptr;
   };
 
   static prometheus::Counter& dropped(telemetry::metrics& metrics, const char* reason) {
@@ -80,12 +75,6 @@ class http_metrics {
         .Help("Time from the first byte of a request until its response is ready")
         .Register(metrics_.registry())
         .Add({{"endpoint", endpoint}}, bounds);
-  }
-  // One route also has a histogram of its own, whose name and buckets are released. Null for all others.
-  [[nodiscard]] prometheus::Histogram* own_seconds_of(const http_route& route) const {
-    if (route.path != "/v1/discover") return nullptr;
-    return &metrics_.latency("troupe_http_discover_seconds",
-                             "From the first byte to the answer, body included.");
   }
 
   telemetry::metrics& metrics_;

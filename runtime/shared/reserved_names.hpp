@@ -1,6 +1,6 @@
 #pragma once
 
-// The built-in names of release 0.3.0, which no program may take. These lists never grow: each later name yields to
+// The built-in names that no program may take. These lists never grow: each other built-in name yields to
 // the program's own. See docs/decisions/0049-new-names-yield.md.
 
 #include <string>
@@ -137,7 +137,7 @@ inline constexpr name_list metrics{
     " troupe_detection_incidents_total troupe_detection_messages_total"
     " troupe_detection_records_total troupe_detection_suspicions_total"
     " troupe_detection_waiting_sets troupe_front_answers_total troupe_http_buffered_bytes"
-    " troupe_http_connections troupe_http_discover_seconds troupe_http_dropped_connections_total"
+    " troupe_http_connections troupe_http_dropped_connections_total"
     " troupe_http_max_connections troupe_http_request_seconds troupe_http_requests_total"
     " troupe_interceptor_decisions_total troupe_job_attempts_total troupe_job_duration_seconds"
     " troupe_job_failed_runs troupe_job_last_success_timestamp_seconds"

@@ -265,14 +265,14 @@ TEST(node_http, an_open_request_shows_in_deep_health_and_one_rejected_beside_it_
       wait_for([&] { return contains(get(runtime, "/health?deep"), R"("at_rest":true)"); }));
 }
 
-TEST(node_http, an_idle_node_has_at_most_550_series_however_many_workers_it_has) {
+TEST(node_http, an_idle_node_has_at_most_520_series_however_many_workers_it_has) {
   const auto series = [](std::uint32_t workers) {
     auto settings = serving();
     settings.compute.workers_per_stage = workers;
     const auto text = discovery_core(settings, real_stages()).metrics_text();
     return std::ranges::count(text, '\n') - std::ranges::count(text, '#');
   };
-  EXPECT_LE(series(1), 520 + 30);  // and troupe_http_discover_seconds, whose buckets are released
+  EXPECT_LE(series(1), 520);
   EXPECT_EQ(series(8), series(1));
 }
 

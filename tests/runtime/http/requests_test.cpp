@@ -245,7 +245,7 @@ TEST_F(http_requests, responses_are_counted_by_endpoint_and_status) {
   EXPECT_TRUE(contains(text, "troupe_http_request_seconds_count{endpoint=\"work\"} 1\n"));
 }
 
-TEST_F(http_requests, only_requests_for_discovery_count_in_its_own_histogram) {
+TEST_F(http_requests, good_and_failed_requests_are_timed_by_their_endpoint) {
   ASSERT_FALSE(routes.add({.path = "/v1/discover",
                            .name = "discover",
                            .description = "",
@@ -254,7 +254,9 @@ TEST_F(http_requests, only_requests_for_discovery_count_in_its_own_histogram) {
   call(work(""));
   call(head("GET /v1/discover"));
   call(head("GET /v1/discover"), error_response({errc::bad_input, ""}));
-  EXPECT_TRUE(contains(registry.text(), "troupe_http_discover_seconds_count 2\n"));
+  const auto text = registry.text();
+  EXPECT_TRUE(contains(text, "troupe_http_request_seconds_count{endpoint=\"discover\"} 2\n"));
+  EXPECT_TRUE(contains(text, "troupe_http_request_seconds_count{endpoint=\"work\"} 1\n"));
 }
 
 TEST_F(http_requests, the_log_samples_successes_but_has_all_errors_and_orders) {

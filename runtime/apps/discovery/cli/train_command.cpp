@@ -74,9 +74,7 @@ void add_grammar(const command_adder& add) {
        flag("--evaluate", "Judge each protocol by weights that have not seen it: five folds")
            .needing({"folder"}),
        option("--hold-out", "FILE", "A file that is judged and never learnt from; may be repeated")
-           .repeated(),
-       option("--ridge", "X", "Has no effect; is accepted for scripts of version 0.1")
-           .between(1e-6, 100.0)},
+           .repeated()},
       train_grammar_command);
   networks.notes =
       "It learns from protocols that it makes up, in about 10 minutes and 2.5 GB. Then it learns\n"

@@ -97,7 +97,6 @@ std::array<std::string, 2> run_training(invocation& call, const training_data& d
 }  // namespace
 
 exit_code train_grammar_command(invocation& call, console& /*io*/) {
-  if (call.has("--ridge")) call.warn("--ridge has no effect on the networks of this version");
   const std::string target = call.value("--output");
   const auto card = fs::path(target).replace_extension(".md").string();
   if (card == target)

@@ -22,9 +22,9 @@ file_sets::file_paths find_large_files(const invocation& call) {
   }
   if (paths.size() > models::manifest::max_files) return paths;
   const std::uint64_t bytes = file_sets::total_bytes_of(paths);
-  // Nodes with a higher limit may share no folder. Those of 0.4.0 name none.
+  // Nodes with a higher limit may share no folder.
   if (bytes <= model_settings().max_bytes ||
-      bytes <= call.ask("GET", "/v1/models").value("max_bytes", bytes))
+      bytes <= call.ask("GET", "/v1/models").at("max_bytes").get<std::uint64_t>())
     paths.clear();
   return paths;
 }

@@ -120,11 +120,9 @@ void print_latency(const json& report, console& io) {
   for (const json& slow : report.at("slow")) print_slow(slow, io);
 }
 
-// A node of an earlier release sends only the first time.
 std::string period_of_suspect(const json& suspect) {
   const std::string since = concat({time_text(suspect.at("since_ms")), " UTC"});
   if (!suspect.at("cause")) return concat({"does not stand out; first seen ", since});
-  if (!suspect.contains("last_seen_ms")) return concat({"since ", since});
   return concat({"since ", since, suspect.at("has_start") ? "" : " or earlier",
                  suspect.at("over") ? ", ended " : ", last seen ",
                  time_text(suspect.at("last_seen_ms"))});
