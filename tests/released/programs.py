@@ -12,6 +12,7 @@ HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 # The version and the commit of each release, the last one first.
 RELEASES = re.findall(r"^## ([\d.]+) - .*\n\nCommit (\w+)", (ROOT / "CHANGELOG.md").read_text("utf-8"), re.MULTILINE)
+PROMISED = "19704ddd"  # Programs that follow the user docs of this commit keep working.
 MAX_SECONDS = 600  # It only keeps a test from hanging.
 
 
@@ -40,18 +41,6 @@ class Programs:
 
     def run(self, program, *arguments, codes=(0,)):
         return run(self.binaries / program, *arguments, codes=codes, **self.options)
-
-    def commands(self, program, *path):
-        """Each command, and each command with one of its flags."""
-        text = self.run(program, *path, "--help").stdout
-        name = " ".join((program, *path))
-        flags = re.findall(r"--[a-z][a-z-]*", " ".join(re.findall(r"^  (-\S+)", text, re.M)))
-        block = re.search(r"(?:Subc|C)ommands:\n((?: .*\n)+)", text)
-        below = re.findall(r"^  ([a-z]+) ", block[1], re.M) if block and len(path) < 2 else []
-        return {name, *(f"{name} {flag}" for flag in flags)}.union(*(self.commands(program, *path, word) for word in below))
-
-    def config_keys(self):
-        return set(re.findall(r"^([a-z_]+\.[\w.]+)", self.run("troupe", "config", "show").stdout, re.M))
 
 
 class Node:
@@ -112,6 +101,3 @@ class Node:
     def stop(self):
         self.process.terminate()
         assert self.process.wait(120) == 0, self.output()
-
-    def metrics(self):
-        return set(re.findall(r"^# TYPE (\S+)", self.request("GET", "/metrics")[2], re.M))

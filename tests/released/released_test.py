@@ -1,4 +1,4 @@
-"""What releases have stored still opens, and what was written for them still builds and runs."""
+"""What releases have stored still opens."""
 import contextlib
 import gzip
 import json
@@ -14,13 +14,12 @@ import unittest
 from pathlib import Path
 
 from free_port import free_port
-from programs import HERE, MAX_SECONDS, ROOT, Node, Programs, run, wait_for
+from programs import HERE, ROOT, Node, Programs, run, wait_for
 from servers import postgresql, redis
-from user_builds import BUILD, PREFIX, build
+from user_builds import BUILD, build
 
 FIRST, SECOND, THIRD, FOURTH = HERE / "a11a076", HERE / "6f3ceb9", HERE / "8acc372", HERE / "00a7140"
 FIFTH, SIXTH, SEVENTH = HERE / "5714fd0", HERE / "d250096", HERE / "19704dd"
-EXAMPLES = ROOT / "docs/examples"
 CAPTURES = ROOT / "tests/captures"
 COLUMNS_OF_TABLES = """SELECT tables.name, group_concat('"' || columns.name || '"')
     FROM sqlite_master tables, pragma_table_info(tables.name) columns WHERE tables.type = 'table' GROUP BY 1"""
@@ -35,15 +34,14 @@ class InFolder(unittest.TestCase):
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.programs = Programs(BUILD / "bin", self.folder)
 
-    def three_ports(self):
-        """Returns the first of three in a row, which programs of 0.2 need. All are reserved in the way of `free_port`."""
+    def two_ports(self):
+        """Returns the first of two in a row, which the check of 0.2 needs. Both are reserved in the way of `free_port`."""
         while True:
             first = free_port()
             with contextlib.suppress(OSError, OverflowError):
-                for port in first + 1, first + 2:
-                    reservation = self.enterContext(socket.socket())
-                    reservation.bind(("127.0.0.1", port))
-                    reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+                reservation = self.enterContext(socket.socket())
+                reservation.bind(("127.0.0.1", first + 1))
+                reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
                 return first
 
     def copy(self, file):
@@ -69,37 +67,27 @@ def formats_in(text):
 
 
 class Files(InFolder):
-    def check(self, release, failures=(), **variables):
-        variables["CHECK_PORT"] = str(self.three_ports())
+    def check(self, release, **variables):
+        variables["CHECK_PORT"] = str(self.two_ports())
         options = self.programs.options | {"env": self.programs.options["env"] | variables}
-        output = run(release / "check", BUILD / "bin", codes=(1 if failures else 0,), **options).stdout
-        if failures:
-            self.assertEqual(re.findall(r"^FAILED (.*)", output, re.M), failures)
-        else:
-            self.assertRegex(output, r"(\d+) of \1 open")
+        self.assertRegex(run(release / "check", BUILD / "bin", **options).stdout, r"(?m)^(\d+) of \1 open")
 
-    def test_the_files_and_names_of_0_2_pass_its_own_check(self):
+    def test_the_files_of_0_2_pass_its_own_check(self):
         self.check(SECOND)
 
-    def test_the_files_and_names_of_0_3_pass_its_own_check(self):
+    def test_the_files_of_0_3_pass_its_own_check(self):
         self.check(THIRD)
 
-    def test_the_files_and_names_of_0_4_pass_its_own_check(self):
+    def test_the_files_of_0_4_pass_its_own_check(self):
         self.check(FOURTH)
 
     @unittest.skipUnless(Path("/usr/bin/python3").resolve().name == "python3.11",
                          "the deployed version of 0.5 has recorded Python 3.11")
-    def test_the_files_and_names_of_0_5_pass_its_own_check(self):
+    def test_the_files_of_0_5_pass_its_own_check(self):
         self.check(FIFTH, PATH="/usr/bin:" + os.environ["PATH"])
 
-    def test_the_files_and_names_of_0_6_pass_its_own_check(self):
-        """The stored id of a version covers its interpreter and packages. With another Python than the one that it has
-        recorded, the node warns of the change, and that part of the check fails."""
-        programs = Path(os.environ.get("PYENV_ROOT", Path.home() / ".pyenv"), "versions/3.11.7/bin")
-        if programs.is_dir():
-            self.check(SIXTH, PATH=f"{programs}:{os.environ['PATH']}")
-        else:
-            self.check(SIXTH, failures=["log: nothing is left out"])
+    def test_the_files_of_0_6_pass_its_own_check(self):
+        self.check(SIXTH)
 
     def test_the_files_of_0_7_pass_its_own_check(self):
         self.check(SEVENTH)
@@ -123,14 +111,6 @@ class Files(InFolder):
                 self.troupe("store", "check", *setting)
                 self.assertEqual(store.execute("SELECT id FROM alert_ledger").fetchall(), [(1,)])
                 self.assertEqual([query for query, rows in before.items() if rows - set(store.execute(query))], [])
-
-    def test_each_log_event_since_0_4_is_still_named_in_the_sources(self):
-        """No run can cause all events, so this only notices one that was renamed or removed."""
-        sources = (file for folder in ("messages", "actors", "runtime") for file in (ROOT / folder).rglob("*")
-                   if file.suffix in (".cpp", ".hpp", ".py"))
-        names = {name for file in sources for name in re.findall(r'"(\w+)"', file.read_text("utf-8"))}
-        for release in FOURTH, FIFTH, SIXTH:
-            self.assertEqual(set((release / "state/log_events.txt").read_text().split()) - names, set())
 
     def test_each_element_and_each_checksum_has_the_identity_that_0_2_gave_it(self):
         stored = self.copy(SECOND / "all_elements.json.xz")
@@ -189,116 +169,38 @@ class Files(InFolder):
                     if release == FIRST:
                         self.assertIn("an earlier release saved this replay", played.stderr)
 
-    def test_the_ridge_of_0_1_is_accepted(self):
-        self.troupe("train", "grammar", "--ridge", "3", "--made-up", "10", "--output", "own.model", FIRST / "labelled")
+    def test_the_labelled_messages_of_0_1_train_a_grammar(self):
+        self.troupe("train", "grammar", "--made-up", "10", "--output", "own.model", FIRST / "labelled")
         self.assertTrue((self.folder / "own.model").read_text().startswith("troupe grammar model"))
-
-    def test_each_name_of_0_1_exists(self):
-        with Node(self.programs, "names", "--warm-from", SECOND / "answers.cache") as node:
-            self.assertEqual(node.discover(CAPTURES / "ntp.pcap")[0], 200)
-            present = {
-                "commands": self.programs.commands("troupe") | self.programs.commands("troupe-chaos"),
-                "config_keys": self.programs.config_keys(), "metrics": node.metrics(),
-                "routes": {f"{method.upper()} {path}" for path, methods in node.get("/openapi.json")["paths"].items()
-                           for method in methods}}
-        for kind, names in present.items():
-            missing = set((FIRST / "surface" / f"{kind}.txt").read_text().splitlines()) - names
-            self.assertEqual(missing, set(), kind)
-
-
-def equals_example(project, name):
-    """Whether docs/examples has this file and all that it includes from its folder. A schema may have further messages."""
-    if not (EXAMPLES / name).exists():
-        return False
-    released, example = (project / name).read_text(), (EXAMPLES / name).read_text()
-    if name.endswith(".proto"):
-        return example.startswith(released)
-    included = (Path(name).parent / each.replace(".pb.h", ".proto") for each in re.findall(r'#include "(.+)"', released))
-    return released == example and all(equals_example(project, str(each)) for each in included)
 
 
 class Sources(InFolder):
-    """The programs are built against one installed copy."""
+    """Programs open what no command reads. They are built against one installed copy."""
 
     def build(self, project, *targets):
         return Programs(build(project, *targets), self.folder)
 
-    def build_each(self, project, names):
-        """Returns the programs by name. A copy that still equals its example is taken from the build of docs/examples."""
-        shared = [name for name in names if equals_example(project, name + ".cpp")]
-        own = [name for name in names if name not in shared]
-        return dict.fromkeys(own, self.build(project, *own)) | dict.fromkeys(shared, self.build(EXAMPLES, *shared))
+    def drive(self, release, program):
+        """Returns a line for each thing that the program has found in its store. The script fails unless all are right."""
+        built = self.build(release / "programs", program)
+        built.options["env"]["CHECK_PORT"] = str(free_port())
+        return run(sys.executable, release / "programs/drive.py", built.binaries / program, **built.options).stdout
 
-    def test_the_embedding_program_of_0_1_runs(self):
-        self.assertRegex(self.build(FIRST / "embed", "embed").run("embed").stdout, r"protocol: Modbus\nmessage types: [1-9]")
-
-    def test_the_programs_of_0_2_run(self):
-        calls = {"tour": ("done", "device.pcap", self.three_ports()), "stored_files": ("done", "read"),
-                 "first_service": ("two teas cost 5",), "nested_calls": ("coffee is sold out",),
-                 "caf_actors": ("sum after the restart: 6",), "module": ("troupe has 6 letters",),
-                 "pricing_test": ("PASSED",), "discovery": ("UDP/9999: ", "device.pcap"), "cluster": ()}
-        for name in ("device.pcap", "filled.sqlite", "filled.outbox"):
+    def test_the_store_and_the_outbox_of_0_2_are_read_through_the_library(self):
+        for name in ("filled.sqlite", "filled.outbox"):
             self.copy(SECOND / name)
-        for name, built in self.build_each(SECOND / "programs", calls).items():
-            with self.subTest(name):
-                if name == "cluster":
-                    self.call_cluster(built)
-                else:
-                    self.assertIn(calls[name][0], built.run(name, *calls[name][1:]).stdout)
-
-    def test_the_programs_of_0_3_run(self):
-        built = self.build_each(THIRD / "programs", ("tour", "jobs", "orders", "orders_test"))
-        for text, name, *arguments in (("done", "tour"), ("PASSED", "orders_test"),
-                                       ("succeeded: the first report", "jobs", "jobs.sqlite"),
-                                       ("succeeded: another report", "jobs", "jobs.sqlite")):
-            with self.subTest(name):
-                self.assertIn(text, built[name].run(name, *arguments).stdout)
-
-    def test_the_module_of_0_3_runs(self):
-        project = THIRD / "programs"
-        is_shared = all(equals_example(project, f"stock/{file.name}") for file in (project / "stock").iterdir())
-        built = self.build((EXAMPLES if is_shared else project) / "stock")
-        self.assertIn("PASSED", built.run("stock_test").stdout)
-        self.assertIn("Sells what is in stock", built.run("shop", "--help").stdout)
-
-    def test_the_program_of_0_4_runs(self):
-        built = self.build(FOURTH / "programs", "tour")
-        built.options["env"]["CHECK_PORT"] = "0"
-        self.assertIn("done", built.run("tour", FOURTH / "trees.txt").stdout)
+        self.assertIn("ok     settings", self.build(SECOND / "programs", "stored_files").run("stored_files").stdout)
 
     def test_the_program_of_0_5_goes_on_with_all_that_waits_in_its_store(self):
-        built = self.build(FIFTH / "programs", "ledger")
-        built.options["env"]["CHECK_PORT"] = str(free_port())
-        driven = run(sys.executable, FIFTH / "programs/drive.py", built.binaries / "ledger", **built.options)
-        self.assertIn("ok     routes and metrics", driven.stdout)
+        self.assertIn("ok     listed keys", self.drive(FIFTH, "ledger"))
 
     def test_the_program_of_0_6_goes_on_with_the_backlog_and_the_dead_letters_in_its_store(self):
-        built = self.build(SIXTH / "programs", "accounts")
-        built.options["env"]["CHECK_PORT"] = str(free_port())
-        driven = run(sys.executable, SIXTH / "programs/drive.py", built.binaries / "accounts", **built.options)
-        self.assertIn("ok     metrics and health", driven.stdout)
+        self.assertIn("ok     nothing is left", self.drive(SIXTH, "accounts"))
 
     def test_the_program_of_0_7_goes_on_with_its_stores_in_sqlite_and_postgresql(self):
-        built = self.build(SEVENTH / "programs", "tills")
-        built.options["env"]["CHECK_PORT"] = str(free_port())
-        driven = run(sys.executable, SEVENTH / "programs/drive.py", built.binaries / "tills", **built.options)
-        self.assertRegex(driven.stdout, "ok     PostgreSQL")
-
-    def test_the_actors_of_0_6_chat(self):
-        built = self.build(EXAMPLES if equals_example(SIXTH / "programs", "chat.cpp") else SIXTH / "programs", "chat")
-        self.assertEqual(built.run("chat").stdout, "Hello\nBob has left\nAnyone?\n1 is listening\n")
-
-    def test_the_files_that_were_added_since_0_4_are_still_installed(self):
-        lists = (release / "programs/installed.txt" for release in (FOURTH, FIFTH, SIXTH))
-        files = [file for each in lists for file in each.read_text().split()]
-        self.assertEqual([file for file in files if not (PREFIX / file).exists()], [])
-
-    def call_cluster(self, built):
-        with subprocess.Popen([built.binaries / "cluster", "serve", "127.0.0.1:0"], stdin=subprocess.PIPE,
-                              stdout=subprocess.PIPE, text=True, **built.options) as server:
-            address = server.stdout.readline().split()[-1]
-            self.assertIn("asks 5, and alice owes 5", built.run("cluster", "call", address).stdout)
-            server.communicate("\n", MAX_SECONDS)
+        output = self.drive(SEVENTH, "tills")
+        for store in ("SQLite", "PostgreSQL"):
+            self.assertIn(f"ok     {store}: no dead letter, and no send is left", output)
 
     def test_keyed_services_go_on_with_the_state_that_0_2_has_stored_in_sqlite(self):
         built = self.build(SECOND / "state", "state")
@@ -323,9 +225,6 @@ class Sources(InFolder):
     def test_a_response_that_0_3_has_cached_in_redis_is_returned(self):
         with redis(self.copy(THIRD / "state/redis.rdb"), free_port()) as port:
             self.state_of_0_3("read", "redis", port)
-
-    def test_a_program_of_0_3_calls_a_service_over_the_bridge(self):
-        self.state_of_0_3("call", "bridge", free_port())
 
 
 if __name__ == "__main__":

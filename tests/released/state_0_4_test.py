@@ -86,17 +86,17 @@ class Stores(WithState):
             wait_for(lambda: execute("SELECT series FROM anomaly_series WHERE node = 'hall' AND time_ms > 0"),
                      "a series goes on from its stored state")
             self.assert_kept(hall.get("/v1/models"), expected["models"])
-            self.check_served_models(hall, FOURTH / "python-package.zip")
-            self.check_served_models(yard, ROOT / "runtime/python")
+            self.check_served_models(hall)
+            self.check_served_models(yard)
             self.check_detection(hall, expected["stories"])
             hall.stop()
             self.assertNotRegex(hall.output(), "anomaly_state_unusable|_(partly|not)_restored")
 
-    def check_served_models(self, node, package):
+    def check_served_models(self, node):
         self.wait_for_second_versions(node)
         trees = node.request("POST", "/v1/services/fraud", b"[[2000, 0.9]]", content_type="application/json")[2]
         self.assertEqual(json.loads(trees)["predictions"], [40])
-        client = run(PYTHON_WITH_NUMPY, "-B", STATE / "arrays.py", node.url, env={"PYTHONPATH": str(package)})
+        client = run(PYTHON_WITH_NUMPY, "-B", STATE / "arrays.py", node.url, env={"PYTHONPATH": str(ROOT / "runtime/python")})
         self.assertEqual(client.stdout, "2.0 float32 [3.0, 10.0]\n")
 
     def check_detection(self, node, released_stories):

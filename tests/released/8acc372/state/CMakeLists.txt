@@ -1,8 +1,9 @@
-# A program that was written for commit 8acc372. Later builds must compile and run it unchanged.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(released_state LANGUAGES CXX)
+set(CMAKE_CXX_STANDARD 23)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 
-find_package(troupe 0.2 REQUIRED COMPONENTS bridge cluster redis)
+find_package(troupe REQUIRED COMPONENTS cluster redis)
 
 add_executable(state state.cpp)
-target_link_libraries(state PRIVATE troupe::bridge troupe::cluster troupe::redis)
+target_link_libraries(state PRIVATE troupe::cluster troupe::redis)

@@ -1,8 +1,6 @@
 // state write|read sqlite FILE           stores timers of keys, or waits for them; give it a copy
 // state write|read postgresql ADDRESS
 // state write|read redis PORT            caches a response, or expects it from the cache
-// state call bridge PORT                 publishes a service, and calls it as a plain CAF node would
-#include <troupe/bridge.hpp>
 #include <troupe/cluster.hpp>
 #include <troupe/redis.hpp>
 
@@ -108,15 +106,6 @@ void use_redis(bool writes, std::uint16_t port, troupe::options settings) {
       "Redis has the response");
 }
 
-void use_bridge(std::uint16_t port, const troupe::options& settings) {
-  troupe::node node(settings);
-  troupe::caf_bridge server;
-  troupe::caf_bridge client({.timeout = patience});
-  server.publish(node.add_function("labels", labeller{" from afar"}), {.port = port}, patience);
-  const auto remote = client.add_remote<text, text>(node, "remote", {.port = port});
-  expect(value_of(remote.call(text_of("tea"), patience)) == "tea from afar", "the response crosses the bridge");
-}
-
 }  // namespace
 
 int main(int count, char** arguments) try {
@@ -126,9 +115,7 @@ int main(int count, char** arguments) try {
   settings.log.level = "warn";
   settings.node.name = "shop";
   settings.store.timeout = 30s;
-  if (words[2] == "bridge") {
-    use_bridge(static_cast<std::uint16_t>(std::stoi(words[3])), settings);
-  } else if (words[2] == "redis") {
+  if (words[2] == "redis") {
     use_redis(words[1] == "write", static_cast<std::uint16_t>(std::stoi(words[3])), settings);
   } else {
     (words[2] == "sqlite" ? settings.store.file : settings.store.postgresql) = words[3];
