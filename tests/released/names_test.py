@@ -95,7 +95,8 @@ class Names(unittest.TestCase):
                          "keep these names, or write each as a span of code into a step of docs/upgrading.md")
 
     def test_a_step_explains_only_the_name_that_it_has_as_a_whole(self):
-        missing = {"troupe a", "troupe a --x", "troupe b --x", "troupe b --y", "troupe c --x", "<troupe/d.hpp>", "e.f", "e.f_g"}
+        missing = {"troupe a", "troupe a --x", "troupe b --x", "troupe b --y", "troupe c --x",
+                   "<troupe/d.hpp>", "e.f", "e.f_g"}
         self.assertEqual(without_step(missing, "`troupe a`, `b --x`, `troupe c`, `d.hpp`, e.f and `e.f_g`"),
                          ["e.f", "troupe b --y", "troupe c --x"])
 

@@ -96,7 +96,8 @@ class Stores(WithState):
         self.wait_for_second_versions(node)
         trees = node.request("POST", "/v1/services/fraud", b"[[2000, 0.9]]", content_type="application/json")[2]
         self.assertEqual(json.loads(trees)["predictions"], [40])
-        client = run(PYTHON_WITH_NUMPY, "-B", STATE / "arrays.py", node.url, env={"PYTHONPATH": str(ROOT / "runtime/python")})
+        client = run(PYTHON_WITH_NUMPY, "-B", STATE / "arrays.py", node.url,
+                     env={"PYTHONPATH": str(ROOT / "runtime/python")})
         self.assertEqual(client.stdout, "2.0 float32 [3.0, 10.0]\n")
 
     def check_detection(self, node, released_stories):
