@@ -15,7 +15,7 @@ class Batches:
     def __init__(self) -> None:
         self.scorer = Scorer()
 
-    @serve.batch(max_batch_size=batch_size, batch_wait_timeout_s=0.001)  # type: ignore[misc]
+    @serve.batch(max_batch_size=batch_size, batch_wait_timeout_s=0.001)  # type: ignore[untyped-decorator]
     async def score(self, requests: list[Any]) -> list[dict[str, int]]:
         return self.scorer.batch(requests)
 

@@ -89,7 +89,7 @@ def save(run: Run, path: Path) -> None:
 def converted(value: Any, kind: Any, path: str) -> Any:
     """Returns a value of JSON as the annotated type."""
     origin, arguments = typing.get_origin(kind), typing.get_args(kind)
-    if dataclasses.is_dataclass(kind) and isinstance(value, dict):
+    if isinstance(kind, type) and dataclasses.is_dataclass(kind) and isinstance(value, dict):
         return kind(**{name: converted(value.get(name), member, f"{path}.{name}")
                        for name, member in typing.get_type_hints(kind).items()})
     if origin is list and isinstance(value, list):

@@ -1,6 +1,5 @@
-"""Runs the linters on the files that commit 6f3ceb9 did not have. `./dev check lint` installs them and calls this."""
+"""Runs the linters on the files that commit 6f3ceb9 did not have. `./dev check lint` calls this."""
 import argparse
-import os
 import subprocess
 import sys
 from pathlib import Path
@@ -8,11 +7,26 @@ from pathlib import Path
 from deep_tidy import passes_deep_analysis
 from new_files import new_files
 from tidy import Tidy, flags_of
+from tools import ROOT, program
 
 CPP = (".cpp", ".hpp")
 ENDINGS = {"clang-format": CPP, "flake8": (".py",), "mypy": (".py",), "eslint": (".js", ".mjs"), "clang-tidy": CPP}
-CLANG_VERSION = os.environ.get("TROUPE_CLANG_VERSION", "22")
-FORMATTER_VERSION = os.environ.get("TROUPE_FORMATTER_VERSION", "14")
+CLANG_VERSION = "22"
+
+
+def commands_of(linter: str, files: list[str]) -> list[list[str | Path]]:
+    if linter == "clang-format":
+        return [[f"clang-format-{CLANG_VERSION}", "--dry-run", "-Werror", *files]]
+    if linter == "eslint":
+        return [[program(linter), "--config", ROOT / "eslint.config.mjs", "--max-warnings=0", *files]]
+    if linter == "flake8":
+        return [[program(linter), *files]]
+    # Scripts of different folders may have the same name, which one run of mypy rejects.
+    folders: dict[Path, list[str]] = {}
+    for file in files:
+        folders.setdefault(Path(file).parent, []).append(file)
+    mypy = [program(linter), "--strict", "--follow-imports=silent", "--no-error-summary", "--cache-dir=build/mypy"]
+    return [[*mypy, *scripts] for scripts in folders.values()]
 
 
 def passes(linter: str, files: list[str], tree: Path, build: Path) -> bool:
@@ -21,24 +35,14 @@ def passes(linter: str, files: list[str], tree: Path, build: Path) -> bool:
         findings = Tidy(tree, CLANG_VERSION, flags_of(build / "compile_commands.json"), files).findings()
         print(*findings, sep="\n", end="\n" if findings else "")
         return not findings
-    commands = {
-        "clang-format": [[f"clang-format-{FORMATTER_VERSION}", "--dry-run", "-Werror", *files]],
-        "flake8": [["flake8", *files]],
-        # Scripts of different folders may have the same name, which one run of mypy rejects.
-        "mypy": [["mypy", "--strict", "--follow-imports=silent", "--no-error-summary", "--cache-dir=build/mypy", file]
-                 for file in files],
-        "eslint": [["/usr/bin/eslint", "--format=unix", "--max-warnings=0", *files]],
-    }
-    # Only Debian's own Node.js finds the modules of Debian's eslint by itself.
-    environment = {**os.environ, "NODE_PATH": "/usr/share/nodejs"}
-    return not any([subprocess.run(command, cwd=tree, env=environment).returncode for command in commands[linter]])
+    return not any([subprocess.run(command, cwd=tree).returncode for command in commands_of(linter, files)])
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("paths", nargs="*", help="only the new files among these files and folders")
     parser.add_argument("--skip", action="append", default=[], choices=ENDINGS, help="leaves a linter out")
-    parser.add_argument("--tree", type=Path, default=Path(__file__).parents[2])
+    parser.add_argument("--tree", type=Path, default=ROOT)
     parser.add_argument("--build", default="build/lint", help="the folder with compile_commands.json, from the tree")
     parser.add_argument("--base", default="6f3ceb9", help="the commit whose files are left alone")
     parser.add_argument("--deep", action="store_true", help="only runs clang-tidy's deep analysis of the product's sources")

@@ -12,7 +12,7 @@ from unittest import mock
 from new_files import new_files
 
 HERE = Path(__file__).resolve().parent
-SETTINGS = [".clang-format", ".clang-tidy", "tests/.clang-tidy", ".flake8", ".eslintrc.json", ".gitignore"]
+SETTINGS = [".clang-format", ".clang-tidy", "tests/.clang-tidy", ".flake8", ".gitignore"]
 BADLY_NAMED = "int BadlyNamed() { return 1; }\n"
 UNTYPED = "def twice(number):\n    return 2 * number\n"
 
@@ -86,6 +86,20 @@ class Linters(Repository):
         process = self.lint()
         self.assertEqual(process.returncode, 0, process.stdout)
         self.assertIn("clang-tidy, new files: 2", process.stdout)
+
+    def test_the_linters_read_the_syntax_of_the_current_languages(self):
+        self.write("bench/a.py", "lazy import json\n\n\ndef text[T](value: T) -> str:\n    return json.dumps(value)\n")
+        self.write("tests/a.mjs", "export class Counter { static #count = 0; next() { return Counter.#count ||= 1; } }\n")
+        self.write("runtime/a.hpp", "template <class T>\n  requires(sizeof(T) > 1)\nT same(T value);\n")
+        process = self.lint()
+        self.assertEqual(process.returncode, 0, process.stdout)
+
+    def test_scripts_of_two_folders_may_share_a_name_and_each_is_checked(self):
+        self.write("bench/a/main.py", 'count: int = 1\n')
+        self.write("bench/b/main.py", 'count: int = 2\n')
+        self.assertEqual(self.lint().returncode, 0)
+        self.write("bench/b/main.py", 'count: int = "two"\n')
+        self.assertIn("bench/b/main.py:1: error", self.lint().stdout)
 
     def test_the_names_of_the_new_files_may_be_longer_than_an_argument_of_a_program(self):
         for number in range(45):

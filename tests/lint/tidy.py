@@ -35,7 +35,7 @@ def flags_of(database: Path) -> list[str]:
 def batches_of(files: list[str]) -> list[list[str]]:
     """The tests are a batch of their own, because they have other settings."""
     batches: dict[bool, list[str]] = {}
-    for file in sorted(files, key=lambda file: "/deprecated/" in file):  # Those headers redefine `troupe`.
+    for file in files:
         batches.setdefault(file.startswith("tests/"), []).append(file)
     return sorted(batches.values(), key=len, reverse=True)
 

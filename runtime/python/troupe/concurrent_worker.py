@@ -35,7 +35,8 @@ class ConcurrentWorker:
         """Ends with Closed."""
         running.until = self._until
         # Each step of a task passes `call_soon`, also that of a task which the handler has made.
-        setattr(self._loop, "call_soon", functools.partial(self._loop.call_soon, self._run_step))
+        call_soon: Callable[..., asyncio.Handle] = self._loop.call_soon
+        setattr(self._loop, "call_soon", functools.partial(call_soon, self._run_step))
         watch(self._loop, self._channel, self._receive)
         self._loop.call_soon(self._receive)
         self._loop.run_forever()

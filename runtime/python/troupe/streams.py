@@ -68,7 +68,7 @@ class _Stream:
     def response(self) -> payload.Encoded:
         if self._collected is None or (self._needs_no_body and not self._chunks):
             return payload.Encoded(self._head)
-        return self._as_payload(bytes(self._collected) if self._is_raw else b"[%b]" % self._collected[:-1])
+        return self._as_payload(bytes(self._collected) if self._is_raw else b"".join((b"[", self._collected[:-1], b"]")))
 
     def close(self) -> None:
         del self._channel.credits[self._id]
