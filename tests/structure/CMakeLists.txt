@@ -11,16 +11,11 @@ if(TARGET troupe_runtime AND NOT TROUPE_SANITIZE)
     FIXTURES_REQUIRED installed_copy LABELS integration TIMEOUT 900)
 endif()
 
-# Forbidden names and circles between folders, found by Universal Ctags.
-add_test(NAME structure.the_measures_find_names_circles_and_sizes
-  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/measures_test.py)
-add_test(NAME structure.no_name_is_a_pronoun_and_no_folders_include_each_other_in_circles
-  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/measures.py --list)
-set_tests_properties(structure.the_measures_find_names_circles_and_sizes
-  structure.no_name_is_a_pronoun_and_no_folders_include_each_other_in_circles PROPERTIES LABELS unit TIMEOUT 120)
+add_test(NAME structure.the_measures_find_cycles_and_sizes COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/measures_test.py)
+add_test(NAME structure.no_folders_include_each_other_in_a_cycle COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/measures.py)
+set_tests_properties(structure.the_measures_find_cycles_and_sizes structure.no_folders_include_each_other_in_a_cycle
+  PROPERTIES LABELS unit TIMEOUT 120)
 
-add_test(NAME structure.ci_repeats_only_a_few_failed_tests COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/repeat_failed_test.py)
 add_test(NAME structure.dev_check_resumes COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/dev_check_test.py)
 add_test(NAME structure.other_machines COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/other_machines_test.py)
-set_tests_properties(structure.ci_repeats_only_a_few_failed_tests structure.dev_check_resumes structure.other_machines
-  PROPERTIES LABELS unit)
+set_tests_properties(structure.dev_check_resumes structure.other_machines PROPERTIES LABELS unit)

@@ -26,15 +26,14 @@ bool belongs_to_discovery(std::string_view path) {
          path.starts_with("runtime/apps/discovery/");
 }
 
-// The exceptions translate the errors of older releases, and define the equality of errors.
+// The exception defines the equality of errors.
 bool is_on_call_path(std::string_view path) {
   constexpr std::array folders{
       "actors/breaker/",        "actors/cluster/",          "actors/pipelines/",
       "messages/failure_rules", "runtime/cluster/", "runtime/grpc/",
       "runtime/include/",       "runtime/interceptors/",    "runtime/isolation/",
       "runtime/pipeline/",      "runtime/routing/",         "runtime/service/"};
-  return is_cpp(path) && path != "actors/cluster/replies.cpp" &&
-         path != "runtime/include/troupe/error.hpp" &&
+  return is_cpp(path) && path != "runtime/include/troupe/error.hpp" &&
          std::ranges::any_of(folders, [&](const char* folder) { return path.starts_with(folder); });
 }
 

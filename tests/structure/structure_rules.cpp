@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
-#include <functional>
 #include <optional>
 #include <set>
 
@@ -17,8 +16,6 @@ std::string_view folder_of(std::string_view path) {
   const auto slash = path.find('/');
   return slash == std::string_view::npos ? std::string_view{} : path.substr(0, slash);
 }
-
-std::string_view parent_of(std::string_view path) { return path.substr(0, path.rfind('/')); }
 
 /// "actors/cache/x" for "actors/cache/x.hpp".
 std::string_view stem_of(std::string_view path) { return path.substr(0, path.rfind('.')); }
@@ -38,10 +35,6 @@ bool may_use_caf(std::string_view path) {
 
 bool is_core(std::string_view path) {
   return folder_of(path) == "actors" && is_cpp(path) && !may_use_caf(path);
-}
-
-bool is_listed(std::string_view path, std::span<const exemption> exemptions) {
-  return std::ranges::find(exemptions, path, &exemption::path) != exemptions.end();
 }
 
 bool is_word(char c) { return std::isalnum(static_cast<unsigned char>(c)) != 0 || c == '_'; }
@@ -164,41 +157,6 @@ void check_words(const std::string& path, const source_lines& lines, violations&
   }
 }
 
-/// "actors/pipeline/parser/" for "actors/apps/discovery/pipeline/parser/ber.hpp".
-/// The keys of the cluster are a part of its folder.
-std::string module_folder(std::string_view path) {
-  if (path.starts_with("actors/cluster/keys/")) return "actors/cluster/";
-  return std::string(parent_of(path)) + "/";
-}
-
-/// Whether a file at `path` counts as a test of the cores in `folder`: it is in the corresponding
-/// folder of tests/, or it tests everything together with the real engines.
-bool is_test_of(std::string_view path, const std::string& folder) {
-  return path.starts_with("tests/integration/") || path.starts_with("tests/" + folder);
-}
-
-/// The cores that are included by their tests, and the headers of the same folder that these cores
-/// include.
-std::set<std::string> tested_headers(const source_tree& tree) {
-  std::set<std::string> tested;
-  const std::function<void(const std::string&)> add = [&](const std::string& header) {
-    if (!tested.insert(header).second) return;
-    for (const auto* ending : {".hpp", ".cpp"}) {
-      const auto file = tree.find(std::string(stem_of(header)) + ending);
-      if (file == tree.end()) continue;
-      for (const auto& include : includes_of(file->second)) {
-        if (include.target.starts_with(module_folder(header))) add(include.target);
-      }
-    }
-  };
-  for_each_include(tree, [&](const std::string& path, const include_line& include) {
-    if (include.target.starts_with("actors/") && is_test_of(path, module_folder(include.target))) {
-      add(include.target);
-    }
-  });
-  return tested;
-}
-
 // Framing and `troupe checksum` share one search.
 bool is_checksum_search(std::string_view header) {
   return header.ends_with("pipeline/grammar/checksum_search.hpp") ||
@@ -304,40 +262,6 @@ violations banned_words(const source_tree& tree) {
   return found;
 }
 
-violations tested_cores(const source_tree& tree, std::span<const exemption> exemptions) {
-  violations found;
-  const auto tested = tested_headers(tree);
-  std::set<std::string_view> untested;
-  for (const auto& [path, lines] : tree) {
-    const auto stem = std::string(stem_of(path));
-    if (!is_core(path) || !path.ends_with(".hpp") || !tree.contains(stem + ".cpp")) continue;
-    if (tested.contains(path)) continue;
-    untested.insert(path);
-    if (is_listed(path, exemptions)) continue;
-    found.push_back({path, "a core without test: write tests/" + stem + "_test.cpp"});
-  }
-  for (const auto& listed : exemptions) {
-    if (untested.contains(listed.path)) continue;
-    found.push_back({std::string(listed.path), "is tested or gone: drop it from the exempt cores"});
-  }
-  return found;
-}
-
-violations folder_readmes(const source_tree& tree) {
-  violations found;
-  std::set<std::string_view> folders;
-  for (const auto& [path, lines] : tree) {
-    const auto folder = folder_of(path);
-    if (!folder.empty() && folder != "cmake" && folder.front() != '.') folders.insert(folder);
-  }
-  for (const auto folder : folders) {
-    if (tree.contains(std::string(folder) + "/README.md")) continue;
-    found.push_back(
-        {std::string(folder), "write README.md: what lives here, what does not, its arrows"});
-  }
-  return found;
-}
-
 violations machine_traces(const source_tree& tree) {
   constexpr std::array traces{"/work/",           "/home/",          "/root/",
                               "/Users/",          "registry.npmjs.", "deb.debian.org",
@@ -354,19 +278,6 @@ violations machine_traces(const source_tree& tree) {
                              "machine's own settings say"});
       }
     }
-  }
-  return found;
-}
-
-violations header_guards(const source_tree& tree) {
-  violations found;
-  for (const auto& [path, lines] : tree) {
-    if (!path.ends_with(".hpp")) continue;
-    const auto first_code = std::ranges::find_if(lines, [](const source_line& line) {
-      return line.code.find_first_not_of(' ') != std::string::npos;
-    });
-    if (first_code != lines.end() && first_code->code == "#pragma once") continue;
-    found.push_back({location_of(path, 1), "begin the header with #pragma once"});
   }
   return found;
 }

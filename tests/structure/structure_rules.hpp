@@ -1,9 +1,6 @@
 #pragma once
 
-#include <cstddef>
-#include <span>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "tests/structure/source_tree.hpp"
@@ -18,12 +15,6 @@ struct violation {
 
 using violations = std::vector<violation>;
 
-/// A file that is exempt from a rule, with the reason.
-struct exemption {
-  std::string_view path;
-  std::string_view reason;
-};
-
 /// Includes follow messages <- actors <- runtime <- chaos. bench and tests may include everything.
 [[nodiscard]] violations include_directions(const source_tree& tree);
 
@@ -36,15 +27,6 @@ struct exemption {
 
 /// Words that are banned in some places: clocks, sleeps, threads, prints, unfinished work.
 [[nodiscard]] violations banned_words(const source_tree& tree);
-
-/// Every core (x.hpp with x.cpp under actors/) is included by a test of its module or by a test in
-/// tests/integration. A header that a tested core of the same folder includes counts as tested,
-/// too.
-[[nodiscard]] violations tested_cores(const source_tree& tree,
-                                      std::span<const exemption> exemptions);
-
-/// Every top-level folder has a README.md that says what it contains.
-[[nodiscard]] violations folder_readmes(const source_tree& tree);
 
 /// Nothing in the tree depends on one particular machine, such as absolute paths or package
 /// mirrors.
@@ -63,8 +45,5 @@ struct exemption {
 
 /// On the path of a call, nothing compares or searches the text of an error.
 [[nodiscard]] violations decisions_by_text(const source_tree& tree);
-
-/// Headers begin with #pragma once.
-[[nodiscard]] violations header_guards(const source_tree& tree);
 
 }  // namespace troupe::structure

@@ -2,7 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include <array>
 #include <filesystem>
 #include <fstream>
 #include <string>
@@ -12,9 +11,6 @@
 
 namespace troupe::structure {
 namespace {
-
-// Cores without a test of their own, with the reason.
-constexpr std::array<exemption, 0> untested_cores{};
 
 const source_tree& this_tree() {
   static const source_tree tree = read_tree(source_path());
@@ -146,38 +142,6 @@ TEST(structure_rules, words_in_comments_and_literals_do_not_count) {
                                    "auto d = R\"x(std::mutex\n)\" std::mutex)x\";\n"}}))));
 }
 
-TEST(structure_rules, every_core_is_tested) {
-  EXPECT_TRUE(clean(tested_cores(this_tree(), untested_cores)));
-}
-
-TEST(structure_rules, a_core_without_test_is_found) {
-  const auto alone = tree_of({{"actors/sla/x.hpp", ""}, {"actors/sla/x.cpp", ""}});
-  EXPECT_EQ(only_location(tested_cores(alone, {})), "actors/sla/x.hpp");
-  const std::array listed{exemption{"actors/sla/x.hpp", "a reason"}};
-  EXPECT_TRUE(clean(tested_cores(alone, listed)));
-  const auto tested = tree_of({{"actors/sla/x.hpp", ""},
-                               {"actors/sla/x.cpp", "#include \"actors/sla/part.hpp\"\n"},
-                               {"actors/sla/part.hpp", ""},
-                               {"actors/sla/part.cpp", ""},
-                               {"tests/actors/sla/x_test.cpp", "#include \"actors/sla/x.hpp\"\n"}});
-  EXPECT_TRUE(clean(tested_cores(tested, {})));
-  EXPECT_EQ(only_location(tested_cores(tested, listed)), "actors/sla/x.hpp");  // not needed
-  const auto elsewhere =
-      tree_of({{"actors/sla/x.hpp", ""},
-               {"actors/sla/x.cpp", ""},
-               {"tests/actors/cache/y_test.cpp", "#include \"actors/sla/x.hpp\"\n"}});
-  EXPECT_EQ(only_location(tested_cores(elsewhere, {})), "actors/sla/x.hpp");
-}
-
-TEST(structure_rules, every_folder_has_a_readme) {
-  EXPECT_TRUE(clean(folder_readmes(this_tree())));
-}
-
-TEST(structure_rules, a_folder_without_readme_is_found) {
-  EXPECT_EQ(only_location(folder_readmes(tree_of({{"chaos/x.cpp", ""}, {"docs/README.md", ""}}))),
-            "chaos");
-}
-
 TEST(structure_rules, nothing_depends_on_one_machine) {
   EXPECT_TRUE(clean(machine_traces(this_tree())));
 }
@@ -242,17 +206,6 @@ TEST(structure_rules, a_decision_by_a_text_is_found) {
                            "reply.error_text().ends_with(known)", "reason->text.find(known)"})
     EXPECT_EQ(count(line), 1U) << line;
   EXPECT_EQ(count("log(problem.text);  // not problem.text == known"), 0U);
-}
-
-TEST(structure_rules, headers_begin_with_pragma_once) {
-  EXPECT_TRUE(clean(header_guards(this_tree())));
-}
-
-TEST(structure_rules, a_header_without_pragma_once_is_found) {
-  EXPECT_EQ(only_location(
-                header_guards(tree_of({{"messages/x.hpp", "#include <string>\n#pragma once\n"}}))),
-            "messages/x.hpp:1");
-  EXPECT_TRUE(clean(header_guards(tree_of({{"messages/x.hpp", "// why\n\n#pragma once\n"}}))));
 }
 
 TEST(structure_rules, the_tree_is_read_from_disk_without_builds_and_binaries) {

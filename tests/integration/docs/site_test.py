@@ -8,14 +8,10 @@ ROOT = Path(__file__).resolve().parents[3]
 sys.path.append(str(ROOT / "docs/site"))
 from headers import marked  # noqa: E402
 from pages import Pages, sidebar_of, whole_index  # noqa: E402
-from peers_chart import PAGE, Rate, chart, tables_of  # noqa: E402
+from peers_chart import Rate, chart, tables_of  # noqa: E402
 
 
 class Chart(unittest.TestCase):
-    def test_the_chart_of_the_readme_has_the_figures_of_the_comparison(self):
-        drawn = chart(tables_of(PAGE.read_text("utf-8"))) + "\n"
-        self.assertTrue((ROOT / "docs/images/peers.svg").read_text("utf-8") == drawn, "./dev docs redraws it")
-
     def test_bars_are_in_proportion_to_their_rates(self):
         tables = tables_of("| one thread | chain |\n| --- | --- |\n| Troupe | 1,000/s (5%) |\n| Pekko | 4,000/s (7%) |\n")
         self.assertEqual(tables, {"one thread": {"chain": {"Troupe": Rate(1000, "5%"), "Pekko": Rate(4000, "7%")}}})

@@ -15,7 +15,7 @@ ROOT = Path(__file__).resolve().parents[3]
 WRAPPERS = [
     (r"^double operator\(\)", None),  # a list of alternatives
     (r"\.on_write = \[&", "void scope() { CODE }"),
-    (r"^(int main|struct session {|void chat|TEST|  TROUPE_BINDS|troupe::(module|workload)_definition )",
+    (r"^(int main|struct session {|void chat|TEST|troupe::(module|workload)_definition )",
      "namespace scope { CODE }"),
     (r"\[prices\]\(troupe::http", "void scope(troupe::service<order, double> prices) { CODE }"),
     (r"^troupe::keeper<delivery", "struct scope { void add_services() { CODE } };"),
@@ -53,5 +53,5 @@ def unit():
 if len(sys.argv) == 1:
     print(unit())
 else:
-    command = [*sys.argv[1:], "-std=c++20", "-fsyntax-only", "-w", "-x", "c++", "-"]
+    command = [*sys.argv[1:], "-std=c++23", "-fsyntax-only", "-w", "-x", "c++", "-"]
     sys.exit(subprocess.run(command, input=unit(), encoding="utf-8").returncode)
