@@ -11,8 +11,9 @@ constexpr duration order_time = std::chrono::seconds(30);
 constexpr duration repeat_pause = std::chrono::seconds(1);
 
 bool may_have_cache(const member& node, const std::string& service) {
-  return !node.has_left() &&
-         std::ranges::count(node.record.offers(), service, &wire::Offer::service) > 0;
+  return !node.has_left() && std::ranges::any_of(node.record.offers(), [&](const auto& offer) {
+    return offer.service() == service && offer.kind() == wire::Offer::STATELESS;
+  });
 }
 
 }  // namespace
@@ -40,12 +41,11 @@ void call_invalidations::send(receiver_map::iterator entry, const wire::Call& or
   ++entry->second.open;
   const auto done = [this, entry](const wire::Reply& reply) {
     auto& [names, target] = *entry;
-    if (const error problem = error_in(reply)) {
+    if (error_in(reply)) {
       context_.log.warn(
           "order_not_confirmed",
           {{"service", names.second}, {"member", names.first}, {"reason", reply.error_text()}});
-      // A member of release 0.3.0 rejects each order.
-      target.has_missed |= problem.code != errc::bad_input;
+      target.has_missed = true;
       target.next_repeat = context_.now + repeat_pause;
     }
     --target.open;

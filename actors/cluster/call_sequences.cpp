@@ -5,8 +5,7 @@
 namespace troupe::cluster {
 
 bool recognizes_retries(const wire::Offer& offer) {
-  return offer.kind() == wire::Offer::KEYED_IN_STORE && offer.knows_identities() &&
-         offer.repeatable();
+  return offer.kind() == wire::Offer::KEYED_IN_STORE && offer.repeatable();
 }
 
 // While no attempt can have had an effect, the call takes a new number, which no watermark covers.

@@ -183,7 +183,6 @@ struct store_request {
   std::vector<std::string> names = {};     // of rows; a write deletes them
   bool erases_letters = false;             // with `erase_key`
   std::int64_t time_ms = 0;
-  bool keeps_value_indexes = false;  // with `build_indexes`, for a member that needs them
   std::uint64_t generation = 0;      // see `store_watch`, which sets it
 
   /// Whether it rests on what the node remembers of a key. Such a request is not executed in another generation.
@@ -270,9 +269,10 @@ struct cluster_counters {
 };
 
 /// The versions of messages/cluster.proto that a node speaks. Two nodes need one in common.
+/// Release 0.7.0 speaks only 1. Version 2 is the same without the fields that are marked for 1.
 struct protocol_range {
   std::uint32_t min = 1;
-  std::uint32_t max = 1;
+  std::uint32_t max = 2;
 };
 
 /// What all decision classes of one node share.

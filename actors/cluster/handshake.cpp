@@ -14,7 +14,6 @@ wire::Frame make_hello(const cluster_context& context, const member& self) {
   hello.set_max_protocol(context.protocol.max);
   hello.set_cluster(context.settings.name);
   *hello.mutable_member() = self.record;
-  hello.set_clock_ms(context.wall_clock_ms());
   *hello.mutable_clock() = context.clock_to_wire();
   hello.set_monotonic_ns(context.now.time_since_epoch().count());
   hello.set_message_limit_bytes(context.settings.message_limit_bytes);
@@ -43,6 +42,13 @@ std::optional<objection> check_hello(const wire::Hello& hello, connection_id con
     return objection{rejection::wrong_cluster,
                      concat({name, " has another cluster.name than ", own_name})};
   }
+  // All releases up to 0.7.0 offer protocol 1, so only the clock tells them apart.
+  if (!hello.has_clock()) {
+    return objection{
+        rejection::version,
+        concat({name, " runs a release of Troupe before 0.7.0, which cannot be in a cluster with ",
+                own_name, "; upgrade all nodes to 0.7.0 first, or stop them all and then upgrade"})};
+  }
   const auto* known = members.find(name);
   if (known != nullptr && known->is_reachable() &&
       known->record.node_id() != hello.member().node_id()) {
@@ -59,7 +65,7 @@ std::optional<objection> check_hello(const wire::Hello& hello, connection_id con
 }
 
 void compare_clocks(const wire::Hello& hello, cluster_context& context) {
-  const std::int64_t peer_ms = hello.has_clock() ? hello.clock().system_ms() : hello.clock_ms();
+  const std::int64_t peer_ms = hello.clock().system_ms();
   const double seconds =
       (static_cast<double>(peer_ms) - static_cast<double>(context.clock_to_wire().system_ms())) /
       1000;

@@ -39,6 +39,7 @@ void incoming_calls::offer(wire::Offer added, const key_limits& limits) {
   if (parts_.directory.own_offer(name) != nullptr) return;
   const bool is_singleton = added.kind() == wire::Offer::SINGLETON;
   added.set_standby(is_singleton);
+  // Without these, a member of 0.7.0 would hold back its outboxes and hand over keys in a form that nobody reads.
   added.set_knows_identities(true);
   added.set_knows_backlogs(is_keyed(added));
   added.set_knows_tag_column(added.kind() == wire::Offer::KEYED_IN_STORE);
@@ -104,7 +105,7 @@ std::optional<wire::Reply> incoming_calls::check(const wire::Call& call) {
     return rejected({errc::bad_input,
                      concat({"'", call.service(), "' is not the kind of service for this order"})});
   }
-  if (offer->signature() != call.signature() && call.handover_version() == 0 && !call.has_order()) {
+  if (offer->signature() != call.signature() && is_message(call)) {
     return rejected(
         {errc::bad_input,
          concat({"the service '", call.service(), "' on ", self.name(), " has the types ",
@@ -112,7 +113,7 @@ std::optional<wire::Reply> incoming_calls::check(const wire::Call& call) {
   }
   if (call.key().size() > max_key_bytes)
     return rejected({errc::too_large, "a key has at most 512 bytes"});
-  if (call.handover_version() != 0 && !is_keyed(*offer))
+  if (!call.handovers().empty() && !is_keyed(*offer))
     return misrouted("the service has no keys");
   if (!call.extra_attempt()) {
     budget_.first_attempt(parts_.context.now);
@@ -188,8 +189,8 @@ void incoming_calls::execute(arriving_call&& arriving, reply_callback done,
                   service = call.service(), slot = call_slots::slot_of(call),
                   is_one_way = call.one_way(), done = std::move(done)](wire::Reply&& reply) {
     slots_.release(slot);
-    if (is_send) adapt_to_outbox(reply);
-    if (is_one_way) reply.clear_payload();
+    // Nobody reads this response, and one that is too large would turn a success into an error.
+    if (is_send || is_one_way) reply.clear_payload();
     if (reports_load || (paces_sender && reply.error_code().empty()))
       *reply.mutable_load() = parts_.context.services.load_of(service);
     done(std::move(reply));
@@ -242,7 +243,7 @@ void incoming_calls::apply_placement() {
       keys.in_memory.suspend(former_incarnation);
     }
     keys.in_memory.apply_placement();
-    keys.stored.apply_placement(is_stored(name) && janitor_.has_older_member());
+    keys.stored.apply_placement();
     if (is_stored(name)) announce_store();
   }
 }

@@ -44,7 +44,7 @@ std::size_t sends_in(const wire::BatchOutcome& outcome) {
 }  // namespace
 
 std::optional<batch_receiver> batch_receiver_of(const provider& target) {
-  if (!target.offer->knows_send_batches() || stores_keys(target)) return std::nullopt;
+  if (stores_keys(target)) return std::nullopt;
   return batch_receiver{target.node->name(), target.node->record.node_id(),
                         target.offer->repeatable() && !can_be_watched(*target.offer)};
 }

@@ -21,7 +21,7 @@ void end_spans(const std::deque<queued_send>& sends, std::size_t count, const wi
                time_point now);
 
 /// Delivers the sends of a `send_group` in their order. They travel in batches, of which one is under way.
-/// A stored key, a service that several members run, and an older member get one call for each.
+/// A stored key, and a service that several members run, get one call for each.
 ///
 /// If the reply to a batch is lost, the batch comes again to the same process, which has kept its outcome. So each send
 /// takes effect once. If that process is gone, the whole batch counts as lost, unless it was for a service that allows

@@ -27,8 +27,6 @@ void advance(wire::Clock& clock, duration time) {
 
 void peer_clock::receive(wire::Frame& frame, time_point now) {
   if (frame.has_hello()) observe(frame.hello().monotonic_ns(), now);
-  // An older node that relays a call passes on the stamp of a third clock.
-  if (!offset_) return;
   if (frame.has_call()) {
     wire::Call& call = *frame.mutable_call();
     const std::int64_t waited_ns = observe(call.monotonic_ns(), now).count();
@@ -36,7 +34,8 @@ void peer_clock::receive(wire::Frame& frame, time_point now) {
       call.set_remaining_ns(std::max(call.remaining_ns(), waited_ns) - waited_ns);
   } else if (frame.has_heartbeat()) {
     wire::Heartbeat& heartbeat = *frame.mutable_heartbeat();
-    if (is_clock_stamp(heartbeat.echoed_ns()) && is_clock_stamp(heartbeat.monotonic_ns()))
+    if (offset_ && is_clock_stamp(heartbeat.echoed_ns()) &&
+        is_clock_stamp(heartbeat.monotonic_ns()))
       offset_ = std::max(*offset_, duration(heartbeat.echoed_ns() - heartbeat.monotonic_ns()));
     const duration waited = observe(heartbeat.monotonic_ns(), now);
     if (heartbeat.has_clock()) advance(*heartbeat.mutable_clock(), waited);

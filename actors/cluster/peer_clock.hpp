@@ -28,7 +28,7 @@ class peer_clock {
   /// Returns by how much the frame was slower than the fastest one.
   duration observe(std::int64_t sent_ns, time_point now);
 
-  std::optional<duration> offset_;  // `nullopt` if the peer is of a release without stamps
+  std::optional<duration> offset_;  // `nullopt` until the first stamp
   duration last_stamp_{0};
   time_point last_arrival_;
 };

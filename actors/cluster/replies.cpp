@@ -3,46 +3,15 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
-#include <array>
 
 namespace troupe::cluster {
 namespace {
 
 using call_source = detail::call_origin::kind;
 
-// Releases up to 0.5.0 send no cause, and recognize these texts in the errors of later ones.
-constexpr std::string_view loss_text = " was lost, and the request may have been executed";
-constexpr auto causes_by_text = std::to_array<std::pair<std::string_view, failure_cause>>({
-    {loss_text, failure_cause::link},
-    {"to_proto threw: ", failure_cause::conversion},
-    {"from_proto threw: ", failure_cause::conversion},
-    {"the message is no valid ", failure_cause::conversion},
-    {" gets more calls ", failure_cause::limit},
-    {"these keys wait for each other", failure_cause::circle},
-    {"an operator has dropped it", failure_cause::quarantine},
-    {"the request has succeeded before", failure_cause::kept_response},
-    {"which left a worker too little time", failure_cause::too_little_time},
-});
-
-failure_cause cause_in(const wire::Reply& reply, errc code) {
-  if (reply.has_cause()) return cause_of_number(reply.cause());
-  for (const auto& [text, cause] : causes_by_text) {
-    if (reply.error_text().find(text) != std::string::npos) return cause;
-  }
-  // The replies of their stateless services have a load.
-  const bool may_be_of_route =
-      code == errc::too_large || code == errc::overloaded || code == errc::unavailable;
-  return may_be_of_route && !reply.has_load() ? failure_cause::route : failure_cause::unknown;
-}
-
 call_source source_in(const wire::Call& call) {
-  if (call.has_source()) {
-    const bool is_known = call.source() <= static_cast<std::uint32_t>(call_source::send);
-    return is_known ? static_cast<call_source>(call.source()) : call_source::caller;
-  }
-  // In those releases only its identity shows where a call comes from.
-  if (!call.identity().outbox().empty()) return call_source::outbox;
-  return call.identity().accepts_changed_request() ? call_source::item : call_source::caller;
+  const bool is_known = call.source() <= static_cast<std::uint32_t>(call_source::send);
+  return is_known ? static_cast<call_source>(call.source()) : call_source::caller;
 }
 
 }  // namespace
@@ -76,13 +45,14 @@ error error_in(const wire::Reply& reply) {
           .text = reply.error_text(),
           .retry_after = duration(reply.retry_after_ns()),
           .may_have_run = !reply.not_run(),
-          .cause = cause_in(reply, code),
+          .cause = cause_of_number(reply.cause()),
           .is_passed_on = reply.passed_on()};
 }
 
 error lost_link(const std::string& name) {
   return caused_by(failure_cause::link,
-                   {errc::unavailable, concat({"the link to ", name, loss_text})});
+                   {errc::unavailable, concat({"the link to ", name,
+                                               " was lost, and the request may have been executed"})});
 }
 
 bool waits_for_receiver(const error& problem) {

@@ -22,7 +22,7 @@ using reply_callback = std::function<void(wire::Reply&&)>;
 [[nodiscard]] wire::Reply rejected(const error& reason);
 /// See `Reply.misrouted`. The caller gets the text only if its deadline passes.
 [[nodiscard]] wire::Reply misrouted(std::string reason);
-/// A code of a newer version becomes `internal`, and keeps its text. An error of an older one gets its cause.
+/// A code of a newer version becomes `internal`, and keeps its text.
 [[nodiscard]] error error_in(const wire::Reply& reply);
 /// A failure for which the way to a service is to blame, and not the service.
 [[nodiscard]] inline error on_the_way(error reason) noexcept {
@@ -43,7 +43,7 @@ using reply_callback = std::function<void(wire::Reply&&)>;
 
 /// Whether a handler is to get it.
 [[nodiscard]] inline bool is_message(const wire::Call& call) {
-  return !call.has_order() && call.handover_version() == 0 && call.handovers().empty();
+  return !call.has_order() && call.handovers().empty();
 }
 
 /// Of a call that arrives now.

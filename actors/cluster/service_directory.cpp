@@ -88,8 +88,7 @@ void service_directory::choose_owners(service_placement& placement) const {
                        &wire::Offer::empties_memory, &provider::offer);
   placement.others_have_settled = placement.unsettled.empty();
   // While `recovery` changes, all keys move into the store.
-  if (std::ranges::all_of(owners, &wire::Offer::knows_identities, &provider::offer))
-    prefer(owners, stores_keys);
+  prefer(owners, stores_keys);
   prefer(owners, [](const provider& candidate) { return !candidate.node->record.leaving(); });
   prefer(owners, [](const provider& candidate) { return !candidate.node->record.draining(); });
   prefer(owners, [](const provider& candidate) { return !candidate.offer->ejected(); });

@@ -12,7 +12,7 @@ namespace troupe::cluster {
 class service_loads {
  public:
   struct estimate {
-    std::uint32_t workers = 0;  // 0 if the member reports none, as older releases do
+    std::uint32_t workers = 0;  // 0 until the member has reported
     std::uint32_t own_calls = 0;
     std::uint32_t other_calls = 0;
     bool is_failing = false;  // by its own report

@@ -127,6 +127,7 @@ cluster::connection_id simulated_member::connect(const std::string& address) {
 }
 
 error simulated_member::send(cluster::connection_id socket, const cluster::wire::Frame& frame) {
+  if (world_.on_frame) world_.on_frame(frame);
   error problem = streams_.at(socket).send(frame, world_.events.now());
   flush(socket);
   return problem;

@@ -33,6 +33,7 @@ struct cluster_world {
   std::function<error(std::size_t host, const cluster::wire::Call&)> on_execution = [](auto&&...) {
     return error{};
   };
+  std::function<void(const cluster::wire::Frame&)> on_frame;  // that a member sends; may be null
 
   void write_log(std::string_view source, std::string_view text);
   void require(bool holds, std::string_view rule);

@@ -30,7 +30,7 @@ wire::Member first_record(cluster_context& context, const node_identity& identit
   record.set_version(identity.version);
   record.set_capacity(context.settings.capacity);
   record.set_started_ms(context.wall_clock_ms());
-  record.set_knows_ejected(true);
+  record.set_knows_ejected(true);  // Without it, a member of 0.7.0 never ejects itself.
   return record;
 }
 
@@ -126,11 +126,7 @@ void cluster_state::review_clock() {
 
 void cluster_state::link_up(const wire::Hello& hello) {
   const wire::Member& peer = hello.member();
-  wire::Clock clock = hello.clock();
-  if (!hello.has_clock()) {
-    clock.set_time_ms(hello.clock_ms());
-    clock.set_system_ms(hello.clock_ms());
-  }
+  const wire::Clock& clock = hello.clock();
   observe_peer_clock(peer, clock);
   // A node with a wrong clock must know that before it gets keys.
   if (abs(offset_at(clock.time_ms(), context_.now) - context_.clock.offset()) >

@@ -97,13 +97,11 @@ bool self_ejection::review() {
   return true;
 }
 
-// Whether another member could take the state, and none fails as well. Older releases send no report.
+// Whether another member could take the state, and none fails as well.
 bool self_ejection::has_relief() const {
   const bool is_in_store = needs_shared_store(offer_);
   bool is_found = false;
   for (const auto& [name, node] : members_.table().all()) {
-    // It would go on calling this node for the keys.
-    if (!is_in_store && !node.is_gone() && !node.record.knows_ejected()) return false;
     const auto& offers = node.record.offers();
     const auto offer = std::ranges::find(offers, offer_.service(), &wire::Offer::service);
     if (node.is_gone() || offer == offers.end()) continue;

@@ -3,7 +3,7 @@
 #include <troupe/store_watch.hpp>
 
 // The stored side of `store_presence`. Each node has the row ":node:1:ID" in troupe_settings, with the value
-// "TIME_MS NAME". The 1 is the version of this form. Release 0.3.0 has that table, and ignores such rows.
+// "TIME_MS NAME". The 1 is the version of this form.
 
 namespace troupe::store {
 

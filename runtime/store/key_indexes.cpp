@@ -53,10 +53,9 @@ bool table_meets(sql_connection& connection, std::string_view condition) {
               .empty();
 }
 
-index_plan plan_indexes(sql_connection& connection, bool keeps_value_indexes) {
+index_plan plan_indexes(sql_connection& connection, bool may_convert) {
   std::map<std::string, bool> present = indexes_of_values(connection);
-  const bool converts =
-      !keeps_value_indexes && table_meets(connection, "pg_has_role(relowner, 'USAGE')");
+  const bool converts = may_convert && table_meets(connection, "pg_has_role(relowner, 'USAGE')");
   const bool has_column = !uses_sqlite(connection) && !lacks_tag_column(connection);
   index_plan plan{.adds_column = converts && !has_column &&
                                  table_meets(connection, "pg_total_relation_size(oid) < 32000000"),
@@ -130,25 +129,26 @@ void add_tag_column(sql_connection& connection) {
               " END) STORED; SET LOCAL lock_timeout TO DEFAULT"}));
 }
 
+// It converts nothing, since that would lock the table for as long as the caller's transaction lasts.
 void create_key_indexes(sql_connection& connection) {
-  apply_plan(connection, plan_indexes(connection, true), "");
+  apply_plan(connection, plan_indexes(connection, false), "");
 }
 
-bool needs_index_build(sql_connection& connection, bool keeps_value_indexes) {
-  const index_plan plan = plan_indexes(connection, keeps_value_indexes);
+bool needs_index_build(sql_connection& connection) {
+  const index_plan plan = plan_indexes(connection, true);
   return !plan.missing.empty() || !plan.obsolete.empty();
 }
 
-bool build_key_indexes(sql_connection& connection, bool keeps_value_indexes) {
+bool build_key_indexes(sql_connection& connection) {
   if (uses_sqlite(connection) || is_pooled(connection)) {
     connection.exclusive_transaction(
-        [&] { apply_plan(connection, plan_indexes(connection, keeps_value_indexes), ""); });
+        [&] { apply_plan(connection, plan_indexes(connection, true), ""); });
     return true;
   }
   // The number of the lock is "troupei" in ASCII.
   if (connection.execute("SELECT 1 WHERE pg_try_advisory_lock(32776920335672681)").empty())
     return false;
-  apply_plan(connection, plan_indexes(connection, keeps_value_indexes), "CONCURRENTLY ");
+  apply_plan(connection, plan_indexes(connection, true), "CONCURRENTLY ");
   return true;
 }
 

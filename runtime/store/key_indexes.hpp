@@ -5,10 +5,10 @@
 #include <string_view>
 
 // The partial indexes of `troupe_values` by which a cluster finds the work of its keys (actors/cluster/keys/key_rows.hpp).
-// They change no result, so they have no version of the tables, and older releases keep them up to date unawares.
+// They change no result, so they have no version of the tables.
 //
-// Tags are indexed in one of two ways. The *value indexes* are on an expression of `value`; SQLite and release 0.6.0 use
-// them. In PostgreSQL they rule out heap-only updates, so it has an index on the generated column `tag` in their place.
+// Tags are indexed in one of two ways. The *value indexes* are on an expression of `value`; SQLite uses them, and so does
+// PostgreSQL until it has the generated column `tag`. They rule out heap-only updates there, so an index on that column replaces them.
 
 namespace troupe::store {
 
@@ -33,10 +33,10 @@ void add_tag_column(sql_connection& connection);
 void create_key_indexes(sql_connection& connection);
 
 /// Whether `build_key_indexes` has anything to do.
-[[nodiscard]] bool needs_index_build(sql_connection& connection, bool keeps_value_indexes);
-/// Also replaces the value indexes, unless they are kept or the table is too large to get its column in about a second.
+[[nodiscard]] bool needs_index_build(sql_connection& connection);
+/// Also replaces the value indexes, unless the table is too large to get its column in about a second.
 /// Lets writers go on if the database can. Returns false if another node is at it. The connection must be closed afterwards.
-[[nodiscard]] bool build_key_indexes(sql_connection& connection, bool keeps_value_indexes);
+[[nodiscard]] bool build_key_indexes(sql_connection& connection);
 /// Whether it is PostgreSQL without that column.
 [[nodiscard]] bool lacks_tag_column(sql_connection& connection);
 

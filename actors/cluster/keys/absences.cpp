@@ -11,7 +11,7 @@ constexpr std::size_t bytes_per_name = 80;  // besides its characters
 constexpr std::size_t max_report_bytes = 16U << 10U;
 
 bool notes_absences(const wire::Offer& offer) {
-  return offer.kind() == wire::Offer::KEYED_IN_MEMORY && offer.knows_send_batches();
+  return offer.kind() == wire::Offer::KEYED_IN_MEMORY;
 }
 
 }  // namespace

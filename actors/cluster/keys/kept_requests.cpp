@@ -127,8 +127,7 @@ void forget_responses_of(kept_sender& sender) {
 
 }  // namespace
 
-request_identity::request_identity(const wire::Call& call)
-    : sent(call.identity()), has_dead_letters(call.has_source()) {
+request_identity::request_identity(const wire::Call& call) : sent(call.identity()) {
   if (sent.idempotency_key().empty()) return;
   const std::string scoped =
       concat({std::to_string(call.caller().size()), ":", call.caller(), sent.idempotency_key()});
@@ -183,11 +182,10 @@ result<kept_requests> kept_requests::read(const key_rows& rows) {
 }
 
 bool request_identity::is_refused_send(const error& problem) const {
-  return !sent.outbox().empty() && verdict_on(problem).is_final &&
-         (has_dead_letters || (problem.code == errc::bad_input && problem.may_have_run));
+  return !sent.outbox().empty() && verdict_on(problem).is_final;
 }
 
-// Older releases pass on and store no epoch, so a missing one equals any.
+// Stored sends and positions may lack an epoch, so a missing one equals any.
 std::optional<wire::Reply> kept_requests::find_send(const wire::Identity& identity,
                                                     const std::string& row) {
   const auto last = parse_kept_requests(row);

@@ -22,7 +22,6 @@ struct request_identity {
   [[nodiscard]] std::array<mark, 3> marks() const;
 
   wire::Identity sent;
-  bool has_dead_letters = false;  // Its sender keeps what is refused, which older releases do not.
   // The hashes are 0 without an idempotency key.
   std::uint64_t key_low = 0;
   std::uint64_t key_high = 0;

@@ -12,11 +12,8 @@ constexpr int fetch_intervals = 5;
 
 void key_fetches::ask(const std::string& key) {
   const service_placement& placement = *parts_.directory.find(service_);
-  const auto knows_fetches = [](const provider& candidate) {
-    return !stores_keys(candidate) && candidate.offer->knows_send_batches();
-  };
   if (open_.size() >= max_open_fetches || placement.unsettled.empty() ||
-      !std::ranges::all_of(placement.unsettled, knows_fetches) || !open_.insert(key).second)
+      std::ranges::any_of(placement.unsettled, stores_keys) || !open_.insert(key).second)
     return;
   struct progress {
     std::size_t open = 0;

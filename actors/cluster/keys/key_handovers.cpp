@@ -15,35 +15,10 @@ constexpr duration handover_time_per_byte = std::chrono::microseconds(1);
 constexpr int handover_intervals = 10;
 
 std::size_t max_keys_on_way_to(const provider& successor) {
-  if (!successor.offer->knows_identities()) return 128;
   return stores_keys(successor) ? 256 : 4096;
 }
 
-// Older releases send and take one key in a call.
-void to_single_handover(wire::Call& call) {
-  const wire::KeyHandover& moved = call.handovers(0);
-  call.set_key(moved.key());
-  call.set_payload(moved.state());
-  call.set_handover_timers(moved.timers());
-  call.set_handover_version(moved.version());
-  call.set_handover_repeated(moved.repeated());
-  call.clear_handovers();
-}
-
 }  // namespace
-
-std::vector<wire::KeyHandover> take_handovers(wire::Call& call) {
-  std::vector<wire::KeyHandover> all(std::make_move_iterator(call.mutable_handovers()->begin()),
-                                     std::make_move_iterator(call.mutable_handovers()->end()));
-  if (!all.empty()) return all;
-  wire::KeyHandover& moved = all.emplace_back();
-  moved.set_key(call.key());
-  moved.set_state(call.payload());
-  moved.set_timers(call.handover_timers());
-  moved.set_version(call.handover_version());
-  moved.set_repeated(call.handover_repeated());
-  return all;
-}
 
 void key_handovers::keep_if(const std::function<bool(const std::string&)>& still_leaves) {
   std::erase_if(leaving_, std::not_fn(still_leaves));
@@ -94,18 +69,16 @@ void key_handovers::add_to_batch(const std::string& key, bool needs_store,
            successor != nullptr && successor->node->is_self && stores_keys(*successor));
   if (!moved || successor == nullptr) return;
   auto open = std::ranges::find_if(batches, [successor](const batch& each) {
-    return each.call.handovers_size() > 0 && each.bytes < max_batch_bytes &&
-           each.call.target() == successor->node->name();
+    return each.bytes < max_batch_bytes && each.call.target() == successor->node->name();
   });
   if (open == batches.end()) {
     open = batches.emplace(batches.end());
     open->call.set_target(successor->node->name());
-    open->call.set_handover_version(1);
+    open->call.set_handover_version(1);  // A member of 0.7.0 knows a handover by this.
   }
   const std::size_t bytes =
       std::max(max_handover_bytes / max_keys_on_way_to(*successor), moved->ByteSizeLong());
   *open->call.add_handovers() = *std::move(moved);
-  if (!successor->offer->knows_identities()) to_single_handover(open->call);
   open->keys.push_back(key);
   open->bytes += bytes;
   bytes_ += bytes;

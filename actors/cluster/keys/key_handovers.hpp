@@ -62,7 +62,4 @@ class key_handovers {
   std::uint64_t resets_ = 0;
 };
 
-/// The keys that a handover brings. Older releases send one in a call.
-[[nodiscard]] std::vector<wire::KeyHandover> take_handovers(wire::Call& call);
-
 }  // namespace troupe::cluster

@@ -7,7 +7,7 @@
 namespace troupe::cluster {
 
 /// Looks after the store for the keys of all services: it has missing indexes built, and the rows of vacant keys
-/// deleted. One member does the latter, and none while a member runs whose leases would begin at 1 again.
+/// deleted. One member does the latter.
 class key_janitor {
  public:
   static constexpr duration sweep_period = std::chrono::minutes(1);
@@ -16,21 +16,16 @@ class key_janitor {
 
   /// For a node that has stored keys.
   void tick();
-  /// Whether a member with stored keys knows no backlogs. One that has just gone counts, since a rollback may bring it back.
-  [[nodiscard]] bool has_older_member();
 
  private:
-  [[nodiscard]] bool has_member_without(bool (wire::Offer::*ability)() const) const;
-  void build_indexes(bool keeps_value_indexes);
+  void build_indexes();
   void sweep();
 
   cluster_parts parts_;
-  time_point next_run_;                    // `time_point::max()` during one
-  std::optional<bool> has_value_indexes_;  // on purpose; `nullopt` until it has built indexes
+  time_point next_run_;  // `time_point::max()` during one
+  bool has_indexes_ = false;
   std::uint32_t failed_builds_ = 0;
   std::string cursor_;
-  std::optional<std::uint64_t> members_version_;  // for which the next is known
-  bool has_older_member_ = false;
 };
 
 }  // namespace troupe::cluster

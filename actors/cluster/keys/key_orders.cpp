@@ -93,10 +93,6 @@ void execute_order(stored_keys& keys, const key_ptr& key, const request_ptr& req
     return reject({errc::deadline_exceeded, "earlier requests for the key took too long"});
   if (!call.handovers().empty()) return store_handover(keys, key, request);
   if (call.order().kind() == wire::Order::RESET_KEY) return reset_key(keys, key, request);
-  if (keys.has_older_member() && call.order().kind() == wire::Order::RETRY_WORK &&
-      key->claim->outbox.window_bytes() >= context.settings.message_limit_bytes)
-    return reject({errc::overloaded,
-                   "the key has too many sends for an older member; replay the rest later"});
   key->read = {{call.order().ids().begin(), call.order().ids().end()},
                [&keys, key, request, reject](const result<key_rows>& rows) {
                  if (rows) return steer_all(keys, key, request, *rows);

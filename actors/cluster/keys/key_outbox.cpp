@@ -218,15 +218,10 @@ void key_outbox::remove_empty_queues() {
   });
 }
 
-bool key_outbox::needs_refill(const receiver& target, window_size room) const {
-  return target.window.empty() ||
-         (room.sends == SIZE_MAX && has_backlog_rows(target.rest) && used_.bytes < room.bytes / 4);
-}
-
 std::vector<std::string> key_outbox::rows_to_read(window_size room) const {
   std::vector<const backlog*> queues;
   for (const auto& [name, target] : receivers_) {
-    if (needs_refill(target, room)) queues.push_back(&target.rest);
+    if (target.window.empty()) queues.push_back(&target.rest);
   }
   for (const auto& [name, queue] : services_) {
     if (takes_receiver_of(name, room)) queues.push_back(&queue);
@@ -349,8 +344,8 @@ key_outbox::receiver* key_outbox::find(const address& target, std::uint64_t posi
 }
 
 bool key_outbox::is_held_up(window_size room) const {
-  const auto waits = [&](const auto& named) {
-    return needs_refill(named.second, room) || named.second.window.front().commit > begun_commits_;
+  const auto waits = [this](const auto& named) {
+    return named.second.window.empty() || named.second.window.front().commit > begun_commits_;
   };
   const auto can_move = [&](const auto& named) { return takes_receiver_of(named.first, room); };
   return !discarded_.empty() || !added_rows_.empty() || std::ranges::any_of(receivers_, waits) ||

@@ -24,7 +24,7 @@ class key_outbox {
   using address = std::pair<std::string, std::string>;  // a service and its key
 
   struct window_size {
-    std::size_t sends = 0;  // With SIZE_MAX, backlogs return into a quarter of the bytes.
+    std::size_t sends = 0;
     std::size_t bytes = 0;
   };
   struct waiting_send {
@@ -100,7 +100,6 @@ class key_outbox {
   [[nodiscard]] std::size_t window_bytes() const noexcept { return used_.bytes; }
 
  private:
-  [[nodiscard]] bool needs_refill(const receiver& target, window_size room) const;
   [[nodiscard]] bool takes_receiver_of(const std::string& service, window_size room) const;
   [[nodiscard]] bool takes_next_of(const backlog& queue, const send& request,
                                    window_size room) const;

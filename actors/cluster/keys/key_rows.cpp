@@ -65,7 +65,7 @@ std::string_view without_index_tag(std::string_view row) {
   return row.starts_with(index_tag_start) ? row.substr(std::min(index_tag_bytes, row.size())) : row;
 }
 
-// The version is the lowest that fits, so that older releases read all that they can deliver.
+// The version is the lowest that fits.
 std::string encode_work(std::string_view service, wire::KeyTimers work,
                         std::span<const wire::KeyTimers::Send* const> sends) {
   const bool has_sends = !sends.empty() || !work.outbox().empty() || !work.backlogs().empty();

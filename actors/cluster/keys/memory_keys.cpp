@@ -85,9 +85,8 @@ void memory_keys::submit(arriving_call&& arriving, reply_callback done) {
     return done(fetch(call.key(), call.order().placement()));
   if (call.has_order())
     return execute_order(call.key(), call.order(), arriving.deadline, std::move(done));
-  if (call.handovers().empty()) return done(adopt(std::move(take_handovers(call).front())));
   wire::Reply reply;
-  for (wire::KeyHandover& moved : take_handovers(call)) {
+  for (wire::KeyHandover& moved : *call.mutable_handovers()) {
     std::string name = moved.key();
     if (error_in(adopt(std::move(moved)))) reply.add_keys(std::move(name));
   }

@@ -31,8 +31,6 @@ result<provider> find_receiver_of(service_directory& directory, const wire::KeyT
   const std::string signature_start = concat({send.type(), " -> "});
   const provider* receiver = nullptr;
   for (const provider& candidate : placement->providers) {
-    if (!candidate.offer->knows_identities())
-      return error{errc::unavailable, concat({candidate.node->name(), " runs an older release"})};
     if ((owner == nullptr || owner->node == candidate.node) &&
         (candidate.offer->signature().starts_with(signature_start) ||
          takes_named_messages(*candidate.offer)))
@@ -48,10 +46,7 @@ result<provider> find_receiver_of(service_directory& directory, const wire::KeyT
 // Any other receiver would get a whole batch again after a lost reply.
 std::size_t count_for_batch(const cluster_parts& parts, const wire::Offer& receiver,
                             std::span<const wire::KeyTimers::Send* const> sends) {
-  if (receiver.kind() != wire::Offer::KEYED_IN_STORE ||
-      !std::ranges::all_of(parts.directory.find(receiver.service())->providers,
-                           &wire::Offer::knows_send_batches, &provider::offer))
-    return 1;
+  if (receiver.kind() != wire::Offer::KEYED_IN_STORE) return 1;
   const std::size_t max_bytes =
       std::min<std::size_t>(max_bytes_of_sends, parts.context.settings.message_limit_bytes / 4);
   std::size_t count = 0;
@@ -110,8 +105,7 @@ outbox_call make_outbox_call(const cluster_parts& parts, const std::string& serv
   identity.set_store_generation(parts.context.store_generation);
   identity.set_outbox_depth(send.depth());
   if (stores_keys(*receiver)) {
-    prepared.receiver = receiver->offer->knows_backlogs() ? receiver_kind::stored_key
-                                                          : receiver_kind::older_stored_key;
+    prepared.receiver = receiver_kind::stored_key;
   } else {
     identity.set_idempotency_key(concat({identity.outbox(), "-", hex_number(send.position())}));
   }
@@ -119,21 +113,7 @@ outbox_call make_outbox_call(const cluster_parts& parts, const std::string& serv
 }
 
 bool is_refusal_by(receiver_kind receiver, const error& problem) {
-  switch (receiver) {
-    case receiver_kind::plain: break;
-    case receiver_kind::stored_key: return problem.may_have_run && verdict_on(problem).is_final;
-    case receiver_kind::older_stored_key:
-      return problem.may_have_run && problem.code == errc::bad_input;
-  }
-  return verdict_on(problem).is_final;
-}
-
-// A response that is too large would turn a success into an error, and older releases delete a send after any `bad_input`.
-void adapt_to_outbox(wire::Reply& reply) {
-  reply.clear_payload();
-  const error problem = error_in(reply);
-  if (problem.code == errc::bad_input && !verdict_on(problem).is_final)
-    reply.set_error_code(std::string(to_string(errc::unavailable)));
+  return verdict_on(problem).is_final && (receiver == receiver_kind::plain || problem.may_have_run);
 }
 
 }  // namespace troupe::cluster

@@ -10,16 +10,15 @@
 namespace troupe::cluster {
 
 enum class receiver_kind : std::uint8_t {
-  plain,            // It keeps nothing about the send.
-  stored_key,       // It commits a refusal, after which no other attempt at the send can run.
-  older_stored_key  // It does so only for the `bad_input` of its handler.
+  plain,      // It keeps nothing about the send.
+  stored_key  // It commits a refusal, after which no other attempt at the send can run.
 };
 
 struct outbox_call {
   error problem = {};  // There is no call then.
   wire::Call call = {};
   receiver_kind receiver = receiver_kind::plain;
-  duration deadline{0};   // of the receiving service, if it has told it
+  duration deadline{0};   // of the receiving service
   std::size_t count = 1;  // of the sends that it brings
 };
 
@@ -32,7 +31,5 @@ struct outbox_call {
 
 /// Whether the send shall become a dead letter.
 [[nodiscard]] bool is_refusal_by(receiver_kind receiver, const error& problem);
-/// Prepares a reply for an outbox of any release.
-void adapt_to_outbox(wire::Reply& reply);
 
 }  // namespace troupe::cluster

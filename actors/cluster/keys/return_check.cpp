@@ -12,7 +12,6 @@ return_check::return_check(cluster_parts parts, const absences& witnesses,
   for (const provider& candidate : parts_.directory.find(service)->providers) {
     if (candidate.node->is_self || !candidate.node->is_up()) continue;
     witnesses_.try_emplace(candidate.node->record.node_id());
-    has_failed_ |= !candidate.offer->knows_send_batches();
   }
 }
 

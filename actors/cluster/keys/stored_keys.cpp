@@ -90,17 +90,11 @@ error stored_keys::check_owner(const stored_key& key) const {
 }
 
 key_outbox::window_size stored_keys::outbox_window() const {
-  const std::size_t max_bytes = parts_.context.settings.message_limit_bytes;
-  // `send_limits` keeps a key below these bytes, so no backlog begins.
-  if (has_older_member_) return {SIZE_MAX, 4 * max_bytes};
   constexpr std::uint32_t min_sends = 64;
-  return {std::max(limits_.max_outbox, min_sends), max_bytes / 2};
+  return {std::max(limits_.max_outbox, min_sends), parts_.context.settings.message_limit_bytes / 2};
 }
 
-void stored_keys::apply_placement(bool has_older_member) {
-  if (!std::exchange(has_older_member_, has_older_member) && has_older_member) {
-    for (const key_ptr& key : by_use_) deliveries_.review(*key);  // Their backlogs return.
-  }
+void stored_keys::apply_placement() {
   const auto* placement = parts_.directory.find(service_);
   const std::uint64_t hash = placement == nullptr ? 0 : placement->hash;
   if (std::exchange(placement_hash_, hash) == hash) return;
@@ -210,7 +204,7 @@ void stored_keys::drop(key_ptr key, const std::string& reason) {
 
 void stored_keys::submit(arriving_call&& arriving, reply_callback done) {
   const wire::Call& call = arriving.call;
-  if (call.handover_version() != 0 || call.handovers_size() > 0)
+  if (!call.handovers().empty())
     return adopt_all(std::move(arriving.call), arriving.deadline, std::move(done));
   const key_ptr key = use(call.key());
   if (key) return add_request(key, request_for(std::move(arriving), std::move(done)));
@@ -229,8 +223,6 @@ void stored_keys::adopt_all(wire::Call&& call, time_point deadline, reply_callba
     key->arrivals.push_front(request_for(std::move(arriving), std::move(adopted)));
     advance(key);
   };
-  if (call.handovers().empty())
-    return adopt(std::move(take_handovers(call).front()), std::move(done));
   struct progress {
     int open;
     reply_callback done;

@@ -34,7 +34,7 @@ class stored_keys {
   /// For an erasure: a key with chosen work is read anew.
   void forget_work(const work_filter& is_chosen);
   /// To be called after records have changed.
-  void apply_placement(bool has_older_member);
+  void apply_placement();
   /// The store may lack what the keys in memory have, and have work that they have finished.
   void forget_all();
   /// To be called after the wall clock was corrected.
@@ -78,7 +78,6 @@ class stored_keys {
   [[nodiscard]] bool others_have_settled() const;
   /// What an outbox may have in memory.
   [[nodiscard]] key_outbox::window_size outbox_window() const;
-  [[nodiscard]] bool has_older_member() const noexcept { return has_older_member_; }
   [[nodiscard]] const cluster_parts& parts() const noexcept { return parts_; }
   [[nodiscard]] const std::string& service() const noexcept { return service_; }
   [[nodiscard]] const key_limits& limits() const noexcept { return limits_; }
@@ -109,7 +108,6 @@ class stored_keys {
   std::list<key_ptr> by_use_;   // the least recently used one first
   std::size_t kept_bytes_ = 0;  // of all claims
   std::uint64_t placement_hash_ = 0;
-  bool has_older_member_ = false;  // that could not read a backlog
   key_commits commits_{*this};
   deliveries deliveries_{parts_, *this};
   due_key_search search_{parts_, *this};

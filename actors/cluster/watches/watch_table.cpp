@@ -102,7 +102,7 @@ void watch_table::review() {
   due_ = parts_.context.now;
 }
 
-// Their watchers live on: on a member of an older release, or beyond the time that this node had to leave.
+// Their watchers live on, but this node had too little time to pass them on.
 void watch_table::count_abandoned() {
   for (auto next = watches_.begin(); next != watches_.end();) {
     const auto watch = next++;
@@ -163,15 +163,14 @@ void watch_table::wake() {
   due_ = std::max(now + pause_between_watches, cursor_ || needs_pass_ ? now : next_retry);
 }
 
-// Null if the watch is at home, or if its home is of an older release.
+// Null if the watch is at home.
 const provider* watch_table::other_home(const held_watch& watch) const {
   const wire::Call& watcher = watch.record.watcher();
   if (watch.local || watcher.key().empty() || !watcher.target().empty()) return nullptr;
   const service_placement* const placement = parts_.directory.find(watcher.service());
   const provider* const home =
       placement == nullptr ? nullptr : owner_of(watcher.key(), placement->owners);
-  return home != nullptr && !home->node->is_self && home->offer->knows_send_batches() ? home
-                                                                                      : nullptr;
+  return home != nullptr && !home->node->is_self ? home : nullptr;
 }
 
 // A named key may begin again, so its watches stay until their room is needed.
@@ -241,7 +240,6 @@ void watch_table::check(position watch, std::list<order_draft>& drafts) {
   const wire::Watch& record = watch->second.record;
   const provider* const owner = owner_of_watched(record);
   if (owner == nullptr || !can_be_watched(*owner->offer)) return miss_owner(watch);
-  if (!owner->offer->knows_send_batches()) return;  // Its upgrade brings the next review.
   if (record.watched().life() != 0) {
     *order_for(watch, wire::Order::CHECK_LIVES, *owner, drafts).add_lives() = record.watched();
     return;

@@ -76,22 +76,6 @@ void only_report_latency(rollout_options& options) {
   }
 }
 
-error check_older_nodes(const node_reports& nodes, const rollout& started) {
-  for (const auto& [id, node] : nodes) {
-    if (!node.can_object && is_bound(started.options)) {
-      return {errc::bad_input,
-              concat({node.name,
-                      " cannot watch objectives and alerts for a rollout; upgrade it first"})};
-    }
-    if (!node.reports_survival && started.is_judged_shadow()) {
-      return {errc::bad_input,
-              concat({node.name, " cannot give a shadow a verdict; upgrade it first"})};
-    }
-  }
-  return {};
-}
-
-// An older node would also drop these options from the plan when it is the judge.
 error check_answer_readers(const node_reports& nodes, const std::string& service,
                            rollout_options options) {
   // Each service that has a shadow compares pairs of responses.
@@ -101,7 +85,7 @@ error check_answer_readers(const node_reports& nodes, const std::string& service
     if (report.compares_answers || !has_answer_options(options)) return;
     problem = {errc::bad_input, concat({node.name, " cannot compare the answers of ", service,
                                         ": that needs a served model or another service that "
-                                        "responds with a payload, and a release after 0.4.0"})};
+                                        "responds with a payload"})};
   });
   return problem;
 }
@@ -158,8 +142,7 @@ participant_map first_participants(const node_reports& nodes, const std::string&
     newest[node.name] = std::max(newest[node.name], node.started);
   participant_map out;
   for (const auto& [id, node] : nodes) {
-    if (node.reports_survival && node.services.contains(service) &&
-        node.started == newest[node.name])
+    if (node.services.contains(service) && node.started == newest[node.name])
       out[id] = {node.name, node.started, now};
   }
   return out;
@@ -309,7 +292,6 @@ error fit_to_nodes(const node_reports& nodes, const std::string& service, rollou
                                      " does not say on all nodes that it is safe to "
                                      "shadow; see service_options::shadow, or `serve --shadow`"})};
   }
-  if (auto problem = check_older_nodes(nodes, started)) return problem;
   const readiness ready = readiness_of(nodes, service, started);
   if (!ready.failure.empty() && !(started.is_rollback && ready.is_anywhere))
     return {errc::bad_input, ready.failure};

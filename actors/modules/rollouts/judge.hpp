@@ -40,7 +40,7 @@ struct service_report {
   bool is_safe_to_shadow = false;
   bool has_cache = false;
   std::map<std::string, version_report> versions = {};
-  bool compares_answers = false;  // It responds with a `payload`, and the node is newer than 0.4.0.
+  bool compares_answers = false;  // It responds with a `payload`.
 
   friend bool operator==(const service_report&, const service_report&) = default;
 };
@@ -52,9 +52,6 @@ struct node_report {
   std::map<std::string, service_report> services = {};
   // Why rollouts must fail whatever their calls show, by their ids in decimal digits.
   std::map<std::string, std::string> objections = {};
-  bool can_object =
-      false;  // A node of 0.3.0 cannot, and as the judge it would drop what a rollout is bound to.
-  bool reports_survival = false;  // Its tallies have `participants`, and it judges shadows.
 
   friend bool operator==(const node_report&, const node_report&) = default;
 };

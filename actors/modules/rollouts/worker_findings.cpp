@@ -118,7 +118,7 @@ worker_findings compare_workers(const rollout& running, const std::string& prima
   // The most urgent one comes last, and so is the warning.
   std::ranges::sort(growths, std::greater(), &memory_growth::seconds_left);
   for (const memory_growth& growth : growths) compare_growth(out, growth, running.versions.front());
-  // Nodes of older releases measure no processes, so there is nothing to compare with.
+  // No node that runs the active version has reported its processes, so there is nothing to compare with.
   if (std::ranges::all_of(nodes,
                           [](const auto& node) { return node.second.active.is_elsewhere; })) {
     out.proof.clear();

@@ -49,7 +49,7 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
       return respond_(*std::move(rejection));
     report_ = reporter_for(node_->learning, request_);
     const bool has_project = request_.parameter("project") || !request_.projects.empty();
-    // Another node may lack a step, and one of an older release would ignore the request for it.
+    // Another node may lack a step.
     const bool is_plain = body_.additions.empty() && body_.framing.empty() && !has_project;
     if (!cluster_ || !is_plain) return run_locally();
     respond_.expire_at(deadline_ + stuck_node_grace);

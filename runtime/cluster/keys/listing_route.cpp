@@ -85,17 +85,6 @@ void page_from_members(cluster_state& state, const std::vector<std::string>& mem
   }
 }
 
-error check_listed_provider(const provider& holder) {
-  const std::string& name = holder.node->record.name();
-  if (stores_keys(holder)) {
-    return {
-        errc::unavailable,
-        concat({name, " stores them and others do not; wait until all have the same `recovery`"})};
-  }
-  if (holder.offer->knows_identities()) return {};
-  return {errc::unavailable, concat({"the member ", name, " runs an older version; upgrade it"})};
-}
-
 void find_key_page(const cluster_hub& hub, cluster_state& state, const key_page_request& page) {
   service_directory directory(state.members());
   const service_placement* placement = directory.find(page.service);
@@ -112,8 +101,14 @@ void find_key_page(const cluster_hub& hub, cluster_state& state, const key_page_
   }
   std::vector<std::string> members;
   for (const provider& holder : holders) {
-    if (const error problem = check_listed_provider(holder)) return page.fail(problem);
-    members.push_back(holder.node->record.name());
+    const std::string& name = holder.node->record.name();
+    if (stores_keys(holder)) {
+      return page.fail(
+          {errc::unavailable,
+           concat({name,
+                   " stores them and others do not; wait until all have the same `recovery`"})});
+    }
+    members.push_back(name);
   }
   page_from_members(state, members, page);
 }

@@ -305,7 +305,7 @@ void end_subscription(const std::shared_ptr<cluster_hub>& hub, const std::string
   call.set_key(stored_topic_key);
   call.set_payload(request.SerializeAsString());
   call.set_priority(wire::Call::URGENT);
-  call.set_request_id(1);  // Older members take 0 for a timer.
+  call.set_request_id(1);  // A handler sees 0 as no request.
   const std::string lease = lease_of(call.service(), call.key());
   hub->store_threads.run<stored_value>(
       pending_order_time, [hub, lease] { return hub->store.get(lease, "state"); },

@@ -128,7 +128,7 @@ result<store_response> execute_in(store::database& pool, const store_request& re
         break;
       case action::sweep_keys: return sweep_vacant_keys(connection, request);
       case action::build_indexes:
-        response.has_more = !store::build_key_indexes(connection, request.keeps_value_indexes);
+        response.has_more = !store::build_key_indexes(connection);
         break;
       case action::claim_key:
         response = std::move(claim_keys(connection, {&request, 1}, owner).front());
@@ -141,9 +141,8 @@ result<store_response> execute_in(store::database& pool, const store_request& re
 result<store_response> build_indexes_in(store::database& pool, const store_section& settings,
                                         const store_request& request) {
   result<store_response> plan = query_for(request, pool, [&](store::sql_connection& connection) {
-    store_response found{.has_more =
-                             store::needs_index_build(connection, request.keeps_value_indexes)};
-    if (!found.has_more && !request.keeps_value_indexes && store::lacks_tag_column(connection))
+    store_response found{.has_more = store::needs_index_build(connection)};
+    if (!found.has_more && store::lacks_tag_column(connection))
       found.value = "add the column `tag` to troupe_values; `troupe help store` says how";
     return found;
   });

@@ -88,7 +88,7 @@ struct present_node {
 };
 
 /// The nodes whose last heartbeat is younger than `life` by the clock of the database, also this one, in the order of
-/// their ids. Nodes of release 0.3.0 have no heartbeat. For the work of `durable_store::read` or `transaction`.
+/// their ids. For the work of `durable_store::read` or `transaction`.
 /// Throws like the connection, also for a damaged record, and for a `life` above `store_presence::max_life`.
 [[nodiscard]] std::vector<present_node> present_nodes(
     store::sql_connection& connection, std::chrono::milliseconds life = store_presence::life);

@@ -123,7 +123,7 @@ class past_collection {
 std::string reason_to_skip(const cluster_member& member) {
   if (member.state == member_state::down) return "it is down";
   if (std::ranges::count(member.services, past_service) > 0) return {};
-  return "it shares no past, because it starts, runs an older release, or looks for no anomalies";
+  return "it shares no past, because it starts, or looks for no anomalies";
 }
 
 void ask_members(const module_context& node, const past_message& query, std::string own_text,

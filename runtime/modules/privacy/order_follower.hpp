@@ -33,7 +33,7 @@ struct order_progress {
 struct followed_node {
   followed_node(const module_context& node, const catalog& declared);
 
-  /// For `store_presence::join`. Nodes of 0.3.0 know by this row alone that the node is alive.
+  /// For `store_presence::join`. It renews the row of this node, which others would delete for its age.
   void write_heartbeat(sql_connection& connection) const;
 
   const module_context context;

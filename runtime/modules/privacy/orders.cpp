@@ -11,7 +11,7 @@ namespace {
 bool read_absent_nodes(sql_connection& connection, std::int64_t order, order_outcome& out) {
   out = {};
   const std::vector<present_node> present = present_nodes(connection, node_life);
-  // The time of its own row speaks for a node of 0.3.0, which has no heartbeat.
+  // A node may have a row before its first heartbeat, and an erasure must wait for it.
   const auto rows =
       connection.select<std::tuple<std::string, std::string, bool, std::int64_t>>(R"(
       SELECT id, name, stopped, troupe_now() - time_ms FROM privacy_nodes WHERE started_after < $1

@@ -51,8 +51,9 @@ void members(is<service_report> auto& r, auto visit) {
         "has_cache", r.has_cache, "versions", r.versions, "compares_answers", r.compares_answers);
 }
 void members(is<node_report> auto& r, auto visit) {
+  bool is_able = true;  // A node of 0.7.0 starts no bound rollout and no judged shadow beside one that does not say so.
   visit("name", r.name, "started_ms", r.started, "services", r.services, "objections", r.objections,
-        "can_object", r.can_object, "reports_survival", r.reports_survival);
+        "can_object", is_able, "reports_survival", is_able);
 }
 void members(is<loss_counts> auto& r, auto visit) { visit("units", r.units, "losses", r.losses, "later_losses", r.later_losses); }
 void members(is<sample_sums> auto& r, auto visit) { visit("count", r.count, "sum", r.sum, "squares", r.squares); }

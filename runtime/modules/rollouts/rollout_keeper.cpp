@@ -19,17 +19,11 @@ node_report without_counts(node_report report) {
   return report;
 }
 
-// Older nodes count no outcomes of gates.
+/// The position of this node among all, and their number.
 std::pair<std::uint32_t, std::uint32_t> rank_for_gates(const node_reports& others,
                                                        const std::string& own_id) {
-  std::uint32_t rank = 0;
-  std::uint32_t count = 1;
-  for (const auto& [id, node] : others) {
-    if (!node.can_object) continue;
-    ++count;
-    if (id < own_id) ++rank;
-  }
-  return {rank, count};
+  return {static_cast<std::uint32_t>(std::distance(others.begin(), others.lower_bound(own_id))),
+          static_cast<std::uint32_t>(others.size() + 1)};
 }
 
 }  // namespace
@@ -191,7 +185,7 @@ error rollout_keeper::advance_rollouts() {
   return {};
 }
 
-// Each node judges them, since the lease may be with an older one that knows no steps of gates. A decision
+// Each node judges them, without the lease. A decision
 // counts only if the rule is still the one that was judged, so it is made once, and never undoes a kill switch.
 error rollout_keeper::advance_gates() {
   const published<known_state>::version state = follower_.state();

@@ -118,7 +118,7 @@ void write_gate(sql_connection& connection, const std::string& name,
   raise_revision(connection);
 }
 
-// The time of its own row speaks for a node of 0.3.0, which has no heartbeat.
+// A node may report before its first heartbeat, so a fresh row counts too.
 node_reports read_other_nodes(sql_connection& connection, const std::string& own_id) {
   const std::vector<present_node> present = present_nodes(connection);
   node_reports out;

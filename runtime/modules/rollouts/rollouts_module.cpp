@@ -253,6 +253,9 @@ error rollouts_module::change_plan(const std::string& service, const order_note&
     if (target.primary.empty()) return unknown_service(service, nodes);
     step_tally tally = read_other_tallies(connection, service, target.latest, id);
     tally.add(versions_->own_tallies()[service]);
+    // No order may promote what the judge is about to fail.
+    if (tally.alarm.empty() && target.latest.splits())
+      tally.alarm = readiness_of(nodes, service, target.latest).failure;
     const order_moment moment{read_head(connection).now, random()};
     const std::uint64_t before = target.latest.id;
     const result<change> ordered = order(target, tally, moment);

@@ -49,7 +49,7 @@ void store_follower::start(group& services) {
   keeper_.start(deps_.node, services, "rollouts", {.period = period},
                 [this](worker_context& context) { return rollout_keeper(*this, context); });
   deps_.node.find<store_watcher>().watch("SELECT revision FROM rollout_head", keeper_);
-  // It brings the counts up to date. Nodes of 0.3.0 know by this row alone that the node is alive.
+  // It brings the counts up to date, and keeps other nodes from deleting the row for its age.
   presence_.join([this](sql_connection& connection) {
     if (has_reported_ && !has_left_)
       write_node(connection, deps_.versions.node().id, deps_.versions.report());

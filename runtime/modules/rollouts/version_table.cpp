@@ -415,11 +415,7 @@ bool version_table::has_versions_of_program() const {
 }
 
 node_report version_table::own_report() const {
-  node_report out{.name = node_.name,
-                  .started = started_,
-                  .objections = objections_,
-                  .can_object = true,
-                  .reports_survival = true};
+  node_report out{.name = node_.name, .started = started_, .objections = objections_};
   for (const auto& [name, each] : services_) {
     if (each.versions.is_in_use()) out.services.emplace(name, each.versions.report());
   }
@@ -465,15 +461,6 @@ std::map<std::string, step_tally> version_table::own_tallies() const {
     if (!each.versions.is_in_use()) continue;
     if (step_tally tally = tally_of(name, each); tally.rollout != 0)
       out.emplace(name, std::move(tally));
-  }
-  // A judge of 0.3.0 knows no objections, but obeys an alarm.
-  for (const auto& [name, stored] : *state_.plans) {
-    const auto objection = objections_.find(std::to_string(stored.latest.id));
-    if (objection == objections_.end() || !stored.latest.splits()) continue;
-    step_tally alarmed = stored.latest.empty_tally();
-    alarmed.add(out[name]);
-    alarmed.alarm = objection->second;
-    out[name] = std::move(alarmed);
   }
   return out;
 }

@@ -77,13 +77,6 @@ TEST(call_slots, new_requests_and_the_calls_that_they_wait_for_leave_each_other_
   EXPECT_FALSE(slots.acquire(nested));
 }
 
-TEST(replies, a_text_gives_a_cause_only_if_it_comes_from_an_older_release) {
-  wire::Reply reply = failure({errc::unavailable, lost_link("n2").text});
-  EXPECT_EQ(error_in(reply).cause, failure_cause::unknown);
-  reply.clear_cause();
-  EXPECT_EQ(error_in(reply).cause, failure_cause::link);
-}
-
 TEST(origins, cross_a_link_with_at_most_seven_waiting_services) {
   const detail::call_origin sent{.waiting = {1, 2, 3, 4, 5, 6, 7},
                                  .source = detail::call_origin::kind::timer,
@@ -96,14 +89,6 @@ TEST(origins, cross_a_link_with_at_most_seven_waiting_services) {
   EXPECT_EQ(received.waiting, sent.waiting);
   EXPECT_EQ(received.source, sent.source);
   EXPECT_TRUE(received.is_repeated && received.is_nested);
-}
-
-TEST(origins, follow_from_the_identity_only_for_an_older_release) {
-  wire::Call call;
-  call.mutable_identity()->set_accepts_changed_request(true);
-  EXPECT_EQ(origin_in(call).source, detail::call_origin::kind::item);
-  set_origin(call, {});
-  EXPECT_EQ(origin_in(call).source, detail::call_origin::kind::caller);
 }
 
 class calls : public cluster_fixture {

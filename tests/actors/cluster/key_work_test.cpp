@@ -110,21 +110,6 @@ TEST(an_outbox, sends_on_only_when_the_store_has_the_dead_letter_before) {
   EXPECT_EQ(outbox.free_receivers().size(), 1U);
 }
 
-TEST(an_outbox, takes_its_backlog_back_into_the_row_that_an_older_member_reads) {
-  key_outbox outbox({}, 1, 1);
-  for (int number = 0; number < 10; ++number) outbox.add({}, {2, 1000});
-  store_request write;
-  const auto save = [&] {
-    const wire::KeyTimers work = *decode_work(outbox.save("a", {}, write));
-    return std::pair(work.version(), work.outbox_size());
-  };
-  EXPECT_EQ(save(), std::pair(3U, 2));
-  const key_outbox::window_size whole{SIZE_MAX, 4000};
-  EXPECT_TRUE(outbox.is_held_up(whole));
-  EXPECT_FALSE(outbox.refill(outbox.rows_to_read(whole), write.rows, whole));
-  EXPECT_EQ(save(), std::pair(2U, 10));
-}
-
 TEST(an_outbox, that_is_full_names_the_service_of_its_longest_queue_but_no_key) {
   key_outbox outbox({}, 1, 1);
   for (const char* service : {"audit", "mail", "mail", "stock"})
@@ -201,12 +186,6 @@ class keys_over_time : public cluster_fixture {
     nodes.start(0, {.seeds = {0}, .settings = settings});
     wait(10min);
   }
-  void set_new(bool is_new) {
-    on(0, [&](cluster_state& state) {
-      state.members().update_self(
-          [&](wire::Member& own) { own.mutable_offers(0)->set_knows_backlogs(is_new); });
-    });
-  }
   void offer_carts(std::size_t host, wire::Offer::Kind kind) {
     wire::Offer offer;
     offer.set_service("carts");
@@ -221,35 +200,6 @@ TEST_F(keys_over_time, the_rows_of_short_lived_keys_level_off_over_a_week) {
     use_and_erase(std::to_string(number));
     wait(10min);
     ASSERT_LE(count_rows(), 2 * 3 + 1) << "three keys and the floor, at " << number;
-  }
-}
-
-TEST_F(keys_over_time, nothing_expires_while_an_older_member_runs) {
-  start_slowly();
-  set_new(false);
-  use_and_erase("a");
-  wait(1h);
-  EXPECT_EQ(count_rows(), 2);
-  set_new(true);
-  wait(5min);
-  EXPECT_EQ(count_rows(), 1);
-}
-
-TEST_F(keys_over_time, a_replay_waits_while_the_row_for_an_older_member_is_full) {
-  start_slowly();
-  wire::KeyTimers work;
-  work.add_outbox()->set_request(std::string(cluster_section().message_limit_bytes, 'x'));
-  ASSERT_FALSE(world.tables.run([&](store::sql_connection& connection) {
-    connection.execute("INSERT INTO troupe_leases VALUES ('carts:a', 'n#1', 1, 0)");
-    connection.execute("INSERT INTO troupe_values VALUES ('carts:a', 'timers', $1, 1)",
-                       {store::blob{encode_work("carts", work)}});
-  }));
-  for (const bool is_new : {false, true}) {
-    set_new(is_new);
-    call_request replay = request_for("carts", "a");
-    replay.call = order_call(wire::Order::RETRY_WORK, "carts", "a");
-    replay.call.mutable_order()->add_ids(dead_letter_row(1, 1));
-    EXPECT_EQ(call(0, replay), is_new ? "" : "overloaded");
   }
 }
 

@@ -66,13 +66,18 @@ TEST_F(links, another_cluster_and_a_node_beyond_the_limit_are_rejected) {
 
 TEST_F(links, a_rolling_upgrade_over_two_releases_keeps_the_keys_and_a_leap_is_rejected) {
   nodes.add_service("cart", wire::Offer::KEYED_IN_MEMORY);
-  start(3);
+  for (const auto host : {0U, 1U, 2U}) {
+    nodes.start(host, {.seeds = {0}, .protocol = {1, 1}});
+    wait(10ms);
+  }
+  ASSERT_TRUE(come_to_agree());
+  wait(1s);
   nodes.start(7, {.seeds = {0}, .protocol = {2, 3}});
   wait(1s);
   EXPECT_GT(rejections(7, rejection::version), 0U);
   nodes.kill(7);
   int count = 0;
-  for (const protocol_range release : {protocol_range{1, 2}, {2, 3}}) {
+  for (const protocol_range release : {protocol_range(), {2, 3}}) {
     for (const auto host : {0U, 1U, 2U}) {
       on(host, [&](cluster_state& state) { state.leave(world.events.now() + 5s); });
       wait(1s);

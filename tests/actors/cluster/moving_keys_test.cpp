@@ -146,19 +146,6 @@ TEST_F(moving_keys, a_node_drops_all_if_an_owner_of_the_time_between_is_gone) {
   EXPECT_EQ(logged("keys_dropped service=memory keys=5000"), 1);
 }
 
-TEST_F(moving_keys, a_node_drops_all_if_an_owner_is_of_an_older_release) {
-  start_with(3);
-  on(1, [](cluster_state& state) {
-    state.members().update_self(
-        [](wire::Member& own) { own.mutable_offers(0)->set_knows_send_batches(false); });
-  });
-  const std::string name = begin_keys(2, 1).front();
-  nodes.isolate({2});
-  wait(6s);
-  heal();
-  EXPECT_EQ(next_count(name), "1");
-}
-
 TEST_F(moving_keys, are_listed_in_slices) {
   start_with(1);
   begin_keys(0, 5000);

@@ -168,18 +168,15 @@ TEST_F(send_batches, for_a_singleton_go_to_its_successor_if_it_allows_a_second_a
   EXPECT_TRUE(has_each_once_in_order());
 }
 
-TEST_F(send_batches, go_one_by_one_to_an_older_member) {
-  on(1, [](cluster_state& state) {
-    state.members().update_self(
-        [](wire::Member& own) { own.mutable_offers(0)->set_knows_send_batches(false); });
-  });
-  wait(10ms);
-  world.network.transit = [](std::size_t, std::size_t) { return std::optional<duration>(50ms); };
-  const auto group = send(10);
-  wait(550ms);
-  EXPECT_LT(executed.size(), 10U);
-  wait(550ms);
-  EXPECT_TRUE(has_each_once_in_order());
+TEST_F(send_batches, have_the_signature_of_no_service) {
+  std::set<std::string> signatures;
+  world.on_frame = [&](const wire::Frame& frame) {
+    if (frame.call().has_batch()) signatures.insert(frame.call().signature());
+  };
+  send(10);
+  wait(100ms);
+  world.on_frame = nullptr;
+  EXPECT_EQ(signatures, std::set<std::string>{"sends"});
 }
 
 TEST_F(send_batches, fail_together_when_their_node_has_left) {

@@ -162,12 +162,6 @@ TEST_F(clocks_of_a_link, an_echo_repairs_the_offset_after_a_clock_has_stood_stil
   EXPECT_EQ(remaining(5h + 150ms, 1h + 10'150ms), 2s);
 }
 
-TEST_F(clocks_of_a_link, stamps_that_an_older_node_relays_are_ignored) {
-  greet(of_caller, 0s, 1h);
-  EXPECT_EQ(remaining(5h, 1h), 2s);
-  EXPECT_EQ(remaining(3h, 1h), 2s);
-}
-
 TEST_F(clocks_of_a_link, absurd_stamps_are_ignored) {
   greet(of_caller, 5h, 1h);
   for (const duration sent : {duration::max(), duration::min(), duration(5h)})

@@ -56,7 +56,7 @@ TEST_F(reports, clocks_may_differ_by_30_seconds) {
   cluster_context& context = nodes[0].state().context();
   for (const int ahead_ms : {30'000, -30'000, -30'001}) {
     wire::Hello hello;
-    hello.set_clock_ms(context.wall_clock_ms() + ahead_ms);
+    hello.mutable_clock()->set_system_ms(context.clock_to_wire().system_ms() + ahead_ms);
     compare_clocks(hello, context);
   }
   EXPECT_EQ(logged("clock_skew"), 1);

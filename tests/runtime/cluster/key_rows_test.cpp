@@ -33,17 +33,16 @@ class rows_of_keys : public store::any_store {
     return must(
         [this](connection& link) { return store.implementation()->pool.run_of(link).generation; });
   }
-  void build_indexes(bool keeps_value_indexes = false) {
-    ASSERT_TRUE(build_indexes_in(
-        store.implementation()->pool, settings,
-        {.kind = action::build_indexes, .keeps_value_indexes = keeps_value_indexes}));
+  void build_indexes() {
+    ASSERT_TRUE(
+        build_indexes_in(store.implementation()->pool, settings, {.kind = action::build_indexes}));
   }
-  /// As release 0.6.0 has made them.
+  /// As in a store of release 0.6.0.
   void use_value_indexes() {
     if (server) {
       ASSERT_TRUE(sql("ALTER TABLE troupe_values DROP COLUMN tag"));
     }
-    build_indexes(true);
+    ASSERT_FALSE(store.transaction(troupe::store::create_key_indexes));
   }
   std::string indexes_on_tags() {
     return sql("SELECT string_agg(indexname, ' ' ORDER BY indexname) FROM pg_indexes WHERE "
@@ -303,7 +302,7 @@ TEST_P(rows_in_a_server, the_update_of_a_key_without_pending_work_is_heap_only) 
   EXPECT_EQ(counts, 2);
 }
 
-TEST_P(rows_in_a_server, the_value_indexes_go_once_no_member_needs_them_and_all_work_is_found) {
+TEST_P(rows_in_a_server, a_store_without_the_column_tag_gets_it_and_all_work_is_found) {
   use_value_indexes();
   write("a:timer", with_timer(1));
   write("a:send", with_sends(1));

@@ -79,19 +79,19 @@ TEST_F(an_order_follower, finishes_an_erasure_that_had_failed_before_its_crash) 
   EXPECT_EQ(guests, names{"bob"});
 }
 
-TEST_F(an_order_follower, waits_for_a_node_with_a_heartbeat_and_for_one_of_the_last_release) {
+TEST_F(an_order_follower, waits_for_a_node_with_a_heartbeat_and_for_one_that_has_only_reported) {
   world.at(4s, [this] {
     ASSERT_FALSE(
         world.find_module<durable_store>("inn").transaction([](store::sql_connection& sql) {
           sql.execute_script(R"(
           INSERT INTO privacy_nodes VALUES ('a', 'beating', 'a', 0, 0, 0, troupe_now() - 90000),
-            ('b', 'older', 'b', 0, 0, 0, troupe_now() + 90000), ('c', 'gone', 'c', 0, 0, 0, troupe_now() - 90000);
+            ('b', 'starting', 'b', 0, 0, 0, troupe_now() + 90000), ('c', 'gone', 'c', 0, 0, 0, troupe_now() - 90000);
           INSERT INTO troupe_settings VALUES (':node:1:a', CAST((troupe_now() + 90000) || ' beating' AS BLOB)))");
         }));
   });
   static_cast<void>(world.run(60s));
   EXPECT_PRED2(contains, report, "node beating has not replied");
-  EXPECT_PRED2(contains, report, "node older has not replied");
+  EXPECT_PRED2(contains, report, "node starting has not replied");
   EXPECT_FALSE(contains(report, "node gone has not replied"));
 }
 

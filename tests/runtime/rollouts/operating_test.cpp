@@ -64,6 +64,14 @@ void expect_to_survive(const Record& record) {
   EXPECT_EQ(rollouts::decode<Record>(rollouts::encode(record)), record) << rollouts::encode(record);
 }
 
+TEST(the_records_of_rollouts, say_what_a_node_of_0_7_0_requires_of_the_others) {
+  const json row = json::parse(rollouts::encode(
+      rollouts::node_report{.name = "n", .services = {{"s", {.first_version = "1.0", .compares_answers = true}}}}));
+  EXPECT_EQ(row.at("can_object"), true);
+  EXPECT_EQ(row.at("reports_survival"), true);
+  EXPECT_EQ(row.at("services").at("s").at("compares_answers"), true);
+}
+
 TEST(the_records_of_rollouts, keep_each_member_and_reject_what_contradicts_itself) {
   const rollout_criteria criteria{{0.1, true}, {0.2, true}, {0.3, true}};
   const rollouts::rollout full{1,
@@ -96,8 +104,7 @@ TEST(the_records_of_rollouts, keep_each_member_and_reject_what_contradicts_itsel
       1s,
       {{"s",
         {"1.0", true, true, {{"2.0", {rollouts::version_state::remote, "p", true, true, 1, 2}}}}}},
-      {{"1", "why"}},
-      true});
+      {{"1", "why"}}});
   expect_to_survive(rollouts::step_tally{1,
                                          2,
                                          {{1, {2, 3, 4}, {5, 6, 7}, {1, 2, 3}, 8, {4, 5, 6}}},

@@ -43,7 +43,7 @@ std::string versions_table(const json& service, const style& look) {
               {state, ink_of(state)},
               {list_at(each, "nodes")}});
     if (!text_at(each, "problem").empty()) rows.note(text_at(each, "problem"), 1);
-    const json contents = each.value("contents", json::object());  // Older nodes send none.
+    const json& contents = each.at("contents");
     for (const auto& line : contents.items()) {
       if (line.key() != "warning")
         rows.note(concat({clean_text(line.key()), ": ", text_of(line.value())}), 1);
@@ -105,7 +105,7 @@ std::string variants_table(const json& rollout, const style& look) {
 }
 
 std::string workers_table(const json& rollout, const style& look) {
-  const json workers = rollout.value("workers", json::array());  // Older nodes send none.
+  const json workers = rollout.value("workers", json::array());
   if (workers.empty()) return {};
   table rows({{"workers of"},
               {"calls", true},
@@ -198,7 +198,7 @@ void print_rollouts(const json& overview, console& io) {
   if (!text_at(overview, "problem").empty()) io.out << '\n' << text_at(overview, "problem") << '\n';
   if (const std::string silent = list_at(overview, "members_without_reports"); !silent.empty()) {
     io.out << "\nThese members take no part: " << silent
-           << ". They have another store or an older release, or have just started.\n";
+           << ". They have another store, or have just started.\n";
   }
 }
 

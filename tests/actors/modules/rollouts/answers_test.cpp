@@ -242,19 +242,6 @@ TEST(compared_answers, have_options_that_need_their_kind_of_rollout_and_nodes_th
   EXPECT_FALSE(fit_to_nodes(nodes, "model", started));
 }
 
-TEST(a_shadow_with_a_criterion, needs_nodes_that_can_all_give_it_a_verdict) {
-  rollout started{
-      .versions = {"2.0"},
-      .options = {.kind = rollout_kind::shadow, .criteria = {.values = rollout_criterion{0.1}}}};
-  node_reports nodes;
-  service_report& report = nodes["a"].services["model"];
-  report.versions["2.0"] = {};
-  report.is_safe_to_shadow = true;
-  EXPECT_TRUE(fit_to_nodes(nodes, "model", started));
-  nodes["a"].reports_survival = true;
-  EXPECT_FALSE(fit_to_nodes(nodes, "model", started));
-}
-
 struct model_change {
   const char* name;
   double shift = 0;
