@@ -10,21 +10,21 @@ from pathlib import Path
 from programs import RELEASES, ROOT, Node, Programs, run, wait_for
 from servers import webhook
 
-LAST_RELEASE = RELEASES[0][1]
 CAPTURES = sorted((ROOT / "tests/captures").glob("*.pcap"))
 
 
-def build_release(commit, work):
-    """Returns the folder of the programs. A second call finds the build as it was left."""
+def build_last_release(work, program):
+    """Returns the folder of that program. A second call finds the build as it was left."""
+    commit = RELEASES[0][1]
     source = work / commit
     if not source.exists():
         work.mkdir(parents=True, exist_ok=True)
         run("git", "-C", ROOT, "archive", "--output", work / "source.tar", f"--prefix={commit}/", commit)
         run("tar", "-xf", "source.tar", cwd=work)
     print(f"building commit {commit} in {source}", flush=True)
-    run("cmake", "--preset", "release", "-DTROUPE_BUILD_TESTS=OFF", "-DTROUPE_BUILD_BENCH=OFF",
+    run("cmake", "--preset", "release", "-DTROUPE_BUILD_TESTS=ON", "-DTROUPE_BUILD_BENCH=OFF",
         "-DTROUPE_WARNINGS_AS_ERRORS=OFF", "-DCMAKE_CXX_FLAGS_RELEASE=-O1 -DNDEBUG", cwd=source)
-    run("cmake", "--build", "build/release", "--target", "troupe", cwd=source, timeout=None)
+    run("cmake", "--build", "build/release", "--target", program, cwd=source, timeout=None)
     return source / "build/release/bin"
 
 
@@ -107,13 +107,12 @@ def play_rollouts(binaries, home):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--new", type=Path, required=True, help="the folder with the programs of this tree")
-    parser.add_argument("--release", default=LAST_RELEASE, help="the commit of the release, from 8acc372 on")
     parser.add_argument("--work", type=Path, default=ROOT / "build/released",
                         help="a folder that keeps the build of the release")
     parser.add_argument("--old", type=Path, default=os.environ.get("TROUPE_RELEASED_BIN") or None,
                         help="the folder with the programs of the release (TROUPE_RELEASED_BIN); they are not built then")
     arguments = parser.parse_args()
-    binaries = {"old": arguments.old or build_release(arguments.release, arguments.work.resolve()), "new": arguments.new}
+    binaries = {"old": arguments.old or build_last_release(arguments.work.resolve(), "troupe"), "new": arguments.new}
     for first_name, second_name in (("old", "new"), ("new", "old")):
         with tempfile.TemporaryDirectory() as home:
             programs = {name: Programs(folder, home) for name, folder in binaries.items()}

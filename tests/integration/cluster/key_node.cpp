@@ -1,4 +1,4 @@
-// The program of key_trials.py. With TROUPE_LAST_RELEASE it compiles against an old release.
+// The program of key_trials.py. The old nodes of an upgrade are this program of the last release.
 //
 //   key_test_node empty|store|shop-1|shop-2 KEY=VALUE...
 // is a member, whose service "carts" has this recovery, or which runs this release of shop_clerk.hpp.
@@ -95,7 +95,6 @@ void run_member(std::string_view mode, std::span<char*> settings) {
 }
 
 void check_history() {
-#ifndef TROUPE_LAST_RELEASE
   call_history history;
   std::vector<std::size_t> calls;
   for (std::string event, subject, text;
@@ -104,7 +103,6 @@ void check_history() {
     if (event == "end") history.complete(calls.at(std::stoul(subject)), text);
   }
   std::cout << history.check(bank_account_model());
-#endif
 }
 
 }  // namespace

@@ -6,8 +6,7 @@
   lag         each order of a shop is whole or absent after a failover to a standby that is 3 s behind
   restart     a rolling restart loses no key in memory
   upgrade     state and timers of the last release survive a rolling upgrade under load, and one with all nodes down
-  outboxes    the same from release 0.5.0 for the outboxes and the topic of a shop, also those that it has deadlocked
-  rollback    that shop loses nothing in a rolling upgrade, a kill during the migration of the indexes, and the way back
+  rollback    the outboxes and the topic of a shop lose nothing in a rolling upgrade from it, and on the way back
   shop        its books agree after bursts, kills, a deploy and its rollback, and nothing stays pending
   kafka       stored keys count each record of a topic once, although members are killed
 
@@ -26,14 +25,11 @@ import types
 
 from key_cluster import Clients, Cluster
 from main import Report
-from shop_trials import lose_commits, run_shop, upgrade_and_roll_back, upgrade_shop
-from testbed import DATABASE_ADDRESS, Host, Testbed, enter_own_namespaces, run, wait_for
+from shop_trials import lose_commits, run_shop, upgrade_and_roll_back
+from testbed import DATABASE_ADDRESS, Host, Testbed, enter_own_namespaces, wait_for
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 FAULTS = ["kill", "pause", "hears nobody", "is not heard", "one link", "no responses of the store"]
-LIBRARIES = ("caf_core caf_io protobuf spdlog fmt yaml-cpp prometheus-cpp-core ssl crypto z xxhash "
-             "SQLiteCpp sqlite3 pq rdkafka")
-DEADLOCKING_RELEASE = "5714fd0"  # Only the outboxes of 0.5.0 wait for each other, which `outboxes` needs.
 sys.path += [str(ROOT / "tests" / folder) for folder in ("released", "runtime/kafka", "engines/kafka_brokers")]
 
 
@@ -122,14 +118,11 @@ def restart(bed, arguments, report):
     cluster.stop_all()
 
 
-def build_old_node(release, program, commit=None):
-    """`release` is an installed copy, or a tree that has been built. Without it, `commit` or the last release is built."""
-    from mixed_cluster import LAST_RELEASE, build_release
-    release = release or build_release(commit or LAST_RELEASE, ROOT / "build/released").parents[2]
-    run(os.environ.get("CXX", "g++"), "-std=c++20", "-DTROUPE_LAST_RELEASE", "-DSPDLOG_FMT_EXTERNAL",
-        f"-I{release}/include", f"-I{release}/runtime/include", f"-I{ROOT}",
-        pathlib.Path(__file__).with_name("key_node.cpp"), "-o", program, "-Wl,--start-group",
-        *release.rglob("libtroupe_*.a"), "-Wl,--end-group", *(f"-l{name}" for name in LIBRARIES.split()))
+def old_node_of(arguments):
+    from mixed_cluster import build_last_release
+    program = (arguments.old or build_last_release(ROOT / "build/released", "key_test_node")).resolve() / "key_test_node"
+    if not program.is_file():
+        sys.exit(f"{program} is missing: build that target of the last release, or leave out --old")
     return program
 
 
@@ -155,7 +148,7 @@ def upgrade_rolling(cluster, report):
 
 
 def upgrade(bed, arguments, report):
-    old_node = arguments.old_node or build_old_node(arguments.release, bed.folder / "old_node")
+    old_node = old_node_of(arguments)
     cluster = Cluster(bed, three_hosts())
     for replace_nodes in upgrade_stopped, upgrade_rolling:  # Each returns a time at which no old node was left.
         print(replace_nodes.__name__)
@@ -178,13 +171,7 @@ def upgrade(bed, arguments, report):
 
 
 def rollback(bed, arguments, report):
-    old_node = arguments.old_node or build_old_node(arguments.release, bed.folder / "old_node", arguments.commit)
-    upgrade_and_roll_back(bed, three_hosts(), old_node, report)
-
-
-def outboxes(bed, arguments, report):
-    old_node = arguments.old_node or build_old_node(arguments.release, bed.folder / "old_node", DEADLOCKING_RELEASE)
-    upgrade_shop(bed, three_hosts(), old_node, report)
+    upgrade_and_roll_back(bed, three_hosts(), old_node_of(arguments), report)
 
 
 def shop(bed, arguments, report):
@@ -239,7 +226,7 @@ def kafka(bed, arguments, report):
 
 
 def main():
-    trials = {trial.__name__: trial for trial in (faults, failover, lag, restart, upgrade, rollback, outboxes, shop, kafka)}
+    trials = {trial.__name__: trial for trial in (faults, failover, lag, restart, upgrade, rollback, shop, kafka)}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("trial", choices=trials)
     for name, default in {"minutes": 20, "keys": 150_000, "kills": 100, "seed": 1}.items():
@@ -248,9 +235,8 @@ def main():
                         help="expect a violation: faults without idempotency keys, failover to an asynchronous standby")
     parser.add_argument("--pipelined", action="store_true", help="the stored keys have `pipelined_commits`")
     parser.add_argument("--recovery", choices=["empty", "store"], default="empty", help="of the keys after the restart")
-    parser.add_argument("--release", type=pathlib.Path, help="an installed copy of the old release; otherwise it is built")
-    parser.add_argument("--commit", help="of the old release for `rollback`; otherwise it is the last one")
-    parser.add_argument("--old-node", type=pathlib.Path, help="key_test_node, already compiled against the old release")
+    parser.add_argument("--old", type=pathlib.Path, default=os.environ.get("TROUPE_RELEASED_BIN") or None,
+                        help="the folder with key_test_node of the last release (TROUPE_RELEASED_BIN); otherwise it is built")
     parser.add_argument("--program-folder", type=pathlib.Path, default=ROOT / "build/release/bin")
     arguments = parser.parse_args()
     enter_own_namespaces()

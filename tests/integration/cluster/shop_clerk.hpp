@@ -9,13 +9,11 @@
 
 namespace troupe {
 
-/// With PIPELINED_COMMITS in the environment it has that option, unless its release lacks it.
+/// With PIPELINED_COMMITS in the environment it has that option.
 inline keyed_options stored_options(std::uint32_t max_timers = 0, std::uint32_t max_outbox = 0) {
   keyed_options options{
       .recovery = key_recovery::store, .max_timers = max_timers, .max_outbox = max_outbox};
-#ifndef TROUPE_LAST_RELEASE
   options.pipelined_commits = std::getenv("PIPELINED_COMMITS") != nullptr;
-#endif
   return options;
 }
 

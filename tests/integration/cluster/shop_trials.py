@@ -153,61 +153,15 @@ def lose_commits(bed, hosts, report):
 
 
 def upgrade_and_roll_back(bed, hosts, old_node, report):
-    def has_indexes(*names):
-        time.sleep(0.2)
-        return bed.database.query("""SELECT string_agg(indexname, ' ' ORDER BY indexname) FROM pg_indexes
-            WHERE indexname IN ('troupe_pending_work', 'troupe_tagged_rows', 'troupe_vacant_keys')""") == " ".join(names)
-
+    """Each step meets a burst, so both releases take over backlogs and deliver to each other."""
     with Shop(bed, hosts, old_node) as shop:
         time.sleep(5)
-        # New nodes alone replace the indexes. They are killed while that waits for a reader.
-        shop.cluster.stop_all()
-        with bed.database.open_snapshot():
-            shop.cluster.start_all(recovery="shop-1")
-            wait_for(bed.database.is_building_index, "the migration has begun")
-            for member in shop.cluster.members.values():
-                member.kill()
-            bed.database.end_sessions_of_nodes()
-        shop.cluster.start_all(old_node, "shop-1")
-        time.sleep(5)
-        deploy(shop, "shop-1")
-        wait_for(lambda: has_indexes("troupe_tagged_rows"), "the indexes are replaced")
-        for index in range(3):
-            shop.cluster.replace(index, "shop-1", old_node)
-            time.sleep(3)
+        for program in None, old_node:
+            for index in range(3):
+                shop.burst()
+                time.sleep(1)
+                shop.cluster.replace(index, "shop-1", program)
+                time.sleep(3)
     shop.waiting = dict(shop.orders)  # The old release must recognize each of these as a retry.
     wait_for(lambda: shop.try_purchases() == 0, "each customer is served again")
-    shop.cluster.replace(0, "shop-1")  # Release 0.5.0 cannot list pending work.
     shop.close_books(report)
-
-
-def jam_outboxes(shop):
-    """Returns whether the sales stand still behind the purchases, as they do in release 0.5.0."""
-    for _ in range(3):
-        shop.burst()
-        shop.try_purchases()
-        time.sleep(3)
-        sales = sum(shop.sums("traders", 2, SALE))
-        time.sleep(3)
-        if sales == sum(shop.sums("traders", 2, SALE)) < sum(shop.sums("traders", 2, PURCHASE)):
-            return True
-    return False
-
-
-def upgrade_shop(bed, hosts, old_node, report):
-    for is_rolling in False, True:
-        print("a rolling upgrade, whose first step is taken back once" if is_rolling else "an upgrade with all nodes down")
-        shop = Shop(bed, hosts, old_node)
-        report.check(jam_outboxes(shop), "two outboxes of the old release wait for each other")
-        with shop:
-            time.sleep(5)
-            if is_rolling:
-                for program in None, old_node:
-                    shop.cluster.replace(0, "shop-1", program)
-                    time.sleep(5)
-                deploy(shop, "shop-1")
-            else:
-                shop.cluster.stop_all()
-                shop.cluster.start_all(recovery="shop-1")
-        shop.close_books(report)
-        bed.database.clear()

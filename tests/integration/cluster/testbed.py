@@ -1,6 +1,5 @@
 """Hosts in network namespaces on one bridge, a PostgreSQL server, and the nodes that run on the hosts."""
 import collections
-import contextlib
 import glob
 import math
 import os
@@ -123,21 +122,6 @@ class Database:
 
     def query(self, statement):
         return run(self.programs / "psql", "-XAtq", "-c", statement, self.URL).strip()
-
-    @contextlib.contextmanager
-    def open_snapshot(self):
-        """An index that is built concurrently waits for its end."""
-        with subprocess.Popen([self.programs / "psql", "-XAtq", self.URL], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                              text=True) as reader:
-            print("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1;", file=reader.stdin, flush=True)
-            reader.stdout.readline()
-            yield
-
-    def is_building_index(self):
-        return self.query("SELECT count(*) FROM pg_stat_progress_create_index") != "0"
-
-    def end_sessions_of_nodes(self):
-        self.query("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'troupe'")
 
     def clear(self):
         self.query("SET client_min_messages = warning; DROP SCHEMA public CASCADE; CREATE SCHEMA public")
