@@ -22,13 +22,6 @@ bool open_messages::has_marks(std::uint64_t receiver) const {
   return found != by_receiver_.end() && found->second.marks > 0;
 }
 
-void open_messages::after_last(std::uint64_t receiver, std::function<void()> action) {
-  std::unique_lock hold(lock_);
-  if (by_receiver_.contains(receiver)) return after_last_[receiver].swap(action);
-  hold.unlock();
-  action();
-}
-
 void open_messages::add_mark(std::uint64_t receiver) {
   const std::lock_guard hold(lock_);
   ++by_receiver_[receiver].marks;
@@ -70,17 +63,13 @@ void open_messages::note_group(std::uint64_t receiver, const admitted_send& firs
 
 void open_messages::remove(std::uint64_t receiver, std::size_t amount::*kind, std::size_t count,
                            std::size_t bytes) {
-  std::unique_lock hold(lock_);
+  const std::lock_guard hold(lock_);
   amount& own = by_receiver_.at(receiver);
   own.bytes -= bytes;
   bytes_ -= bytes;
   total_ -= count;
   own.*kind -= count;
-  if (own.sends + own.marks > 0) return;
-  by_receiver_.erase(receiver);
-  const auto action = after_last_.extract(receiver);
-  hold.unlock();
-  if (action) action.mapped()();
+  if (own.sends + own.marks == 0) by_receiver_.erase(receiver);
 }
 
 void open_messages::remove_mark(std::uint64_t receiver) { remove(receiver, &amount::marks, 1, 0); }

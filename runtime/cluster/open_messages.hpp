@@ -31,9 +31,6 @@ class open_messages {
   [[nodiscard]] bool empty() const noexcept { return total_ == 0; }
   [[nodiscard]] std::size_t sends() const noexcept { return sends_; }
 
-  /// Calls `action` when the receiver has no open message, which may be at once. It replaces one that still waits.
-  void after_last(std::uint64_t receiver, std::function<void()> action);
-
   void add_mark(std::uint64_t receiver);
   void remove_mark(std::uint64_t receiver);
   struct admitted_send {
@@ -65,7 +62,6 @@ class open_messages {
   const std::size_t max_bytes_;
   mutable std::mutex lock_;
   std::unordered_map<std::uint64_t, amount> by_receiver_;
-  std::unordered_map<std::uint64_t, std::function<void()>> after_last_;
   std::size_t bytes_ = 0;
   std::atomic<std::size_t> sends_ = 0;
   std::atomic<std::size_t> total_ = 0;

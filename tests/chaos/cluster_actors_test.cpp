@@ -275,15 +275,18 @@ TEST_F(actors_in_a_cluster, a_parent_watches_its_new_key_on_any_node) {
   for (const actor_ref<ladder>& actor : some_keys({"memory"})) EXPECT_EQ(count_of(actor), 1);
 }
 
-TEST_F(actors_in_a_cluster, a_watch_ends_when_its_key_moves_and_begins_no_watcher) {
+TEST_F(actors_in_a_cluster, a_watch_outlasts_the_move_of_its_key_and_begins_no_watcher) {
   start(2);
   const actor_ref<ladder> watched = first().keys_of<ladder>("memory").new_key();
   ASSERT_TRUE(watched.call(step(1), 1s) && key("a", "stored").call(step(1), 1s));
   EXPECT_FALSE(watched.watch(key("a", "stored"), step(2)));
   EXPECT_FALSE(watched.watch(key("gone", "stored"), step(1)));
-  EXPECT_EQ(count_of(key("a", "stored")), 1);
   first().drain();
   wait(3s);
+  EXPECT_EQ(first().view().keys, 0U);
+  EXPECT_EQ(count_of(key("a", "stored")), 1);
+  EXPECT_FALSE(watched.send(order("erase")));
+  wait(1s);
   EXPECT_EQ(count_of(key("a", "stored")), 2);
   EXPECT_EQ(lost("unavailable", "stored") + lost("cancelled", "stored"), 0);
   EXPECT_EQ(count_of(key("gone", "stored")), 0);
@@ -296,7 +299,6 @@ TEST_F(actors_in_a_cluster, a_watch_ends_if_the_message_on_its_way_never_begins_
   ASSERT_TRUE(key("watcher").call(step(1), 1s));
   EXPECT_FALSE(first().keys_of<ladder>("memory", {.member = "absent"}).for_key("a").send(step(1)));
   EXPECT_FALSE(key("a").watch(key("watcher"), step(2)));
-  EXPECT_EQ(count_of(key("watcher")), 1);
   wait(61s);
   EXPECT_EQ(count_of(key("watcher")), 2);
 }

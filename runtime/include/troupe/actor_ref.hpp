@@ -149,8 +149,8 @@ class actor_ref {
                       });
   }
 
-  /// `watcher` gets `notice` once, when this actor ends, or if it is a named key, loses its state. For a key of a
-  /// cluster that this node has, a move counts too. Returns `bad_input` unless this is a spawned actor or a key in memory. See docs/guides/actors.md.
+  /// A `monitor` with a fixed message: `watcher` gets `notice` once, when this actor ends, or if it is a named key, loses its
+  /// state. A move is no end. Returns `bad_input` unless this is a spawned actor or a key in memory. See docs/guides/actors.md.
   template <class Watcher, class Notice>
   // NOLINTNEXTLINE(modernize-use-nodiscard): most callers can do nothing about the error
   error watch(const actor_ref<Watcher>& watcher, Notice&& notice) const {
@@ -158,7 +158,7 @@ class actor_ref {
         watcher.client(),
         detail::to_any(detail::request_for<Watcher>(std::forward<Notice>(notice))));
   }
-  /// Like `watch`, but a move is no end. The notice is an `actor_down`, or what `make_notice` returns for that on any thread
+  /// Like `watch`, but the notice is an `actor_down`, or what `make_notice` returns for that on any thread
   /// of the node. If the watch may cross nodes, `make_notice` is called at once for each reason, without a problem.
   template <class Watcher, class Make = std::identity>
   // NOLINTNEXTLINE(modernize-use-nodiscard): most callers can do nothing about the error

@@ -71,14 +71,6 @@ void set_key_gate(local_keys& keys, key_gate::rule admits_key) {
   keys.gate().set(keys.closure() ? nullptr : std::move(admits_key));
 }
 
-void end_key_unless_begun(local_keys& keys, const std::string& key) {
-  const std::shared_ptr<key_cell> cell = keys.directory().find(key);
-  if (!cell) return;
-  change_off_links(cell, [&](key_effects& effects) {
-    if (!cell->is_busy()) keys.turns().advance(*cell, effects);
-  });
-}
-
 void inspect_key(local_keys& keys, const std::string& key,
                  const std::function<void(const key_cell&)>& read) {
   const std::shared_ptr<key_cell> cell = keys.directory().find(key);

@@ -34,9 +34,6 @@ void push_command(const std::shared_ptr<key_cell>& cell, key_command command);
 /// From now on only keys that the rule accepts take messages, but those that wait still get their turns.
 void set_key_gate(local_keys& keys, key_gate::rule admits_key);
 
-/// A key that has only watches ends.
-void end_key_unless_begun(local_keys& keys, const std::string& key);
-
 /// Calls `read` under the lock of the key, if that exists.
 void inspect_key(local_keys& keys, const std::string& key,
                  const std::function<void(const key_cell&)>& read);
