@@ -1,7 +1,5 @@
 #include "actors/files/byte_source.hpp"
 
-#include <troupe/support/text.hpp>
-
 #include <fcntl.h>
 #include <poll.h>
 #include <sys/stat.h>
@@ -12,8 +10,6 @@
 #include <cerrno>
 #include <cstring>
 #include <utility>
-
-#include <troupe/tables/saved_text.hpp>
 
 namespace troupe::ingest {
 
@@ -184,58 +180,6 @@ class inflating_source final : public byte_source {
   bool inside_member_ = false;
 };
 
-class wide_text_source final : public byte_source {
- public:
-  wide_text_source(std::unique_ptr<byte_reader> reader, std::size_t unit_bytes, bool little_endian)
-      : reader_(std::move(reader)), unit_bytes_(unit_bytes), little_endian_(little_endian) {}
-
-  std::size_t read(std::span<std::uint8_t> buffer) override {
-    while (converted_.empty() && !ended_) convert();
-    const auto size = converted_.copy(reinterpret_cast<char*>(buffer.data()), buffer.size());
-    converted_.erase(0, size);
-    return size;
-  }
-
-  bool is_idle() override { return converted_.empty() && reader_->is_idle(); }
-
- private:
-  [[nodiscard]] std::string unit_of(std::uint32_t value) const {
-    std::string unit(unit_bytes_, '\0');
-    for (std::size_t i = 0; i < unit_bytes_; ++i)
-      unit[little_endian_ ? i : unit_bytes_ - 1 - i] = static_cast<char>(value >> (8 * i));
-    return unit;
-  }
-
-  // Converts what is buffered like a file of its own.
-  void convert() {
-    ended_ = reader_->peek(2 * unit_bytes_).size() < 2 * unit_bytes_;
-    byte_view bytes = reader_->buffered();
-    if (!ended_) {
-      bytes = bytes.first(bytes.size() / unit_bytes_ * unit_bytes_);
-      // A line end or a pair of surrogates must stay in one part.
-      const auto last = load(bytes.last(unit_bytes_), unit_bytes_, little_endian_);
-      if (last == '\r' || last >> 10U == 0x36) bytes = bytes.first(bytes.size() - unit_bytes_);
-    }
-    std::string part = unit_of(0xfeff).append(as_text(bytes));
-    // Serial terminals log a stray zero now and then.
-    const std::string zero = unit_of(0);
-    for (std::size_t offset = 0; offset < part.size(); offset += unit_bytes_)
-      if (part.compare(offset, unit_bytes_, zero) == 0)
-        part.replace(offset, unit_bytes_, unit_of(' '));
-    reader_->skip(bytes.size());
-    auto text = tables::decode_text(part);
-    if (ended_) problem_ = reader_->problem();
-    if (!text && problem_.empty()) problem_ = text.error().text;
-    if (text) converted_ = *std::move(text);
-  }
-
-  std::unique_ptr<byte_reader> reader_;
-  std::size_t unit_bytes_;
-  bool little_endian_;
-  bool ended_ = false;
-  std::string converted_;
-};
-
 error cannot_open(const std::string& path, const std::string& reason) {
   return {errc::bad_input, (path == "-" ? "standard input" : path) + ": cannot be read: " + reason +
                                "; check the name and the rights"};
@@ -265,11 +209,6 @@ std::unique_ptr<byte_source> open_memory(byte_view bytes) {
 
 std::unique_ptr<byte_source> inflate(std::unique_ptr<byte_reader> reader) {
   return std::make_unique<inflating_source>(std::move(reader));
-}
-
-std::unique_ptr<byte_source> from_wide_text(std::unique_ptr<byte_reader> reader,
-                                            std::size_t unit_bytes, bool little_endian) {
-  return std::make_unique<wide_text_source>(std::move(reader), unit_bytes, little_endian);
 }
 
 byte_reader::byte_reader(std::unique_ptr<byte_source> source, std::uint64_t limit)

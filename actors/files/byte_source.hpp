@@ -84,9 +84,4 @@ class byte_reader {
 [[nodiscard]] std::unique_ptr<byte_source> unpack_zstd(std::unique_ptr<byte_reader> reader);
 [[nodiscard]] std::unique_ptr<byte_source> unpack_xz(std::unique_ptr<byte_reader> reader);
 
-/// Converts UTF-16 or UTF-32, whose units have `unit_bytes`, to UTF-8 while it is read.
-[[nodiscard]] std::unique_ptr<byte_source> from_wide_text(std::unique_ptr<byte_reader> reader,
-                                                          std::size_t unit_bytes,
-                                                          bool little_endian);
-
 }  // namespace troupe::ingest

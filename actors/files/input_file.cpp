@@ -38,6 +38,44 @@ class expansion_guard final : public byte_source {
   std::uint64_t unpacked_bytes_ = 0;
 };
 
+class decoding_source final : public byte_source {
+ public:
+  explicit decoding_source(std::unique_ptr<byte_reader> reader) : reader_(std::move(reader)) {}
+
+  std::size_t read(std::span<std::uint8_t> buffer) override {
+    while (rest_.empty() && !has_ended_) decode();
+    const byte_view part = at_most(rest_, buffer.size());
+    std::ranges::copy(part, buffer.begin());
+    rest_ = rest_.subspan(part.size());
+    if (part.empty()) problem_ = end_reason_;
+    return part.size();
+  }
+
+  bool is_idle() override { return rest_.empty() && !has_ended_ && reader_->is_idle(); }
+
+ private:
+  void decode() {
+    const bool is_last = reader_->peek(needed_bytes_).size() < needed_bytes_;
+    std::string_view bytes = as_text(reader_->buffered());
+    text_.clear();
+    const error problem = decoder_.take(bytes, is_last, text_);
+    rest_ = as_bytes(text_);
+    reader_->skip(reader_->buffered().size() - bytes.size());
+    needed_bytes_ = bytes.size() + 1;
+    has_ended_ = is_last || problem;
+    // A damaged archive explains a cut character.
+    end_reason_ = is_last && !reader_->problem().empty() ? reader_->problem() : problem.text;
+  }
+
+  std::unique_ptr<byte_reader> reader_;
+  tables::text_decoder decoder_;
+  std::size_t needed_bytes_ = 256;
+  std::string text_;
+  byte_view rest_;  // of `text_`
+  bool has_ended_ = false;
+  std::string end_reason_;
+};
+
 struct packing {
   std::string_view magic;
   std::string_view name;
@@ -109,13 +147,8 @@ unpacked_input unpack(std::unique_ptr<byte_source> source, const input_limits& l
   return {std::make_unique<byte_reader>(std::move(content), limits.max_bytes), packed->name};
 }
 
-std::unique_ptr<byte_reader> as_utf8(std::unique_ptr<byte_reader> reader,
-                                     tables::text_encoding encoding) {
-  using enum tables::text_encoding;
-  if (encoding == utf8) return reader;
-  const std::size_t unit_bytes = encoding == utf16_le || encoding == utf16_be ? 2 : 4;
-  return std::make_unique<byte_reader>(
-      from_wide_text(std::move(reader), unit_bytes, encoding == utf16_le || encoding == utf32_le));
+std::unique_ptr<byte_reader> decode_text(std::unique_ptr<byte_reader> reader) {
+  return std::make_unique<byte_reader>(std::make_unique<decoding_source>(std::move(reader)));
 }
 
 result<std::string> read_text_input(const std::string& path, std::size_t max_bytes,

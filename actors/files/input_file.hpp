@@ -1,5 +1,5 @@
 // How commands open the files that people give them: "-" is the standard input, one layer of gzip, zstd or xz
-// is unpacked, and UTF-16 and UTF-32 become UTF-8. The content decides, and never the name.
+// is unpacked, and text is UTF-8. The content decides, and never the name.
 #pragma once
 
 #include <troupe/tables/saved_text.hpp>
@@ -28,9 +28,9 @@ struct unpacked_input {
 [[nodiscard]] unpacked_input unpack(std::unique_ptr<byte_source> source,
                                     const input_limits& limits = {});
 
-/// Returns a reader that gives the text as UTF-8. For UTF-8, that is the reader itself.
-[[nodiscard]] std::unique_ptr<byte_reader> as_utf8(std::unique_ptr<byte_reader> reader,
-                                                   tables::text_encoding encoding);
+/// Returns a reader that gives the text as `tables::decode_text` does. If that finds an error, the reader ends before
+/// the byte in question, and the error is its problem. For a cut character, that ends with "ends in the middle".
+[[nodiscard]] std::unique_ptr<byte_reader> decode_text(std::unique_ptr<byte_reader> reader);
 
 /// Returns a whole file as `tables::decode_text` does, unless it unpacks to more than `max_bytes`. `kind`
 /// is what the error calls such files. Errors begin with `name_of_input`.

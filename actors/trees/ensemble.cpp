@@ -41,6 +41,10 @@ void add_increments(std::span<double> scores) {
 model_content content_of(std::string_view bytes) {
   if (is_ubjson(bytes)) return read_xgboost_ubjson(bytes);
   const result<std::string> decoded = tables::decode_text(bytes);
+  const std::string_view start = trimmed(tables::without_mark(bytes));
+  if (!decoded &&
+      (start.starts_with("tree") || start.starts_with('{') || tables::check_not_wide(bytes)))
+    throw std::invalid_argument(decoded.error().text);
   const std::string_view text = decoded ? trimmed(*decoded) : "";
   if (text.starts_with("tree")) return read_lightgbm_text(text);
   if (text.starts_with('{')) return read_xgboost_json(text);

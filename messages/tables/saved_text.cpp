@@ -3,6 +3,8 @@
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/text.hpp>
 
+#include <unistr.h>
+
 #include <algorithm>
 #include <array>
 #include <cerrno>
@@ -10,56 +12,65 @@
 #include <cstring>
 #include <filesystem>
 #include <memory>
-
-#include "messages/codecs/utf8.hpp"
+#include <utility>
 
 namespace troupe::tables {
 namespace {
 
 using namespace std::string_view_literals;
 
-constexpr std::string_view utf8_mark = "\xef\xbb\xbf";
+constexpr std::size_t head_bytes = 4096;
+constexpr std::string_view end_padding = "\0\x1a"sv;
 
-// The characters of the bytes 0x80 to 0x9f. From 0xa0 on, a byte is its own code point.
-constexpr std::array<char16_t, 32> windows_1252{
-    0x20ac, 0xfffd, 0x201a, 0x0192, 0x201e, 0x2026, 0x2020, 0x2021, 0x02c6, 0x2030, 0x0160,
-    0x2039, 0x0152, 0xfffd, 0x017d, 0xfffd, 0xfffd, 0x2018, 0x2019, 0x201c, 0x201d, 0x2022,
-    0x2013, 0x2014, 0x02dc, 0x2122, 0x0161, 0x203a, 0x0153, 0xfffd, 0x017e, 0x0178};
+// Returns the size of the longest beginning that is UTF-8.
+std::size_t valid_size(std::string_view bytes) {
+  const std::uint8_t* const begin = as_bytes(bytes).data();
+  const std::uint8_t* const bad = u8_check(begin, bytes.size());
+  return bad == nullptr ? bytes.size() : static_cast<std::size_t>(bad - begin);
+}
+
+std::string line_name(std::uint64_t line) { return concat({"line ", std::to_string(line)}); }
+
+std::uint64_t count_line_ends(std::string_view text) {
+  return static_cast<std::uint64_t>(
+      std::max(std::ranges::count(text, '\n'), std::ranges::count(text, '\r')));
+}
+
+error not_utf8(std::string_view subject, std::string_view encoding = "ENCODING") {
+  return {errc::bad_input, concat({subject, " is not UTF-8; convert the file with `iconv -f ",
+                                   encoding, " -t UTF-8`"})};
+}
+
+error zero_byte_in(std::uint64_t line) {
+  return {errc::bad_input,
+          concat({line_name(line),
+                  " has a zero byte, so this is no text in UTF-8; save it as plain text, or convert it "
+                  "with `iconv -f ENCODING -t UTF-8`"})};
+}
+
+// Returns the name for iconv that the mark of a file stands for, or "".
+std::string_view marked_encoding(std::string_view head) {
+  if (head.starts_with("\xff\xfe\0\0"sv) || head.starts_with("\0\0\xfe\xff"sv)) return "UTF-32";
+  return head.starts_with("\xff\xfe") || head.starts_with("\xfe\xff") ? "UTF-16" : "";
+}
+
+// In wide text, each ASCII character stands between zeros. So do the small numbers of binary data, but many of
+// those are control characters.
+bool is_wide(std::string_view head) {
+  head = head.substr(0, head_bytes);
+  std::size_t letters = 0;
+  std::size_t controls = 0;
+  for (std::size_t i = 1; i + 1 < head.size(); ++i)
+    if (head[i - 1] == 0 && head[i + 1] == 0 && head[i] != 0 && as_bytes(head)[i] < 0x80)
+      ++(is_text_byte(head[i]) ? letters : controls);
+  const std::size_t max_bytes_per_letter = marked_encoding(head).empty() ? 5 : 16;
+  return letters > 1 && letters * max_bytes_per_letter >= head.size() && controls * 8 <= letters;
+}
 
 char32_t code_point(std::string_view character) {
   char32_t code = as_bytes(character)[0] & (0xffU >> character.size());
   for (const std::uint8_t byte : as_bytes(character).subspan(1)) code = code << 6U | (byte & 0x3fU);
   return code;
-}
-
-std::string from_units(std::string_view bytes, std::size_t width, bool is_little_endian) {
-  const auto unit_at = [&](std::size_t offset) {
-    char32_t unit = 0;
-    for (std::size_t i = 0; i < width && offset + width <= bytes.size(); ++i)
-      unit = unit << 8U | as_bytes(bytes)[offset + (is_little_endian ? width - 1 - i : i)];
-    return unit;
-  };
-  std::string text;
-  for (std::size_t offset = 0; offset < bytes.size(); offset += width) {
-    char32_t code = unit_at(offset);
-    if (code >> 10U == 0x36 && unit_at(offset + width) >> 10U == 0x37) {  // a pair of surrogates
-      offset += width;
-      code = 0x10000 + ((code & 0x3ffU) << 10U | (unit_at(offset) & 0x3ffU));
-    }
-    codecs::append_utf8(text, code);
-  }
-  return text;
-}
-
-result<std::string> characters_of(std::string_view bytes) {
-  using enum text_encoding;
-  const text_encoding encoding = encoding_of(bytes);
-  if (encoding == utf8) return to_utf8(bytes);
-  const std::size_t width = encoding == utf16_le || encoding == utf16_be ? 2 : 4;
-  if (bytes.size() % width != 0)
-    return error{errc::bad_input, concat({"the UTF-", std::to_string(8 * width),
-                                          " text ends inside a character; save it again"})};
-  return from_units(bytes, width, encoding == utf16_le || encoding == utf32_le);
 }
 
 // Returns the ASCII character that this one stands for, or 0.
@@ -77,7 +88,9 @@ char ascii_form(char32_t code) {
 
 // Takes the characters up to the first that `decode_text` may drop, replace or reject.
 std::string_view take_unchanged(std::string_view& text) {
-  const auto may_change = [](char c) { return c == 0 || c == '\r' || c == utf8_mark.front(); };
+  const auto may_change = [](char c) {
+    return c == 0 || c == '\x1a' || c == '\r' || c == utf8_mark.front();
+  };
   const std::string_view taken(text.begin(), std::ranges::find_if(text, may_change));
   text.remove_prefix(taken.size());
   return taken;
@@ -85,60 +98,76 @@ std::string_view take_unchanged(std::string_view& text) {
 
 }  // namespace
 
-text_encoding encoding_of(std::string_view head) {
-  using enum text_encoding;
-  if (head.starts_with("\xff\xfe\0\0"sv)) return utf32_le;
-  if (head.starts_with("\0\0\xfe\xff"sv)) return utf32_be;
-  if (head.starts_with("\xff\xfe")) return utf16_le;
-  if (head.starts_with("\xfe\xff")) return utf16_be;
-  const std::size_t units = std::min<std::size_t>(head.size() / 2, 128);
-  std::size_t little = 0;
-  std::size_t big = 0;
-  for (std::size_t i = 0; i < units; ++i) {
-    if (is_text_byte(head[2 * i]) && head[2 * i + 1] == 0) ++little;
-    if (head[2 * i] == 0 && is_text_byte(head[2 * i + 1])) ++big;
-  }
-  if (2 * little > units) return utf16_le;
-  return 2 * big > units ? utf16_be : utf8;
+result<std::string_view> utf8_text(std::string_view bytes, std::uint64_t first_line) {
+  const std::size_t size = valid_size(bytes);
+  if (size == bytes.size()) return without_mark(bytes);
+  return not_utf8(line_name(first_line + count_line_ends(bytes.substr(0, size))));
 }
 
-std::string to_utf8(std::string_view bytes) {
-  std::string text;
-  text.reserve(bytes.size());
-  for (std::size_t offset = 0; offset < bytes.size();) {
-    const std::size_t size = utf8_size(bytes, offset);
-    text += bytes.substr(offset, size);
-    offset += size;
-    if (size > 0) continue;
-    const std::uint8_t byte = as_bytes(bytes)[offset++];
-    codecs::append_utf8(text, byte < 0xa0 ? char32_t{windows_1252[byte - 0x80U]} : char32_t{byte});
+result<std::string_view> utf8_line(std::string_view bytes) {
+  // Only the first line of UTF-16 has the mark, and the others may pass for UTF-8.
+  if (valid_size(bytes) < bytes.size() || (bytes.contains('\0') && is_wide(bytes)))
+    return not_utf8("it");
+  return without_mark(bytes);
+}
+
+error check_not_wide(std::string_view head) {
+  if (!is_wide(head)) return {};
+  const std::string_view encoding = marked_encoding(head);
+  return encoding.empty() ? not_utf8("line 1") : not_utf8("line 1", encoding);
+}
+
+error check_is_text(std::string_view head) {
+  if (head.starts_with("PK\3\4") || head.starts_with("\xd0\xcf\x11\xe0"))
+    return {errc::bad_input,
+            "this is a workbook, a document or an archive; save it as CSV or plain text"};
+  if (head.starts_with("{\\rtf"))
+    return {errc::bad_input, "this is rich text (RTF); save it as plain text"};
+  if (error problem = check_not_wide(head)) return problem;
+  const std::size_t zero = head.substr(0, head.find_last_not_of(end_padding) + 1).find('\0');
+  return zero == head.npos ? error{} : zero_byte_in(1 + count_line_ends(head.substr(0, zero)));
+}
+
+error text_decoder::take(std::string_view& bytes, bool is_last, std::string& text) {
+  if (!std::exchange(has_begun_, true))
+    if (error problem = check_is_text(bytes.substr(0, head_bytes))) return problem;
+  const std::size_t size = valid_size(bytes);
+  const std::size_t start = text.size();
+  const bool is_text = append(bytes.substr(0, size), text);
+  bytes.remove_prefix(size);
+  line_ += static_cast<std::uint64_t>(std::ranges::count(std::string_view(text).substr(start), '\n'));
+  if (!is_text) return zero_byte_in(line_);
+  if (bytes.empty()) return {};
+  ucs4_t character = 0;
+  constexpr int incomplete = -2;
+  const bool is_cut = u8_mbtoucr(&character, as_bytes(bytes).data(), bytes.size()) == incomplete;
+  if (is_cut && !is_last) return {};
+  error problem = not_utf8(line_name(line_));
+  if (is_cut) problem.text += ", unless it ends in the middle";
+  return problem;
+}
+
+bool text_decoder::append(std::string_view characters, std::string& text) {
+  while (!characters.empty()) {
+    const char first = characters.front();
+    const bool is_mark = characters.starts_with(utf8_mark);  // Joined files have several.
+    characters.remove_prefix(is_mark ? utf8_mark.size() : 1);
+    const bool ends_crlf = std::exchange(is_behind_cr_, first == '\r') && first == '\n';
+    has_zero_ |= first == 0;
+    if (first == '\x1a') ++held_ctrl_z_;
+    if (end_padding.contains(first)) continue;
+    if (has_zero_) return false;
+    text.append(std::exchange(held_ctrl_z_, 0), '\x1a');
+    if (!is_mark && !ends_crlf) text += is_behind_cr_ ? '\n' : first;
+    if (!is_behind_cr_) text += take_unchanged(characters);
   }
-  return text;
+  return true;
 }
 
 result<std::string> decode_text(std::string_view bytes) {
-  if (bytes.starts_with("PK\3\4") || bytes.starts_with("\xd0\xcf\x11\xe0"))
-    return error{errc::bad_input,
-                 "this is a workbook, a document or an archive; save it as CSV or plain text"};
-  if (bytes.starts_with("{\\rtf"))
-    return error{errc::bad_input, "this is rich text (RTF); save it as plain text"};
-  const auto characters = characters_of(bytes);
-  if (!characters) return characters.error();
-  // DOS ends a file with Ctrl-Z, and loggers leave zeros in the space that they have reserved.
-  std::string_view rest = *characters;
-  rest = rest.substr(0, rest.find_last_not_of("\0\x1a"sv) + 1);
   std::string text;
-  text.reserve(rest.size());
-  while (!rest.empty()) {
-    if (rest.front() == 0)
-      return error{errc::bad_input,
-                   concat({"line ", std::to_string(std::ranges::count(text, '\n') + 1),
-                           " has a zero byte, so this is no text; save it as plain text"})};
-    const bool is_mark = rest.starts_with(utf8_mark);  // Joined files have several.
-    if (!is_mark && !rest.starts_with("\r\n")) text += rest.front() == '\r' ? '\n' : rest.front();
-    rest.remove_prefix(is_mark ? utf8_mark.size() : 1);
-    text += take_unchanged(rest);
-  }
+  text.reserve(bytes.size());
+  if (error problem = text_decoder().take(bytes, true, text)) return problem;
   return text;
 }
 

@@ -232,7 +232,7 @@ error parse(std::string_view text, const std::string& name, collector& events) {
                         "larger than 256KiB, the size limit: this is not a configuration file");
   }
   if (const auto zero = text.find('\0');
-      zero != std::string_view::npos && tables::encoding_of(text) == tables::text_encoding::utf8) {
+      zero != std::string_view::npos && !tables::check_not_wide(text)) {
     return config_error(
         name, 0, "has a zero byte at offset " + std::to_string(zero) + ": this is not a text file");
   }

@@ -34,7 +34,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   check_series(bytes, {.expected = tables::period{1.7e9, 1.7e9 + 600}, .is_local = true});
   const auto text = tables::decode_text(bytes);
   if (!text) return 0;
-  fuzz::must(tables::to_utf8(*text) == *text && text->find('\r') == std::string::npos);
+  fuzz::must(tables::utf8_text(*text) && !text->contains('\r'));
   if (const auto read = tables::read_table(*text))
     for (const tables::table_column& column : read->columns)
       fuzz::must(column.cells.size() == read->lines.size());

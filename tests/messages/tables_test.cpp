@@ -38,21 +38,84 @@ std::optional<double> time_of(const std::string& cell, const time_context& conte
   return time_reader({&cell, 1}, "", context).read(cell);
 }
 
-TEST(saved_text, each_encoding_and_line_end_gives_the_same_text) {
+/// Returns the text, followed by the error.
+std::string decoded_in_pieces(std::string_view file, std::size_t piece_bytes) {
+  text_decoder decoder;
+  std::string text;
+  std::string_view piece = file.substr(0, 0);
+  for (std::size_t end = 0; end < file.size();) {
+    end = std::min(end + piece_bytes, file.size());
+    piece = {piece.data(), file.data() + end};
+    if (const error problem = decoder.take(piece, end == file.size(), text))
+      return text + problem.text;
+  }
+  return text;
+}
+
+std::string advice_for(std::string_view subject, std::string_view encoding = "ENCODING") {
+  return concat(
+      {subject, " is not UTF-8; convert the file with `iconv -f ", encoding, " -t UTF-8`"});
+}
+
+TEST(saved_text, marks_line_ends_and_padding_leave_the_same_text_in_pieces_of_any_size) {
+  const std::string expected = "a °€\nb\x1a\U0001f321\nc\n";
   for (const std::string& bytes :
-       {"a °€\nb\nc\n"s, "\xef\xbb\xbf"s + "a °€\r\nb\rc\n", "a \xb0\x80\r\nb\r\nc\r\n\x1a"s,
-        utf16(u"\ufeffa °€\r\nb\nc\r", true), utf16(u"\ufeffa °€\nb\nc\n", false),
-        utf16(u"a °€\nb\nc\n", true), utf16(u"a °€\nb\nc\n", false), "a °€\nb\nc\n\0\0"s})
-    EXPECT_EQ(*decode_text(bytes), "a °€\nb\nc\n");
-  EXPECT_EQ(*decode_text(utf16(u"\ufeff\U0001f321", true)), "\U0001f321");
-  EXPECT_EQ(*decode_text("\xff\xfe\0\0a\0\0\0"s), "a");
+       {expected, "\ufeffa °€\r\n\ufeffb\x1a\U0001f321\rc\r\n\x1a"s, expected + "\0\0\x1a\0"s}) {
+    EXPECT_EQ(*decode_text(bytes), expected);
+    for (std::size_t size = 1; size <= bytes.size(); ++size)
+      EXPECT_EQ(decoded_in_pieces(bytes, size), expected) << size;
+  }
+}
+
+TEST(saved_text, other_bytes_are_an_error_with_their_line_and_the_way_to_convert_them) {
+  // Windows-1252, Windows-1251, a surrogate, and a form that is too long.
+  for (const char* word : {"\xb0", "\xc4\xe0", "\xed\xa0\x80", "\xc0\xaf"})
+    for (const char* end : {"\n", "\r\n", "\r"}) {
+      const std::string bytes = concat({"ä", end, end, "x", word, end});
+      EXPECT_EQ(error_of(decode_text(bytes)), advice_for("line 3"));
+      EXPECT_EQ(error_of(utf8_text(bytes, 10)), advice_for("line 12"));
+      EXPECT_EQ(error_of(utf8_line(bytes)), advice_for("it"));
+      for (std::size_t size = 1; size <= bytes.size(); ++size)
+        EXPECT_EQ(decoded_in_pieces(bytes, size), "ä\n\nx" + advice_for("line 3")) << size;
+    }
+  EXPECT_EQ(*utf8_text("\ufeffä\r\n"), "ä\r\n");
+  EXPECT_EQ(*utf8_line("\ufeffä"), "ä");
+}
+
+TEST(saved_text, a_file_that_ends_inside_a_character_may_be_cut) {
+  const std::string bytes = "a\n\U0001f321";
+  for (std::size_t size = 3; size < bytes.size(); ++size)
+    EXPECT_EQ(decoded_in_pieces(bytes.substr(0, size), 1),
+              "a\n" + advice_for("line 2") + ", unless it ends in the middle");
+}
+
+TEST(saved_text, wide_text_is_rejected_and_only_its_mark_names_an_encoding) {
+  for (const bool is_little_endian : {true, false}) {
+    EXPECT_EQ(error_of(decode_text(utf16(u"\ufeffУровень,time\n1,2\n", is_little_endian))),
+              advice_for("line 1", "UTF-16"));
+    const std::string unmarked = utf16(u"time,level\n", is_little_endian);
+    EXPECT_EQ(error_of(decode_text(unmarked)), advice_for("line 1"));
+    EXPECT_EQ(error_of(utf8_line(unmarked)), advice_for("it"));
+  }
+  EXPECT_EQ(error_of(decode_text("\xff\xfe\0\0x\0\0\0y\0\0\0"s)), advice_for("line 1", "UTF-32"));
+  for (const std::string& bytes : {"\xff\xfex\0y"s, utf16(u"\ufeff温度", true), utf16(u"xy", false)})
+    EXPECT_TRUE(contains(error_of(decode_text(bytes)), "iconv -f ENCODING -t UTF-8"));
+}
+
+TEST(saved_text, binary_data_is_no_wide_text_even_behind_such_a_mark) {
+  std::string small_numbers;
+  for (char number = 1; number < 100; ++number) small_numbers += {number, '\0'};
+  for (const std::string& bytes : {small_numbers, "\x55\xaa\0x\x10\x55\xaa\0y\x11"s, ""s}) {
+    EXPECT_FALSE(check_not_wide(bytes));
+    EXPECT_FALSE(check_not_wide("\xff\xfe" + bytes));
+  }
 }
 
 TEST(saved_text, a_file_that_is_no_text_is_named) {
   EXPECT_TRUE(contains(error_of(decode_text("PK\3\4....")), "workbook"));
   EXPECT_TRUE(contains(error_of(decode_text("{\\rtf1\\ansi")), "rich text"));
   EXPECT_TRUE(contains(error_of(decode_text("first\nsecond\0line"s)), "line 2 has a zero byte"));
-  EXPECT_TRUE(contains(error_of(decode_text("\xff\xfex\0y"s)), "UTF-16 text ends inside"));
+  EXPECT_TRUE(contains(decoded_in_pieces("first\nsecond\0\0line"s, 1), "line 2 has a zero byte"));
 }
 
 TEST(saved_text, a_file_is_read_up_to_its_limit_and_no_further) {

@@ -2,6 +2,7 @@
 
 #include <troupe/support/hex.hpp>
 #include <troupe/support/text.hpp>
+#include <troupe/tables/saved_text.hpp>
 
 #include <sodium.h>
 
@@ -47,7 +48,7 @@ std::optional<std::string> from_base64(std::string_view text, std::size_t size) 
 /// Without empty lines at the end, and without the carriage returns and the mark that Windows adds.
 std::vector<std::string_view> lines_of(std::string_view text) {
   std::vector<std::string_view> lines;
-  if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
+  text = tables::without_mark(text);
   if (text.size() > max_signature_bytes) return lines;
   while (!trimmed(text).empty()) {
     std::string_view line = text.substr(0, text.find('\n'));

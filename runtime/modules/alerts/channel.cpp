@@ -4,6 +4,7 @@
 #include <troupe/support/enum_named.hpp>
 #include <troupe/support/http_get.hpp>
 #include <troupe/support/text.hpp>
+#include <troupe/tables/saved_text.hpp>
 
 #include <algorithm>
 #include <filesystem>
@@ -96,9 +97,7 @@ result<std::string> read_secret_line(const std::string& file) {
   std::string content(max_secret_bytes + 1, '\0');
   stream.read(content.data(), static_cast<std::streamsize>(content.size()));
   content.resize(static_cast<std::size_t>(stream.gcount()));
-  // Editors on Windows begin a file with a byte order mark.
-  const std::string_view line =
-      trimmed(std::string_view(content).substr(content.starts_with("\xEF\xBB\xBF") ? 3 : 0));
+  const std::string_view line = trimmed(tables::without_mark(content));
   if (content.size() > max_secret_bytes || line.empty() || std::ranges::any_of(line, is_control))
     return error{errc::bad_config, "the file must have one line of 1 to 2,048 bytes in UTF-8"};
   return std::string(line);

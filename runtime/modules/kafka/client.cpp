@@ -4,6 +4,7 @@
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/trace_state.hpp>
+#include <troupe/tables/saved_text.hpp>
 
 #include <algorithm>
 #include <array>
@@ -35,8 +36,7 @@ std::string read_password(const std::string& path) {
   std::array<char, 4097> line{};
   std::ifstream file(path);
   file.getline(line.data(), line.size());
-  std::string password = line.data();
-  if (password.starts_with("\xef\xbb\xbf")) password.erase(0, 3);
+  std::string password(tables::without_mark(line.data()));
   if (password.ends_with('\r')) password.pop_back();
   if (!file || password.empty()) {
     throw std::invalid_argument(fmt::format(

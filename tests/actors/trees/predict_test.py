@@ -109,12 +109,19 @@ class Stream(Case):
         return troupe("predict", "--model", SMALL_MODEL, self.table)
 
     def test_characters_and_line_ends_may_cross_the_pieces_of_a_file(self):
-        # A piece has one byte less than 256 KiB, so its end moves through these rows of 8 bytes.
-        rows = "duration,dns_labels,x\r\n" + "\uff11,0,\r\n" * 300_000
-        for table in gzip.compress(rows.encode(), 1), lzma.compress(rows.encode(), preset=0), rows.encode("utf-16"):
+        # A piece has 256 KiB, so its end moves through these rows of 9 bytes.
+        rows = "duration,dns_labels,x\r\n" + "\uff11,10,\r\n" * 300_000
+        for table in gzip.compress(rows.encode(), 1), lzma.compress(rows.encode(), preset=0), rows.encode("utf-8-sig"):
             self.assertEqual(len(self.predict(table).stdout.split()), 300_000)
         self.assertIn("line 300002 has a zero byte", self.predict(rows.encode() + bytes(300_000) + b"1,0,").stderr)
+        self.assertRegex(self.predict(rows.encode() + b"1,0,\xb0\n").stderr, "line 300002 is not UTF-8.*iconv")
+        self.assertIn("iconv -f UTF-16 -t UTF-8", self.predict(rows.encode("utf-16")).stderr)
         self.assertEqual(self.predict(b"1,0\n" + bytes(600_000)).returncode, 0)
+
+    def test_a_model_that_is_not_utf8_is_rejected_with_the_way_to_convert_it(self):
+        for model in SMALL_MODEL.read_text().encode("utf-16"), SMALL_MODEL.read_bytes() + b"\xb0\n":
+            self.table.write_bytes(model)
+            self.assertRegex(troupe("predict", "--model", self.table, "-").stderr, r"line \d+ is not UTF-8.*iconv -f")
 
     def test_a_remark_with_empty_cells_is_no_row(self):
         self.assertEqual(len(self.predict(b"id,duration,dns_labels\n# removed,,\n#1,1,\n").stdout.split()), 1)

@@ -244,8 +244,7 @@ class KnownForms(Log):
         table = "Export of the meter\n\nZeit;Richtung;Daten;Notiz\n" + lines(
             lambda index, data: f"{45356.5 + index / 86400:.10f};{'TR'[index % 2]}X;{data.hex(' ')};\"two\nlines\""
         ).replace(".", ",")
-        for content in [table, table.replace("\n", "\r"), table.replace("\n", "\r\n").encode("utf-16"),
-                        table.encode("utf-32"), table.encode("utf-8-sig")]:
+        for content in [table, table.replace("\n", "\r"), table.replace("\n", "\r\n"), table.encode("utf-8-sig")]:
             found = self.messages(content)
             self.assertEqual(column(found, "hex"), HEXES)
             self.assertEqual(column(found, "t")[:2], [1709640000, 1709640001])

@@ -126,9 +126,9 @@ class Layers(InFolder):
 
     def test_a_key_log_may_be_saved_in_any_way_but_must_be_one(self):
         wanted = self.output("messages", "tls.pcap", "--tls-keys", "keys.log")
-        pathlib.Path("wide.log").write_bytes(pathlib.Path("keys.log").read_text().replace("\n", "\r\n").encode("utf-16"))
-        shell("gzip wide.log")
-        self.assertEqual(self.output("messages", "tls.pcap", "--tls-keys", "wide.log.gz"), wanted)
+        pathlib.Path("windows.log").write_bytes(pathlib.Path("keys.log").read_text().replace("\n", "\r\n").encode("utf-8-sig"))
+        shell("gzip windows.log")
+        self.assertEqual(self.output("messages", "tls.pcap", "--tls-keys", "windows.log.gz"), wanted)
         for path, reason in [("key.pem", "not a private key"), ("missing.log", "missing.log")]:
             done = troupe("discover", "tls.pcap", "--tls-keys", path)
             self.assertEqual((done.returncode, done.stdout), (2, ""))

@@ -12,7 +12,7 @@ import unittest
 import can
 import serial
 
-from harness import CAPTURES, InFolder, column, read, shell
+from harness import CAPTURES, InFolder, column, read, shell, troupe
 
 # Some have text that looks like hex digits, rows that repeat, or the length of a full row.
 BODIES = [b"\1\3", b"ab cd ef 01 23 45 67", bytes(70), b"\"'\\\n,\xff", bytes(range(100, 113)), b"\x10\x20\x30", b"cafe", b"\x80"]
@@ -59,8 +59,28 @@ class Logs(InFolder):
         for command in ["xxd", "xxd -g1 -u", "xxd -c8 -g4", "xxd -p -c256", "hexdump -C", "hexdump", "od -Ax -tx1z", "od -tx1",
                         "od -An -tu1 -v -w256", "cat > frame; xxd -i frame"]:
             self.check(command, each(command))
-        for encoding in ["UTF-16", "UTF-16BE"]:
-            self.check(f"xxd | iconv -t {encoding}", shell(f"iconv -t {encoding}", each("xxd")))
+
+    def test_a_log_in_wide_text_is_rejected_and_never_taken_for_a_recording(self):
+        for encoding, named in [("UTF-16", "UTF-16"), ("UTF-32", "UTF-32"), ("UTF-16BE", "ENCODING"), ("UTF-32LE", "ENCODING")]:
+            pathlib.Path("wide.log").write_bytes(shell(f"iconv -t {encoding}", each("xxd")))
+            for command in ["messages"], ["messages", "--framing", "end=0a00"], ["detect"]:
+                done = troupe(*command, "wide.log")
+                self.assertEqual(done.returncode, 3, done.stderr)
+                self.assertIn(f"wide.log: line 1 is not UTF-8; convert the file with `iconv -f {named} -t UTF-8`", done.stderr)
+            self.check(f"{encoding}, converted", shell(f"iconv -f {encoding} -t UTF-8 wide.log"))
+
+    def test_a_file_of_wide_text_in_a_folder_is_named_and_is_no_message(self):
+        os.mkdir("folder")
+        for index, message in enumerate(MESSAGES):
+            pathlib.Path(f"folder/{index}.txt").write_text(message.hex(" "), encoding="utf-8" if index else "utf-16")
+        done = troupe("messages", "folder")
+        self.assertEqual(len(done.stdout.splitlines()), len(MESSAGES) - 1)
+        self.assertIn("iconv -f", done.stderr)
+        self.assertIn("iconv -f", troupe("detect", "folder", CAPTURES / "postgresql.pcap").stderr)
+
+    def test_a_log_may_have_any_bytes_beside_its_messages(self):
+        log = b"".join(b"K\xfchler RX " + message.hex(" ").encode() + b"\n" for message in MESSAGES)
+        self.assertEqual(column(read(self.keep("stray bytes", log)).messages, "hex"), [message.hex() for message in MESSAGES])
 
     def test_a_dump_of_a_whole_recording_is_cut_at_its_start_mark(self):
         self.check("hexdump -C of a recording", shell("hexdump -C", b"".join(MESSAGES)))

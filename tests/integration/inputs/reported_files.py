@@ -30,7 +30,7 @@ class ReportedFiles(WithNode):
     def test_readings_are_located(self):
         top, row = "time,level,flow\n", "2025-02-07 09:{:02}:00,{},{}".format
         for readings in [table(top, "07.02.2025 09:{:02}:00,{},{}".format), table(top, row) + ",,\n",
-                         table(top, '2025-02-07 09:{:02}:00,{},"{:,}"'.format), table(top, row).encode("utf-16")]:
+                         table(top, '2025-02-07 09:{:02}:00,{},"{:,}"'.format), table(top, row).encode("utf-8-sig")]:
             self.assertRegex(self.locate(readings), '(?s)2:2 = level /10".*4:2 = flow"')
         self.assertRegex(self.locate(table("time,Уровень,Расход\n", row)),
                          '(?s)Уровень.*Расход.*2:2 = column_2 /10".*4:2 = column_3"')

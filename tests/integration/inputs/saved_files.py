@@ -15,10 +15,7 @@ HINTS = ["2:2 = level /10", "4:2 = flow"]
 SAVINGS = {
     "as it is": lambda text: text.encode(),
     "by Notepad": lambda text: text.replace("\n", "\r\n").encode("utf-8-sig"),
-    "by PowerShell": lambda text: text.replace("\n", "\r\n").encode("utf-16"),
-    "big-endian without a mark": lambda text: text.encode("utf-16-be"),
-    "on an old Mac": lambda text: text.replace("\n", "\r").encode(),
-    "in Windows-1252": lambda text: text.encode("cp1252")}
+    "on an old Mac": lambda text: text.replace("\n", "\r").encode()}
 
 
 def table(top, row):
@@ -39,7 +36,7 @@ class SavedFiles(InFolder):
         messages = read(write("digits.csv", "time,hex\n" + rows)).messages
         self.assertEqual(column(messages, "t"), [1709640000, 1709640060, 1709640120])
 
-    def test_readings_in_each_encoding(self):
+    def test_readings_however_they_were_saved(self):
         text = table("Tank für Öl\n\ntime,level,flow\n,°,l/h\n", "2025-02-07 09:{:02},{},{}".format)
         for name, save in SAVINGS.items():
             self.assertEqual(self.locate(save(text)), (HINTS, ""), name)
@@ -64,7 +61,7 @@ class SavedFiles(InFolder):
         self.assertEqual(self.locate(text, "--decimal-mark", "point"), (["4:2 = flow"], ""))
         self.assertEqual(self.locate(text, "--decimal-mark", "comma"), (["4:2 = flow /1000"], ""))
 
-    def test_hints_in_each_encoding_can_be_read_and_added_to(self):
+    def test_hints_however_they_were_saved_can_be_read_and_added_to(self):
         for name, save in SAVINGS.items():
             hints = write("tank.hints", save("  # Öltank\n2:2\u00a0= depth BE /10  # from the display\n"))
             self.locate(table("time,flow\n", lambda minute, _, flow: f"09:{minute:02},{flow}"), "--save-hints", hints)
@@ -72,7 +69,7 @@ class SavedFiles(InFolder):
             self.assertEqual(code, 0, name + text[:300])
             self.assertRegex(text, r'(?s)"name": ?"depth".*"name": ?"flow"', name)
 
-    def test_yaml_in_each_encoding_and_with_booleans_in_capitals(self):
+    def test_yaml_however_it_was_saved_and_with_booleans_in_capitals(self):
         for name, save in SAVINGS.items():
             settings = "node:\n  name: Küche\nhttp:\n  enabled: TRUE\nobjectives:\n  memory:\n    enabled: False\n"
             code, text = capped(TROUPE, "config", "show", "--config", write("a.yaml", save(settings)))
@@ -80,6 +77,22 @@ class SavedFiles(InFolder):
             self.assertRegex(text, r"(?s)node.name +Küche.*http.enabled +true", name)
             scenario = write("b.yaml", save("# Küche\nfaults:\n  - fault: crash\nexpect:\n  predictable: FALSE\n"))
             self.assertEqual(capped(CHAOS, "validate", scenario), (0, "b.yaml: holds, 1 faults\n"), name)
+
+    def test_another_encoding_is_rejected_with_its_file_its_line_and_the_way_to_convert_it(self):
+        log = write("tank.log", LOG)
+        readings = write("readings.csv", table("time,level,flow\n", "2025-02-07 09:{:02},{},{}".format))
+        for encoding, line, named in [("cp1251", 2, "ENCODING"), ("utf-16", 1, "UTF-16"), ("utf-16-be", 1, "ENCODING"),
+                                      ("utf-32", 1, "UTF-32")]:
+            content = "# the second tank\n# Уровень\n".encode(encoding)
+            saved = write("saved.yaml", content)
+            for command in [(TROUPE, "locate", log, "--values", saved), (TROUPE, "discover", log, "--hints", saved),
+                            (TROUPE, "locate", log, "--values", readings, "--save-hints", saved),
+                            (TROUPE, "config", "check", saved), (CHAOS, "validate", saved)]:
+                with self.subTest(encoding=encoding, command=command[1:]):
+                    code, text = capped(*command)
+                    self.assertNotEqual(code, 0, text)
+                    self.assertIn(f"saved.yaml: line {line} is not UTF-8; convert the file with `iconv -f {named} -t UTF-8`", text)
+                    self.assertEqual(pathlib.Path(saved).read_bytes(), content)
 
     def test_a_cause_that_is_hard_to_see_is_named(self):
         for cause, text in [("tabs", "log:\n\tlevel: warn\n"), ("code fence", "```yaml\nlog:\n"),

@@ -95,6 +95,10 @@ class Series(unittest.TestCase):
     def test_json_behind_a_comment_is_not_taken_for_a_table(self):
         self.assertIn('before its JSON', run('// saved today\n' + json.dumps(records()[:3]), status=3)[1])
 
+    def test_text_that_is_not_utf8_is_rejected_with_the_way_to_convert_it(self):
+        for encoding in 'cp1252', 'utf-16':
+            self.assertRegex(run(('Übersicht\n\n' + table()).encode(encoding), status=3)[1], 'line 1 is not UTF-8.*iconv -f')
+
     def test_series_that_move_together_are_one_incident_with_the_earliest_first(self):
         [(since, _, severity, values)] = incidents(table())
         self.assertEqual((since, severity, values),
@@ -110,8 +114,8 @@ class Series(unittest.TestCase):
             'milliseconds': table(time=lambda t: f'{t.timestamp() * 1000:.0f}'),
             'only digits': table(time=lambda t: f'{t:%Y%m%d%H%M}'),
             'day numbers': table(time=lambda t: f'{t.timestamp() / 86400 + 25569:.10f}'),
-            'UTF-16': ('sep=\t\n' + table('\t')).replace('\n', '\r\n').encode('utf-16'),
-            'title and total': ('Übersicht\n\n' + table() + 'Total,1,2\n').encode('cp1252'),
+            'Windows': ('sep=\t\n' + table('\t')).replace('\n', '\r\n').encode('utf-8-sig'),
+            'title and total': 'Übersicht\n\n' + table() + 'Total,1,2\n',
             'no headings': table().split('\n', 1)[1],
             'latest first': table(rows=ROWS[::-1]),
             'changing units': table(number=lambda x: f'{x} ms' if x < 1000 else f'{x / 1000:.5f} s'),

@@ -133,11 +133,16 @@ class json_collector {
     return true;
   }
   bool end_array() { return end_object(); }
-  static bool parse_error(std::size_t /*position*/, const std::string& /*token*/,
-                          const std::exception& /*reason*/) {
+  bool parse_error(std::size_t /*position*/, const std::string& token,
+                   const std::exception& /*reason*/) {
+    if (const auto checked = tables::utf8_line(token); !checked) problem_ = checked.error().text;
     return false;
   }
 
+  /// Why the parser has stopped.
+  [[nodiscard]] std::string_view problem() const {
+    return is_too_deep() ? "the JSON has more than 64 levels" : std::string_view(problem_);
+  }
   [[nodiscard]] bool has_objects() const { return has_objects_; }
   [[nodiscard]] bool is_too_deep() const { return open_.size() > 64; }
 
@@ -202,6 +207,7 @@ class json_collector {
   std::vector<container> open_;  // objects and arrays, the innermost last
   std::string key_;
   bool has_objects_ = false;
+  std::string problem_ = "the JSON is invalid or cut";
 };
 
 /// Shows a `list_text` as a stream, in single bytes and whole strings, so that its line is that of the parser.
@@ -247,8 +253,7 @@ error read_json_list(list_text& text, indicator_list& list, const column_choice&
     if (!nlohmann::json::sax_parse(input, &collector, nlohmann::json::input_format_t::json, false))
       return {errc::bad_input,
               concat({"line ", std::to_string(text.line()),
-                      collector.is_too_deep() ? ": the JSON has more than 64 levels"
-                                              : ": the JSON is invalid or cut"})};
+                      ": ", collector.problem()})};
   }
   if (collector.has_objects()) return objects.finish();
   return {errc::bad_input,

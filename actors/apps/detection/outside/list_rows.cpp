@@ -76,8 +76,11 @@ class row_reader {
       line_ = text_.line();
       if (line->size() > list_text::max_line_bytes) {
         list_.skip(list_text::too_long, *line, line_);
+      } else if (const result<std::string_view> checked = tables::utf8_line(*line); !checked) {
+        list_.skip(checked.error().text, *line, line_);
+        if (is_table_ && !is_list_comment(trimmed(*line))) skip_rest_of_row(std::string(*line));
       } else {
-        read_line(*line);
+        read_line(*checked);
       }
     }
     // An empty file lacks no column.
@@ -85,6 +88,9 @@ class row_reader {
   }
 
  private:
+  static constexpr std::string_view open_quote =
+      "its quote is not closed, so the lines behind it are lost as well";
+
   void read_line(std::string_view line) {
     const bool is_ascii = std::ranges::all_of(line, [](unsigned char c) { return c < 128; });
     const std::string plain = is_ascii ? refanged(line) : refanged(without_typography(line));
@@ -105,8 +111,8 @@ class row_reader {
   }
 
   static std::string without_typography(std::string_view line) {
-    std::string text = tables::with_ascii_forms(tables::to_utf8(line));
-    for (const std::string_view invisible : {"\xef\xbb\xbf", "\xe2\x80\x8b"})
+    std::string text = tables::with_ascii_forms(line);
+    for (const std::string_view invisible : {tables::utf8_mark, std::string_view("\xe2\x80\x8b")})
       for (auto offset = text.find(invisible); offset != std::string::npos;
            offset = text.find(invisible, offset))
         text.erase(offset, invisible.size());
@@ -159,18 +165,34 @@ class row_reader {
     is_table_ = true;
   }
 
-  /// Returns false for a line that is no row of the table.
-  bool read_row(std::string_view line) {
-    std::string_view rest = line;
+  /// Appends the further lines of a quoted cell to `whole`, which is the first line of a row.
+  tables::table_row take_whole_row(std::string& whole) {
+    std::string_view rest = whole;
     tables::table_row row = tables::take_row(rest, separator_);
-    for (std::string whole(line); row.has_open_quote && whole.size() < list_text::max_line_bytes;) {
+    while (row.has_open_quote && whole.size() < list_text::max_line_bytes) {
       const std::optional<std::string_view> next = text_.take_line();
       if (!next) break;
       rest = whole.append(" ").append(refanged(*next));
-      if (next->find('"') != std::string_view::npos) row = tables::take_row(rest, separator_);
+      if (next->contains('"')) row = tables::take_row(rest, separator_);
+    }
+    return row;
+  }
+
+  // The further lines of a quoted cell must not pass for rows.
+  void skip_rest_of_row(std::string whole) {
+    if (take_whole_row(whole).has_open_quote) list_.skip(open_quote, whole, line_);
+  }
+
+  /// Returns false for a line that is no row of the table.
+  bool read_row(std::string_view line) {
+    std::string whole(line);
+    tables::table_row row = take_whole_row(whole);
+    if (const result<std::string_view> checked = tables::utf8_line(whole); !checked) {
+      list_.skip(checked.error().text, line, line_);
+      if (!row.has_open_quote) return true;
     }
     if (row.has_open_quote) {
-      list_.skip("its quote is not closed, so the lines behind it are lost as well", line, line_);
+      list_.skip(open_quote, line, line_);
       return true;
     }
     if (row.cells.size() == 1 && choice_.empty()) return false;

@@ -9,14 +9,12 @@ namespace troupe::detection {
 
 list_text::list_text(std::unique_ptr<ingest::byte_source> source)
     : reader_(ingest::unpack(std::move(source)).reader) {
-  const tables::text_encoding encoding = tables::encoding_of(as_text(reader_->peek(256)));
-  reader_ = ingest::as_utf8(std::move(reader_), encoding);
   read_more();
-  if (const result<std::string> head = tables::decode_text(rest_); !head) {
-    problem_ = head.error();
+  if (error problem = tables::check_is_text(rest_)) {
+    problem_ = std::move(problem);
     rest_ = {};
   }
-  if (rest_.starts_with("\xef\xbb\xbf")) rest_.remove_prefix(3);
+  rest_ = tables::without_mark(rest_);
 }
 
 bool list_text::read_more() {

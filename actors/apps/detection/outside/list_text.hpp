@@ -15,8 +15,8 @@ namespace troupe::detection {
          line.starts_with("//");
 }
 
-/// The text of a list, unpacked and as UTF-8. It is read in pieces, since the file may be far larger than what is
-/// kept of it.
+/// The text of a list, unpacked. It is read in pieces, since the file may be far larger than what is kept of it.
+/// Its readers check that it is UTF-8, so that a stray byte costs only its line.
 class list_text {
  public:
   static constexpr std::size_t max_line_bytes = 1U << 16U;

@@ -139,8 +139,10 @@ void read_policy_zone(list_text& text, indicator_list& list) {
   while (const std::optional<std::string_view> line = text.take_line()) {
     if (line->size() > list_text::max_line_bytes) {
       list.skip(list_text::too_long, *line, text.line());
+    } else if (const result<std::string_view> checked = tables::utf8_line(*line); !checked) {
+      list.skip(checked.error().text, *line, text.line());
     } else {
-      reader.read_line(*line, text.line());
+      reader.read_line(*checked, text.line());
     }
   }
 }

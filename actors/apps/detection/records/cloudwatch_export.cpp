@@ -1,6 +1,7 @@
 #include "actors/apps/detection/records/cloudwatch_export.hpp"
 
 #include <troupe/support/text.hpp>
+#include <troupe/tables/saved_text.hpp>
 
 #include <algorithm>
 
@@ -31,16 +32,14 @@ bool is_header(std::string_view line) {
   while (!line.empty()) {
     std::string_view cell = line.substr(0, line.find_first_of(",;|\t\"@"));
     line.remove_prefix(std::min(line.size(), cell.size() + 1));
-    if (cell.starts_with("\xef\xbb\xbf")) cell.remove_prefix(3);
-    cell = trimmed(cell);
+    cell = trimmed(tables::without_mark(cell));
     if (equal_ignoring_case(cell, "timestamp") || equal_ignoring_case(cell, "message")) ++names;
   }
   return names == 2;
 }
 
 bool is_wrapping(std::string_view line) {
-  if (line.starts_with("\xef\xbb\xbf")) line.remove_prefix(3);
-  line = trimmed(line);
+  line = trimmed(tables::without_mark(line));
   if (line.find_first_not_of(",;\t") == std::string_view::npos) return true;
   const bool is_member = line.starts_with('"') && line.find("\":") != std::string_view::npos;
   return (is_member || line.find_first_of("{}[]") == 0) &&

@@ -3,6 +3,7 @@
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
+#include <troupe/tables/saved_text.hpp>
 
 #include <algorithm>
 #include <cmath>
@@ -316,7 +317,7 @@ bool flow_columns::read_header(std::string_view line) {
   flow_columns next;
   const std::size_t mark = line.find_first_of(",\t;|");
   next.separator_ = mark == std::string_view::npos ? ' ' : line[mark];
-  if (line.starts_with("\xef\xbb\xbf")) line.remove_prefix(3);
+  line = tables::without_mark(line);
   while (!line.empty()) {
     const std::string_view name = take_table_cell(line, next.separator_);
     // Columns that blanks align cannot be split, since cells may be empty.

@@ -1,5 +1,7 @@
 #include "actors/apps/detection/records/flow_lines.hpp"
 
+#include <troupe/tables/saved_text.hpp>
+
 #include "actors/apps/detection/records/cloudwatch_export.hpp"
 
 namespace troupe::detection {
@@ -46,15 +48,20 @@ void flow_lines::begin_cloudwatch() {
 }
 
 result<flow_log::line_kind> flow_lines::read(std::string_view line, const sensed_sink& sink) {
-  const std::string_view content = line.substr(0, line.find_last_not_of("\r ") + 1);
   others_.clear();
+  // The reader of logs has the message for a line that is too long.
+  const bool is_line = line.size() <= flow_log::max_line_bytes;
+  if (is_line) {
+    const result<std::string_view> checked = tables::utf8_line(line);
+    if (!checked) return checked.error();
+    line = *checked;
+  }
+  const std::string_view content = line.substr(0, line.find_last_not_of("\r ") + 1);
   if (content.starts_with("#fields")) {
     table_ = {};
     is_cloudwatch_ = false;
     is_log_ = true;
   }
-  // The reader of logs has the message for a line that is too long.
-  const bool is_line = line.size() <= flow_log::max_line_bytes;
   const bool may_be_row = is_line && !content.starts_with('{');
   if (may_be_row && table_.read_header(content)) {
     is_cloudwatch_ = false;

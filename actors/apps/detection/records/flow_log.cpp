@@ -2,6 +2,7 @@
 
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
+#include <troupe/tables/saved_text.hpp>
 
 #include <algorithm>
 #include <map>
@@ -202,10 +203,6 @@ bool read_eve_record(log_fields& line, flow_record& flow) {
   return true;
 }
 
-std::string_view without_byte_order_mark(std::string_view text) {
-  return text.starts_with("\xef\xbb\xbf") ? text.substr(3) : text;
-}
-
 // syslog puts a time, a host and a tag in front of the object.
 std::string_view without_syslog_header(std::string_view line, char separator) {
   if (line.starts_with('{') || !line.ends_with('}')) return line;
@@ -256,7 +253,7 @@ std::string_view sniff_wrapped_log(std::string_view head) {
 }  // namespace
 
 std::string_view flow_log::sniff(std::string_view head) {
-  head = trimmed(without_byte_order_mark(head));
+  head = trimmed(tables::without_mark(head));
   if (tables::zeek_table::begins_log(head.substr(0, head.find_first_of("\r\n")))) return "Zeek log";
   const auto has = [&](std::string_view part) { return head.find(part) != std::string_view::npos; };
   // Such text may also be the payload in a capture.
@@ -275,9 +272,10 @@ result<flow_log::line_kind> flow_log::read_line(std::string_view line, const rec
 
 result<flow_log::line_kind> flow_log::read_content(std::string_view line, const record_sink& sink,
                                                    other_fields& others, bool is_unwrapped) {
-  if (error problem = check_log_layout(trimmed(without_byte_order_mark(line)))) return problem;
-  if (line.size() > max_line_bytes) return error{errc::too_large, "the line has more than 1 MiB"};
-  line = without_byte_order_mark(line);
+  const std::size_t size = line.size();
+  line = tables::without_mark(line);
+  if (error problem = check_log_layout(trimmed(line))) return problem;
+  if (size > max_line_bytes) return error{errc::too_large, "the line has more than 1 MiB"};
   while (line.ends_with('\r') || line.ends_with(' ')) line.remove_suffix(1);
   const std::string_view content = without_syslog_header(trimmed(line), table_.separator());
   if (read_header(content)) return line_kind::header;

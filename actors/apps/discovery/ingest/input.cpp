@@ -70,23 +70,6 @@ struct reading_options {
   bool reads_recordings = false;
 };
 
-// A recording may begin like wide text, or have a zero in every second byte.
-bool is_wide_text(std::string_view head) {
-  using enum tables::text_encoding;
-  const tables::text_encoding encoding = tables::encoding_of(head);
-  if (encoding == utf8) return false;
-  const std::size_t unit_bytes = encoding == utf16_le || encoding == utf16_be ? 2 : 4;
-  const std::size_t units = std::min<std::size_t>(head.size(), 4096) / unit_bytes;
-  std::size_t text_units = 0;
-  std::size_t control_units = 0;
-  for (std::size_t i = 0; i < units; ++i) {
-    const std::uint64_t unit = load(as_bytes(head).subspan(i * unit_bytes), unit_bytes,
-                                    encoding == utf16_le || encoding == utf32_le);
-    if (unit < 128) ++(is_text_byte(static_cast<char>(unit)) ? text_units : control_units);
-  }
-  return text_units * 4 >= units && control_units * 8 <= text_units;
-}
-
 framing frames_of_all(capture_file* file) {
   const auto* framed = dynamic_cast<const framed_file*>(file);
   if (framed == nullptr) return {.delimiter = {}, .explained_share = 0};
@@ -113,30 +96,29 @@ bool is_text_recording(byte_view buffered, const reading_options& options) {
 
 std::unique_ptr<capture_file> open_text(packet_input& input, const reading_options& options,
                                         std::string& refusal) {
-  const std::string_view head = as_text(input.reader->buffered());
-  const bool seems_wide = tables::encoding_of(head) != tables::text_encoding::utf8;
-  const bool may_be_raw = options.reads_recordings && !is_wide_text(head) &&
-                          options.parser.columns.empty() && !options.parser.encoding &&
-                          !options.parser.keeps_lines && options.parser.data_key.empty();
-  if (may_be_raw && seems_wide)
-    if (auto recording = open_recording(*input.reader, options.stated, refusal)) return recording;
-  decode_wide_text(input);
+  const bool may_be_raw = options.reads_recordings && options.parser.columns.empty() &&
+                          !options.parser.encoding && !options.parser.keeps_lines &&
+                          options.parser.data_key.empty();
   std::string excess;
   auto log = open_log(*input.reader, options.parser, options.stated, excess);
   if (!excess.empty()) refusal = excess;
-  if (!may_be_raw || seems_wide || (log && !is_text_recording(input.reader->buffered(), options)))
+  if (!may_be_raw || (log && !is_text_recording(input.reader->buffered(), options)))
     return log;
   return open_recording(*input.reader, options.stated, refusal);
 }
 
-std::unique_ptr<capture_file> open_packets(packet_input& input, const reading_options& options,
-                                           std::string& refusal) {
+result<std::unique_ptr<capture_file>> open_packets(packet_input& input,
+                                                   const reading_options& options,
+                                                   std::string& refusal) {
   byte_reader& reader = *input.reader;
   const byte_view head = reader.peek(8);
   if (looks_like_pcap(head)) return open_pcap(reader);
   if (looks_like_pcapng(head)) return open_pcapng(reader);
   if (looks_like_btsnoop(head)) return open_btsnoop(reader);
-  return packing_of(reader).empty() ? open_text(input, options, refusal) : nullptr;
+  if (!packing_of(reader).empty()) return std::unique_ptr<capture_file>();
+  // A log is read as bytes, since devices write any. One in UTF-16 would pass for a recording.
+  if (error problem = tables::check_not_wide(as_text(reader.buffered()))) return problem;
+  return open_text(input, options, refusal);
 }
 
 error not_recognised(const std::string& name, byte_reader& reader, const log_options& log,
@@ -168,7 +150,9 @@ result<packet_input> recognise(packet_input input, const std::string& name, cons
     return reject(name, reader->problem().empty() ? "it is empty" : reader->problem(),
                   readable_forms);
   std::string refusal;
-  input.packets = open_packets(input, {*options, *stated, reads_recordings}, refusal);
+  auto packets = open_packets(input, {*options, *stated, reads_recordings}, refusal);
+  if (!packets) return error{errc::bad_input, concat({name, ": ", packets.error().text})};
+  input.packets = *std::move(packets);
   if (!input.packets) return not_recognised(name, *reader, log, refusal);
   return input;
 }
@@ -226,14 +210,6 @@ result<ingest_result> read_path(const std::string& path, const ingest_options& o
 result<ingest_result> read_with_whole_packets(const std::string& path,
                                               const ingest_options& options) {
   return read_path(path, options, {}, {}, false);
-}
-
-void decode_wide_text(packet_input& input) {
-  using enum tables::text_encoding;
-  const auto encoding = tables::encoding_of(as_text(input.reader->buffered()));
-  if (encoding == utf8) return;
-  input.encodings += encoding == utf16_le || encoding == utf16_be ? "UTF-16, " : "UTF-32, ";
-  input.reader = as_utf8(std::move(input.reader), encoding);
 }
 
 packet_input unpack_input(std::unique_ptr<byte_source> source, std::uint64_t limit_bytes) {

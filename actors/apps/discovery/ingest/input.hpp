@@ -8,7 +8,7 @@ namespace troupe::ingest {
 
 /// An input whose form was recognised.
 struct packet_input {
-  std::string encodings;                // "gzip, UTF-16, ", or empty
+  std::string encodings;                // "gzip, ", or empty
   std::unique_ptr<byte_reader> reader;  // null for an interface
   std::unique_ptr<capture_file> packets;
 

@@ -14,9 +14,6 @@ namespace troupe::ingest {
 [[nodiscard]] packet_input unpack_input(std::unique_ptr<byte_source> source,
                                         std::uint64_t limit_bytes);
 
-/// Makes the reader give UTF-8 if its buffered bytes are UTF-16 or UTF-32.
-void decode_wide_text(packet_input& input);
-
 /// Recognises the form of an unpacked input, and sets its `packets`. Raw recordings are not among
 /// these forms.
 [[nodiscard]] result<packet_input> recognise_input(packet_input input, const std::string& name,

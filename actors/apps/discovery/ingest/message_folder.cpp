@@ -83,6 +83,15 @@ class text_beside_messages {
   std::map<fs::path, std::size_t> counts_;  // by extension
 };
 
+// A message may consist of UTF-16. A file with a mark or with hex digits is text that somebody has saved.
+bool is_saved_wide_text(std::string_view content) {
+  if (!tables::check_not_wide(content)) return false;
+  if (as_bytes(content).front() >= 0xfe) return true;
+  std::string letters(content);
+  std::erase(letters, '\0');
+  return !logs::hex_bytes(letters).empty();
+}
+
 // The error is the reason why the file is not used, and does not name it.
 result<std::string> content_of(const fs::path& file) {
   std::error_code failure;
@@ -100,6 +109,9 @@ result<std::string> content_of(const fs::path& file) {
   if (bytes.size() > record_limit_bytes) return error{errc::too_large, "a file of more than 1 MiB"};
   if (!input.reader->problem().empty()) return error{errc::bad_input, "a damaged file"};
   if (bytes.empty()) return error{errc::bad_input, "an empty file"};
+  if (is_saved_wide_text(as_text(bytes)))
+    return error{errc::bad_input,
+                 "a file that is not UTF-8; convert it with `iconv -f ENCODING -t UTF-8`"};
   return std::string(as_text(bytes));
 }
 
@@ -206,13 +218,15 @@ class message_folder final : public framed_file {
   }
 
   [[nodiscard]] bool may_be_log(std::string_view content) const {
-    const result<std::string> text = tables::decode_text(content.substr(0, 4096));
-    if (!text) return false;
-    if (is_hex_) return has_lines_of_messages(*text);
-    std::string_view rest = *text;
+    std::string text(tables::without_mark(content.substr(0, 4096)));
+    if (tables::check_is_text(text)) return false;
+    text.erase(text.find_last_not_of(std::string_view("\0\x1a", 2)) + 1);
+    std::ranges::replace(text, '\r', '\n');
+    if (is_hex_) return has_lines_of_messages(text);
+    std::string_view rest = text;
     std::size_t hex_digits = 0;
     while (!rest.empty()) hex_digits += 2 * logs::evident_hex_bytes(tables::take_line(rest));
-    return hex_digits * 5 > text->size();
+    return hex_digits * 5 > text.size();
   }
 
   std::vector<fs::path> files_;

@@ -1,5 +1,7 @@
 #include "runtime/apps/detection/input/traffic_input.hpp"
 
+#include <troupe/tables/saved_text.hpp>
+
 #include <troupe/support/text.hpp>
 #include "actors/apps/detection/records/record_file.hpp"
 #include "actors/apps/discovery/ingest/input_steps.hpp"
@@ -33,6 +35,8 @@ bool has_two_address_cells(std::string_view line) {
 // A table with pairs of addresses, such as a conn.log without its header, was meant to be read.
 input_report skipped_file_report(std::string_view head) {
   input_report report{.is_skipped = true};
+  if (tables::check_not_wide(head))
+    report.problem = "files that are not UTF-8; convert them with `iconv -f ENCODING -t UTF-8`";
   while (!head.empty() && !head.starts_with('{') && report.problem.empty()) {
     const std::string_view line = take_flow_line(head);
     if (has_two_address_cells(line)) report.problem = "tables of addresses in an unknown form";
@@ -56,9 +60,6 @@ class traffic_reading {
 
   result<input_report> read(std::unique_ptr<ingest::byte_source> source, const std::string& name) {
     ingest::packet_input input = ingest::unpack_input(std::move(source), options_.limit_bytes);
-    const std::string_view mark = as_text(input.reader->peek(8));
-    if (mark.starts_with("\xff\xfe") || mark.starts_with("\xfe\xff"))
-      ingest::decode_wide_text(input);
     const std::string_view format = record_file::sniff(head_of(*input.reader));
     if (!format.empty()) {
       report_.format = concat({input.encodings, format});

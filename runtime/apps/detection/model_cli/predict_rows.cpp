@@ -1,6 +1,5 @@
 #include <fmt/core.h>
 #include <troupe/support/number_text.hpp>
-#include <troupe/tables/saved_text.hpp>
 
 #include <ostream>
 
@@ -43,64 +42,15 @@ trees::ensemble read_ensemble(const std::string& file, bool stops_at_best,
   throw std::runtime_error(concat({file, ": there is not enough memory for this model"}));
 }
 
-/// Does what `tables::decode_text` does, piece by piece.
-class decoded_file {
- public:
-  decoded_file(reader_ptr reader, std::string name)
-      : reader_(std::move(reader)), name_(std::move(name)) {
-    const tables::text_encoding encoding = tables::encoding_of(as_text(reader_->peek(256)));
-    reader_ = ingest::as_utf8(std::move(reader_), encoding);
-  }
-
-  /// The piece is empty only at the end.
-  std::string next_piece(const cli::console& io) {
-    for (std::string_view bytes = whole_characters(); !bytes.empty(); bytes = whole_characters()) {
-      throw_if_signalled(io);
-      std::string text = decoded(bytes);
-      reader_->skip(bytes.size());
-      if (!text.empty()) return text;
-    }
-    return {};
-  }
-
- private:
-  std::string_view whole_characters() {
-    constexpr std::size_t piece_bytes = std::size_t{256} << 10U;
-    const std::string_view bytes = as_text(reader_->peek(piece_bytes));
-    if (bytes.size() < piece_bytes) {
-      if (!reader_->problem().empty()) fail(reader_->problem());
-      return bytes;
-    }
-    std::size_t end = bytes.size() - 1;
-    while (end + 4 > bytes.size() && (as_bytes(bytes)[end] & 0xc0U) == 0x80U) --end;
-    return bytes.substr(0, bytes.substr(end - 1, 2) == "\r\n" ? end - 1 : end);
-  }
-
-  // Zeros may only fill the end of a file. A space keeps a later piece from passing for the start of one.
-  std::string decoded(std::string_view bytes) {
-    const bool is_first = reader_->position() == 0;
-    const std::size_t zero = has_zeros_ ? 0 : std::min(bytes.find('\0'), bytes.size());
-    auto piece = tables::decode_text(concat({is_first ? "" : " ", bytes.substr(0, zero)}));
-    if (!piece) fail(piece.error().text);
-    std::string text = *std::move(piece);
-    if (!is_first) text.erase(0, 1);
-    line_ += static_cast<std::size_t>(std::ranges::count(text, '\n'));
-    has_zeros_ = zero < bytes.size();
-    if (bytes.find_first_not_of(std::string_view("\0\x1a", 2), zero) != bytes.npos)
-      fail(
-          fmt::format("line {} has a zero byte, so this is no text; save it as plain text", line_));
-    return text;
-  }
-
-  [[noreturn]] void fail(std::string_view reason) const {
-    throw std::runtime_error(concat({name_, ": ", reason}));
-  }
-
-  reader_ptr reader_;
-  std::string name_;
-  std::size_t line_ = 1;
-  bool has_zeros_ = false;
-};
+/// The piece is empty only at the end.
+std::string take_piece(ingest::byte_reader& text, std::string_view name, const cli::console& io) {
+  constexpr std::size_t piece_bytes = std::size_t{256} << 10U;
+  throw_if_signalled(io);
+  std::string piece(as_text(text.peek(piece_bytes)));
+  if (!text.problem().empty()) throw std::runtime_error(concat({name, ": ", text.problem()}));
+  text.skip(piece.size());
+  return piece;
+}
 
 trees::row_options row_options_of(const cli::invocation& call) {
   trees::row_options options{.has_headings = call.has("--headings")};
@@ -138,7 +88,7 @@ cli::exit_code predict_rows(cli::invocation& call, cli::console& io) {
                         file, model.content().trees.size(), *best));
   }
   const std::string name = call.value("rows") == "-" ? "standard input" : call.value("rows");
-  decoded_file rows(open_unpacked(call.value("rows"), 0, io), name);
+  const reader_ptr rows = ingest::decode_text(open_unpacked(call.value("rows"), 0, io));
   const auto note = [&](std::string_view line) { call.warn(concat({name, ": ", line})); };
   const std::string_view kind = kind_of_numbers(call);
   const bool as_json = call.as_json();
@@ -152,7 +102,7 @@ cli::exit_code predict_rows(cli::invocation& call, cli::console& io) {
     throw_if_signalled(io);
     if (!io.out_is_terminal) call.progress("rows", count, 0);
   };
-  const trees::text_source source = [&] { return rows.next_piece(io); };
+  const trees::text_source source = [&] { return take_piece(*rows, name, io); };
   throw_if_failed(trees::read_rows(source, model.content(), {print, note}, row_options_of(call)),
                   name);
   if (!io.out.flush()) throw std::runtime_error("cannot write the standard output");

@@ -78,10 +78,7 @@ error save_hints(std::span<const std::string> hints, const std::string& file) {
   if (!before) return {errc::bad_input, concat({file, ": ", before.error().text})};
   if (signals::is_dbc(*before))
     return {errc::bad_input, file + " is a DBC file; save the hints in a file of their own"};
-  // UTF-8 behind UTF-16 could not be read, so such a file is written again.
-  const bool is_wide = bytes && tables::encoding_of(*bytes) != tables::text_encoding::utf8;
-  std::ofstream stream(file, is_wide ? std::ios::trunc : std::ios::app);
-  if (is_wide) stream << *before;
+  std::ofstream stream(file, std::ios::app);
   if (!before->empty() && !before->ends_with('\n')) stream << '\n';
   for (const auto& hint : hints) stream << hint << '\n';
   return stream.flush() ? error{} : error{errc::bad_input, "cannot write " + file};

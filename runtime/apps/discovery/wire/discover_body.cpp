@@ -3,6 +3,7 @@
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/hex.hpp>
 #include <troupe/support/json_limits.hpp>
+#include <troupe/tables/saved_text.hpp>
 
 #include <google/protobuf/descriptor.h>
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
@@ -218,7 +219,7 @@ class timed_stream final : public pb::io::ZeroCopyInputStream {
 
 decoded from_json(std::string_view body, const body_limits& limits,
                   const std::function<bool()>& is_late) {
-  if (body.starts_with("\xef\xbb\xbf")) body.remove_prefix(3);  // RFC 8259, section 8.1
+  body = tables::without_mark(body);  // RFC 8259, section 8.1
   if (auto error = check_json_limits(body, {.max_depth = 16, .max_values = max_fields(limits)}))
     return error;
   timed_stream in(body, is_late);

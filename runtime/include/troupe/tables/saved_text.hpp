@@ -6,22 +6,54 @@
 
 #include <troupe/result.hpp>
 
-// Text as editors, spreadsheets and shells save it.
+// Text as editors, spreadsheets and shells save it. It is UTF-8, with or without its mark. The error for other bytes
+// says how to convert them.
 
 namespace troupe::tables {
 
-enum class text_encoding : std::uint8_t { utf8, utf16_le, utf16_be, utf32_le, utf32_be };
+inline constexpr std::string_view utf8_mark = "\xef\xbb\xbf";
 
-/// Returns the encoding that the byte order mark names. Without one, UTF-16 is known by the zeros of its
-/// ASCII characters. The first 256 bytes of a file are enough.
-[[nodiscard]] text_encoding encoding_of(std::string_view head);
+/// Returns the bytes without the mark that they may begin with, and does not check them.
+[[nodiscard]] constexpr std::string_view without_mark(std::string_view bytes) noexcept {
+  return bytes.substr(bytes.starts_with(utf8_mark) ? utf8_mark.size() : 0);
+}
 
-/// Returns valid UTF-8. Each byte that belongs to no UTF-8 character is read as Windows-1252.
-[[nodiscard]] std::string to_utf8(std::string_view bytes);
+/// Returns the bytes without their mark, if they are UTF-8. The error names the line, counted from `first_line`.
+[[nodiscard]] result<std::string_view> utf8_text(std::string_view bytes,
+                                                 std::uint64_t first_line = 1);
 
-/// Returns a whole file as UTF-8 without byte order marks, in which each line end is "\n". The error
-/// says what the file is if it is no text, such as a workbook.
+/// The same for a reader that numbers its lines itself, and goes on behind a bad one.
+[[nodiscard]] result<std::string_view> utf8_line(std::string_view bytes);
+
+/// Returns an error if a file that begins with `head` is text in UTF-16 or UTF-32. Binary data passes, also if it
+/// begins like their marks. 256 bytes are enough.
+[[nodiscard]] error check_not_wide(std::string_view head);
+
+/// Also returns an error for a workbook, rich text, and zero bytes before the end of `head`.
+[[nodiscard]] error check_is_text(std::string_view head);
+
+/// Returns a whole file as UTF-8 without marks, in which each line end is "\n". The error names the line that is
+/// not UTF-8, or says what the file is if it is no text, such as a workbook.
 [[nodiscard]] result<std::string> decode_text(std::string_view bytes);
+
+/// Does what `decode_text` does, piece by piece.
+class text_decoder {
+ public:
+  /// Removes what it decodes from `bytes`, and appends it to `text`, also before an error. Unless `is_last`, up to
+  /// three bytes remain, with which the next piece must begin. The first piece should have at least 256 bytes.
+  [[nodiscard]] error take(std::string_view& bytes, bool is_last, std::string& text);
+
+ private:
+  /// Returns false at a character behind a zero byte.
+  bool append(std::string_view characters, std::string& text);
+
+  std::uint64_t line_ = 1;
+  bool has_begun_ = false;
+  bool is_behind_cr_ = false;
+  // DOS ends a file with Ctrl-Z, and loggers leave zeros in the space that they have reserved.
+  std::size_t held_ctrl_z_ = 0;
+  bool has_zero_ = false;
+};
 
 /// Reads a file or a pipe as it is, unless it has more than `max_bytes`. `kind` is what the error
 /// calls such a file: "a file of hints". Errors begin with the path.

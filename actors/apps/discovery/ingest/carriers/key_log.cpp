@@ -1,6 +1,7 @@
 #include "actors/apps/discovery/ingest/carriers/key_log.hpp"
 
 #include <troupe/support/hex.hpp>
+#include <troupe/tables/saved_text.hpp>
 
 #include "actors/apps/discovery/ingest/carriers/message_buffer.hpp"
 
@@ -35,7 +36,7 @@ std::string take_hex_word(std::string_view& rest) {
 }  // namespace
 
 void key_log::add(std::string_view text) {
-  if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
+  text = tables::without_mark(text);
   for (std::uint64_t number = 1; !text.empty(); ++number) {
     const std::string_view line = trimmed(take(text, text.find_first_of("\r\n")));
     take(text, text.starts_with("\r\n") ? 2 : 1);

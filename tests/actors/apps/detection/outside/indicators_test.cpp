@@ -111,7 +111,6 @@ TEST(indicators, are_read_from_each_format) {
            "# \"seen\",\"ioc_value\",\"link\"\n\"1\", \"bad.test\", \"https://good.test/\"\n",
            "Note;Domain\n\"good.test;\nand more\";bad.test\n", "domain,x.test\ndomain,bad.test\n",
            "#fields\tindicator\tindicator_type\tmeta.source\nbad.test\tIntel::DOMAIN\tgood.test\n",
-           std::string("\xff\xfe\n\0b\0a\0d\0.\0t\0e\0s\0t\0", 20),
            stix_of("[domain-name:value='x.test' OR domain-name:value = 'bad.test']"),
            stix_of("[domain-name:value IN ('x.test', 'bad.test')]")}) {
     EXPECT_EQ(listed_line(text, played::question("bad.test")), "2") << text;
@@ -125,6 +124,30 @@ TEST(indicators, are_read_from_each_format) {
     EXPECT_EQ(listed_line(text, contact_with("192.0.2.1")), "2") << text;
     EXPECT_EQ(listed_line(text, contact_with("192.0.2.1", 80)), "") << text;
   }
+}
+
+TEST(indicators, a_byte_that_is_not_utf8_costs_its_row_and_gives_a_warning) {
+  for (const char* text :
+       {"ok.test\nx.test # K\xfchl\nbad.test\n",
+        "domain,note\nx.test,\"K\xfchl\ngood.test,\"\nbad.test,\n",
+        "domain,note\nx.test,\"\ngood.test,K\xfchl\"\nbad.test,\n",
+        "$TTL 60\nx.test CNAME . ; K\xfchl\nbad.test CNAME .\n"}) {
+    const result<list_ptr> list = list_from(text);
+    ASSERT_TRUE(list) << text;
+    const std::string warnings = join((*list)->warnings(), "; ");
+    EXPECT_TRUE(warnings.contains("line 2") && warnings.contains("iconv -f")) << warnings;
+    EXPECT_NE(listed_line(text, played::question("bad.test")), "") << text;
+    for (const char* name : {"x.test", "good.test"})
+      EXPECT_EQ(listed_line(text, played::question(name)), "") << text;
+  }
+}
+
+TEST(indicators, utf16_and_json_that_is_not_utf8_are_rejected_with_the_way_to_convert_them) {
+  EXPECT_EQ(list_from(std::string("\xff\xfe\n\0b\0a\0d\0.\0t\0e\0s\0t\0", 20)).error().text,
+            "feeds/my list: line 1 is not UTF-8; convert the file with `iconv -f UTF-16 -t UTF-8`");
+  EXPECT_EQ(
+      list_from("[{\"ip\": \"192.0.2.7\",\n\"note\": \"K\xfchl\"}]").error().text,
+      "feeds/my list: line 2: it is not UTF-8; convert the file with `iconv -f ENCODING -t UTF-8`");
 }
 
 TEST(indicators, leave_out_what_the_list_does_not_mean) {

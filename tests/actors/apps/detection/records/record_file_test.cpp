@@ -88,6 +88,21 @@ TEST(record_file, each_spelling_of_a_connection_gives_the_same_record) {
   }
 }
 
+TEST(record_file, a_line_that_is_not_utf8_is_counted_and_the_others_are_read) {
+  std::string row(conn_line);
+  row.insert(row.find("ssl"), "\xe4");
+  const std::string good = zeek_json(R"("ts":1,"service":"ä")");
+  for (const std::string& text :
+       {concat({conn_header, row, "\n", conn_line, "\n", conn_line}),
+        concat({good, "\n", zeek_json("\"ts\":1,\"service\":\"\xe4\""), "\n", good})}) {
+    const file_content content = content_of(text, 1);
+    EXPECT_EQ(content.flows.size(), 2U);
+    EXPECT_EQ(content.unused,
+              "1 lines that cannot be read, first line 2: it is not UTF-8; convert the file with "
+              "`iconv -f ENCODING -t UTF-8`");
+  }
+}
+
 TEST(record_file, questions_of_both_logs_have_their_name_and_type) {
   const file_content content = content_of(concat(
       {zeek_json(R"("ts":1,"query":"a\\x01.example","qtype":16,"rcode":0,"answers":["x","y"])"),
