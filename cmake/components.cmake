@@ -81,26 +81,6 @@ function(troupe_missing_text result user)
   endif()
 endfunction()
 
-# troupe_optional_link(TARGET NAME...): users of the target also link the first of these libraries whose packages they
-# have, if any. So a released component gains a feature without needing a further package. The names have no "troupe_".
-function(troupe_optional_link target)
-  set_target_properties(${target} PROPERTIES TROUPE_OPTIONAL "${ARGN}" EXPORT_PROPERTIES TROUPE_OPTIONAL)
-endfunction()
-
-# Makes that choice, once the packages were searched. `prefix` is "troupe_", or "troupe::" in an installed copy.
-function(troupe_choose_optional target prefix)
-  get_property(names TARGET ${target} PROPERTY TROUPE_OPTIONAL)
-  foreach(name IN LISTS names)
-    troupe_packages_of(packages ${prefix}${name})
-    troupe_missing_text(missing ${name} ${packages})
-    if(NOT missing)
-      # BUILD_INTERFACE keeps the choice of one machine out of what it installs.
-      set_property(TARGET ${target} APPEND PROPERTY INTERFACE_LINK_LIBRARIES $<BUILD_INTERFACE:${prefix}${name}>)
-      return()
-    endif()
-  endforeach()
-endfunction()
-
 # Makes it an error to link the target. CMake takes a text that contains "::" for a target, and prints it as not found.
 function(troupe_refuse_linking target text)
   set_property(TARGET ${target} PROPERTY INTERFACE_LINK_LIBRARIES "${text}")

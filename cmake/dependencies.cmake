@@ -1,6 +1,6 @@
 # Every third-party library, with the reason why it is here. An installed copy reads this file, too.
 
-# troupe_package(NAME DEBIAN package TARGETS x::y ... [FIND arguments of find_package | LIBRARY name HEADER file])
+# troupe_package(NAME DEBIAN package TARGETS x::y ... [FIND arguments of find_package | [LIBRARY name] HEADER file])
 macro(troupe_package name)
   cmake_parse_arguments(troupe_${name} "" "DEBIAN;LIBRARY;HEADER" "TARGETS;FIND" ${ARGN})
   list(APPEND troupe_packages ${name})
@@ -18,13 +18,17 @@ troupe_package(spdlog DEBIAN libspdlog-dev TARGETS spdlog::spdlog)
 troupe_package(prometheus-cpp DEBIAN prometheus-cpp-dev TARGETS prometheus-cpp::core)
 # Gzip for HTTP, captures and message bodies
 troupe_package(ZLIB DEBIAN zlib1g-dev TARGETS ZLIB::ZLIB)
-# Captures and logs in zstd and xz
+# Files in zstd and xz
 troupe_package(zstd DEBIAN libzstd-dev TARGETS troupe_zstd LIBRARY zstd HEADER zstd.h)
 troupe_package(lzma DEBIAN liblzma-dev TARGETS troupe_lzma LIBRARY lzma HEADER lzma.h)
+# The check of UTF-8, and names in one Unicode form
+troupe_package(unistring DEBIAN libunistring-dev TARGETS troupe_unistring LIBRARY unistring HEADER unistr.h)
 # Configuration with line numbers
 troupe_package(yaml-cpp DEBIAN libyaml-cpp-dev TARGETS yaml-cpp)
 # JSONL input and small JSON answers
 troupe_package(nlohmann_json DEBIAN nlohmann-json3-dev TARGETS nlohmann_json::nlohmann_json)
+# Reads JSON files piece by piece. Only headers are used, so an installed copy does not need it.
+troupe_package(RapidJSON DEBIAN rapidjson-dev TARGETS troupe_rapidjson HEADER rapidjson/reader.h)
 # Beast parses HTTP, and Asio is its event loop. Only headers are used, so an installed copy does not need it.
 troupe_package(Boost DEBIAN libboost-dev TARGETS Boost::headers FIND 1.74 CONFIG)
 # The frames, header compression and windows of HTTP/2, for gRPC. It has no sockets and no threads.
@@ -55,9 +59,9 @@ troupe_package(sodium DEBIAN libsodium-dev TARGETS troupe_sodium LIBRARY sodium 
 troupe_package(hiredis DEBIAN libhiredis-dev TARGETS troupe_hiredis LIBRARY hiredis HEADER hiredis/hiredis.h)
 # Topics of Kafka
 troupe_package(rdkafka DEBIAN librdkafka-dev TARGETS troupe_rdkafka LIBRARY rdkafka HEADER librdkafka/rdkafka.h)
-# The registered domain of a name. Users need only the library, which comes with libcurl.
+# The registered domain of a name
 troupe_package(psl DEBIAN libpsl-dev TARGETS troupe_psl LIBRARY psl HEADER libpsl.h)
-# Time zones of calendars
+# Time zones of calendars and sensors. It reads the system's tzdata, whereas the compiler's libstdc++ has rules built in.
 troupe_package(cctz DEBIAN libcctz-dev TARGETS troupe_cctz LIBRARY cctz HEADER cctz/time_zone.h)
 # The allocator of our programs: an eighth to a fifth less processor time than malloc of glibc
 troupe_package(tcmalloc DEBIAN libgoogle-perftools-dev TARGETS troupe_tcmalloc LIBRARY tcmalloc_minimal
@@ -68,10 +72,12 @@ troupe_package(tcmalloc DEBIAN libgoogle-perftools-dev TARGETS troupe_tcmalloc L
 macro(troupe_find_package name)
   list(GET troupe_${name}_TARGETS 0 troupe_target)
   if(TARGET ${troupe_target} OR CMAKE_DISABLE_FIND_PACKAGE_${name})
-  elseif(troupe_${name}_LIBRARY)
-    find_library(TROUPE_LIBRARY_${name} ${troupe_${name}_LIBRARY})
+  elseif(troupe_${name}_HEADER)
     find_path(TROUPE_INCLUDE_${name} ${troupe_${name}_HEADER})
-    if(TROUPE_LIBRARY_${name} AND TROUPE_INCLUDE_${name})
+    if(troupe_${name}_LIBRARY)
+      find_library(TROUPE_LIBRARY_${name} ${troupe_${name}_LIBRARY})
+    endif()
+    if(TROUPE_INCLUDE_${name} AND (TROUPE_LIBRARY_${name} OR NOT troupe_${name}_LIBRARY))
       add_library(${troupe_target} INTERFACE IMPORTED)
       target_include_directories(${troupe_target} INTERFACE ${TROUPE_INCLUDE_${name}})
       target_link_libraries(${troupe_target} INTERFACE ${TROUPE_LIBRARY_${name}})

@@ -9,7 +9,7 @@ install(TARGETS ${troupe_public_libraries} EXPORT troupeTargets
 install(EXPORT troupeTargets NAMESPACE troupe:: DESTINATION ${troupe_package_folder} COMPONENT development)
 
 configure_package_config_file(cmake/troupeConfig.cmake.in ${PROJECT_BINARY_DIR}/troupeConfig.cmake
-  INSTALL_DESTINATION ${troupe_package_folder} PATH_VARS CMAKE_INSTALL_DATADIR CMAKE_INSTALL_INCLUDEDIR)
+  INSTALL_DESTINATION ${troupe_package_folder} PATH_VARS CMAKE_INSTALL_DATADIR)
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/troupeConfigVersion.cmake COMPATIBILITY AnyNewerVersion)
 install(FILES
   ${PROJECT_BINARY_DIR}/troupeConfig.cmake ${PROJECT_BINARY_DIR}/troupeConfigVersion.cmake
@@ -96,7 +96,7 @@ set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME libtroupe-dev)
 # libtroupe-dev depends on the packages of the runtime, and recommends those of the other components.
 troupe_packages_of(depends troupe_runtime)
 troupe_packages_of(recommends ${troupe_public_libraries})
-list(REMOVE_ITEM recommends ${depends} psl)
+list(REMOVE_ITEM recommends ${depends} RapidJSON)
 list(REMOVE_ITEM depends Boost)
 foreach(relation DEPENDS RECOMMENDS)
   string(TOLOWER ${relation} packages)

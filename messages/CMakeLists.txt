@@ -2,7 +2,7 @@
 # actor handles and what CAF must know about them.
 troupe_library(troupe_messages
   SOURCES ids.cpp error.cpp failure_rules.cpp objective.cpp breaker_state.cpp hex.cpp number_text.cpp rng.cpp text.cpp
-          json_limits.cpp clean_text.cpp output_file.cpp)
+          json_limits.cpp clean_text.cpp output_file.cpp utc_time.cpp)
 # Public headers wait too, and the linker keeps one copy of each template for the program and for Troupe.
 target_compile_definitions(troupe_messages INTERFACE ${troupe_steady_waits})
 
@@ -17,15 +17,10 @@ troupe_library(troupe_codecs SOURCES codecs/base64.cpp codecs/deflate.cpp codecs
 troupe_library(troupe_tables
   SOURCES tables/saved_text.cpp tables/numbers.cpp tables/written_time.cpp tables/times.cpp tables/table.cpp
           tables/series.cpp tables/record_notation.cpp tables/zeek_table.cpp
-  LIBRARIES troupe_messages)
+  LIBRARIES troupe_messages troupe_unistring)
 
-# Names in one Unicode form. libunistring comes with libcurl, and is linked by its file, so no package of headers is needed.
-find_library(TROUPE_LIBRARY_unistring NAMES libunistring.so.5 libunistring.so.2)
-set(unistring_file libunistring.so.2)
-if(TROUPE_LIBRARY_unistring)
-  cmake_path(GET TROUPE_LIBRARY_unistring FILENAME unistring_file)
-endif()
-troupe_library(troupe_unicode SOURCES unicode.cpp LIBRARIES troupe_messages -l:${unistring_file})
+# Names in one Unicode form.
+troupe_library(troupe_unicode SOURCES unicode.cpp LIBRARIES troupe_messages troupe_unistring)
 
 # The plain values of protocol discovery.
 troupe_library(troupe_discovery_messages

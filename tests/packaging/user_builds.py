@@ -42,13 +42,13 @@ def build(project, *targets):
     No header is precompiled, since that would hide an include that a public header has lost.
     """
     assert PREFIX.exists(), f"nothing is installed: run the test with ctest, or first `python3 {__file__} install`"
-    folder = WORK / "-".join(project.resolve().relative_to(ROOT).parts)
+    folder = WORK / "-".join(Path(os.path.relpath(project.resolve(), ROOT)).parts)
     with open(f"{folder}.lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not (folder / "build.ninja").exists():
             tools = {"mold": "-DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=mold", "ccache": "-DCMAKE_CXX_COMPILER_LAUNCHER=ccache"}
-            # Unlike mold, the default linker depends on the order of the archives, so two projects keep it.
-            if project.name in ("stock", "embed"):
+            # Unlike mold, the default linker depends on the order of the archives, so one project keeps it.
+            if project.name == "stock":
                 del tools["mold"]
             cmake("-G", "Ninja", "-S", project, "-B", folder, f"-DCMAKE_PREFIX_PATH={PREFIX}", "-DCMAKE_BUILD_TYPE=",
                   *(option for tool, option in tools.items() if shutil.which(tool)))

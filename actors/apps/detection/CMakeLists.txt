@@ -10,12 +10,7 @@ troupe_core_library(detection
           statistics/anomalies.cpp features/behaviour_history.cpp features/name_shape.cpp
           packets/content_reader.cpp features/contact_history.cpp features/name_facts.cpp statistics/host_score.cpp
           past_rows.cpp peer_names.cpp story.cpp story_book.cpp outside/alert_evidence.cpp vote.cpp pipeline.cpp
-  LIBRARIES troupe_core_detection_base troupe_tables spdlog::spdlog)
-if(troupe_psl_MISSING)
-  target_link_libraries(troupe_core_detection PUBLIC -l:libpsl.so.5)
-else()
-  target_link_libraries(troupe_core_detection PUBLIC $<BUILD_INTERFACE:troupe_psl> $<INSTALL_INTERFACE:-l:libpsl.so.5>)
-endif()
+  LIBRARIES troupe_core_detection_base troupe_tables troupe_psl spdlog::spdlog)
 
 add_subdirectory(records)
 add_subdirectory(outside)

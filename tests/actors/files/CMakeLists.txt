@@ -1,1 +1,2 @@
 troupe_test(input_file_test SOURCES input_file_test.cpp LIBRARIES troupe_core_input_file troupe_codecs)
+troupe_test(json_reader_test SOURCES json_reader_test.cpp LIBRARIES troupe_core_json_reader)

@@ -1,5 +1,5 @@
 # A user's project that finds an installed Troupe with the arguments WANTED, and links the targets LINKED.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(shop LANGUAGES CXX)
 
 find_package(troupe ${WANTED} REQUIRED)

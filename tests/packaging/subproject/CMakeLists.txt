@@ -1,5 +1,5 @@
 # A user's project that fetches Troupe from TROUPE_URL at TROUPE_COMMIT, and builds the first example.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(shop LANGUAGES CXX)
 set(LINKED troupe::runtime CACHE STRING "The targets that the example links")
 

@@ -2,9 +2,6 @@ troupe_test(flow_records_test SOURCES replay_window_test.cpp ../../actors/apps/d
   ../../actors/apps/detection/records/recording_test.cpp ../../actors/apps/detection/records/log_follower_test.cpp
   ../../actors/apps/detection/records/slices_test.cpp ../../actors/apps/detection/records/tables_test.cpp
   LIBRARIES troupe_core_detection_records troupe_core_detection)
-# It links what a program without cctz does, and has cctz only to compare.
-troupe_test(own_time_zones_test SOURCES ../../actors/apps/detection/records/own_time_zones_test.cpp
-  LIBRARIES troupe_own_time_zones troupe_cctz)
 
 foreach(script checkpoints_test forest_test node_test netflow_test pseudonyms_test records_test registry_test topic_test)
   add_test(NAME detection.${script} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${script}.py)

@@ -3,11 +3,12 @@
 #include <fmt/core.h>
 #include <troupe/tables/saved_text.hpp>
 
+#include <libpsl.h>
+
 #include <cmath>
 #include <unordered_map>
 
 #include "actors/apps/detection/base/direction.hpp"
-#include "actors/apps/detection/base/public_suffixes.hpp"
 #include "actors/apps/detection/features/flow_features.hpp"
 #include "actors/apps/detection/features/name_shape.hpp"
 
@@ -19,7 +20,7 @@ namespace {
 bool is_public_suffix(std::string_view labels) {
   if (labels.find('\0') != std::string_view::npos) return false;
   const std::string name = tables::lower_case(labels);
-  return psl_is_public_suffix2(psl_builtin(), name.c_str(), psl_type_icann) != 0;
+  return psl_is_public_suffix2(psl_builtin(), name.c_str(), PSL_TYPE_ICANN) != 0;
 }
 
 // Returns what follows an address at the beginning of a name, or nothing. Block lists are asked so (RFC 5782).

@@ -4,12 +4,13 @@
 #include <troupe/support/text.hpp>
 #include <troupe/tables/saved_text.hpp>
 
+#include <libpsl.h>
+
 #include <algorithm>
 #include <bit>
 #include <cmath>
 #include <vector>
 
-#include "actors/apps/detection/base/public_suffixes.hpp"
 #include "actors/apps/detection/base/url_text.hpp"
 
 namespace troupe::detection {
@@ -60,7 +61,7 @@ std::optional<address> listed_address(std::string_view text) {
 }
 
 bool is_known_top_level(const char* label) {
-  return psl_is_public_suffix2(psl_builtin(), label, psl_type_icann | psl_type_no_star_rule) != 0;
+  return psl_is_public_suffix2(psl_builtin(), label, PSL_TYPE_ICANN | PSL_TYPE_NO_STAR_RULE) != 0;
 }
 
 bool is_domain_name(std::string_view name) {
@@ -126,7 +127,7 @@ result<indicator> indicator::parse(std::string_view text) {
 std::string_view indicator::defect() const {
   if (!name.empty()) {
     const bool is_suffix =
-        path.empty() && psl_is_public_suffix2(psl_builtin(), name.c_str(), psl_type_icann) != 0;
+        path.empty() && psl_is_public_suffix2(psl_builtin(), name.c_str(), PSL_TYPE_ICANN) != 0;
     if (!is_suffix) return {};
     const bool is_word = name.find('.') == std::string::npos && !is_known_top_level(name.c_str());
     return is_word ? "it is no address, domain or URL" : "a top-level domain would match too much";

@@ -2,10 +2,6 @@
 troupe_core_library(detection_records
   SOURCES log_fields.cpp flow_log.cpp content_rows.cpp exporter_habits.cpp flow_pairing.cpp netflow_record.cpp netflow_reader.cpp record_file.cpp
           copy_filter.cpp flow_columns.cpp log_follower.cpp packed_flow.cpp packet_sample.cpp record_order.cpp
-          cloudwatch_export.cpp flow_lines.cpp repeat_filter.cpp slice_joiner.cpp logged_values.cpp zeek_columns.cpp
+          cloudwatch_export.cpp flow_lines.cpp repeat_filter.cpp slice_joiner.cpp logged_values.cpp zeek_columns.cpp time_zone.cpp
   LIBRARIES troupe_core_detection_base troupe_core_packets troupe_core_leftovers troupe_tables troupe_codecs
-            nlohmann_json::nlohmann_json)
-
-troupe_core_library(time_zones SOURCES time_zone.cpp LIBRARIES troupe_cctz)
-troupe_library(troupe_own_time_zones SOURCES own_time_zones.cpp LIBRARIES troupe_messages)
-troupe_optional_link(troupe_core_detection_records core_time_zones own_time_zones)
+            troupe_cctz nlohmann_json::nlohmann_json)
