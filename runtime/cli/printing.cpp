@@ -2,7 +2,7 @@
 
 #include <ostream>
 
-#include "runtime/shared/utc_time.hpp"
+#include "messages/utc_time.hpp"
 
 namespace troupe::cli {
 

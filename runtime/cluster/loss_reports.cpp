@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <sstream>
 
-#include "runtime/shared/utc_time.hpp"
+#include "messages/utc_time.hpp"
 
 namespace troupe::cluster {
 namespace {

@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "messages/codecs/deflate.hpp"
+#include "messages/utc_time.hpp"
 #include "runtime/http/http_rules.hpp"
 
 namespace troupe::http {
@@ -52,23 +53,15 @@ void append_security_headers(std::string& head, const http_response& response) {
   }
 }
 
-// RFC 9110, section 5.6.7. The names of strftime would depend on the locale of the program.
-// The text is kept for the other responses of its second, and is valid until the thread's next call.
+// RFC 9110, section 5.6.7. The text is kept for the other responses of its second,
+// and is valid until the thread's next call.
 std::string_view date_text(std::chrono::system_clock::time_point date) {
-  constexpr std::array days{"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
-  constexpr std::array months{"Jan", "Feb", "Mar", "Apr", "May", "Jun",
-                              "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
   const std::time_t seconds = std::chrono::system_clock::to_time_t(date);
   thread_local std::optional<std::time_t> seconds_of_text;
-  thread_local std::array<char, 80> text{};
-  if (std::exchange(seconds_of_text, seconds) == seconds) return text.data();
-  std::tm utc{};
-  gmtime_r(&seconds, &utc);
-  std::snprintf(text.data(), text.size(), "%s, %02d %s %04d %02d:%02d:%02d GMT",
-                days.at(static_cast<std::size_t>(utc.tm_wday)), utc.tm_mday,
-                months.at(static_cast<std::size_t>(utc.tm_mon)), utc.tm_year + 1900, utc.tm_hour,
-                utc.tm_min, utc.tm_sec);
-  return text.data();
+  thread_local std::string text;
+  if (seconds_of_text != seconds) text = format_utc(seconds, "%a, %d %b %Y %T GMT");
+  seconds_of_text = seconds;
+  return text;
 }
 
 }  // namespace

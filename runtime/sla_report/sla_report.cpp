@@ -7,7 +7,7 @@
 #include <limits>
 
 #include "runtime/report/svg_chart.hpp"
-#include "runtime/shared/utc_time.hpp"
+#include "messages/utc_time.hpp"
 
 namespace troupe::sla_report {
 
@@ -16,9 +16,10 @@ namespace {
 using report::html_escaped;
 
 std::string utc(double seconds) {
-  constexpr double max_seconds = 1e16;  // The year must fit into an int.
-  return std::abs(seconds) < max_seconds
-             ? format_utc(static_cast<std::time_t>(seconds), "%F %T UTC")
+  constexpr double year_0 = -62'167'219'200;
+  constexpr double year_10000 = 253'402'300'800;
+  return seconds >= year_0 && seconds < year_10000
+             ? format_utc(static_cast<std::int64_t>(seconds), "%F %T UTC")
              : "?";
 }
 

@@ -1,6 +1,6 @@
 #include "runtime/cluster/cli/pending_commands.hpp"
 
-#include "runtime/shared/utc_time.hpp"
+#include "messages/utc_time.hpp"
 
 namespace troupe::cli {
 namespace {

@@ -11,7 +11,7 @@
 #include <stdexcept>
 
 #include "messages/codecs/base64.hpp"
-#include "runtime/shared/utc_time.hpp"
+#include "messages/utc_time.hpp"
 
 namespace troupe::alerts {
 namespace {
@@ -32,13 +32,8 @@ std::string rfc3339(store_time time) {
                  std::to_string(1000 + time.count() % 1000).substr(1), "Z"});
 }
 
-// The name of the month must not follow the locale.
 std::string mail_date(store_time time) {
-  constexpr std::string_view months = "JanFebMarAprMayJunJulAugSepOctNovDec";
-  const std::time_t seconds = time.count() / 1000;
-  return concat({format_utc(seconds, "%d "),
-                 months.substr(3 * (std::stoul(format_utc(seconds, "%m")) - 1), 3),
-                 format_utc(seconds, " %Y %H:%M:%S +0000")});
+  return format_utc(time.count() / 1000, "%d %b %Y %T +0000");
 }
 
 const char* status_word(bool has_ended) { return has_ended ? "resolved" : "firing"; }

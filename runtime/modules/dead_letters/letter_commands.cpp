@@ -8,7 +8,7 @@
 
 #include <sstream>
 
-#include "runtime/shared/utc_time.hpp"
+#include "messages/utc_time.hpp"
 
 namespace troupe::letters {
 namespace {

@@ -4,7 +4,7 @@
 #include <cmath>
 #include <nlohmann/json.hpp>
 
-#include "runtime/shared/utc_time.hpp"
+#include "messages/utc_time.hpp"
 
 namespace troupe::learning {
 namespace {

@@ -13,7 +13,7 @@
 #include "actors/apps/explanation/decision_json.hpp"
 #include "messages/codecs/base64.hpp"
 #include "runtime/apps/detection/input/incident_explainer.hpp"
-#include "runtime/shared/utc_time.hpp"
+#include "messages/utc_time.hpp"
 
 namespace troupe::detection {
 namespace {

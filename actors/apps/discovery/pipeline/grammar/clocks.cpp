@@ -6,11 +6,11 @@
 #include <array>
 #include <chrono>
 #include <cmath>
-#include <ctime>
 #include <functional>
 #include <set>
 
 #include "actors/apps/discovery/pipeline/parser/numbers.hpp"
+#include "messages/utc_time.hpp"
 
 namespace troupe::grammar {
 
@@ -140,11 +140,7 @@ bool begins_with_date(bytes_view bytes) {
 }
 
 std::string date_text(double seconds) {
-  const auto time = static_cast<std::time_t>(seconds);
-  std::tm parts{};
-  gmtime_r(&time, &parts);
-  std::array<char, 32> text{};
-  return {text.data(), std::strftime(text.data(), text.size(), "%F %T", &parts)};
+  return format_utc(static_cast<std::int64_t>(seconds), "%F %T");
 }
 
 std::optional<clock_reading> read_clock(std::span<const scope> values, const sample_list& samples,

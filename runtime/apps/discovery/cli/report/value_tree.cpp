@@ -4,9 +4,8 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
-#include <array>
-#include <ctime>
 
+#include "messages/utc_time.hpp"
 #include "runtime/apps/discovery/cli/report/formatting.hpp"
 #include "runtime/cli/table.hpp"
 
@@ -49,12 +48,8 @@ std::string leaf_time_text(std::string_view seconds) {
   const auto number = parse_number<double>(seconds.substr(0, point));
   if (!number || seconds.starts_with('-') || !(*number < year_10000))
     return concat({seconds, " s"});
-  const auto whole = static_cast<std::time_t>(*number);
-  std::tm parts{};
-  std::array<char, 32> text{};
-  const std::size_t size =
-      std::strftime(text.data(), text.size(), "%Y-%m-%dT%H:%M:%S", gmtime_r(&whole, &parts));
-  return concat({{text.data(), size}, seconds.substr(point, 4), "Z"});
+  return concat(
+      {format_utc(static_cast<std::int64_t>(*number), "%FT%T"), seconds.substr(point, 4), "Z"});
 }
 
 std::string leaf_value_text(encodings::value_kind kind, std::string_view text) {
