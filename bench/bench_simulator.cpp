@@ -36,7 +36,6 @@ chaos::scenario calm_scenario(double rate, const chaos::stage_setup& stages = {}
   out.nodes = 5;
   out.load.rate = rate;
   out.load.settings.numbers["contents"] = 30;
-  out.load.settings.numbers["forwarded"] = 0.3;
   out.during = 120s;
   return out;
 }
@@ -84,7 +83,7 @@ void print(const char* title, const chaos::scenario& scenario, const best_run& b
 
 /// Two services on each of five nodes, of which one calls the other, with crashes.
 void play_services(best_run& best) {
-  simulation world({.seed = 1});
+  simulation world({.seed = 1, .checks_general_rules = false});
   for (const auto* name : {"a", "b", "c", "d", "e"}) {
     auto& node = world.node(name);
     const auto prices =

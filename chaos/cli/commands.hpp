@@ -59,7 +59,6 @@ struct swarm_request {
   bool stop_at_failure = false;  // without making it smaller
   bool guided = false;           // varies scenarios that reached something new
   bool shows_coverage = false;   // also without guidance
-  bool services = false;         // plays services with random options, not protocol discovery
   std::string folder = "chaos-failures";
   std::string workload;  // empty means the default
 };
@@ -85,6 +84,8 @@ struct table_request {
                                                   const terminal& terminal);
 [[nodiscard]] exit_status status_of(run_verdict verdict) noexcept;
 [[nodiscard]] exit_status usage_error(terminal& terminal, const std::string& message);
+/// Says what differs from the run that an earlier release has saved.
+void warn_if_older(const replay_info& replay, terminal& terminal);
 /// Prints a summary of a run for people. `control` may be null.
 void summarize(const scenario& scenario, const run_options& options, const run_result& result,
                const run_result* control, terminal& terminal);

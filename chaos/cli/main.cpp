@@ -221,12 +221,6 @@ int run(int count, char** values) {
                             "List what was not reached, also without --guided");
   swarm_subcommand.add_option("--workload", swarm_args.workload,
                               "What they run, see `explain workloads` (discovery)");
-  auto& services_flag = *swarm_subcommand.add_flag(
-      "--services", swarm_args.services,
-      "Services and groups with random options instead of protocol discovery");
-  for (const auto* other : {"--jobs", "--without-faults", "--guided", "--coverage", "--workload"}) {
-    services_flag.excludes(swarm_subcommand.get_option(other));
-  }
   swarm_subcommand.add_option("--output", swarm_args.folder,
                               "Folder for failures, shrunk and replayable (chaos-failures)");
   swarm_subcommand.footer("Example:\n  troupe-chaos swarm --seeds 1000 --jobs 2");

@@ -19,7 +19,7 @@ struct line {
 std::vector<line> timeline_of(const request_record& request, const run_history& history) {
   std::vector<line> out;
   const auto client = concat({"client of n", std::to_string(request.node)});
-  out.push_back({request.intended, client, concat({"asks n", std::to_string(request.served_by)})});
+  out.push_back({request.intended, client, concat({"asks n", std::to_string(request.node)})});
   for (const auto& step : history.trace)
     out.push_back({step.time, step.target, "gets the " + step.kind});
   const auto end = request.answer_count > 0 ? request.answered : request.deadline;

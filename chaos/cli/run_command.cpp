@@ -51,6 +51,7 @@ run_options options_of(const scenario& scenario, const live_request& request, te
   if (scenario.replay) {
     if (!request.seed_given) options.seed = scenario.replay->seed;
     options.last_request = scenario.replay->last_request;
+    warn_if_older(*scenario.replay, terminal);
   }
   if (terminal.progress)
     options.on_phase = [&terminal](const std::string& phase) { terminal.err << phase << '\n'; };

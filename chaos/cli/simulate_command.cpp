@@ -55,6 +55,15 @@ void print_timeline(const scenario& scenario, run_options options, const run_res
 
 }  // namespace
 
+void warn_if_older(const replay_info& replay, terminal& terminal) {
+  if (replay.saved_version == replay_info::version) return;
+  terminal.err << "troupe-chaos: warning: an earlier release saved this replay. Its load and "
+                  "faults are played, but its seed gives other random choices here\n";
+  if (replay.left_out.empty()) return;
+  terminal.err << "troupe-chaos: warning: it is played without what its workload lacks: "
+               << join(replay.left_out, ", ") << '\n';
+}
+
 std::vector<std::filesystem::path> shipped_scenarios(const terminal& terminal) {
   std::vector<std::filesystem::path> out;
   std::error_code error;
@@ -87,10 +96,7 @@ exit_status simulate_command(const simulate_request& request, terminal& terminal
     if (!request.seed_given) options.seed = loaded_scenario.replay->seed;
     options.last_request = loaded_scenario.replay->last_request;
     options.interleaving = loaded_scenario.replay->interleaving;
-    if (loaded_scenario.replay->saved_version != replay_info::version) {
-      terminal.err << "troupe-chaos: warning: an earlier release saved this replay. Its load and "
-                      "faults are played, but its seed gives other random choices here\n";
-    }
+    warn_if_older(*loaded_scenario.replay, terminal);
   }
   const auto result = simulate(loaded_scenario, options);
   std::optional<run_result> control;

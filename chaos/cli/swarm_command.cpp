@@ -1,7 +1,6 @@
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/text.hpp>
 
-#include <array>
 #include <atomic>
 #include <fstream>
 #include <mutex>
@@ -16,10 +15,6 @@
 #include "chaos/engine/swarm/coverage.hpp"
 #include "chaos/engine/swarm/swarm.hpp"
 #include "chaos/known_failures/known_failures.hpp"
-#include "chaos/selftest/random_group.hpp"
-#include "chaos/selftest/random_histories.hpp"
-#include "chaos/selftest/random_service.hpp"
-#include "chaos/selftest/random_tree.hpp"
 
 namespace troupe::chaos {
 
@@ -200,38 +195,9 @@ class swarm {
   bool written_ = true;
 };
 
-exit_status play_services(const swarm_request& request, terminal& terminal) {
-  std::uint64_t played = 0;
-  std::uint64_t failures = 0;
-  std::uint64_t events = 0;
-  for (auto seed = request.first; seed < request.first + request.seeds; ++seed) {
-    constexpr std::array kinds{play_random_group, play_random_service, play_random_tree,
-                               play_random_service};
-    simulation_report report;
-    for (const auto play :
-         {kinds[seed % kinds.size()], play_random_router, play_random_supervisor, play_random_calls,
-          play_random_node, play_random_forwarding, play_random_orders, play_random_reloads}) {
-      if (!report.passed()) break;
-      report = play({.seed = seed});
-      events += report.events;
-    }
-    ++played;
-    if (report.passed()) continue;
-    ++failures;
-    terminal.out << "FAIL seed " << seed << ": " << report.violations.front() << '\n';
-    for (const auto& [fault, times] : report.faults) {
-      terminal.out << "  fault " << fault << ": " << times << " times\n";
-    }
-    if (request.stop_at_failure) break;
-  }
-  terminal.out << played << " services, " << events << " events: " << failures << " failed\n";
-  return failures == 0 ? 0 : 1;
-}
-
 }  // namespace
 
 exit_status swarm_command(const swarm_request& request, terminal& terminal) {
-  if (request.services) return play_services(request, terminal);
   return swarm(request, terminal).run();
 }
 

@@ -4,8 +4,8 @@ troupe_actor_library(troupe_chaos
           live/live_jobs.cpp live/node_protocol.cpp live/own_process_node.cpp live/own_process_world.cpp
           live/run_live.cpp model/answer_check.cpp model/answer_model.cpp model/contents.cpp model/prediction.cpp
           random_scenarios.cpp simulator/attempt_counts.cpp simulator/compute_gate.cpp simulator/cost_table.cpp
-          simulator/links.cpp simulator/modelled_redis.cpp simulator/modelled_store.cpp simulator/peer_actors.cpp
-          simulator/peers.cpp simulator/simulated_discovery.cpp simulator/simulated_discovery_node.cpp
+          simulator/modelled_redis.cpp simulator/modelled_store.cpp
+          simulator/simulated_discovery.cpp simulator/simulated_discovery_node.cpp
           simulator/simulated_stages.cpp workload.cpp world/clients.cpp world/discovery_invariants.cpp
           world/discovery_messages.cpp world/lasting_damage.cpp
   LIBRARIES troupe_chaos_live troupe_discovery troupe_wire troupe_proto nlohmann_json::nlohmann_json)
@@ -15,14 +15,7 @@ troupe_own_units(live/own_process_node.cpp simulator/cost_table.cpp)
 # The operator and the HTTP clients of simulations.
 add_library(troupe_operations OBJECT
   drills/operations.cpp drills/node_session.cpp drills/http_requests.cpp drills/visitors.cpp drills/inspection.cpp
-  drills/cache_drills.cpp drills/stage_drills.cpp drills/node_drills.cpp drills/http_drills.cpp
-  drills/objective_drill.cpp drills/store_drill.cpp drills/caller_drills.cpp drills/http_input_checks.cpp
-  drills/http_transfer_checks.cpp drills/route_drill.cpp drills/settings_drill.cpp drills/reload_history.cpp
-  drills/connection_history.cpp drills/redis_history.cpp drills/cache_settings_checks.cpp drills/warming_history.cpp
-  drills/random_result.cpp drills/budget_drill.cpp drills/cost_drill.cpp drills/trial_call_drill.cpp
-  drills/busy_cache_checks.cpp drills/cache_history_drill.cpp drills/plan_drill.cpp drills/flight_drill.cpp
-  drills/cache_count_drills.cpp drills/breaker_window_drill.cpp drills/admission_drills.cpp drills/rate_limit_drill.cpp
-  drills/route_request_checks.cpp drills/route_connection_checks.cpp)
+  drills/node_drills.cpp)
 target_link_libraries(troupe_operations PRIVATE troupe_discovery nlohmann_json::nlohmann_json troupe_warnings)
 set_property(GLOBAL APPEND PROPERTY TROUPE_COMPILED_TARGETS troupe_operations)
 target_sources(troupe_chaos PRIVATE $<TARGET_OBJECTS:troupe_operations>)

@@ -24,7 +24,6 @@ scenario with_worker_crashes(scenario out, seeded_rng& rng) {
   out.load.deadline = 100ms;
   // Random crashes may hit one input so often that it is quarantined, and clients do notice that.
   out.overrides.emplace_back("compute.quarantine_time", "0s");
-  std::erase(out.drills, "poison");
   out.good_during = 0.98;
   out.never = {"deadline", "unavailable", "overloaded"};
   for (const auto* cause : {"kill", "exception"}) {
@@ -79,7 +78,7 @@ scenario with_failing_stage(scenario out, seeded_rng& rng) {
 void add_operations(scenario& out, seeded_rng& rng) {
   if (rng.chance(0.5)) load_field(out, "visitors") = 5;
   for (const auto& name : out.workload->drills) {
-    if (rng.chance(0.12)) out.drills.emplace_back(name);
+    if (rng.chance(0.25)) out.drills.emplace_back(name);
   }
   for (auto left = out.drills.size(); left > 1; --left)
     std::swap(out.drills[left - 1], out.drills[rng.below(left)]);
@@ -105,23 +104,6 @@ scenario without_faults(scenario out, seeded_rng& rng) {
   choose("cache.time_to_live", {"700ms", "3s"});
   choose("compute.workers_per_stage", {"2", "3"});
   choose("discovery.coordinators", {"1", "3"});
-  return out;
-}
-
-/// Some drills wait until entries and failures are forgotten. Short times make that cheap.
-scenario with_short_expiry_times(scenario out) {
-  const auto shorten = [&](std::string_view drill, const char* key, const char* value) {
-    const bool is_set =
-        std::ranges::any_of(out.overrides, [&](const auto& set) { return set.first == key; });
-    if (!is_set && std::ranges::count(out.drills, drill) > 0)
-      out.overrides.emplace_back(key, value);
-  };
-  for (const auto* drill : {"expiry", "cache_history", "cache_counts"}) {
-    shorten(drill, "cache.time_to_live", "20s");
-    shorten(drill, "cache.stale_while_revalidate", "6s");
-  }
-  shorten("deadlines", "sla.window", "12s");
-  shorten("poison", "compute.quarantine_time", "5s");
   return out;
 }
 
@@ -159,7 +141,6 @@ scenario random_base_scenario(scenario out, std::uint64_t seed) {
   out.load.rate = 20.0 * static_cast<double>(out.nodes) * static_cast<double>(1 + rng.below(5));
   load_field(out, "contents") = static_cast<double>(1 + rng.below(40));
   load_field(out, "fresh") = rng.chance(0.5) ? 0.2 : 0.8;
-  load_field(out, "forwarded") = out.nodes > 1 ? 0.3 * rng.uniform() : 0;
   out.load.deadline = rng.chance(0.7) ? 100ms : 30ms;
   out.before = 2s;
   out.during = 6s;
@@ -181,13 +162,15 @@ scenario random_base_scenario(scenario out, std::uint64_t seed) {
   add_cache_settings(out, rng);
   add_limits(out, rng);
   add_random_faults(out, out.workload->fault_targets, rng);
+  // Its stages are no services, which the other partial failures need.
+  add_partial_failure(out, seed, {"overload", "impatient_caller"});
   return out;
 }
 
 }  // namespace
 
 void draw_discovery_scenario(scenario& out, std::uint64_t seed) {
-  out = with_short_expiry_times(random_base_scenario(out, seed));
+  out = random_base_scenario(out, seed);
 }
 
 }  // namespace troupe::chaos

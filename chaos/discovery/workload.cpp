@@ -11,9 +11,19 @@ namespace troupe::chaos {
 
 namespace {
 
-std::string check_forwarding(const scenario& checked) {
-  const bool lacks_peer = discovery_load(checked.load).forwarded > 0 && checked.nodes < 2;
-  return lacks_peer ? "load.forwarded needs a second node" : "";
+std::map<std::string, std::string> retired_of_discovery() {
+  const std::string use_mixed = "use `workload: mixed`, whose nodes form a cluster";
+  std::map<std::string, std::string> steps{{"load.forwarded", "remove it, or " + use_mixed},
+                                           {"case forwarded", "remove it"},
+                                           {"fault partition", use_mixed}};
+  for (const std::string name :
+       {"breaker_history", "breaker_window", "breakers", "budgets", "bulkhead", "cache",
+        "cache_counts", "cache_history", "callers", "costs", "deadlines", "expiry",
+        "failing_stage", "flights", "http_limits", "http_requests", "http_routes",
+        "http_settings", "kill", "late_work", "objectives", "overload", "plans", "poison",
+        "queues", "rate_history", "rate_limits", "store", "trial_calls", "warming"})
+    steps["drill " + name] = "remove it from `drills`";
+  return steps;
 }
 
 run_result simulate_discovery(const stage_setup& stages, const scenario& played,
@@ -30,10 +40,10 @@ run_result simulate_discovery(const stage_setup& stages, const scenario& played,
 workload_ptr discovery_workload(const stage_setup& stages) {
   return std::make_shared<const workload>(workload{
       .name = "discovery",
-      .about = "Requests for protocol discovery, with a cache and links between the nodes.",
+      .about = "Requests for protocol discovery, with a cache that the nodes can share.",
       .load_parameters = discovery_load::parameters(),
       .drills = operations::drill_names(),
-      .check = check_forwarding,
+      .retired = retired_of_discovery(),
       .simulate = std::bind_front(simulate_discovery, stages),
       .invariants = check_discovery,
       .draw_scenario = draw_discovery_scenario,

@@ -112,6 +112,7 @@ void draw_faults_and_drills(scenario& out, std::uint64_t seed) {
     if (random.chance(0.5)) out.drills.push_back(name);
   }
   add_random_faults(out, service_paths, random);
+  add_partial_failure(out, seed);
 }
 
 }  // namespace

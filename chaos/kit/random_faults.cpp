@@ -19,6 +19,7 @@ simulation_report play_with_random_faults(const simulation_options& options,
   scenario.after = std::chrono::seconds(8);
   seeded_rng rng(options.seed, "random_faults");
   add_random_faults(scenario, service_paths, rng);
+  add_partial_failure(scenario, options.seed);
   implementation.add_faults(scenario);
   auto report = implementation.run(scenario.before + scenario.during + scenario.after);
   // A random fault may miss every request. Only the fault that a test names must have an effect.

@@ -10,4 +10,3 @@ faults:
   - {fault: hang, target: "*/statistics/workers/*", from: 2s, lasts: 1500ms}
   - {fault: crash, name: prober, how: kill, target: "*/coordinators/*", at: probe, every: 1s}
 sometimes: [restart, breaker_open, breaker_closed]
-drills: [kill, failing_stage]

@@ -1,8 +1,8 @@
 # The worst case. No answer needs to be fast or complete, but every request must get exactly one,
 # and the system must recover.
-about: Five nodes, and every family of faults at the same time.
+about: Five nodes, and faults of messages, actors, clocks, disks and nodes at the same time.
 nodes: 5
-load: {rate: 200/s, contents: 30, fresh: 20%, forwarded: 30%}
+load: {rate: 200/s, contents: 30, fresh: 20%}
 time: {before: 5s, during: 30s, after: 15s}
 expect: {good: 99%, p99: 100ms, good_during: 20%, recovery: 5s}
 config:
@@ -45,9 +45,6 @@ faults:
   - fault: clock_jump
     by: 20ms
     every: 3s
-  - fault: partition
-    every: 7s
-    lasts: 2s
   - fault: pause
     every: 6s
     lasts: 300ms
@@ -62,4 +59,4 @@ faults:
     from: 3s
     every: 5s
     lasts: 2s
-sometimes: [restart, deadline, partial, forwarded, node_restart]
+sometimes: [restart, deadline, partial, node_restart]

@@ -1,13 +1,15 @@
-# Deadlines are sent to other nodes as remaining time, so clocks that disagree do no harm.
+# Calls between nodes do not rely on clocks that agree.
 about: The clock of one node of three runs 10 % fast.
+workload: mixed
 nodes: 3
-load: {rate: 200/s, contents: 20, fresh: 20%, forwarded: 50%}
-time: {before: 5s, during: 20s, after: 10s}
-expect: {good: 99%, p99: 100ms, good_during: 98%, recovery: 2s}
+load: {rate: 40/s, deadline: 1s}
+time: {before: 2s, during: 12s, after: 14s}
+expect:
+  invariants: [one_effect, linearizable, full_recovery]
+  good_during: 98%
+  recovery: 2s
 config:
-  supervision.max_restarts: 1000
+  mixed.parts: [service, keys]
+  mixed.keys: 30
 faults:
-  - fault: clock_skew
-    drift: 0.1
-    target: "n2/"
-sometimes: [forwarded]
+  - {fault: clock_skew, drift: 0.1, target: "n2/"}

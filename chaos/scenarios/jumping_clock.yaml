@@ -1,13 +1,15 @@
-# As after a machine was suspended: requests that were in time are suddenly late. New requests are
-# not affected.
+# As after a machine was suspended.
 about: A clock jumps 50 ms ahead each second.
+workload: mixed
 nodes: 3
-load: {rate: 200/s, contents: 20, fresh: 20%, forwarded: 30%}
-time: {before: 5s, during: 20s, after: 10s}
-expect: {good: 99%, p99: 100ms, good_during: 95%, recovery: 2s}
+load: {rate: 40/s, deadline: 1s}
+time: {before: 2s, during: 12s, after: 14s}
+expect:
+  invariants: [one_effect, linearizable, full_recovery]
+  good_during: 95%
+  recovery: 2s
 config:
-  supervision.max_restarts: 1000
+  mixed.parts: [service, keys]
+  mixed.keys: 30
 faults:
-  - fault: clock_jump
-    by: 50ms
-    every: 1s
+  - {fault: clock_jump, by: 50ms, every: 1s}

@@ -1,15 +1,15 @@
-# Only requests to a node that cannot be reached may fail, and they must fail by their deadline.
-# Here two nodes receive messages, but those that they send are lost.
+# Calls of keys on the other side may fail. None takes effect twice, and no read is stale.
 about: Two of five nodes hear, and are not heard.
+workload: mixed
 nodes: 5
-load: {rate: 200/s, contents: 20, fresh: 20%, forwarded: 30%}
-time: {before: 5s, during: 20s, after: 10s}
-expect: {good: 99%, p99: 100ms, good_during: 70%, recovery: 2s}
+load: {rate: 40/s, deadline: 1s}
+time: {before: 2s, during: 12s, after: 14s}
+expect:
+  invariants: [one_effect, linearizable, full_recovery]
+  good_during: 50%
+  recovery: 10s
 config:
-  supervision.max_restarts: 1000
+  mixed.parts: [service, keys]
+  mixed.keys: 30
 faults:
-  - fault: partition
-    how: one_way
-    every: 5s
-    lasts: 3s
-sometimes: [deadline, forwarded]
+  - {fault: partition, how: one_way, every: 5s, lasts: 3s}

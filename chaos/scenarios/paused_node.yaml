@@ -1,14 +1,15 @@
-# As after SIGSTOP, or while a virtual machine is moved: the node answers late, and must report
-# that these answers are late.
+# As after SIGSTOP, or while a virtual machine is moved: calls wait, and then succeed.
 about: A node stands still for half a second, every two seconds.
+workload: mixed
 nodes: 3
-load: {rate: 200/s, contents: 20, fresh: 20%, forwarded: 20%}
-time: {before: 5s, during: 20s, after: 10s}
-expect: {good: 99%, p99: 100ms, good_during: 75%, recovery: 2s}
+load: {rate: 40/s, deadline: 1s}
+time: {before: 2s, during: 12s, after: 14s}
+expect:
+  invariants: [one_effect, linearizable, full_recovery]
+  good_during: 90%
+  recovery: 3s
 config:
-  supervision.max_restarts: 1000
+  mixed.parts: [service, keys]
+  mixed.keys: 30
 faults:
-  - fault: pause
-    every: 2s
-    lasts: 500ms
-sometimes: [deadline]
+  - {fault: pause, every: 2s, lasts: 500ms}

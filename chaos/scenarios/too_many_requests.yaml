@@ -3,7 +3,7 @@
 # of a node runs at half speed, the node sees twice as many.
 about: The node may be asked 120 times a second and is asked 100 times; then its clock goes half as fast, and for it they ask twice as often.
 nodes: 2
-load: {rate: 200/s, contents: 20, fresh: 20%, forwarded: 30%}
+load: {rate: 200/s, contents: 20, fresh: 20%}
 time: {before: 5s, during: 10s, after: 10s}
 expect: {good: 95%, p99: 100ms, good_during: 40%, recovery: 3s}
 config:

@@ -1,7 +1,7 @@
 troupe_test(chaos_test
   SOURCES seeded_rng_test.cpp heap_test.cpp live_test.cpp model_test.cpp scenario_test.cpp simulation_test.cpp verdict_test.cpp
           operations_test.cpp
-  LIBRARIES troupe_chaos_services troupe_chaos_modules troupe_selftest)
+  LIBRARIES troupe_chaos_services troupe_chaos troupe_chaos_modules)
 
 troupe_test(chaos_scenarios_test
   SOURCES shipped_scenarios_test.cpp
@@ -42,8 +42,7 @@ set_tests_properties(chaos.thirty_simulated_clusters_keep_all_rules chaos.a_simu
 add_test(NAME chaos.twenty_random_scenarios_keep_all_rules COMMAND troupe-chaos swarm --seeds 20 --stop-at-failure)
 add_test(NAME chaos.random_scenarios_of_plain_services_keep_all_rules
   COMMAND troupe-chaos swarm --workload services --seeds 40 --stop-at-failure)
-add_test(NAME chaos.random_services_and_groups_behave_as_their_models_say COMMAND troupe-chaos swarm --services --seeds 30)
-set_tests_properties(chaos.twenty_random_scenarios_keep_all_rules chaos.random_services_and_groups_behave_as_their_models_say
+set_tests_properties(chaos.twenty_random_scenarios_keep_all_rules
   chaos.random_scenarios_of_plain_services_keep_all_rules PROPERTIES LABELS chaos)
 
 add_test(NAME chaos.random_scenarios_keep_all_rules_if_all_calls_are_messages
@@ -63,5 +62,6 @@ set_tests_properties(chaos.a_program_plays_its_scenarios_on_real_processes PROPE
 add_subdirectory(callers)
 add_subdirectory(check)
 add_subdirectory(matrix)
+add_subdirectory(models)
 add_subdirectory(outbox)
 add_subdirectory(programs)

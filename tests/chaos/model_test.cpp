@@ -5,10 +5,6 @@
 
 #include "chaos/discovery/model/answer_model.hpp"
 #include "chaos/discovery/model/prediction.hpp"
-#include "chaos/selftest/random_service.hpp"
-#include "chaos/selftest/random_tree.hpp"
-#include "chaos/selftest/service_model.hpp"
-#include "tests/support/sample_size.hpp"
 
 namespace troupe::chaos {
 namespace {
@@ -111,7 +107,7 @@ TEST_F(an_answer, may_be_partial_if_the_request_accepts_that) {
 
 request_record good_request(duration sent, duration latency) {
   request_record out;
-  out.node = out.served_by = 1;
+  out.node = 1;
   out.sent = start + sent;
   out.answered = out.sent + latency;
   out.deadline = out.sent + 1s;
@@ -149,41 +145,6 @@ TEST(a_prediction, accepts_only_whole_answers_in_time) {
   request.partial = true;
   EXPECT_NE(expected.compare(request), "");
   EXPECT_NE(expected.compare(good_request(0s, 1s + 1ns)), "");
-}
-
-TEST(the_model_of_a_service, lets_requests_wait_in_order_and_rejects_those_beyond_the_limit) {
-  service_model model(
-      {.workers = 1, .concurrent = 1, .waiting_limit = 1, .breaker = {.enabled = false}});
-  for (std::uint64_t number = 1; number <= 3; ++number)
-    model.arrive(number, start, 5ms, errc::none);
-  const auto& responses = model.responses(start + 10ms);
-  EXPECT_EQ(responses.at(1).time, start + 5ms);
-  EXPECT_EQ(responses.at(2).time, start + 10ms);
-  EXPECT_EQ(responses.at(3).code, errc::overloaded);
-}
-
-TEST(the_model_of_a_breaker, opens_tests_and_closes) {
-  breaker_model breaker(
-      {.failure_threshold = 0.5, .minimum_calls = 2, .open_time = 1s, .probes = 1});
-  for (int i = 0; i < 2; ++i) {
-    breaker.record(*breaker.admit(start), errc::internal, 0s, start);
-  }
-  EXPECT_FALSE(breaker.admit(start + 1s - 1ns));
-  const auto trial = breaker.admit(start + 1s);
-  ASSERT_TRUE(trial);
-  EXPECT_FALSE(breaker.admit(start + 1s)) << "one trial request at a time";
-  breaker.record(*trial, errc::none, 0s, start + 1s);
-  EXPECT_TRUE(breaker.admit(start + 1s));
-}
-
-TEST(simulation_kit, gives_each_response_that_the_model_of_a_service_predicts) {
-  const auto found = explore(sample_size(60, 300), play_random_service);
-  EXPECT_TRUE(found.passed()) << found;
-}
-
-TEST(simulation_kit, keeps_the_members_of_a_random_tree_as_its_model_says) {
-  const auto found = explore(100, play_random_tree);
-  EXPECT_TRUE(found.passed()) << found;
 }
 
 }  // namespace

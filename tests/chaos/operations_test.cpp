@@ -98,27 +98,27 @@ TEST(a_drill, fails_the_run_and_names_the_promise_that_a_node_does_not_keep) {
   // The drill relies on the default limit for deadlines.
   const auto report =
       simulate(scenario_of(short_run +
-                           "config: {discovery.deadline_limit: 200ms}\ndrills: [http_requests]\n"),
+                           "config: {discovery.deadline_limit: 400ms}\ndrills: [reload]\n"),
                {.seed = 1})
           .report;
   ASSERT_EQ(report.violations.size(), 1U);
-  EXPECT_EQ(report.violations[0].invariant, "drill_http_requests");
-  EXPECT_TRUE(contains(report.violations[0].text, "gets status 400"));
+  EXPECT_EQ(report.violations[0].invariant, "drill_reload");
+  EXPECT_TRUE(contains(report.violations[0].text, "after a reload that failed is 400 and not 200"));
 }
 
 TEST(a_scenario, keeps_its_visitors_drills_and_moments_when_it_is_written_and_read) {
   const auto again =
       scenario_of(to_yaml(scenario_of("about: x\nload: {visitors: 3}\ndrills: [stop, "
-                                      "cache]\nfaults: [{fault: pause, at: probe}]\n")));
+                                      "reload]\nfaults: [{fault: pause, at: probe}]\n")));
   EXPECT_EQ(again.load.settings.number("visitors"), 3);
-  EXPECT_EQ(again.drills, (std::vector<std::string>{"stop", "cache"}));
+  EXPECT_EQ(again.drills, (std::vector<std::string>{"stop", "reload"}));
   EXPECT_EQ(again.faults.at(0).at, find_moment("probe"));
 }
 
 TEST(a_scenario, with_an_unknown_drill_is_rejected_with_the_names_of_all) {
   const auto read = read_scenario("about: x\ndrills: [fire]\n", "x.yaml", shipped_workloads());
   ASSERT_FALSE(read);
-  EXPECT_TRUE(contains(read.error().text, "there is no drill named 'fire'; there are cache, "));
+  EXPECT_TRUE(contains(read.error().text, "there is no drill named 'fire'; there are reload, stop"));
 }
 
 TEST(the_coverage, counts_a_transition_once_and_names_those_that_are_missing) {

@@ -1,10 +1,13 @@
 #include <gtest/gtest.h>
 
+#include <set>
+
 #include "chaos/cli/workloads.hpp"
 #include "chaos/discovery/world/discovery_load.hpp"
 #include "chaos/engine/runner/node_options.hpp"
 #include "chaos/engine/scenario/scenario_reader.hpp"
 #include "chaos/engine/scenario/scenario_writer.hpp"
+#include "chaos/engine/swarm/swarm.hpp"
 
 namespace troupe::chaos {
 namespace {
@@ -29,7 +32,7 @@ TEST(a_scenario, is_read_with_its_units) {
   const auto read = parse_valid(
       "about: a test\n"
       "nodes: 3\n"
-      "load: {rate: 50/s, contents: 7, fresh: 25%, forwarded: 0.5, deadline: 20ms, mode: fast}\n"
+      "load: {rate: 50/s, contents: 7, fresh: 25%, deadline: 20ms, mode: fast}\n"
       "time: {before: 1s, during: 2s, after: 3s}\n"
       "expect: {good: 97.5%, p99: 30ms, good_during: 50%, recovery: 400ms}\n"
       "config:\n  supervision.max_restarts: 9\n"
@@ -56,7 +59,7 @@ TEST(a_scenario, is_read_with_its_units) {
 
 TEST(a_scenario, is_the_same_after_it_has_been_written_and_read_again) {
   const auto first = parse_valid(
-      "about: \"quotes \\\" and: colons\"\nnodes: 2\nload: {forwarded: 10%}\n"
+      "about: \"quotes \\\" and: colons\"\nnodes: 2\nload: {strict: 10%}\n"
       "config:\n  cache.bytes: 1MiB\n"
       "faults:\n  - {fault: crash, how: kill, every: 100ms, target: \"*/workers/*\"}\n"
       "  - {fault: memory_leak, each: 1MiB, after: crash, ramp: 1s}\nsometimes: [restart]\n");
@@ -84,8 +87,6 @@ TEST(a_scenario, with_a_mistake_is_rejected_with_the_line) {
   EXPECT_NE(
       error_of("about: x\nsometimes: [never]\n").find("s.yaml:2: there is no case named 'never'"),
       std::string::npos);
-  EXPECT_NE(error_of("about: x\nload: {forwarded: 10%}\n").find("needs a second node"),
-            std::string::npos);
   EXPECT_NE(error_of("a: [\n").find("s.yaml:"), std::string::npos);
   EXPECT_NE(error_of("").find("s.yaml:1"), std::string::npos);
 }
@@ -107,6 +108,49 @@ TEST(a_scenario, has_only_the_load_and_the_drills_of_its_workload) {
   EXPECT_EQ(error_of("workload: services\nload: {contents: 3}\ndrills: [cache]\n"),
             "s.yaml:2: there is no field 'contents' in load\n"
             "s.yaml:3: there is no drill named 'cache'; there are http, reload");
+}
+
+const std::string retired_names =
+    "load: {forwarded: 10%}\nfaults: [{fault: partition}, {fault: pause}]\ndrills: [cache, stop]\n"
+    "sometimes: [forwarded]\n";
+
+TEST(a_scenario, that_names_what_its_workload_has_retired_is_rejected_with_the_step_to_take) {
+  const std::string steps =
+      "s.yaml:1: the workload 'discovery' has no load.forwarded: remove it, or use `workload: "
+      "mixed`, whose nodes form a cluster\n"
+      "s.yaml:2: the workload 'discovery' has no fault partition: use `workload: mixed`, whose "
+      "nodes form a cluster\n"
+      "s.yaml:3: the workload 'discovery' has no drill cache: remove it from `drills`\n"
+      "s.yaml:4: the workload 'discovery' has no case forwarded: remove it";
+  EXPECT_EQ(error_of(retired_names), steps);
+  EXPECT_EQ(error_of(retired_names + "replay: {version: 4}\n"), steps);
+}
+
+TEST(a_stored_replay, is_read_without_what_its_workload_has_retired) {
+  const auto read = parse_valid(retired_names + "replay: {version: 3}\n");
+  ASSERT_TRUE(read.replay);
+  EXPECT_EQ(join(read.replay->left_out, ", "),
+            "load.forwarded, fault partition, drill cache, case forwarded");
+  EXPECT_EQ(read.drills, std::vector<std::string>{"stop"});
+  ASSERT_EQ(read.faults.size(), 1U);
+  EXPECT_EQ(read.faults[0].name, "pause");
+}
+
+TEST(the_swarm, draws_each_partial_failure_that_a_workload_can_have_and_saves_what_can_be_read) {
+  const auto drawn_families = [](std::string_view name) {
+    std::set<std::string_view> families;
+    for (std::uint64_t seed = 1; seed <= 200; ++seed) {
+      const scenario drawn = random_scenario(find_workload(shipped_workloads(), name), seed);
+      for (const fault_plan& plan : drawn.faults) {
+        if (!plan.family->is_drawn) families.insert(plan.family->name);
+      }
+      EXPECT_EQ(error_of(to_yaml(drawn)), "") << name << ", seed " << seed;
+    }
+    return join(families, " ");
+  };
+  EXPECT_EQ(drawn_families("discovery"), "impatient_caller overload");
+  EXPECT_EQ(drawn_families("services"),
+            "impatient_caller overload poison_request server_stall sick_worker");
 }
 
 TEST(a_scenario, reports_all_its_mistakes_at_once) {

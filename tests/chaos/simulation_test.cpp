@@ -10,7 +10,7 @@ namespace {
 using namespace std::chrono_literals;
 
 const char* const rough =
-    "about: rough\nnodes: 3\nload: {rate: 200/s, fresh: 30%, forwarded: 20%}\n"
+    "about: rough\nnodes: 3\nload: {rate: 200/s, fresh: 30%}\n"
     "time: {before: 1s, during: 3s, after: 3s}\nexpect: {good: 90%, recovery: 2s}\n"
     "config:\n  supervision.max_restarts: 1000\n  supervision.root_max_restarts: 1000\n"
     "faults:\n"
@@ -100,7 +100,7 @@ TEST(found_by_simulation, a_worker_gets_jobs_again_after_its_messages_were_lost)
 
 TEST(found_by_simulation, a_delayed_answer_does_not_claim_to_be_in_time) {
   const auto scenario = scenario_of(
-      "about: pause\nnodes: 2\nload: {rate: 200/s, forwarded: 20%}\n"
+      "about: pause\nnodes: 2\nload: {rate: 200/s}\n"
       "time: {before: 2s, during: 5s, after: 4s}\nfaults:\n"
       "  - {fault: pause, every: 1s, lasts: 300ms}\n");
   expect_no_violations(scenario, 5);
@@ -130,13 +130,6 @@ TEST(found_by_simulation, a_clock_that_changes_its_rate_leaves_no_job_behind) {
   expect_no_violations(scenario, 10);
 }
 
-TEST(found_by_simulation, a_stage_that_is_busy_for_other_coordinators_is_not_unresponsive) {
-  const auto scenario = scenario_of(
-      "about: bursts\nload: {rate: 100/s}\ntime: {before: 1s, during: 1s, after: 1s}\n"
-      "config: {discovery.coordinators: 3}\ndrills: [overload, flights, callers]\n");
-  expect_no_violations(scenario, 10);
-}
-
 TEST(found_by_simulation, entries_from_a_paused_node_may_be_older_by_the_time_of_the_request) {
   const auto scenario = scenario_of(
       "about: slow warming\nnodes: 2\nload: {rate: 500/s, fresh: 80%, contents: 12}\n"
@@ -145,13 +138,6 @@ TEST(found_by_simulation, entries_from_a_paused_node_may_be_older_by_the_time_of
       "  - {fault: node_crash, target: \"n1/*\", from: 200ms, until: 210ms, down: 500ms}\n"
       "  - {fault: pause, target: \"n2/*\", from: 500ms, until: 1s, lasts: 500ms}\n");
   expect_no_violations(scenario, 3);
-}
-
-TEST(found_by_simulation, the_requests_that_die_with_a_router_may_open_a_breaker) {
-  const auto scenario = scenario_of(
-      "about: routers die\nload: {rate: 100/s}\ntime: {before: 1s, during: 1s, after: 1s}\n"
-      "config: {breaker.minimum_calls: 2}\ndrills: [kill, kill, kill, kill, kill, kill]\n");
-  expect_no_violations(scenario, 6);
 }
 
 TEST(found_by_simulation, state_for_the_next_incarnation_survives_the_death_of_the_supervisor) {

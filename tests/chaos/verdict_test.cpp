@@ -21,7 +21,7 @@ class a_verdict : public ::testing::Test {
     for (int i = 0; i < 1500; ++i) {
       request_record request;
       request.number = history.requests.size() + 1;
-      request.node = request.served_by = 1;
+      request.node = 1;
       request.intended = request.sent = begin + i * 10ms;
       request.deadline = request.intended + 100ms;
       request.answered = request.intended + 1ms;

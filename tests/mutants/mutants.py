@@ -63,7 +63,7 @@ TEST_COMPILER = "clang++-22"  # as in ./dev, so that ccache has the tests
 NO_WARNINGS = "--no-warnings"
 TABLE = "chaos/scenario_results.md"
 SIMULATIONS = {"scenarios": "the rules in shipped scenarios", "table": f"{TABLE} alone",
-               "swarm": "random scenarios", "services": "random services", "cluster": "random clusters"}
+               "swarm": "random scenarios", "cluster": "random clusters"}
 RULES = [finder for finder in SIMULATIONS if finder != "table"]  # the table notices changes, not errors
 FINDERS = ("tests", *SIMULATIONS)
 FIRST_PLANTED = 10_001  # the number of the first bug that a model has written
@@ -284,7 +284,6 @@ def simulation_plays(work, seeds):
     for seed in range(1, seeds + 1):
         command = [program, "swarm", "--stop-at-failure", "--first", str(seed), "--seeds", "1"]
         yield Play("swarm", f"seed {seed}", command, str(work))
-        yield Play("services", f"seed {seed}", [*command, "--services"], str(work))
         yield Play("cluster", f"seed {seed}", [program, "cluster", "--first", str(seed), "--seeds", "1"], str(work))
 
 
@@ -356,7 +355,7 @@ def main():
     parser.add_argument("--count", type=int, default=1000, help="how many mutants that compile (1000)")
     parser.add_argument("--half", type=int, choices=(1, 2),
                         help="build all, but try only this half: the first to find gaps, the second to measure afterwards")
-    parser.add_argument("--swarm-seeds", type=int, default=60, help="how many random scenarios, services and clusters (60)")
+    parser.add_argument("--swarm-seeds", type=int, default=60, help="how many random scenarios and clusters (60)")
     parser.add_argument("--planted", type=pathlib.Path, help="a file of bugs that are tried as well")
     parser.add_argument("--planted-seeds", type=int, default=300, help="how many seeds for each of these (300)")
     parser.add_argument("--without-headers", action="store_true",
@@ -364,7 +363,7 @@ def main():
     parser.add_argument("--only", choices=CHOICES, nargs="+", default=[*FOLDERS, "runtime/http"], metavar="FOLDER",
                         help="change only these folders, and build only their own tests; with several, the shared ones too "
                              f"(default: all but {', '.join(PROGRAMS)})")
-    parser.add_argument("--finders", type=lambda text: text.split(","), default="tests,scenarios,swarm,services",
+    parser.add_argument("--finders", type=lambda text: text.split(","), default="tests,scenarios,swarm",
                         help="who tries them (%(default)s); there is also cluster")
     parser.add_argument("--jobs", type=int, default=2, help="how many processes at the same time (2)")
     parser.add_argument("--minimum", type=float, default=0, help="the share that must be found (0)")
@@ -433,7 +432,7 @@ def report(work, texts, chosen, results, reached, equivalent, minimum):
     say(f"found by anything: {text}; {len(drawn) - len(harmful)} more change nothing")
     failures = [[failure for failure in results[number].values() if failure] for number in harmful]
     say(f"found only by a time limit: {sum(bool(each) and all(text.endswith(HANGS) for text in each) for each in failures)}")
-    for finder in ("swarm", "services", "cluster"):
+    for finder in ("swarm", "cluster"):
         seeds = sorted(int(results[number][finder].split()[1]) for number in harmful
                        if (results[number][finder] or "").startswith("seed "))
         if seeds:

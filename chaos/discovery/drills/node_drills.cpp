@@ -5,31 +5,10 @@
 #include <algorithm>
 
 #include "chaos/discovery/drills/drills.hpp"
-#include "chaos/discovery/drills/metric_ledger.hpp"
 
 namespace troupe::chaos {
 
 namespace {
-
-std::map<std::string, double> incarnations_of(const node_session& node) {
-  std::map<std::string, double> out;
-  const auto tree = node.page("GET /v1/tree");
-  for (const auto& entry : tree.at("entries"))
-    out[entry.at("path")] = entry.at("running") == true ? entry.at("incarnation").get<double>() : 0;
-  return out;
-}
-
-/// Sends the same request several times for one client, one after another.
-std::map<std::string, double> repeat(node_session& node, discovery_request request,
-                                     std::uint64_t client, std::uint32_t times) {
-  request.client = {client};
-  std::map<std::string, double> kinds;
-  for (std::uint32_t round = 0; round < times; ++round) {
-    const auto answer = node.ask(request);
-    ++kinds[*answer.outcome ? "served" : answer.kind()];
-  }
-  return kinds;
-}
 
 void apply(const node_session& node, const options& wanted) {
   const auto report = node.reload(wanted);
@@ -66,135 +45,6 @@ void check_start_after_stop(node_session& node, const discovery_request& known_t
 }
 
 }  // namespace
-
-void drill_kill(node_session& node) {
-  auto victims = node.world().existing_targets();
-  std::erase_if(victims, [&](const fault_target& target) {
-    return target.node != node.number() || target.path.empty() || target.kind == actor_kind::link;
-  });
-  const auto victim = victims[node.rng.below(victims.size())];
-  const auto cached = node.new_request();
-  node.ask(cached);
-  const auto before = incarnations_of(node);
-  std::vector<sent_request_ptr> requests(3);
-  for (auto& sent : requests) sent = node.send(node.new_request());
-  node.wait(node.rng.between(0ms, 3 * node.stage_cost));
-  node.world().actors().kill(victim);
-  auto kinds = node.count_answers(requests);
-  const bool is_replaceable =
-      victim.kind == actor_kind::worker || victim.kind == actor_kind::coordinator ||
-      victim.kind == actor_kind::shard || victim.kind == actor_kind::monitor ||
-      victim.kind == actor_kind::breaker;
-  if (is_replaceable)
-    node.expect_equal(kinds["whole"], 3,
-                      "the number of whole answers while " + victim.path + " dies");
-  node.wait(150ms);
-  for (const auto& [path, incarnation] : incarnations_of(node)) {
-    node.expect(incarnation > 0, path + " runs again after " + victim.path + " has died");
-    if (is_replaceable || path == victim.path)
-      node.expect_equal(
-          incarnation - before.at(path), path == victim.path ? 1 : 0,
-          concat({"the number of restarts of ", path, " after ", victim.path, " has died"}));
-  }
-  const auto& cache = node.settings.cache;
-  if (cache.enabled && is_replaceable)
-    node.expect_equal(node.ask(cached).kind(), "cached",
-                      "the answer that was cached before " + victim.path + " died");
-  // The lost requests may have opened a breaker.
-  if (!is_replaceable) order_stage_breakers(node, "reset");
-  node.expect_equal(node.ask(node.new_request()).kind(), "whole",
-                    "the answer after " + victim.path + " has died");
-  node.wait(node.settings.supervision.period + 1s);
-}
-
-void drill_overload(node_session& node) {
-  // The workers can serve a fifth of this at most.
-  node.stage(stage_id::statistics).fixed_cost = 5ms;
-  const auto interval = duration(1ms) / (node.settings.compute.workers_per_stage + 1);
-  auto request = node.new_strict_request();
-  request.budget = 100ms;
-  std::array<std::vector<sent_request_ptr>, 3> by_priority;
-  for (const auto end = node.now() + 1200ms; node.now() < end; node.wait(interval)) {
-    const auto priority = node.rng.chance(0.03) ? 2 : node.rng.below(2);
-    request.priority = static_cast<request_priority>(priority);
-    by_priority[priority].push_back(node.send(request));
-  }
-  node.expect_equal(node.call("GET /health/ready").status, 503,
-                    "the status of readiness during overload");
-  node.expect_equal(node.health()["load"], "degraded", "the health of the load during overload");
-  std::array<double, 3> served{};
-  double whole = 0;
-  for (std::size_t priority = 0; priority < served.size(); ++priority) {
-    const auto count = node.count_answers(by_priority[priority])["whole"];
-    served[priority] = count / static_cast<double>(by_priority[priority].size());
-    whole += count;
-    for (const auto& sent : by_priority[priority]) {
-      node.expect(sent->answered - sent->sent <= request.budget,
-                  "each request is answered by its deadline during overload");
-      if (sent->kind() == "overloaded")
-        node.expect(sent->outcome->error().retry_after > 0ms, "a rejection says when to come back");
-    }
-  }
-  node.expect(whole >= 0.8 * (1200ms / 5ms),
-              "an overloaded node serves about as much as one worker can, or more");
-  // Priorities count in the queue of admission. It stays short if a bulkhead or a router rejects first, or
-  // if several coordinators together admit more than the workers can serve in time.
-  const auto& limits = node.settings;
-  if (limits.compute.waiting_limit > 100 && limits.bulkhead.concurrent >= limits.admission.least &&
-      limits.discovery.coordinators == 1)
-    node.expect(served[2] >= 0.8 && served[1] > served[0],
-                "requests are served by their priority during overload");
-  node.stage(stage_id::statistics).fixed_cost = node.stage_cost;
-  node.wait(10s);
-  node.expect_equal(node.call("GET /health/ready").status, 200,
-                    "the status of readiness after overload");
-  for (int calm = 0; calm < 20; ++calm)
-    node.expect_equal(node.ask(node.new_strict_request()).kind(), "whole",
-                      "the answer after overload");
-}
-
-void drill_rate_limits(node_session& node) {
-  const auto request = node.new_request();
-  node.ask(request);  // Cached answers count as well.
-  const auto burst = static_cast<std::uint32_t>(node.rng.between(1, 5));
-  auto limited = node.settings;
-  limited.rate_limit = {.per_client = 1, .client_burst = burst};
-  apply(node, limited);
-  auto kinds = repeat(node, request, 1, burst + 2);
-  node.expect(kinds["served"] == burst && kinds["rate_limited"] == 2,
-              "a client gets its burst and no more");
-  node.expect_equal(repeat(node, request, 2, 1)["served"], 1,
-                    "the number of answers for another client");
-  if (node.rng.chance(0.5)) {
-    limited.http.access_log_rate += 1;
-    apply(node, limited);
-  } else {
-    node.world().actors().kill({node.number(), "gateway/entrance", actor_kind::ingress});
-    node.wait(1ms);
-  }
-  auto again = request;
-  again.client = {1};
-  const auto rejected = node.ask(again);
-  node.expect_equal(rejected.kind(), "rate_limited",
-                    "the answer for a client after a reload or a restart");
-  node.wait(rejected.outcome->error().retry_after - 1ms);
-  node.expect_equal(node.ask(again).kind(), "rate_limited",
-                    "the answer just before the time that the rejection has named");
-  node.wait(1ms);
-  node.expect_equal(repeat(node, request, 1, 2)["served"], 1,
-                    "the number of answers at the time that the rejection has named");
-
-  limited.rate_limit = {.total = 1, .total_burst = burst};
-  apply(node, limited);
-  node.expect_equal(repeat(node, request, 3, burst)["served"], burst,
-                    "the number of answers within the total burst");
-  node.expect_equal(repeat(node, request, 4, 1)["overloaded"], 1,
-                    "the number of rejections above the total limit");
-  apply(node, node.settings);
-  node.expect_equal(repeat(node, request, 1, 10)["served"], 10,
-                    "the number of answers when the limits are gone");
-  node.wait(node.settings.supervision.period + 1s);
-}
 
 void drill_reload(node_session& node) {
   const auto status_of = [&](const char* query) {
@@ -239,8 +89,6 @@ void drill_reload(node_session& node) {
   apply(node, node.settings);
   node.expect_equal(status_of("?deadline_ms=501"), 200,
                     "the status of a request when the settings are back");
-  node.wait(2s);
-  check_reload_history(node);
 }
 
 void drill_stop(node_session& node) {

@@ -101,12 +101,6 @@ discovery_request node_session::new_strict_request() {
   return out;
 }
 
-discovery_request node_session::new_cached_request() {
-  auto out = new_strict_request();
-  out.use_cache = true;
-  return out;
-}
-
 sent_request_ptr node_session::send(discovery_request request, std::uint32_t to) {
   if (to == 0) to = number_;
   auto record = std::make_shared<sent_request>(sent_request{now()});
@@ -177,14 +171,6 @@ std::map<std::string, std::string> node_session::health() const {
   }
   expect_equal(report.at("status").get<std::string>(), worst, "the status of the whole node");
   return out;
-}
-
-std::string node_session::breaker_state_of(std::string_view dependency) const {
-  const auto report = page("GET /v1/breakers");
-  for (const auto& breaker : report.at("breakers")) {
-    if (breaker.at("dependency").get<std::string>() == dependency) return breaker.at("state");
-  }
-  return "missing";
 }
 
 void node_session::order_breaker(std::string_view dependency, std::string_view order) const {

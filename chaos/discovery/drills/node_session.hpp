@@ -65,11 +65,6 @@ class node_session {
   [[nodiscard]] simulated_stages::stage_record& stage(stage_id id) const {
     return world_.stages().record_of(number_, id);
   }
-  [[nodiscard]] bool has_store() const {
-    return settings.cache.enabled && settings.cache.tier != "memory";
-  }
-  /// How far the age of a cached answer may be from the truth. Redis counts whole milliseconds.
-  [[nodiscard]] duration age_tolerance() const { return has_store() ? 1500us : 500us; }
   [[nodiscard]] time_point now() const { return world_.clock().now(); }
 
   /// These throw std::runtime_error with the rule that is broken.
@@ -87,8 +82,6 @@ class node_session {
   [[nodiscard]] discovery_request new_request();
   /// The same for the first stage alone, without cache and fallbacks.
   [[nodiscard]] discovery_request new_strict_request();
-  /// The same with the cache.
-  [[nodiscard]] discovery_request new_cached_request();
   /// Does not wait. `to` is another node, if it is not 0.
   sent_request_ptr send(discovery_request request, std::uint32_t to = 0);
   sent_request ask(discovery_request request, std::uint32_t to = 0);
@@ -107,8 +100,6 @@ class node_session {
   [[nodiscard]] metrics_page metrics() const { return metrics_page(call("GET /metrics").body); }
   /// The status of each component of /health, by name.
   [[nodiscard]] std::map<std::string, std::string> health() const;
-  /// The state that /v1/breakers shows.
-  [[nodiscard]] std::string breaker_state_of(std::string_view dependency) const;
   void order_breaker(std::string_view dependency, std::string_view order) const;
   /// They hang until `end_hangs` of the world's actors.
   void hang_workers() const;

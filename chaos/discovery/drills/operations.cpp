@@ -21,40 +21,8 @@ struct named_drill {
 };
 
 // The order defines what a seed of the swarm means.
-constexpr auto all_drills = std::to_array<named_drill>({
-    {"cache", drill_cache},
-    {"expiry", drill_expiry},
-    {"late_work", drill_late_work},
-    {"breakers", drill_breakers},
-    {"failing_stage", drill_failing_stage},
-    {"poison", drill_poison},
-    {"kill", drill_kill},
-    {"overload", drill_overload},
-    {"bulkhead", drill_bulkhead},
-    {"rate_limits", drill_rate_limits},
-    {"reload", drill_reload},
-    {"objectives", drill_objectives},
-    {"http_requests", drill_http_requests},
-    {"http_limits", drill_http_limits},
-    {"stop", drill_stop},
-    {"cache_history", drill_cache_history},
-    {"store", drill_store},
-    {"breaker_history", drill_breaker_history},
-    {"deadlines", drill_deadlines},
-    {"callers", drill_callers},
-    {"plans", drill_plans},
-    {"flights", drill_flights},
-    {"cache_counts", drill_cache_counts},
-    {"warming", drill_warming},
-    {"breaker_window", drill_breaker_window},
-    {"queues", drill_queues},
-    {"rate_history", drill_rate_history},
-    {"http_routes", drill_http_routes},
-    {"http_settings", drill_http_settings},
-    {"budgets", drill_budgets},
-    {"costs", drill_costs},
-    {"trial_calls", drill_trial_calls},
-});
+constexpr auto all_drills =
+    std::to_array<named_drill>({{"reload", drill_reload}, {"stop", drill_stop}});
 
 void play(drill_function drill, node_session&& node) {
   try {

@@ -79,7 +79,7 @@ open_jobs attached_world::count_jobs() {
   return out;
 }
 
-void attached_world::submit(std::uint32_t, std::uint32_t, discovery_request request,
+void attached_world::submit(std::uint32_t, discovery_request request,
                             outcome_callback done) {
   post_discovery(client_, loop(), endpoint_, request, std::move(done));
 }

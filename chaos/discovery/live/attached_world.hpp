@@ -51,7 +51,7 @@ class attached_world final : public live_world, public discovery_nodes {
   /// Throws std::runtime_error if the node rejects this, with the node's error message.
   void start() override;
   void stop() override {}
-  void submit(std::uint32_t node, std::uint32_t served_by, discovery_request request,
+  void submit(std::uint32_t node, discovery_request request,
               outcome_callback done) override;
 
   [[nodiscard]] std::size_t actors_running() override { return 0; }

@@ -59,9 +59,9 @@ open_jobs own_process_world::count_jobs() {
   return out;
 }
 
-void own_process_world::submit(std::uint32_t, std::uint32_t served_by, discovery_request request,
+void own_process_world::submit(std::uint32_t number, discovery_request request,
                                outcome_callback done) {
-  const auto& server = nodes_.at(served_by);
+  const auto& server = nodes_.at(number);
   if (!server.is_up()) {
     return done(error{errc::unavailable, "the node is not running"}, loop().now());
   }

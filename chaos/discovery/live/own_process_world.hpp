@@ -10,8 +10,7 @@
 
 namespace troupe::chaos {
 
-/// Runs whole nodes in this process, with real threads, real time and the real stages. There are no
-/// links: a forwarded request is passed directly to the other node.
+/// Runs whole nodes in this process, with real threads, real time and the real stages.
 class own_process_world final : public live_world, public discovery_nodes {
  public:
   own_process_world(std::uint64_t seed, std::uint32_t nodes, options settings);
@@ -25,7 +24,7 @@ class own_process_world final : public live_world, public discovery_nodes {
 
   void start() override;
   void stop() override;
-  void submit(std::uint32_t node, std::uint32_t served_by, discovery_request request,
+  void submit(std::uint32_t node, discovery_request request,
               outcome_callback done) override;
 
   [[nodiscard]] std::size_t actors_running() override;

@@ -28,8 +28,7 @@ constexpr duration thread_tolerance = 100ms;
 // in a socket is unknown, so lateness is not checked.
 constexpr duration socket_tolerance = duration::max() / 4;
 
-/// Processes of `troupe node`, whose actors cannot be observed. A forwarded request is sent directly to the node
-/// that serves it.
+/// Processes of `troupe node`, whose actors cannot be observed.
 class discovery_processes final : public child_world, public discovery_nodes {
  public:
   discovery_processes(const scenario& played, std::uint64_t seed)
@@ -66,9 +65,9 @@ class discovery_processes final : public child_world, public discovery_nodes {
     return jobs;
   }
 
-  void submit(std::uint32_t, std::uint32_t served_by, discovery_request request,
+  void submit(std::uint32_t number, discovery_request request,
               outcome_callback done) override {
-    const std::string& url = nodes_.at(served_by).url();
+    const std::string& url = nodes_.at(number).url();
     if (url.empty()) return done(error{errc::unavailable, "the node is not running"}, loop().now());
     post_discovery(client_, loop(), {url}, request, std::move(done));
   }

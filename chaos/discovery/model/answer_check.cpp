@@ -44,7 +44,6 @@ std::string answer_check::find_mismatch(const request_record& record,
                             {.latency = record.answered - record.sent,
                              .input_known_for = record.answered - *content.first_sent,
                              .max_added_age = max_added_age,
-                             .forwarded = record.served_by != record.node,
                              .clocks_agree = run_.clocks_agree});
 }
 

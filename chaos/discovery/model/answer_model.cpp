@@ -55,15 +55,11 @@ std::string check_identity(const discovery_request& request, const discovery_res
 
 std::string check_times(const discovery_request& request, const discovery_result& answer,
                         const answer_circumstances& known) {
-  // An answer from another node may have become late on its way back.
-  const bool may_be_late = known.forwarded && !answer.in_time;
-  if (answer.in_time != (answer.elapsed <= answer.budget) && !may_be_late) {
+  if (answer.in_time != (answer.elapsed <= answer.budget)) {
     return "the answer says wrongly whether it is in time";
   }
   if (!known.clocks_agree) return {};
-  const bool right_budget =
-      known.forwarded ? answer.budget <= request.budget : answer.budget == request.budget;
-  if (!right_budget) return "the answer names another budget";
+  if (answer.budget != request.budget) return "the answer names another budget";
   if (answer.elapsed > known.latency) return "the answer says that it took longer than it did";
   return {};
 }

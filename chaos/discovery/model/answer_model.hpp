@@ -11,7 +11,6 @@ struct answer_circumstances {
   duration latency{0};          // from the request to the answer
   duration input_known_for{0};  // from the first request with this input to the answer
   duration max_added_age{0};    // what the warming of caches may have added to an age
-  bool forwarded = false;       // another node has answered
   bool clocks_agree = true;     // no clock of a node runs fast, runs slow or jumps
 };
 

@@ -21,14 +21,14 @@ std::string prediction::compare(const request_record& request) {
 std::string prediction::compare_origin(const request_record& request) {
   const auto& computed = computed_[{request.content_index, request.mode}];
   const bool is_kept = std::ranges::any_of(computed, [&](const request_record& other) {
-    return other.served_by == request.served_by && other.answered < request.sent &&
+    return other.node == request.node && other.answered < request.sent &&
            request.answered < other.answered + kept_for_;
   });
   if (!request.cached) {
     return is_kept && !request.fresh ? "was computed again, though its answer was known" : "";
   }
   const bool was_computed = std::ranges::any_of(computed, [&](const request_record& other) {
-    return other.served_by == request.served_by && other.sent <= request.answered;
+    return other.node == request.node && other.sent <= request.answered;
   });
   return was_computed ? "" : "has a cached answer that its node has not computed";
 }

@@ -15,7 +15,6 @@ class known_inputs {
  public:
   struct input_facts {
     traffic_group_ptr input;
-    content_hash hash;                             // hash_of(*input)
     findings modelled_findings;                    // what modelled stages find in the input
     std::optional<time_point> last_computed = {};  // when a stage last computed about the input
   };
@@ -45,7 +44,6 @@ class known_inputs {
         .try_emplace(
             input.get(),
             input_facts{input,
-                        hash_of(*input),
                         {std::move(stats), std::move(grammar), std::make_shared<parse_report>(),
                          std::make_shared<classification>(), std::make_shared<validation>()}})
         .first->second;

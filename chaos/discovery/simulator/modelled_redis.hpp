@@ -21,10 +21,6 @@ class modelled_redis {
   [[nodiscard]] cache::redis_reply execute(const cache::redis_command& command,
                                            bool& is_authenticated, time_point now);
 
-  [[nodiscard]] bool contains(const std::string& key, time_point now) const {
-    return find(key, now) != nullptr;
-  }
-
   [[nodiscard]] static cache::redis_reply error_reply(std::string text) {
     return {.type = cache::redis_reply::kind::error, .text = std::move(text)};
   }

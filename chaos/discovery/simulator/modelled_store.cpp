@@ -33,10 +33,6 @@ class modelled_store::connection : public std::enable_shared_from_this<connectio
     client_.drop(now());
     execute_actions();
   }
-  void hang_up() {
-    client_.disconnect("Server closed the connection", now());
-    execute_actions();
-  }
 
   /// Plans the replies to all commands that were sent so far.
   void plan_replies() {
@@ -126,13 +122,8 @@ void modelled_store::stall(std::function<void()> on_call) {
   for (const auto& client : live_connections()) client->plan_replies();
 }
 
-void modelled_store::break_connections() {
-  for (const auto& client : live_connections()) client->hang_up();
-}
-
 cache::redis_reply modelled_store::execute(const cache::redis_command& command,
                                            bool& is_authenticated) {
-  if (command.at(0) == rejected_command_) return modelled_redis::error_reply("NOPERM");
   auto reply = server_.execute(command, is_authenticated, simulation_.now());
   if (transform_ && reply.type == cache::redis_reply::kind::string)
     reply.text = transform_(std::move(reply.text));

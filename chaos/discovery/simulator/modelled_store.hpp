@@ -15,8 +15,7 @@ namespace troupe::chaos {
 
 /// The Redis that simulated nodes share, and their connections to it. Each node uses the
 /// `redis_client` of the product, whose commands get their replies in order after a short time. The
-/// store can stall (accept commands without replying), return errors and corrupted values, and break
-/// its connections.
+/// store can stall (accept commands without replying) and return corrupted values.
 class modelled_store final : public store_controls,
                              public std::enable_shared_from_this<modelled_store> {
  public:
@@ -29,10 +28,6 @@ class modelled_store final : public store_controls,
   void corrupt(std::function<std::string(std::string)> transform) override {
     transform_ = std::move(transform);
   }
-  /// Commands of this name get an error. An empty name ends this.
-  void reject(std::string command_name) { rejected_command_ = std::move(command_name); }
-  /// Commands without a reply are lost.
-  void break_connections();
 
  private:
   class connection;
@@ -46,7 +41,6 @@ class modelled_store final : public store_controls,
   modelled_redis server_;
   std::function<void()> on_stalled_call_;
   std::function<std::string(std::string)> transform_;
-  std::string rejected_command_;
   std::vector<std::weak_ptr<connection>> connections_;
 };
 

@@ -6,6 +6,7 @@
 #include "chaos/discovery/simulator/attempt_counts.hpp"
 #include "chaos/discovery/world/discovery_invariants.hpp"
 #include "runtime/apps/discovery/cache/saved_answers.hpp"
+#include "runtime/apps/discovery/completion.hpp"
 
 namespace troupe::chaos {
 
@@ -13,11 +14,9 @@ simulated_discovery::simulated_discovery(world_options options)
     : simulated_world(options.seed),
       options_(std::move(options)),
       stages_(options_, simulated_world::clock(), inputs_, faults()),
-      links_(*this, options_),
       store_(std::make_shared<modelled_store>(simulated_world::clock())),
       models_{.options = options_,
               .stages = stages_,
-              .links = links_,
               .store = *store_,
               .warm_from_peer = std::bind_front(&simulated_discovery::warm_from_peer, this)} {
   for (std::uint32_t count = 0; count < options_.nodes; ++count) {
@@ -31,8 +30,8 @@ void simulated_discovery::start() {
   clock().run_until(clock().now() + simulated_discovery_node::start_time);
 }
 
-void simulated_discovery::submit(std::uint32_t number, std::uint32_t served_by,
-                                 discovery_request request, outcome_callback done) {
+void simulated_discovery::submit(std::uint32_t number, discovery_request request,
+                                 outcome_callback done) {
   auto& own_node = node(number);
   auto caller = std::make_shared<detail::completion>(
       [this, id = request.id.value, done = std::move(done)](discovery_outcome outcome) {
@@ -41,7 +40,7 @@ void simulated_discovery::submit(std::uint32_t number, std::uint32_t served_by,
       });
   if (!own_node.is_up())
     return caller->deliver(error{errc::unavailable, "the node is not running"});
-  const auto input = inputs_.find_or_add(request.input).hash;
+  static_cast<void>(inputs_.find_or_add(request.input));
   if (!options_.settings.cache.warm_from.empty()) {
     auto unchecked_caller = std::move(caller);
     caller = std::make_shared<detail::completion>(
@@ -50,19 +49,9 @@ void simulated_discovery::submit(std::uint32_t number, std::uint32_t served_by,
           unchecked_caller->deliver(std::move(outcome));
         });
   }
-  if (served_by == number) {
-    return own_node.core().discover(std::move(request), [caller](discovery_outcome outcome) {
-      caller->deliver(std::move(outcome));
-    });
-  }
-  const auto now = own_node.clock().at(clock().now());
-  const auto deadline = now + request.budget;
-  coordinator_job job{
-      .request = std::move(request), .input = input, .accepted = now, .deadline = deadline};
-  const auto& server = node(served_by);
-  if (!server.exists())
-    return caller->deliver(error{errc::unavailable, "the other node is not running"});
-  own_node.forward(server, std::move(job), std::move(caller));
+  own_node.core().discover(std::move(request), [caller](discovery_outcome outcome) {
+    caller->deliver(std::move(outcome));
+  });
 }
 
 double simulated_discovery::extra_attempts() {

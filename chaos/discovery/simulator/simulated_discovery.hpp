@@ -10,7 +10,7 @@
 
 namespace troupe::chaos {
 
-/// Simulated nodes that discover protocols. The links between them and their shared cache store are
+/// Simulated nodes that discover protocols. Their shared cache store is
 /// modelled, and by default also what the stages find.
 class simulated_discovery final : public simulated_world, public discovery_nodes {
  public:
@@ -27,7 +27,7 @@ class simulated_discovery final : public simulated_world, public discovery_nodes
   [[nodiscard]] const message_controls& messages() const override { return discovery_messages(); }
 
   void start() override;
-  void submit(std::uint32_t number, std::uint32_t served_by, discovery_request request,
+  void submit(std::uint32_t number, discovery_request request,
               outcome_callback done) override;
 
   [[nodiscard]] double extra_attempts() override;
@@ -35,7 +35,6 @@ class simulated_discovery final : public simulated_world, public discovery_nodes
   [[nodiscard]] duration page_request_time() const override { return page_request_time_; }
 
  private:
-  [[nodiscard]] bool has_links() const noexcept override { return true; }
   [[nodiscard]] warm_source warm_from_peer(std::uint32_t number);
   void check_age(const discovery_request& request, const discovery_outcome& outcome,
                  time_point sent);
@@ -43,7 +42,6 @@ class simulated_discovery final : public simulated_world, public discovery_nodes
   const world_options options_;
   known_inputs inputs_;
   simulated_stages stages_;
-  network links_;
   std::shared_ptr<modelled_store> store_;
   discovery_models models_;
   duration page_request_time_{0};

@@ -29,13 +29,6 @@ simulated_discovery_node::simulated_discovery_node(std::uint32_t number,
       breakers_(models.options.settings.breaker.open_time,
                 models.options.settings.cache.late_time) {}
 
-void simulated_discovery_node::replace_cache_setup(std::optional<cache_setup> replacement) {
-  cache_setup_ = std::move(replacement);
-  auto wanted = models_.options.settings;
-  if (cache_setup_) wanted.cache = cache_setup_->settings;
-  replace_settings(std::move(wanted));
-}
-
 std::unique_ptr<detail::node_core> simulated_discovery_node::make_core(detail::tree_hooks hooks) {
   breakers_.reset();
   models_.stages.begin_counting(number());
@@ -46,13 +39,8 @@ std::unique_ptr<detail::node_core> simulated_discovery_node::make_core(detail::t
   return std::make_unique<detail::discovery_core>(settings(), parts, std::move(hooks.simulated));
 }
 
-void simulated_discovery_node::on_started() {
-  peers_ = std::make_unique<peer_actors>(number(), models_.options.nodes, environment().sim,
-                                         models_.links, core(), actor_time());
-}
-
 detail::node_parts simulated_discovery_node::node_parts() {
-  const auto& cache = cache_setup_ ? cache_setup_->settings : models_.options.settings.cache;
+  const auto& cache = models_.options.settings.cache;
   detail::node_parts parts;
   parts.stages = std::make_shared<const worker::stage_table>(models_.stages.table_of(number()));
   parts.model_version = 1;
@@ -74,8 +62,7 @@ detail::node_parts simulated_discovery_node::node_parts() {
   if (cache.tier != "memory") {
     parts.connect_store = [this] { return models_.store.link(); };
   }
-  if (!cache.warm_from.empty())
-    parts.warm_from = cache_setup_ ? cache_setup_->warm_from : models_.warm_from_peer(number());
+  if (!cache.warm_from.empty()) parts.warm_from = models_.warm_from_peer(number());
   return parts;
 }
 

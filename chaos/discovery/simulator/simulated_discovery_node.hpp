@@ -1,13 +1,12 @@
 #pragma once
 
 #include <functional>
-#include <optional>
 #include <string>
 
 #include "chaos/discovery/simulator/breaker_watch.hpp"
 #include "chaos/discovery/simulator/modelled_store.hpp"
-#include "chaos/discovery/simulator/peer_actors.hpp"
 #include "chaos/discovery/simulator/simulated_stages.hpp"
+#include "chaos/discovery/world/discovery_core.hpp"
 #include "chaos/engine/simulator/simulated_node.hpp"
 
 namespace troupe::chaos {
@@ -16,14 +15,12 @@ namespace troupe::chaos {
 struct discovery_models {
   const world_options& options;
   simulated_stages& stages;
-  network& links;
   modelled_store& store;
   // Returns the source from which a node that is starting gets the cache entries of another one.
   std::function<warm_source(std::uint32_t node)> warm_from_peer;
 };
 
-/// A simulated node with the module of discovery. Its stages, its shared cache and its links are
-/// modelled.
+/// A simulated node with the module of discovery. Its stages and its shared cache are modelled.
 class simulated_discovery_node final : public simulated_node {
  public:
   /// From the start of a node until it is ready.
@@ -35,18 +32,6 @@ class simulated_discovery_node final : public simulated_node {
   [[nodiscard]] detail::discovery_core& core() const noexcept override {
     return dynamic_cast<detail::discovery_core&>(simulated_node::core());
   }
-  /// Lets this node forward a request to `server`. Both must exist.
-  void forward(const simulated_discovery_node& server, coordinator_job job,
-               std::shared_ptr<detail::completion> caller) {
-    peers_->forward(*server.peers_, std::move(job), std::move(caller));
-  }
-
-  struct cache_setup {
-    cache_section settings;
-    warm_source warm_from = {};
-  };
-  /// From its next start, the node has this cache. `nullopt` means that of the scenario.
-  void replace_cache_setup(std::optional<cache_setup> replacement);
 
   bool invalidate_cache() override;
   /// Does not wait for the responses.
@@ -54,8 +39,8 @@ class simulated_discovery_node final : public simulated_node {
 
  private:
   [[nodiscard]] std::unique_ptr<detail::node_core> make_core(detail::tree_hooks hooks) override;
-  void on_started() override;
-  void on_ended(std::unique_ptr<detail::node_core> /*ended*/) override { peers_.reset(); }
+  void on_started() override {}
+  void on_ended(std::unique_ptr<detail::node_core> /*ended*/) override {}
   [[nodiscard]] actor_role role_of(const std::string& path, const caf::actor& spawned) override;
   void on_log_line(log_level level, std::string_view event,
                    std::span<const log_field> fields) override;
@@ -65,8 +50,6 @@ class simulated_discovery_node final : public simulated_node {
 
   const discovery_models& models_;
   breaker_watch breakers_;
-  std::unique_ptr<peer_actors> peers_;  // null while the node is down
-  std::optional<cache_setup> cache_setup_;
 };
 
 }  // namespace troupe::chaos

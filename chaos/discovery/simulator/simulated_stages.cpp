@@ -6,37 +6,6 @@
 
 namespace troupe::chaos {
 
-namespace {
-
-/// Replaces what a stage has found by findings that show the mode, level and seed of its job, and from
-/// which a confidence follows. Drills look at them. The load of a scenario saves these allocations.
-void add_details(stage_id stage, const worker::stage_input& input, findings& found) {
-  if (stage == stage_id::grammar) {
-    auto grammar = std::make_shared<format>(*found.grammar);
-    grammar->confidence = input.context.effort == quality_mode::fast ? 0.5 : 0.9;
-    found.grammar = std::move(grammar);
-  } else if (stage == stage_id::parser) {
-    auto parse = std::make_shared<parse_report>();
-    parse->messages = 4;
-    parse->parsed = 3;
-    parse->fields = input.context.seed;
-    found.parse = std::move(parse);
-  } else if (stage == stage_id::classifier) {
-    auto protocol = std::make_shared<classification>();
-    protocol->overall.label = "drill";
-    protocol->overall.confidence = 0.7;
-    found.protocol = std::move(protocol);
-  } else if (stage == stage_id::validator) {
-    auto validity = std::make_shared<validation>();
-    validity->level = input.level;
-    validity->messages = 5;
-    validity->valid = 2;
-    found.validity = std::move(validity);
-  }
-}
-
-}  // namespace
-
 simulated_stages::simulated_stages(const world_options& options, simulation& simulation,
                                    known_inputs& inputs, fault_injector& faults)
     : options_(options),
@@ -58,13 +27,10 @@ worker::stage_table simulated_stages::table_of(std::uint32_t node) {
           if (faults_.any_on()) cost = faults_.stretched(target, faults, cost);
           simulation_.compute(record.fixed_cost.value_or(cost));
           ++record.executions;
-          if (record.poisonous_input == &input.traffic) throw std::runtime_error("poisonous input");
           if (record.fixed_error) return record.fixed_error;
           auto& facts = inputs_.at(input.traffic);
           facts.last_computed = simulation_.now();
-          auto error = run(stage, input, facts, found, cut_short);
-          if (record.fixed_cost && !options_.stages.real_stages) add_details(stage, input, found);
-          return error;
+          return run(stage, input, facts, found, cut_short);
         };
   }
   return out;

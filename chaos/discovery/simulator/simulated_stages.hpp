@@ -24,10 +24,9 @@ class simulated_stages {
   /// What the workers of one stage of one node do.
   struct stage_record {
     std::uint64_t executions = 0;  // that have begun since `begin_counting`
-    // Drills set these.
+    // Drills and tests set these.
     std::optional<duration> fixed_cost = {};
     error fixed_error = {};
-    const traffic_group* poisonous_input = nullptr;
   };
   [[nodiscard]] stage_record& record_of(std::uint32_t node, stage_id stage) {
     return records_[node][static_cast<std::size_t>(stage)];

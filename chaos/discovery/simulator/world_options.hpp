@@ -23,8 +23,6 @@ struct world_options {
   std::uint32_t nodes = 1;
   options settings;  // for every node
   stage_setup stages = {};
-  duration link_delay = std::chrono::microseconds(200);
-  duration link_jitter = std::chrono::microseconds(100);
 };
 
 }  // namespace troupe::chaos

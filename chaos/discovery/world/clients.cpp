@@ -23,8 +23,7 @@ std::vector<std::string> find_wrong_counts(const run_history& history,
                                            const std::map<std::string, double>& counted) {
   std::map<std::string, double> seen;
   for (const auto& request : history.requests) {
-    // A node counts the requests of its own clients.
-    if (request.answer_count == 0 || request.served_by != request.node) continue;
+    if (request.answer_count == 0) continue;
     ++seen[request.code != errc::none ? "failed"
            : request.cached           ? "cached"
            : request.partial          ? "partial"
@@ -79,14 +78,9 @@ void clients::schedule_next(double rate_factor) {
 
 // The order of the random numbers must not change, because it defines what a seed means.
 request_record clients::random_request() {
-  const auto nodes = world_.nodes();
   request_record out;
   out.number = world_.history().requests.size() + 1;
-  out.node = static_cast<std::uint32_t>(rng_.below(nodes)) + 1;
-  out.served_by = out.node;
-  if (nodes > 1 && rng_.chance(load_.forwarded)) {
-    out.served_by = (out.node + static_cast<std::uint32_t>(rng_.below(nodes - 1))) % nodes + 1;
-  }
+  out.node = static_cast<std::uint32_t>(rng_.below(world_.nodes())) + 1;
   // The square of a uniform random number makes the first inputs the most popular.
   const auto popularity = rng_.uniform();
   out.content_index =
@@ -130,7 +124,7 @@ void clients::send_request(request_record next) {
     sent.varied = true;
     vary(request, sent.strict);
   }
-  nodes_.submit(sent.node, sent.served_by, request,
+  nodes_.submit(sent.node, request,
                 [this, alive = std::weak_ptr<bool>(alive_), index = records.size() - 1, request](
                     const discovery_outcome& outcome, time_point time) {
                   if (!alive.expired()) on_outcome(index, request, outcome, time);

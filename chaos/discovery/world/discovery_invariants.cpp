@@ -51,7 +51,7 @@ std::uint32_t max_plans_of(std::uint64_t number, const run_history& history) {
                  std::ranges::count_if(history.events, [&](const event_record& event) {
                    return event.kind == event_record::event_kind::ended &&
                           event.path.starts_with("gateway/coordinators/") &&
-                          event.node == request->served_by && event.time >= request->sent &&
+                          event.node == request->node && event.time >= request->sent &&
                           event.time <= request->answered;
                  }));
 }
@@ -107,14 +107,12 @@ bool was_computed_by_itself(const request_record& cached, const run_history& his
 }
 
 /// Whether a request after `time` has computed the answer that `cached` got. A partial answer is
-/// completed in the background after it was given, and a forwarded request begins when it arrives at the
-/// other node.
+/// completed in the background after it was given.
 bool was_computed_after(time_point time, const request_record& cached, const run_history& history) {
   return std::ranges::any_of(history.requests, [&](const request_record& other) {
-    const bool begins_later = other.partial || other.served_by != other.node;
-    const auto begun = begins_later ? other.answered : other.sent;
+    const auto begun = other.partial ? other.answered : other.sent;
     return other.content_index == cached.content_index && other.mode == cached.mode &&
-           other.served_by == cached.served_by && other.answer_count > 0 && begun >= time &&
+           other.node == cached.node && other.answer_count > 0 && begun >= time &&
            other.sent < cached.answered &&
            (!other.cached || was_computed_by_itself(other, history));
   });
@@ -137,7 +135,7 @@ void check_invalidations(const run_history& history, const run_measurements& mea
   auto invalidated = invalidations_by_node(history);
   for (const auto& request : history.requests) {
     if (!request.cached) continue;
-    const auto& times = invalidated[request.served_by];
+    const auto& times = invalidated[request.node];
     const auto next = std::ranges::lower_bound(times, request.sent);
     if (next == times.begin()) continue;
     const auto time = *(next - 1);  // of the latest invalidation before the request

@@ -15,7 +15,6 @@ struct discovery_load {
     using enum parameter_unit;
     return {{"contents", number, 20, 1, 100'000, "different inputs; with few, most are cached"},
             {"fresh", fraction, 0.2, 0, 1, "of requests that accept no cached answer"},
-            {"forwarded", fraction, 0, 0, 1, "of requests that another node serves"},
             {"mode", word, 0, 0, 0, "of the requests", {"balanced", "fast", "accurate"}},
             {"other_modes", fraction, 0, 0, 1, "of requests in a random mode"},
             {"strict", fraction, 0, 0, 1, "of requests that accept no fallback"},
@@ -26,7 +25,6 @@ struct discovery_load {
   explicit discovery_load(const load_plan& load)
       : contents(static_cast<std::size_t>(load.settings.number("contents"))),
         fresh(load.settings.number("fresh")),
-        forwarded(load.settings.number("forwarded")),
         other_modes(load.settings.number("other_modes")),
         strict(load.settings.number("strict")),
         varied(load.settings.number("varied")),
@@ -38,7 +36,6 @@ struct discovery_load {
 
   std::size_t contents;
   double fresh;
-  double forwarded;
   quality_mode mode = quality_mode::balanced;
   double other_modes;
   double strict;

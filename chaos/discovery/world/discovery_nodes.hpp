@@ -16,9 +16,9 @@ using outcome_callback = std::function<void(discovery_outcome outcome, time_poin
 /// What a `world` whose nodes discover protocols offers to its clients.
 class discovery_nodes : public interface {
  public:
-  /// A client of `node` sends a request to it, or over a link to another node. `done` is called in
+  /// A client of `node` sends a request to it. `done` is called in
   /// `run_until` for each answer. There should be exactly one.
-  virtual void submit(std::uint32_t node, std::uint32_t served_by, discovery_request request,
+  virtual void submit(std::uint32_t node, discovery_request request,
                       outcome_callback done) = 0;
 
   /// By how much retries and hedges exceed the budget, at the router where this is worst. Also 0 if

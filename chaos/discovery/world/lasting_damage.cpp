@@ -56,7 +56,7 @@ class final_requests {
       request.budget = budget;
       request.use_cache = false;
       ++*open_;
-      nodes_.submit(node, node, std::move(request),
+      nodes_.submit(node, std::move(request),
                     [problems = problems_, open = open_, node, mode, is_judged](
                         const discovery_outcome& outcome, time_point) {
                       --*open;

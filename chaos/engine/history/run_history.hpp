@@ -16,7 +16,6 @@ namespace troupe::chaos {
 struct request_record {
   std::uint64_t number = 0;  // from 1, in the order of the intended times
   std::uint32_t node = 0;    // the client's node
-  std::uint32_t served_by = 0;
   std::size_t content_index = 0;
   time_point intended;
   time_point sent;  // later than `intended` only if a live client was held up

@@ -43,10 +43,6 @@ std::span<const sometimes_case> sometimes_cases() {
       {"poisoned", "a request was found poisonous", ended_with(errc::poisoned)},
       {"unavailable", "a request found nobody", ended_with(errc::unavailable)},
       {"stopping", "a request was refused by a stopping node", ended_with(errc::stopping)},
-      {"forwarded", "a request was served by another node, and well",
-       any_request([](const request_record& request) {
-         return request.served_by != request.node && request.code == errc::none;
-       })},
       {"restart", "an actor was started again", any_event([](const event_record& event) {
          return event.kind == kind::started && event.incarnation > 1;
        })},

@@ -68,12 +68,13 @@ struct caller_expectations {
 /// Makes a scenario file a replay of one particular run.
 struct replay_info {
   // Version of the meaning of seeds. With another version, the same seed gives another run.
-  static constexpr std::size_t version = 3;
+  static constexpr std::size_t version = 4;
 
   std::uint64_t seed = 1;
   std::uint64_t last_request = 0;       // clients stop after this request; 0 means never
   std::uint64_t interleaving = 0;       // see `run_options`
   std::size_t saved_version = version;  // of the file; an older one is played with a warning
+  std::vector<std::string> left_out = {};  // what the file names of `workload::retired`
 };
 
 /// One experiment, as data.

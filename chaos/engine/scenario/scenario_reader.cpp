@@ -6,6 +6,7 @@
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
+#include <ranges>
 
 #include <troupe/tables/saved_text.hpp>
 #include "chaos/engine/history/sometimes.hpp"
@@ -22,6 +23,19 @@ std::vector<std::string_view> family_names() {
   std::vector<std::string_view> out;
   for (const auto& family : fault_families()) out.push_back(family.name);
   return out;
+}
+
+/// Whether the workload has retired this name, which is then left out of a stored replay and a problem elsewhere.
+bool report_if_retired(const std::string& name, const YAML::Node& node, scenario& scenario,
+                       problems& problems) {
+  if (!scenario.workload || !scenario.workload->retired.contains(name)) return false;
+  if (scenario.replay && scenario.replay->saved_version < replay_info::version) {
+    scenario.replay->left_out.push_back(name);
+  } else {
+    problems.add(node, concat({"the workload '", scenario.workload->name, "' has no ", name, ": ",
+                               scenario.workload->retired.at(name)}));
+  }
+  return true;
 }
 
 void read_phases(const YAML::Node& node, scenario& scenario, problems& problems) {
@@ -132,6 +146,13 @@ void read_load(const YAML::Node& node, scenario& scenario, problems& problems) {
   if (!scenario.workload) return;
   for (const auto& parameter : scenario.workload->load_parameters)
     read_parameter(fields, parameter, scenario.load.settings);
+  constexpr std::string_view prefix = "load.";
+  for (const std::string& name : std::views::keys(scenario.workload->retired)) {
+    if (!name.starts_with(prefix)) continue;
+    fields.section(std::string_view(name).substr(prefix.size()), [&](const YAML::Node& field) {
+      report_if_retired(name, field, scenario, problems);
+    });
+  }
   fields.finish();
 }
 
@@ -164,10 +185,11 @@ std::vector<std::string_view> moment_names() {
 }
 
 void read_drills(const YAML::Node& node, scenario& scenario, problems& problems) {
-  if (!node.IsSequence()) return problems.add(node, "this must be a list of names: [cache, stop]");
+  if (!node.IsSequence()) return problems.add(node, "this must be a list of names: [reload, stop]");
   if (!scenario.workload) return;
   const auto& known = scenario.workload->drills;
   for (const auto& name : node) {
+    if (report_if_retired("drill " + name.Scalar(), name, scenario, problems)) continue;
     if (std::ranges::count(known, name.Scalar()) == 0)
       problems.add(name, "there is no drill named '" + name.Scalar() + "'; there are " +
                              (known.empty() ? "none" : join(known, ", ")));
@@ -186,6 +208,7 @@ void read_fault(const YAML::Node& node, scenario& scenario, problems& problems) 
       problems.add(node, "a fault must say which: `fault: crash`");
     return;
   }
+  if (report_if_retired("fault " + family, node, scenario, problems)) return;
   plan.name = family;
   fields.text("name", plan.name);
   fields.text("target", plan.targets.path);
@@ -247,11 +270,13 @@ void read_replay(const YAML::Node& node, scenario& scenario, problems& problems)
                      .saved_version = version};
 }
 
-void read_cases(const YAML::Node& node, std::vector<std::string>& cases, problems& problems) {
+void read_cases(const YAML::Node& node, std::vector<std::string>& cases, scenario& scenario,
+                problems& problems) {
   if (!node.IsSequence())
     return problems.add(node, "this must be a list of names: [restart, cached]");
   for (const auto& case_name : node) {
     const auto name = case_name.Scalar();
+    if (report_if_retired("case " + name, case_name, scenario, problems)) continue;
     if (find_sometimes(name) == nullptr) {
       problems.add(case_name,
                    "there is no case named '" + name + "'; see `troupe-chaos explain sometimes`");
@@ -296,6 +321,7 @@ result<scenario> read_scenario(const std::string& text, const std::string& file,
     std::size_t nodes = out.nodes;
     fields.count("nodes", nodes, 1, 32);
     out.nodes = static_cast<std::uint32_t>(nodes);
+    fields.section("replay", [&](const YAML::Node& node) { read_replay(node, out, problems); });
     fields.section("load", [&](const YAML::Node& node) { read_load(node, out, problems); });
     fields.section("time", [&](const YAML::Node& node) { read_phases(node, out, problems); });
     fields.section("expect",
@@ -313,18 +339,13 @@ result<scenario> read_scenario(const std::string& text, const std::string& file,
       }
     });
     fields.section("drills", [&](const YAML::Node& node) { read_drills(node, out, problems); });
-    fields.section("replay", [&](const YAML::Node& node) { read_replay(node, out, problems); });
     fields.section("sometimes",
-                   [&](const YAML::Node& node) { read_cases(node, out.sometimes, problems); });
-    fields.section("never", [&](const YAML::Node& node) { read_cases(node, out.never, problems); });
+                   [&](const YAML::Node& node) { read_cases(node, out.sometimes, out, problems); });
+    fields.section("never", [&](const YAML::Node& node) { read_cases(node, out.never, out, problems); });
     fields.finish();
     if (root.IsNull() || out.name.empty()) problems.add(root, "a scenario has at least a name");
     if (out.predictable && !out.faults.empty()) {
       problems.add(root, "expect.predictable is for scenarios without faults");
-    }
-    if (out.workload && out.workload->check) {
-      if (const auto problem = out.workload->check(out); !problem.empty())
-        problems.add(root, problem);
     }
   } catch (const YAML::Exception& exception) {
     problems.add(root, exception.what());

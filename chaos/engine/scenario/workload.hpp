@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <stdexcept>
 #include <string>
@@ -30,8 +31,9 @@ struct workload {
   std::vector<module_definition> modules = {};  // whose keys `config` may set as well
   std::vector<parameter> load_parameters = {};  // the fields of `load` besides rate and deadline
   std::vector<std::string> drills = {};
-  // Returns what is wrong with a scenario, or an empty text. May be empty.
-  std::function<std::string(const scenario&)> check = {};
+  // What stored replays may name although the workload lacks it: "load.FIELD", "fault KIND", "drill NAME" or
+  // "case NAME". They are played without it. Any other scenario is rejected with the step that is given here.
+  std::map<std::string, std::string> retired = {};
   // Makes the nodes and the load, and calls `simulate_in`.
   std::function<run_result(const scenario&, const run_options&)> simulate;
   // Plays it on processes of this program, and keeps their files in the folder, unless that is empty. May be empty.

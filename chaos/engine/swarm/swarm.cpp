@@ -34,7 +34,9 @@ fault_plan random_fault(const scenario& scenario, std::span<const std::string_vi
                         std::size_t number, seeded_rng& rng) {
   std::vector<const fault_family*> families;
   for (const fault_family& family : fault_families()) {
-    if (family.is_drawn) families.push_back(&family);
+    const bool is_retired =
+        scenario.workload && scenario.workload->retired.contains(concat({"fault ", family.name}));
+    if (family.is_drawn && !is_retired) families.push_back(&family);
   }
   fault_plan out;
   out.family = families[rng.below(families.size())];
@@ -138,6 +140,20 @@ void add_random_faults(scenario& out, std::span<const std::string_view> paths, s
   for (std::size_t i = 0; i < faults; ++i) out.faults.push_back(random_fault(out, paths, i, rng));
 }
 
+// It has random numbers of its own, so it does not change which other faults a seed means.
+void add_partial_failure(scenario& out, std::uint64_t seed,
+                         const std::vector<std::string_view>& families) {
+  seeded_rng rng(seed, "partial failure");
+  if (!rng.chance(0.4)) return;
+  fault_plan plan;
+  plan.family = find_family(families.at(rng.below(families.size())));
+  plan.name = plan.family->name;
+  for (const parameter& field : plan.family->parameters) plan.settings.set_default(field);
+  plan.from = rng.between(0ns, out.during / 2);
+  plan.until = rng.between(plan.from + out.during / 4, out.during);
+  out.faults.push_back(std::move(plan));
+}
+
 bool is_failure(const run_result& result) {
   if (!result.report.violations.empty()) return true;
   return result.report.verdict == run_verdict::fail;
@@ -197,9 +213,7 @@ shrink_result shrink(const scenario& failing, const run_options& options, std::s
     if (best.reproducer.nodes > 1) {
       auto fewer = best.reproducer;
       --fewer.nodes;
-      const auto& check = fewer.workload->check;
-      if (!check || check(fewer).empty())
-        smaller = attempt(fewer, best.last_request, "one node less") || smaller;
+      smaller = attempt(fewer, best.last_request, "one node less") || smaller;
     }
     // With fewer requests, the run is the same up to the last request. Then the clients stop.
     const auto request_count = best.result.history.requests.size();

@@ -5,6 +5,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "chaos/engine/base/seeded_rng.hpp"
 #include "chaos/engine/runner/run.hpp"
@@ -26,6 +27,13 @@ namespace troupe::chaos {
 /// Adds one to six random faults of any family to a scenario. Most of those that affect actors have
 /// one of `paths` as their target, the others all actors of one node or of all nodes.
 void add_random_faults(scenario& out, std::span<const std::string_view> paths, seeded_rng& rng);
+
+/// For 40 % of the seeds, adds a fault of one of these families, with its defaults and for at least a quarter of
+/// the disturbed phase.
+void add_partial_failure(scenario& out, std::uint64_t seed,
+                         const std::vector<std::string_view>& families = {
+                             "sick_worker", "poison_request", "overload", "impatient_caller",
+                             "server_stall"});
 
 /// Whether a run broke what holds for every run: the invariants and the return to the steady state.
 /// It is no failure if a random fault found nothing to affect.

@@ -78,7 +78,7 @@ void measure_recovery(const run_history& history, run_report& report) {
   // For each node the intended time of each good request and the time of its answer.
   std::map<std::uint32_t, std::vector<std::pair<time_point, time_point>>> good;
   for (const auto& request : history.requests) {
-    if (request.good()) good[request.served_by].emplace_back(request.intended, request.answered);
+    if (request.good()) good[request.node].emplace_back(request.intended, request.answered);
   }
   for (auto& [node, answers] : good) {
     std::sort(answers.begin(), answers.end());

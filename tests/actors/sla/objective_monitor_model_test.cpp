@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "actors/sla/objective_monitor.hpp"
-#include "chaos/discovery/drills/monitor_model.hpp"
+#include "tests/actors/sla/monitor_model.hpp"
 #include "tests/actors/resilience/seeded_rng.hpp"
 
 namespace troupe::sla {

@@ -91,6 +91,11 @@ TEST(judge_objective, is_degraded_while_its_metric_is_missing) {
             "troupe_sla_answers_total, 99.9 % of 24 h");
 }
 
+TEST(judge_objective, names_the_risk_to_its_budget_also_while_its_metric_is_missing) {
+  EXPECT_EQ(evaluate_objective(status_with(objective_state::at_risk, true)).reason,
+            evaluate_objective(status_with(objective_state::at_risk)).reason);
+}
+
 TEST(judge_breaker, is_degraded_unless_closed_and_connected) {
   const auto evaluate = [](breaker_state state, bool connected = true) {
     breaker_report report{"store", {}};

@@ -237,6 +237,41 @@ TEST_F(service_gate, a_request_whose_deadline_has_passed_is_no_probe) {
   EXPECT_TRUE(enter());
 }
 
+struct crashes_on_13 {
+  static std::uint64_t work_id(const int& value) { return static_cast<std::uint64_t>(value); }
+  int operator()(const int& value) const {
+    if (value == 13) throw std::runtime_error("unlucky");
+    return value;
+  }
+};
+
+TEST_F(service_gate, a_request_whose_work_is_quarantined_is_no_probe) {
+  const int_service picky = services_.add<crashes_on_13>(
+      "picky", {.breaker = {.minimum_calls = 2, .open_time = 10s, .probes = 1}});
+  settle();
+  const auto outcome_of = [&](int value) {
+    const auto outcome = send(picky, value);
+    advance(1s);
+    return *outcome;
+  };
+  EXPECT_TRUE(contains(outcome_of(13), "poisoned"));
+  EXPECT_TRUE(contains(outcome_of(13), "poisoned"));
+  EXPECT_TRUE(contains(outcome_of(7), "circuit breaker"));
+  advance(10s);
+  EXPECT_EQ(outcome_of(13), "poisoned: the same input killed its workers before");
+  EXPECT_EQ(outcome_of(7), "7");
+}
+
+TEST_F(service_gate, an_error_that_a_worker_sends_later_keeps_its_retry_after) {
+  create({});
+  duration retry_after{0};
+  target_.call(1, 1min,
+               [&](const result<int>& response) { retry_after = response.error().retry_after; });
+  settle();
+  respond(0, error{errc::overloaded, "later", 5s});
+  EXPECT_EQ(retry_after, 5s);
+}
+
 TEST_F(service_gate, keeps_its_state_and_the_open_calls_when_its_actor_is_killed) {
   create({.breaker = {.minimum_calls = 2}});
   call(errc::internal);
