@@ -109,7 +109,7 @@ class rule_check {
       all.insert(all.end(), calls.begin(), calls.end());
     }
     if (found_.size() == found_before) check_load("all loads", all);
-    if (all.empty()) return;
+    if (all.empty() || !evidence_.is_required) return;
     const time_point end = std::ranges::max(all, {}, &rule_evidence::call::sent).sent;
     call_tally last;
     for (const rule_evidence::call& ended : all) {

@@ -39,6 +39,7 @@ struct rule_evidence {
     std::uint32_t max_runs = 0;
   };
 
+  bool is_required = true;  // Otherwise a run may end before it could show a recovery.
   std::map<std::size_t, std::vector<call>> calls;  // the innocent ones, by load
   std::vector<trouble> troubles;
   std::vector<health_sample> health;  // The last one follows the search for `stuck`.

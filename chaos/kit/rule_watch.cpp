@@ -53,8 +53,9 @@ bool is_fault_of_request(errc code) {
 
 }  // namespace
 
-rule_watch::rule_watch(simulated_world& world, general_rule_options options)
+rule_watch::rule_watch(simulated_world& world, general_rule_options options, bool is_required)
     : world_(world), options_(std::move(options)) {
+  evidence_.is_required = is_required;
   for (const std::string& name : options_.without) {
     if (std::ranges::count(general_rule_names, name) > 0) continue;
     throw std::invalid_argument(fmt::format("there is no general rule '{}'; the rules are {}", name,
@@ -80,8 +81,11 @@ void rule_watch::count_run(const std::string& request, std::uint32_t max_runs) {
 
 void rule_watch::begin(time_point load_end) {
   first_size_ = measure_nodes();
-  for (auto time = world_.clock().now() + health_period; time < load_end; time += health_period)
-    world_.clock().call_at(time, [this] { sample_health(); });
+  for (auto time = world_.clock().now() + health_period; time < load_end; time += health_period) {
+    world_.clock().call_at(time, [this] {
+      if (evidence_.is_required || !evidence_.calls.empty()) sample_health();
+    });
+  }
 }
 
 void rule_watch::add_response(std::size_t load, const request_record& request,
@@ -124,7 +128,7 @@ void rule_watch::sample_health() {
 }
 
 // A program with periodic work never comes to rest. So only a piece that stays for the whole second half is stuck.
-void rule_watch::settle() {
+void rule_watch::await_work() {
   const time_point half_time = world_.clock().now() + options_.settle_time / 2;
   detail::background_work lasting;
   for (duration waited{0}; waited <= options_.settle_time; waited += settle_period) {
@@ -141,6 +145,13 @@ void rule_watch::settle() {
   evidence_.stray_actors = find_pending_work(world_).stray_actors;
   sample_health();
   pass(settle_period);
+}
+
+void rule_watch::settle() {
+  const detail::background_work left_work = find_pending_work(world_);
+  const bool has_work = !left_work.pending.empty() || !left_work.stray_actors.empty() ||
+                        left_work.next_timer <= world_.clock().now() + options_.settle_time / 2;
+  if (evidence_.is_required || has_work) await_work();
 
   const auto measure_leftovers = [this] {
     std::uint64_t most = evidence_.dead_rows = find_pending_work(world_).dead_rows;

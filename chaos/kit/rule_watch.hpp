@@ -11,7 +11,9 @@ namespace troupe::chaos {
 /// `evaluate`, in this order.
 class rule_watch final : public general_rules {
  public:
-  rule_watch(simulated_world& world, general_rule_options options);
+  /// With `is_required`, the test has asked for the rules, so the run must also be fit to show that they hold.
+  /// Otherwise no time passes after a run that has left no work.
+  rule_watch(simulated_world& world, general_rule_options options, bool is_required = true);
 
   [[nodiscard]] workload_ledger& ledger() override { return ledger_; }
   void disturb(disturbance kind, duration time) override;
@@ -34,6 +36,7 @@ class rule_watch final : public general_rules {
   };
 
   [[nodiscard]] node_size measure_nodes() const;
+  void await_work();
   void sample_health();
   void add_troubles_of_history();
   void pass(duration time) { world_.clock().run_until(world_.clock().now() + time); }

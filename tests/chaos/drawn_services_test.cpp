@@ -8,6 +8,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/support/contains.hpp"
+#include "tests/support/without_general_rules.hpp"
 
 namespace troupe {
 namespace {
@@ -62,7 +63,7 @@ template <class Worker>
 class drawn_service {
  public:
   explicit drawn_service(const simulation_options& options)
-      : world_(options), random_(options.seed), place_(static_cast<place>(options.seed % 5)) {}
+      : world_(without_general_rules(options)), random_(options.seed), place_(static_cast<place>(options.seed % 5)) {}
 
   simulation_report play() {
     const service_options options = draw_options();

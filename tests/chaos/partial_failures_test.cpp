@@ -4,6 +4,8 @@
 #include <google/protobuf/wrappers.pb.h>
 #include <gtest/gtest.h>
 
+#include "tests/support/without_general_rules.hpp"
+
 namespace troupe {
 namespace {
 
@@ -70,7 +72,7 @@ struct reminder {
 };
 
 TEST(partial_failures, a_poisoned_timer_outlasts_its_node_and_spares_calls) {
-  simulation world;
+  simulation world{without_general_rules()};
   const cluster_simulation cluster(world, 1, [](group& /*node*/, cluster_handle& members) {
     members.add_keyed<reminder>("reminders", {.recovery = key_recovery::store, .max_timers = 1});
   });

@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "tests/support/without_general_rules.hpp"
+
 namespace troupe::test::simulated_actors {
 namespace {
 
@@ -43,7 +45,7 @@ class a_simulated_actor : public testing::Test {
     EXPECT_TRUE(report.passed()) << report;
   }
 
-  simulation world_;
+  simulation world_{without_general_rules()};
   keyed_service<diary> diaries_ = world_.node("a").add_keyed<diary>("diaries");
 };
 

@@ -6,6 +6,7 @@
 
 #include "runtime/store/shared_state.hpp"
 #include "tests/support/contains.hpp"
+#include "tests/support/without_general_rules.hpp"
 
 namespace troupe {
 namespace {
@@ -101,7 +102,7 @@ class troubled_keys : public testing::Test {
   }
 
   std::string source_ = "old";
-  simulation world_{with_few_calls()};
+  simulation world_{without_general_rules(with_few_calls())};
   std::optional<cluster_simulation> cluster_;
 };
 

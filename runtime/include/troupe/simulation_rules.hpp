@@ -1,9 +1,10 @@
 #pragma once
 
-// Rules that hold for every program, for a `simulation`. docs/guides/general-rules.md states them.
+// Rules that hold for every program, which `simulation::run` checks. docs/guides/general-rules.md states them.
+// This header sets their options, and tells them what only the test knows:
 //
 //   troupe::simulation world(options);
-//   troupe::require_general_rules(world);
+//   troupe::require_general_rules(world, {.settle_time = 10min}).ledger().accept("order 17");
 
 #include <troupe/simulation.hpp>
 
@@ -45,7 +46,8 @@ class general_rules : public interface {
   virtual void count_run(const std::string& request, std::uint32_t max_runs) = 0;
 };
 
-/// Makes the run fail if it breaks a general rule. The text of such a violation begins with the rule's name. Call it
+/// Checks the general rules with these options, also in a workload or without `checks_general_rules`. The run then
+/// also fails if it ends while a fault still fails calls. The text of a violation begins with the rule's name. Call it
 /// once, before `run`; else it throws std::logic_error. Throws std::invalid_argument for an unknown rule, a time
 /// outside of 0 to 48 hours, or a fraction outside of 0 to 1.
 general_rules& require_general_rules(simulation& world, const general_rule_options& options = {});

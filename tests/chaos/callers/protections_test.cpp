@@ -4,6 +4,8 @@
 #include <troupe/simulation.hpp>
 #include <troupe/task.hpp>
 
+#include "tests/support/without_general_rules.hpp"
+
 namespace troupe {
 namespace {
 
@@ -99,7 +101,7 @@ class a_protected_service : public testing::TestWithParam<std::string> {
     });
   }
 
-  simulation world_{{.records_traces = false}};
+  simulation world_{without_general_rules({.records_traces = false})};
   costly_service work_ = add();
   time_point end_;
   std::map<errc, int> codes_;
@@ -186,7 +188,7 @@ TEST_P(a_protected_service, outlasts_a_worker_that_is_slow) {
 /// Returns how many workers were made for a service of four, whose first one fails each call.
 int count_workers(bool restarts_when_ejected) {
   int workers = 0;
-  simulation world({.records_traces = false});
+  simulation world(without_general_rules({.records_traces = false}));
   const auto make = [&](worker_context& /*context*/) {
     return [is_broken = ++workers == 1](const double& request,
                                         call_context& context) -> result<double> {

@@ -4,6 +4,8 @@
 #include <gtest/gtest.h>
 #include <troupe/cluster_simulation.hpp>
 
+#include "tests/support/without_general_rules.hpp"
+
 namespace troupe {
 namespace {
 
@@ -104,7 +106,7 @@ class several_nodes : public testing::Test {
   int runs_ = 0;
   int successes_ = 0;
   int failures_ = 0;
-  simulation world_{with_small_messages()};
+  simulation world_{without_general_rules(with_small_messages())};
   cluster_simulation cluster_{world_, 0, {}};
   service<work_message, work_message> work_;
 };

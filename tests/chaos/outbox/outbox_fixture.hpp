@@ -5,6 +5,8 @@
 #include <google/protobuf/wrappers.pb.h>
 #include <gtest/gtest.h>
 
+#include "tests/support/without_general_rules.hpp"
+
 namespace troupe::outbox_tests {
 
 struct note {
@@ -51,7 +53,7 @@ class outbox_fixture : public testing::Test {
  protected:
   void start(std::size_t nodes, const cluster_simulation::installer& install,
              const simulation_options& options = {}) {
-    cluster_.emplace(world_.emplace(options), nodes, install);
+    cluster_.emplace(world_.emplace(without_general_rules(options)), nodes, install);
     wait(std::chrono::seconds(2));
   }
   void TearDown() override { world_.reset(); }

@@ -36,6 +36,8 @@ ruled_number first_request() {
 
 class a_ruled_simulation : public testing::Test {
  protected:
+  explicit a_ruled_simulation(const simulation_options& options = {}) : world(options) {}
+
   /// One key gets the request 1.
   void start_key(key_recovery recovery,
                  const std::function<void(std::int64_t, const key_context&)>& script) {
@@ -81,10 +83,39 @@ class a_ruled_simulation : public testing::Test {
   simulation_report report;
 };
 
-TEST_F(a_ruled_simulation, only_notes_a_stuck_send_without_the_rules) {
+class a_simulation_without_the_rules : public a_ruled_simulation {
+ protected:
+  a_simulation_without_the_rules() : a_ruled_simulation({.checks_general_rules = false}) {}
+};
+
+TEST_F(a_simulation_without_the_rules, only_notes_a_stuck_send) {
   start_key(key_recovery::store, send_to_nobody);
   EXPECT_EQ(broken_rules(1s), rule_names{});
   EXPECT_EQ(report.pending, std::vector<std::string>{"sends from keys to nobody (1)"});
+}
+
+TEST_F(a_ruled_simulation, checks_progress_by_default) {
+  start_key(key_recovery::store, send_to_nobody);
+  EXPECT_TRUE(broken_rules(1s).contains("progress")) << report;
+}
+
+TEST_F(a_ruled_simulation, checks_recovery_by_default) {
+  load_service_that_fails_until(1h);
+  world.inject("node_crash", "from: 4s, down: 1s");
+  EXPECT_TRUE(broken_rules(40s).contains("recovery")) << report;
+}
+
+TEST_F(a_ruled_simulation, may_end_during_a_fault_by_default) {
+  load_service_that_fails_until(1h);
+  world.inject("node_crash", "from: 4s, down: 1s");
+  EXPECT_EQ(broken_rules(9s), rule_names{}) << report;
+}
+
+TEST_F(a_ruled_simulation, may_not_end_during_a_fault_if_the_test_requires_the_rules) {
+  require_general_rules(world);
+  load_service_that_fails_until(1h);
+  world.inject("node_crash", "from: 4s, down: 1s");
+  EXPECT_EQ(broken_rules(9s), rule_names{"recovery"}) << report;
 }
 
 TEST_F(a_ruled_simulation, fails_progress_for_a_stuck_send) {

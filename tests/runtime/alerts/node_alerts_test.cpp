@@ -11,6 +11,7 @@
 #include "runtime/modules/alerts/rule_settings.hpp"
 #include "runtime/telemetry/metrics.hpp"
 #include "tests/runtime/store/store_fixture.hpp"
+#include "tests/support/without_general_rules.hpp"
 
 namespace troupe::alerts {
 namespace {
@@ -147,7 +148,7 @@ TEST(simulated_alerts, the_defaults_see_errors_latency_breakers_and_caches_of_re
   simulation_options options;
   options.settings.of<alerts_settings>().rules = {{"service_cache_misses.for", "0s"},
                                                   {"service_cache_misses.min_events", "50"}};
-  simulation world(options);
+  simulation world(without_general_rules(options));
   group& shop = world.node("shop", {troupe::alerts_module(), store_module()});
   const auto fail = [](const int&) -> result<int> { return error{errc::internal, "a defect"}; };
   const auto linger = [](const int& number, call_context& context) {
@@ -201,7 +202,7 @@ TEST_F(alert_evaluator, keeps_a_rule_of_the_user_that_has_the_name_of_a_later_de
 }
 
 TEST(simulated_alerts, name_a_member_that_has_crashed_but_none_that_has_left) {
-  simulation world;
+  simulation world{without_general_rules()};
   cluster_simulation nodes(world, 0, {});
   for (const char* name : {"n1", "n2", "n3", "n4"})
     nodes.add_node(name, [](group&, cluster_handle&) {}, {troupe::alerts_module()});
@@ -227,7 +228,7 @@ alerts_settings quick_alerts(duration interval) {
 TEST(simulated_alerts, a_cluster_notifies_once_through_a_crash_and_a_stalled_store) {
   simulation_options options;
   options.settings.of<alerts_settings>() = quick_alerts(1s);
-  simulation world(options);
+  simulation world(without_general_rules(options));
   cluster_simulation nodes(world, 0, {});
   for (const char* name : {"n1", "n2", "n3"}) {
     nodes.add_node(name, [](group&, cluster_handle&) {}, {troupe::alerts_module()});

@@ -16,6 +16,7 @@
 #include "runtime/modules/anomalies/signals.hpp"
 #include "tests/support/contains.hpp"
 #include "tests/support/temporary_folder.hpp"
+#include "tests/support/without_general_rules.hpp"
 
 namespace troupe::anomalies {
 namespace {
@@ -86,7 +87,7 @@ class a_watched_shop : public testing::Test {
   }
 
   simulation_options options_;
-  simulation world_;
+  simulation world_{without_general_rules()};
 };
 
 TEST_F(a_watched_shop, names_the_service_with_latency_and_the_root_cause_from_the_traces) {
@@ -164,7 +165,7 @@ TEST_F(a_watched_shop, has_the_past_of_each_member_or_the_reason_for_its_lack) {
   ASSERT_EQ(lists[0].size(), 3);
   EXPECT_GT(lists[0][0]["past"]["services"][0]["points"]["rate"].back(), 0) << lists[0][0];
   EXPECT_TRUE(contains(lists[0][1].value("problem", ""), "has not answered")) << lists[0][1];
-  EXPECT_TRUE(contains(lists[0][2].value("problem", ""), "older release")) << lists[0][2];
+  EXPECT_TRUE(contains(lists[0][2].value("problem", ""), "shares no past")) << lists[0][2];
   EXPECT_EQ(lists[1][0]["past"]["services"][0]["name"], "tea");
   EXPECT_FALSE(lists[1][0]["past"]["services"][0].contains("points"));
   EXPECT_EQ(lists[1][1]["problem"], "it is down");

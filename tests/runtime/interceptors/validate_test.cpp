@@ -5,6 +5,7 @@
 
 #include "tests/runtime/service/virtual_node.hpp"
 #include "tests/support/contains.hpp"
+#include "tests/support/without_general_rules.hpp"
 
 namespace troupe::test {
 namespace {
@@ -156,7 +157,7 @@ TEST(validated_simulation, edge_requests_reach_the_bounds_and_only_the_invalid_a
     coupons.insert(order.coupons);
     return order.count;
   };
-  simulation world;
+  simulation world{without_general_rules()};
   const auto prices = world.node("shop").add_function(
       "pricing", price, {.interceptors = {rules.rejecting(), rules.invariants(world)}});
   world.load(prices, {.rate = 500,
@@ -179,7 +180,7 @@ TEST(validated_simulation, edge_requests_reach_the_bounds_and_only_the_invalid_a
 TEST(validated_simulation, an_invariant_finds_a_bug_at_an_edge_and_the_run_shrinks) {
   const exploration found = explore(3, [](const simulation_options& options) {
     const auto rules = purchase_rules().response(std::identity(), number_bounds("price", 1, 1e6));
-    simulation world(options);
+    simulation world(without_general_rules(options));
     const auto prices = world.node("shop").add_function(
         "pricing", [](const purchase& order) { return order.count % 1000; },
         {.interceptors = {rules.invariants(world)}});
@@ -193,7 +194,7 @@ TEST(validated_simulation, an_invariant_finds_a_bug_at_an_edge_and_the_run_shrin
 
 TEST(validated_simulation, any_check_can_be_an_invariant) {
   validate::concurrency_limit leaders("leaders", 1);
-  simulation world;
+  simulation world{without_general_rules()};
   world.at(1ms, [&] { validate::expect(world, leaders.enter()); });
   world.at(2ms, [&] { validate::expect(world, leaders.enter()); });
   EXPECT_EQ(world.run(1s).violations,

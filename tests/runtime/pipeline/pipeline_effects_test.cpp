@@ -11,6 +11,8 @@
 
 #include <set>
 
+#include "tests/support/without_general_rules.hpp"
+
 namespace troupe::pipeline_effects_tests {
 namespace {
 
@@ -64,7 +66,7 @@ class an_item : public testing::Test {
   std::set<std::string> writes;
   std::vector<item_info> letters;
   pipeline_inlet<cents> inlet{20};
-  simulation world;
+  simulation world{without_general_rules()};
 };
 
 TEST_F(an_item, has_one_effect_for_each_piece_and_gets_the_first_responses_if_it_comes_again) {

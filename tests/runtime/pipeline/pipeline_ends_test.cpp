@@ -8,6 +8,7 @@
 #include <gtest/gtest.h>
 
 #include "runtime/pipeline/pipeline_state.hpp"
+#include "tests/support/without_general_rules.hpp"
 
 namespace troupe::pipeline_ends_tests {
 namespace {
@@ -74,7 +75,7 @@ class a_pipeline : public testing::Test {
   }
 
   journal notes;
-  simulation world;
+  simulation world{without_general_rules()};
   group& host = world.node("shop");
   pipeline_inlet<int> inlet{10};
   sink_of<int> sink{
@@ -235,7 +236,7 @@ class last_words final : public node_module {
 };
 
 TEST(an_inlet, says_stopping_once_the_stop_of_its_node_no_longer_waits_for_it) {
-  simulation world;
+  simulation world{without_general_rules()};
   const pipeline_inlet<int> inlet(1);
   add_pipeline(world.node("shop", {define_module<last_words>("last_words")}), "idle",
                inlet.source(), pipeline_stages<int>(), sink_function<int>([](int) {}));

@@ -13,6 +13,8 @@
 
 #include <scoring.hpp>
 
+#include "tests/support/without_general_rules.hpp"
+
 namespace troupe::pipeline_tests {
 namespace {
 
@@ -177,7 +179,7 @@ struct coverage {
 simulation_report play_scoring(coverage& seen, const simulation_options& run) {
   constexpr duration whole_time = 40s;
   std::map<std::string, topics> nodes{{"n1", {}}, {"n2", {}}, {"n3", {}}};
-  simulation world(run);
+  simulation world(without_general_rules(run));
   cluster_simulation cluster(world, 0, {});
   for (auto& [name, own] : nodes) {
     own.world = &world;
