@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from statistics import median
 
-ERLANG_VERSION, JDK_VERSION, PEKKO_VERSION = "29.0.1", "25.0.2", "1.7.1"
+ERLANG_VERSION, JDK_VERSION, PEKKO_VERSION = "29.0.1", "25.0.2", "2.1.0"
 SOURCES = Path(__file__).resolve().parent
 BUILD = SOURCES.parents[1] / "build" / "peers"
 WORKLOADS = {"request": "request and response", "fan_out": "fan-out to 8", "chain": "chain of 5", "keys": "100,000 keys",

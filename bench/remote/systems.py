@@ -66,7 +66,7 @@ def prepare_erlang(folder: Path) -> System:
 
 def prepare_pekko(folder: Path) -> System:
     java = [*prepare_java(SOURCES), "-Dslf4j.internal.verbosity=ERROR", "--sun-misc-unsafe-memory-access=allow",
-            "--add-opens=java.base/java.nio=ALL-UNNAMED", "Remote"]
+            "--add-opens=java.base/java.nio=ALL-UNNAMED", "--add-opens=java.base/jdk.internal.misc=ALL-UNNAMED", "Remote"]
     output_of(Path(java[0]).with_name("keytool"), "-importcert", "-noprompt", "-file", folder / "ca.pem",
               "-keystore", folder / "ca.p12", "-storepass", "benchmark")
     return System(f"{PEKKO_VERSION} on OpenJDK {JDK_VERSION}; Artery TCP with one lane and a stream for large messages, "

@@ -2,6 +2,7 @@ module troupe.test/collector
 
 go 1.27
 
+// The modules are of one release, the latest that could be fetched whole: 1.74 lacked pipeline and configopaque.
 require (
 	go.opentelemetry.io/collector/component v1.73.0
 	go.opentelemetry.io/collector/component/componenttest v0.167.0

@@ -4,6 +4,7 @@
 check_openai() {
   local tools=${root:?}/build/serving
   local -x HF_HUB_DISABLE_TELEMETRY=1 HF_HOME=$tools/hub
+  local -x HF_HUB_ETAG_TIMEOUT=86400 # huggingface_hub 2 overflows on the far longer one that may be set for a mirror.
   need_venv "$tools" "$root/docs/examples/openai_api"
   "$tools/bin/pip" install -q -r "$root/docs/examples/openai_api/requirements.txt" || fail "pip could not install the libraries"
   configure release

@@ -58,6 +58,7 @@ def shell_with(programs, http_port):
         environment = {"PATH": f"{folder}:{os.environ['PATH']}", "HOME": folder, "TMPDIR": folder, "LANG": "C.UTF-8",
                        "TROUPE__HTTP__PORT": http_port}
         environment.update(pair for pair in os.environ.items() if pair[0].startswith(("PIP_", "HF_HUB_", "SSL_CERT_")))
+        environment["HF_HUB_ETAG_TIMEOUT"] = "86400"  # huggingface_hub 2 overflows on a far longer one of a mirror.
         with subprocess.Popen(["bash"], cwd=folder, env=environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, encoding="utf-8", start_new_session=True) as shell:
             try:
