@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
-import { importPackage } from './running_node.mjs';
+import { eventually, importPackage } from './running_node.mjs';
 
 const { default: { chromium } } = await importPackage('playwright-core');
 const { default: axe } = await importPackage('axe-core');
@@ -28,6 +28,13 @@ export async function newPage(context, options = {}, hostRules = '') {
   });
   return page;
 }
+
+// A refresh gives the links of a sorted list other targets, so none may come between the search and the click.
+export const followLink = (list, text) => eventually(() => list.evaluate((parent, wanted) => {
+  const link = [...parent.querySelectorAll('a')].find(each => each.textContent === wanted && each.checkVisibility());
+  link?.click();
+  return link !== undefined;
+}, text));
 
 /** Checks the rules of axe for screen readers, keyboards and contrast in both themes, and that the page fits its window. */
 export async function assertAccessible(page) {

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import test from 'node:test';
-import { newPage } from './browser_page.mjs';
+import { followLink, newPage } from './browser_page.mjs';
 import { eventually, program, startProcess, temporaryFolder } from './running_node.mjs';
 
 test('the demo passes, its page leads to the bad canary in three clicks, and Ctrl-C leaves nothing', async context => {
@@ -17,7 +17,7 @@ test('the demo passes, its page leads to the bad canary in three clicks, and Ctr
   await says(/as a canary/);
   const page = await newPage(context);
   await page.goto(address);
-  await page.locator('#problems').getByRole('link', { name: 'rollback of pricing' }).click();
+  await followLink(page.locator('#problems'), 'rollback of pricing');
   await page.getByRole('link', { name: 'Cause and traces' }).click();
   await page.locator('#traces-list button').first().click();
   await page.locator('#traces-waterfall tr:has(.failed)').getByText('version 2.0').waitFor();

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import test from 'node:test';
-import { assertAccessible, newPage } from './browser_page.mjs';
+import { assertAccessible, followLink, newPage } from './browser_page.mjs';
 import { eventually, readText, source, startMember, startNode, temporaryFolder } from './running_node.mjs';
 
 async function startShops(context) {
@@ -21,13 +21,6 @@ async function startShops(context) {
 }
 
 const fetched = async (node, target) => JSON.parse((await node.call(target)).text);
-
-// A refresh gives the links of a sorted list other targets, so none may come between the search and the click.
-const followLink = (list, text) => eventually(() => list.evaluate((parent, wanted) => {
-  const link = [...parent.querySelectorAll('a')].find(each => each.textContent === wanted && each.checkVisibility());
-  link?.click();
-  return link !== undefined;
-}, text));
 
 test('a bad canary on three nodes', async context => {
   const [front, stock, ledger] = await startShops(context);
