@@ -72,7 +72,10 @@ class tree_checker {
       windows_.erase(found);
     }
     if (restarts_later_siblings(parent)) check_order(event, parent);
-    running_.insert(event.path);
+    // On real threads, a supervisor may start its children before its own start is reported. By
+    // then, the last starts of an orphan of the same path must not count.
+    if (!orphans_.contains(parent)) running_.insert(event.path);
+    orphans_.erase(event.path);
     // Orphans of the previous incarnation may have started children while they ended.
     forget_below(event.path);
   }
@@ -102,6 +105,9 @@ class tree_checker {
   void ended(const event_record& event) {
     running_.erase(event.path);
     forget_below(event.path);
+    for (const auto& [supervisor, order] : start_orders_) {
+      if (supervisor.starts_with(event.path + "/")) orphans_.insert(supervisor);
+    }
     if (!event.orderly) died(event);
   }
 
@@ -137,6 +143,7 @@ class tree_checker {
   // By supervisor: its children in the order of their first start.
   std::map<std::string, std::vector<std::string>> start_orders_;
   std::set<std::string> running_;
+  std::set<std::string> orphans_;  // supervisors below one that has ended, until they start again
 };
 
 }  // namespace
