@@ -212,6 +212,29 @@ TEST_F(a_verdict, detects_a_child_restarted_before_its_dependents_have_ended) {
   EXPECT_EQ(broken_invariant(), "start_order");
 }
 
+TEST_F(a_verdict, does_not_take_the_children_of_an_orphan_for_those_of_its_successor) {
+  const auto start = [&](const char* path, std::uint64_t number) {
+    history.add({.kind = event_record::event_kind::started,
+                 .time = begin + 6s,
+                 .node = 1,
+                 .path = path,
+                 .incarnation = number,
+                 .orderly = true});
+  };
+  for (const auto* path : {"compute", "compute/a", "compute/a/router", "compute/a/workers"})
+    start(path, 1);
+  history.add(
+      {.kind = event_record::event_kind::ended, .time = begin + 6s, .node = 1, .path = "compute"});
+  start("compute", 2);
+  start("compute/a/workers", 2);  // by the orphan
+  start("compute/a/router", 2);   // by its successor, whose own start is reported late
+  start("compute/a", 2);
+  start("compute/a/workers", 3);
+  EXPECT_EQ(evaluate_run().verdict, run_verdict::pass);
+  start("compute/a/router", 3);
+  EXPECT_EQ(broken_invariant(), "start_order");
+}
+
 TEST_F(a_verdict, detects_incarnation_numbers_that_do_not_increase) {
   for (const std::uint64_t incarnation : {1U, 2U, 1U}) {
     history.add({.kind = event_record::event_kind::started,
