@@ -24,7 +24,7 @@ class DevCheck(unittest.TestCase):
         self.tree = Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.environment = {"PATH": os.environ["PATH"], "HOME": str(self.tree)}
         scripts = [script.relative_to(ROOT) for folder in ("bench", "tests") for script in (ROOT / folder).rglob("*.sh")]
-        for name in ["dev", ".gitignore", *scripts]:
+        for name in ["dev", ".gitignore", ".python-version", *scripts]:
             (self.tree / name).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(ROOT / name, self.tree / name)
         with (self.tree / "tests/support/steps.sh").open("a") as steps:

@@ -6,7 +6,7 @@ import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-TOOLS = "awk bash cat dirname echo env flock grep nproc realpath rm sed sort true uname xargs".split()
+TOOLS = "awk bash cat dirname echo env flock grep ln mkdir nproc realpath rm sed sort true uname xargs".split()
 
 
 class InFolder(unittest.TestCase):
@@ -26,8 +26,10 @@ class Dev(InFolder):
         super().setUp()
         for script in [ROOT / "dev", *ROOT.glob("bench/**/*.sh"), *ROOT.glob("tests/**/*.sh")]:
             self.write(script.relative_to(ROOT), script.read_text())
-        for program in "cmake", "ctest", "python3":
+        for program in "cmake", "ctest":
             self.mock(program)
+        self.write(".python-version", "3.15\n")
+        self.mock("python3", "echo Python 3.15.0")
         self.mock("ninja", "echo 'bin/store_test: CXX_EXECUTABLE_LINKER'")
         self.mock("sudo", '"$@"')
         for tool in TOOLS:
@@ -66,14 +68,23 @@ class Dev(InFolder):
         self.assertEqual(self.dev("test", "stor"), 1)
         self.assertIn("The programs: store_test", self.output)
 
-    def test_the_newest_clang_with_a_linker_is_taken(self):
-        for version in 14, 19, 20:
+    def test_tests_need_the_python_of_the_project_and_find_it_beside_an_older_one(self):
+        self.mock("python3", "echo Python 3.11.2")
+        self.assertEqual(self.dev("test"), 1)
+        self.assertIn("needs Python 3.15", self.output)
+        self.assertNotIn("ninja", self.calls)
+        self.mock("python3.15")
+        self.assertEqual(self.dev("test"), 0, self.output)
+        self.assertRegex(self.calls, r"python3.15 -B \S+/skips.py")
+
+    def test_clang_22_is_taken_if_it_has_its_linker(self):
+        for version in 14, 19, 22:
             self.mock(f"clang++-{version}", f"echo {version}.1.0")
         self.assertEqual(self.dev("test", "--quick", "store"), 1)
         self.assertIn("needs clang and lld", self.output)
         self.mock("ld.lld")
         self.assertEqual(self.dev("test", "--quick", "store"), 0, self.output)
-        self.assertIn("--preset quick -DCMAKE_CXX_COMPILER=clang++-20 ", self.calls)
+        self.assertIn("--preset quick -DCMAKE_CXX_COMPILER=clang++-22 ", self.calls)
 
     def test_another_kernel_is_named(self):
         self.mock("uname", "echo Darwin")

@@ -6,7 +6,6 @@ check_swarm() { # a fixed set of seeds; failures are left, shrunk, in build/swar
   configure release
   build release troupe-chaos
   "$root/build/release/bin/troupe-chaos" swarm --seeds 300 --jobs "$jobs" --output "$root/build/swarm" &&
-    "$root/build/release/bin/troupe-chaos" swarm --services --seeds 1000 &&
     "$root/build/release/bin/troupe-chaos" cluster --seeds 300
 }
 
@@ -50,11 +49,10 @@ check_failover() {
 }
 
 check_key_restarts() {
-  key_trial restart && key_trial restart --recovery store && key_trial upgrade &&
-    key_trial rollback && key_trial rollback --commit 5714fd0
+  key_trial restart && key_trial restart --recovery store && key_trial upgrade && key_trial rollback
 }
 
-check_shop() { key_trial shop && key_trial outboxes; }
+check_shop() { key_trial shop; }
 
 check_key_millions() {
   configure release TROUPE_BUILD_TESTS

@@ -14,14 +14,14 @@ run_with_asan() { # [OPTION...] of ctest
 
 check_asan() {
   # Their full counts take too long with sanitizers. The steps bank, key_histories and long play them without.
-  local sampled='^(the_bank\.|the_history_of_keys\.|simulation_kit\.gives_each_response_that_the_model)' status=0
+  local sampled='^(the_bank\.|the_history_of_keys\.)' status=0
   check_asan_build
   build asan troupe # Live runs start it.
   run_with_asan -E "$sampled" || status=1
   (unset TROUPE_FULL_COUNTS && run_with_asan -R "$sampled") && return "$status"
 }
 
-run_with_asan_as_in_ci() { # [OPTION...] of ctest
+run_with_quick_asan() { # [OPTION...] of ctest
   # Freed memory and frames are reused sooner, which saves a quarter of the time.
   local asan_limits=max_uar_stack_size_log=16:quarantine_size_mb=32:malloc_context_size=12
   run_with_asan -E "^($(awk '$1 ~ /\./ { gsub(/\./, "[.]", $1); print $1 }' "$root/tests/unsanitized.txt" | paste -sd '|'))" "$@"
@@ -30,12 +30,12 @@ run_with_asan_as_in_ci() { # [OPTION...] of ctest
 check_asan_first() {
   configure asan TROUPE_BUILD_TESTS
   build asan troupe_tests_first troupe_tests_threads
-  run_with_asan_as_in_ci -L 'first|threads'
+  run_with_quick_asan -L 'first|threads'
 }
 
-check_asan_rest() { check_asan_build && run_with_asan_as_in_ci -LE 'first|threads'; }
+check_asan_rest() { check_asan_build && run_with_quick_asan -LE 'first|threads'; }
 
-check_asan_runtime() { check_asan_build && run_with_asan_as_in_ci; }
+check_asan_runtime() { check_asan_build && run_with_quick_asan; }
 
 # Debian's CAF is not instrumented: tsan.supp says what is left out, and why. Whole simulations are left out too: they
 # never run two threads at once, and take many minutes each with this sanitizer. structure_rules runs no code of the product.
