@@ -11,6 +11,7 @@
 
 #include "chaos/kit/history_ledger.hpp"
 #include "runtime/service/worker/worker_seam.hpp"
+#include "runtime/shared/copyable.hpp"
 
 namespace troupe::chaos {
 namespace {
@@ -77,10 +78,11 @@ const std::string& drilled_node(const workload_plan& plan, std::uint64_t seed) {
   return plan.nodes[seeded_rng(seed, "operator").below(plan.nodes.size())];
 }
 
-void http_clients::request(const std::string& node, const http_request& sent, callback done) {
+void http_clients::request(const std::string& node, const http_request& sent,
+                           std::move_only_function<void(result<http_response>)> done) {
   send_(node, sent,
         [this, lifetime = std::weak_ptr(lifetime_),
-         done = std::move(done)](result<http_response> response) {
+         done = copyable(std::move(done))](result<http_response> response) {
           if (lifetime.expired()) return;
           --open_requests_;
           if (done) call_program(false, [&] { done(std::move(response)); });
@@ -115,12 +117,12 @@ void http_clients::load(const std::string& node, service_load<http_request, http
   loads_.push_back({node, std::move(added), random});
 }
 
-void http_clients::at(duration time, std::function<void()> action) {
+void http_clients::at(duration time, std::move_only_function<void()> action) {
   check_not_started();
   actions_.emplace_back(time, std::move(action));
 }
 
-void http_clients::require(const std::string& rule, std::function<bool()> holds) {
+void http_clients::require(const std::string& rule, std::move_only_function<bool()> holds) {
   check_not_started();
   rules_.emplace_back(rule, std::move(holds));
 }
@@ -163,10 +165,10 @@ void http_clients::start(duration time, std::uint64_t last_request) {
   const time_point now = world_.clock().now();
   end_ = now + time;
   last_request_ = last_request;
-  for (const auto& [moment, action] : actions_) {
+  for (auto& [moment, action] : actions_) {
     if (moment >= time) continue;
     world_.clock().call_at(now + moment, [this, &planned = action, due = now + moment] {
-      if (due < end_) call_program(false, planned);
+      if (due < end_) call_program(false, std::ref(planned));
     });
   }
   for (running_load& source : loads_) send_after(source, now, 1);
@@ -215,7 +217,7 @@ void http_clients::send(running_load& source, time_point intended, const planned
   record.intended = intended;
   record.sent = world_.clock().now();
   record.deadline = intended + planned.deadline;
-  record.node = record.served_by = planned.node.node;
+  record.node = planned.node.node;
   record.impatient = planned.is_impatient;
   record.poisoned = planned.is_poisoned;
   apply_faults(sent, planned, record.number);
@@ -243,7 +245,7 @@ void http_clients::stop() {
 void http_clients::check_rules() {
   // Each check of a run without requests would pass.
   if (world_.history().requests.empty()) violate("the workload sends requests");
-  for (const auto& rule : rules_) {
+  for (auto& rule : rules_) {
     call_program(true, [&] {
       if (!rule.second()) violate(rule.first);
     });

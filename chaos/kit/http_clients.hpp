@@ -21,10 +21,11 @@ class http_clients final : public scenario_clients {
   http_clients(world& played, std::uint64_t seed, sender send)
       : world_(played), seed_(seed), send_(std::move(send)) {}
 
-  void request(const std::string& node, const http_request& sent, callback done) override;
+  void request(const std::string& node, const http_request& sent,
+               std::move_only_function<void(result<http_response>)> done) override;
   void load(const std::string& node, service_load<http_request, http_response> added) override;
-  void at(duration time, std::function<void()> action) override;
-  void require(const std::string& rule, std::function<bool()> holds) override;
+  void at(duration time, std::move_only_function<void()> action) override;
+  void require(const std::string& rule, std::move_only_function<bool()> holds) override;
   void violate(const std::string& rule) override;
   [[nodiscard]] result<http_response> request(const std::string& node,
                                               const http_request& sent) override;
@@ -61,8 +62,8 @@ class http_clients final : public scenario_clients {
   const std::uint64_t seed_;
   const sender send_;
   std::vector<running_load> loads_;
-  std::vector<std::pair<duration, std::function<void()>>> actions_;
-  std::vector<std::pair<std::string, std::function<bool()>>> rules_;
+  std::vector<std::pair<duration, std::move_only_function<void()>>> actions_;
+  std::vector<std::pair<std::string, std::move_only_function<bool()>>> rules_;
   std::optional<time_point> end_;  // of the loads, from their start on
   std::uint64_t last_request_ = 0;
   std::uint64_t open_requests_ = 0;

@@ -68,7 +68,7 @@ std::shared_ptr<detail::service_client> lasting_client::spawn(detail::spawn_orde
 }
 
 error lasting_client::try_send(detail::outgoing_request& request,
-                               std::function<void(detail::any_result)>& done) {
+                               std::move_only_function<void(detail::any_result)>& done) {
   if (!host_->exists) return lasting_host::not_running();
   find_()->send(std::move(request), std::move(done));
   return {};

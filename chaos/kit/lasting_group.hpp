@@ -90,7 +90,7 @@ class lasting_client final : public detail::standalone_client {
 
  private:
   [[nodiscard]] error try_send(detail::outgoing_request& request,
-                               std::function<void(detail::any_result)>& done) override;
+                               std::move_only_function<void(detail::any_result)>& done) override;
 
   const std::shared_ptr<lasting_host> host_;
   const finder find_;

@@ -110,10 +110,10 @@ result<Value> service_world::await(
 }
 
 void service_world::request(const std::string& name, const http_request& sent,
-                            std::function<void(result<http_response>)> done) {
+                            std::move_only_function<void(result<http_response>)> done) {
   auto& port = named(name).port();
   ++open_http_requests_;
-  chaos::send_http(port, sent, [this, done = std::move(done)](result<http_response> response) {
+  chaos::send_http(port, sent, [this, done = std::move(done)](result<http_response> response) mutable {
     --open_http_requests_;
     log().add_to_hash(response ? static_cast<std::uint64_t>(response->status) : 0);
     const http_request head{.headers = response ? response->headers : http_fields{}};
@@ -203,7 +203,7 @@ void service_world::send(const any_load& load, any_value request,
   const auto index = history().requests.size();
   auto& sent = history().requests.emplace_back();
   sent.number = index + 1;
-  sent.node = sent.served_by = planned.node.node;
+  sent.node = planned.node.node;
   sent.impatient = planned.is_impatient;
   sent.poisoned = planned.is_poisoned;
   sent.intended = sent.sent = clock().now();
@@ -247,7 +247,7 @@ void service_world::begin_load(duration time, std::uint64_t last_request) {
   load_end_ = clock().now() + report_.time;
   last_request_ = last_request;
   for (auto& [moment, action] : actions_) {
-    if (moment < report_.time) clock().call_at(clock().now() + moment, action);
+    if (moment < report_.time) clock().call_at(clock().now() + moment, std::ref(action));
   }
   for (std::size_t i = 0; i < loads_.size(); ++i) {
     load_rngs_.emplace_back(supervision::seed_for(options_.seed, "load " + std::to_string(i)));
@@ -293,7 +293,7 @@ void service_world::check_rules() {
       violate("no node counts requests as open that have a response");
     }
   }
-  for (const auto& [rule, holds] : rules_) {
+  for (auto& [rule, holds] : rules_) {
     if (!holds()) violate(rule);
   }
   if (!watch_) return;
@@ -318,6 +318,8 @@ void service_world::count_events() {
 }
 
 simulation_report service_world::run(duration time) {
+  if (!watch_ && options_.checks_general_rules)
+    watch_ = std::make_unique<chaos::rule_watch>(*this, general_rule_options{}, /*is_required=*/false);
   begin_load(time);
   clock().run_until(load_end_);
   end_load();

@@ -30,7 +30,7 @@ class service_world final : public chaos::simulated_world {
                                   const std::vector<module_definition>& modules);
   [[nodiscard]] chaos::program_node& named(const std::string& name) const;
   void request(const std::string& name, const http_request& sent,
-               std::function<void(result<http_response>)> done);
+               std::move_only_function<void(result<http_response>)> done);
   [[nodiscard]] result<http_response> request(const std::string& name, const http_request& sent);
   [[nodiscard]] result<reload_report> reload(const std::string& name, options settings);
 
@@ -43,15 +43,15 @@ class service_world final : public chaos::simulated_world {
     load.deadline = std::min<duration>(load.deadline, std::chrono::years(1));
     loads_.push_back(std::move(load));
   }
-  void at(duration time, std::function<void()> action) {
+  void at(duration time, std::move_only_function<void()> action) {
     check_not_started();
     actions_.emplace_back(time, std::move(action));
   }
-  void require(const std::string& rule, std::function<bool()> holds) {
+  void require(const std::string& rule, std::move_only_function<bool()> holds) {
     rules_.emplace_back(rule, std::move(holds));
   }
   general_rules& require_general_rules(const general_rule_options& chosen);
-  /// Null unless the general rules are required.
+  /// Null unless the general rules are required, or `run` checks them.
   [[nodiscard]] chaos::rule_watch* watch() const noexcept { return watch_.get(); }
   [[nodiscard]] chaos::rolling_restart& restarts() noexcept { return restarts_; }
   void violate(const std::string& rule);
@@ -91,8 +91,8 @@ class service_world final : public chaos::simulated_world {
   chaos::scenario scenario_;  // only its faults are used
   std::vector<any_load> loads_;
   std::vector<rng> load_rngs_;  // one for each load
-  std::vector<std::pair<duration, std::function<void()>>> actions_;
-  std::vector<std::pair<std::string, std::function<bool()>>> rules_;
+  std::vector<std::pair<duration, std::move_only_function<void()>>> actions_;
+  std::vector<std::pair<std::string, std::move_only_function<bool()>>> rules_;
   time_point load_end_;
   std::uint64_t last_request_ = 0;
   std::uint64_t open_http_requests_ = 0;

@@ -11,6 +11,6 @@ namespace troupe::chaos {
 
 /// Sends one HTTP request on a connection of its own. See `simulation::request`.
 void send_http(simulated_port& port, const http_request& sent,
-               std::function<void(result<http_response>)> done);
+               std::move_only_function<void(result<http_response>)> done);
 
 }  // namespace troupe::chaos

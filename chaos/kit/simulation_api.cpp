@@ -36,7 +36,7 @@ std::shared_ptr<detail::service_client> simulation::lasting_client(
 }
 
 void simulation::request(const std::string& node_name, const http_request& sent,
-                         std::function<void(result<http_response>)> done) {
+                         std::move_only_function<void(result<http_response>)> done) {
   world_->request(node_name, sent, std::move(done));
 }
 
@@ -58,11 +58,11 @@ void simulation::inject(const std::string& fault, const std::string& settings) {
 
 void simulation::add_load(detail::any_load load) { world_->add_load(std::move(load)); }
 
-void simulation::at(duration time, std::function<void()> action) {
+void simulation::at(duration time, std::move_only_function<void()> action) {
   world_->at(time, std::move(action));
 }
 
-void simulation::require(const std::string& rule, std::function<bool()> holds) {
+void simulation::require(const std::string& rule, std::move_only_function<bool()> holds) {
   world_->require(rule, std::move(holds));
 }
 

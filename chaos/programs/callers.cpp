@@ -18,7 +18,7 @@ class drawn_callers::steady_client final : public detail::service_client {
     return detail::world_of(callers_.world_).clock().now();
   }
   void send(detail::outgoing_request request,
-            std::function<void(detail::any_result)> done) override {
+            std::move_only_function<void(detail::any_result)> done) override {
     attempt(*static_cast<const Work*>(request.content.get()), request.deadline - now(),
             request.trace, retries_, [done = std::move(done)](result<Applied> response) {
               done(detail::to_any_result(std::move(response)));

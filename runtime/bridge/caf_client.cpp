@@ -24,7 +24,7 @@ std::shared_ptr<detail::key_cell> resident_key(detail::service_client& actor) {
 }  // namespace
 
 struct caf_client::open_call {
-  std::function<void(detail::any_result)> done;
+  std::move_only_function<void(detail::any_result)> done;
   std::size_t index = 0;  // of its message
   std::shared_ptr<const void> counted;
   std::optional<std::stop_callback<std::function<void()>>> on_cancel;
@@ -94,7 +94,7 @@ void caf_client::write(const result<caf::actor>& receiver, const caf::message& m
 }
 
 error caf_client::try_send(detail::outgoing_request& request,
-                           std::function<void(detail::any_result)>& done) {
+                           std::move_only_function<void(detail::any_result)>& done) {
   if (const auto permit = request.id ? host().enter_nested() : host().enter(); !permit)
     return permit.error();
   if (error problem = detail::check_attributes(request.attributes)) return problem;

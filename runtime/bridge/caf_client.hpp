@@ -31,7 +31,7 @@ class caf_client final : public detail::standalone_client {
 
   [[nodiscard]] std::shared_ptr<caf_client> self() { return {shared_from_this(), this}; }
   [[nodiscard]] error try_send(detail::outgoing_request& request,
-                               std::function<void(detail::any_result)>& done) override;
+                               std::move_only_function<void(detail::any_result)>& done) override;
   void begin_call(const std::shared_ptr<open_call>& call, const caf::message& request,
                   time_point deadline, const std::stop_token& cancel);
   void end_call(const std::shared_ptr<open_call>& call, const result<caf::message>& response) const;

@@ -43,7 +43,7 @@ class handle_table::end_watcher final : public detail::service_client {
 
   [[nodiscard]] time_point now() const override { return detail::missing_service()->now(); }
   void send(detail::outgoing_request request,
-            std::function<void(detail::any_result)> done) override {
+            std::move_only_function<void(detail::any_result)> done) override {
     detail::missing_service()->send(std::move(request), std::move(done));
   }
   [[nodiscard]] detail::any_result call(detail::outgoing_request request) override {

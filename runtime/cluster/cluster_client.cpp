@@ -15,7 +15,7 @@
 namespace troupe::cluster {
 namespace {
 
-using response_callback = std::function<void(detail::any_result)>;
+using response_callback = std::move_only_function<void(detail::any_result)>;
 
 enum class destination : std::uint8_t {
   this_node,
@@ -133,7 +133,7 @@ void deliver_reply(const cluster_client::target& target, const wire::Reply& repl
   if (done && spilled != nullptr && !response && spilled->claim_local_attempt(response.error())) {
     return spilled->local->send(spilled->request,
                                 [may_have_run = response.error().may_have_run,
-                                 done = std::move(done)](detail::any_result second) {
+                                 done = std::move(done)](detail::any_result second) mutable {
                                   if (second) return done(std::move(second));
                                   error reason = std::move(second).error();
                                   reason.may_have_run |= may_have_run;
@@ -378,9 +378,6 @@ error cluster_client::watch_key(const std::shared_ptr<detail::service_client>& w
     return hosted_client::watch_key(watcher, notice);
   wire::Watch record = watch_record();
   if (key_kept_here(local, *target_, key_, {}) != nullptr) {
-    if (detail::envelope_of<detail::notice_maker>(notice) == nullptr &&
-        local->keys_in_cluster->is_own(key_))
-      return watch_on_this_node(*local, watcher, notice);
     const auto cell = local->keys->directory().find_or_add(std::string(key_));
     const bool is_reached = !has_open_messages(*target_, key_);
     const std::uint64_t new_life = random_life(*target_->hub);
@@ -394,23 +391,7 @@ error cluster_client::watch_key(const std::shared_ptr<detail::service_client>& w
 }
 
 void cluster_client::unwatch_key(const std::shared_ptr<detail::service_client>& watcher) {
-  if (const std::shared_ptr<detail::key_cell> cell = key_in_memory())
-    detail::key_watches::cancel(*cell, *watcher);
   if (!key_.empty()) cancel_watch(target_->hub, watch_record(), watcher);
-}
-
-error cluster_client::watch_on_this_node(const local_service& local,
-                                         const std::shared_ptr<detail::service_client>& watcher,
-                                         const detail::any_value& notice) {
-  const bool may_begin = has_open_messages(*target_, key_);
-  const auto cell = local.keys->directory().find_or_add(std::string(key_));
-  error problem = local.keys->watches().add(*cell, watcher, notice, is_unused_ || may_begin);
-  if (may_begin) {
-    target_->hub->messages.after_last(
-        open_messages::receiver_hash(target_->service, key_),
-        [keys = local.keys, key = key_] { detail::end_key_unless_begun(*keys, key); });
-  }
-  return problem;
 }
 
 std::shared_ptr<detail::key_cell> cluster_client::key_in_memory() {

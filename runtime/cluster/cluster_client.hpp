@@ -53,13 +53,10 @@ class cluster_client final : public detail::standalone_client, public detail::dr
 
  private:
   [[nodiscard]] wire::Watch watch_record() const;
-  [[nodiscard]] error watch_on_this_node(const local_service& local,
-                                         const std::shared_ptr<detail::service_client>& watcher,
-                                         const detail::any_value& notice);
   /// Checks a call or a send, and completes its ids and attributes.
   [[nodiscard]] error prepare(detail::outgoing_request& request);
   [[nodiscard]] error try_send(detail::outgoing_request& request,
-                               std::function<void(detail::any_result)>& done) override;
+                               std::move_only_function<void(detail::any_result)>& done) override;
 
   const std::shared_ptr<const target> target_;
   const std::string key_;

@@ -18,8 +18,6 @@ template <class... Cases>
 struct overloaded : Cases... {
   using Cases::operator()...;
 };
-template <class... Cases>
-overloaded(Cases...) -> overloaded<Cases...>;  // clang 14 does not derive it
 
 std::string limit_text(const config_key& key, double limit) {
   switch (key.unit) {

@@ -88,9 +88,9 @@ class handler_runner::executors : public std::enable_shared_from_this<executors>
 
   void run_deferred() {
     std::unique_lock hold(deferred_lock_);
-    const std::vector<thread_pool::task> tasks = std::exchange(deferred_, {});
+    std::vector<thread_pool::task> tasks = std::exchange(deferred_, {});
     hold.unlock();
-    for (const thread_pool::task& work : tasks) work();
+    for (thread_pool::task& work : tasks) work();
   }
 
   /// Handlers of `http_executor::event_loop` may rely on running one at a time, however many loops there are.
@@ -211,14 +211,14 @@ class handler_runner::exchange final : public detail::http_exchange,
     return body;
   }
 
-  void resume(std::function<void()> work) override {
-    executors_->post(route_->executor, [self = shared_from_this(), work = std::move(work)] {
+  void resume(std::move_only_function<void()> work) override {
+    executors_->post(route_->executor, [self = shared_from_this(), work = std::move(work)]() mutable {
       self->guard(work, self->route_->executor);
     });
   }
 
-  void when_quiet(const std::function<void()>& work) override {
-    if (!is_grpc_ && report_.streamed) post(stream_writer::reminder(weak_from_this(), work));
+  void when_quiet(std::move_only_function<void()> work) override {
+    if (!is_grpc_ && report_.streamed) post(stream_writer::reminder(weak_from_this(), std::move(work)));
   }
 
   void expire_at(time_point deadline) override {
@@ -255,7 +255,7 @@ class handler_runner::exchange final : public detail::http_exchange,
   void run_guarded(const std::function<void()>& work) override { guard(work, http_executor::work); }
 
   template <class Work>
-  void guard(const Work& work, http_executor executor) {
+  void guard(Work&& work, http_executor executor) {
     unless_memory_is_out([&] {
       try {
         const auto turn = executors_->take_turn(executor);

@@ -16,14 +16,14 @@ namespace troupe::http {
 class handler_runner {
  public:
   /// Queues a task on the event loop. It must be thread-safe.
-  using loop_poster = std::function<void(std::function<void()>)>;
+  using loop_poster = std::function<void(std::move_only_function<void()>)>;
 
   /// `sibling` is the runner of another event loop, whose threads this one shares. They end with the first
   /// runner that is destroyed.
   handler_runner(std::uint32_t work_threads, loop_poster post_to_loop, logger log,
                  const handler_runner* sibling = nullptr);
   /// Has no threads: it passes each task to `post`, which a simulation runs in its own time.
-  using task_poster = std::function<void(http_executor, std::function<void()>)>;
+  using task_poster = std::function<void(http_executor, std::move_only_function<void()>)>;
   handler_runner(task_poster post, logger log);
   /// Waits for the handlers that are running. Later responses are discarded.
   ~handler_runner();

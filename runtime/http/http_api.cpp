@@ -82,7 +82,7 @@ std::string_view text_for_outside(const error& error) {
 
 class ended_http_stream final : public http_stream {
  public:
-  void write(std::string /*bytes*/, std::function<void(bool)> sent) override {
+  void write(std::string /*bytes*/, std::move_only_function<void(bool)> sent) override {
     if (sent) sent(false);
   }
   void finish() override {}

@@ -26,12 +26,12 @@ class stream_writer final : public http_stream {
 
   /// Returns the piece that runs `work` if the head of a stream is late. It does not keep `target` alive.
   [[nodiscard]] static response_piece reminder(const std::weak_ptr<outlet>& target,
-                                               const std::function<void()>& work);
+                                               std::move_only_function<void()> work);
 
   explicit stream_writer(std::shared_ptr<outlet> target) : outlet_(std::move(target)) {}
   ~stream_writer() override;
 
-  void write(std::string bytes, std::function<void(bool)> sent) override;
+  void write(std::string bytes, std::move_only_function<void(bool)> sent) override;
   void finish() override;
 
  private:

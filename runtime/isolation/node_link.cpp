@@ -160,7 +160,7 @@ void node_link::mark_begun(std::uint64_t number) {
 // Callbacks of the program run after the lock is released.
 void node_link::read() {
   thread_local std::vector<char> buffer(std::size_t{64} << 10U);
-  std::vector<std::function<void()>> notices;
+  std::vector<std::move_only_function<void()>> notices;
   std::unique_lock hold(lock_);
   const ssize_t count = ::recv(socket_descriptor, buffer.data(), buffer.size(), MSG_DONTWAIT);
   if (count > 0) {
@@ -169,17 +169,17 @@ void node_link::read() {
   } else if (count == 0 || (errno != EAGAIN && errno != EINTR)) {
     notices.emplace_back([this] { closed_.request_stop(); });
     for (auto& open : std::exchange(calls_, {})) {
-      notices.emplace_back([done = std::move(open.second)] {
+      notices.emplace_back([done = std::move(open.second)]() mutable {
         done(error{errc::stopping, "the worker is stopping"});
       });
     }
   }
   if (is_waiting_ && !work_.empty()) ::eventfd_write(bell_.get(), 1);
   hold.unlock();
-  for (const auto& notice : notices) notice();
+  for (auto& notice : notices) notice();
 }
 
-void node_link::accept(const frame& arrived, std::vector<std::function<void()>>& notices) {
+void node_link::accept(const frame& arrived, std::vector<std::move_only_function<void()>>& notices) {
   if (arrived.kind == frame_kind::request) return accept_request(arrived);
   if (arrived.kind == frame_kind::credit) return accept_credit(arrived, notices);
   if (arrived.kind == frame_kind::batch) {
@@ -200,7 +200,7 @@ void node_link::accept(const frame& arrived, std::vector<std::function<void()>>&
   }
 }
 
-void node_link::accept_credit(const frame& arrived, std::vector<std::function<void()>>& notices) {
+void node_link::accept_credit(const frame& arrived, std::vector<std::move_only_function<void()>>& notices) {
   const auto found = credits_.find(arrived.id);
   if (found == credits_.end()) return;
   found->second.chunks += read_body<credit_message>(arrived).chunks;

@@ -38,7 +38,7 @@ using child_work = std::variant<incoming_request, std::vector<incoming_request>,
 /// finished responses leave. It lives as long as the process. Thread-safe.
 class node_link {
  public:
-  using answer_handler = std::function<void(result<std::string>)>;
+  using answer_handler = std::move_only_function<void(result<std::string>)>;
 
   /// Waits for `start`, and makes fatal signals write a stack. Throws std::runtime_error.
   node_link();
@@ -77,9 +77,9 @@ class node_link {
   };
 
   void read();
-  void accept(const frame& arrived, std::vector<std::function<void()>>& notices);
+  void accept(const frame& arrived, std::vector<std::move_only_function<void()>>& notices);
   void accept_request(const frame& arrived);
-  void accept_credit(const frame& arrived, std::vector<std::function<void()>>& notices);
+  void accept_credit(const frame& arrived, std::vector<std::move_only_function<void()>>& notices);
   void help();
 
   status_page& page_;

@@ -50,7 +50,7 @@ class call_exchange final : public detail::http_exchange {
     if (has_responded_.exchange(true)) return;
     call_->resume([call = call_, response = std::move(response)] { finish(*call, response); });
   }
-  void resume(std::function<void()> work) override { call_->resume(std::move(work)); }
+  void resume(std::move_only_function<void()> work) override { call_->resume(std::move(work)); }
   void expire_at(time_point /*deadline*/) override {}  // The call has its own.
 
  private:

@@ -16,7 +16,7 @@ namespace troupe::detail {
 ///   add -> unsorted -> sorted -> ended        `remove` takes a call out in each of these phases
 class deadline_list {
  public:
-  using callback = std::function<void(any_result)>;
+  using callback = std::move_only_function<void(any_result)>;
 
   /// It must not move between `add` and `remove`. An ended one has lost its callback.
   struct entry {
@@ -49,10 +49,10 @@ class deadline_list {
     for (std::size_t visited = 0;; visited += calls_per_step) {
       std::unique_lock hold(lock);
       const bool has_unsorted = visited < count && sort_some();
-      const std::vector<callback> due = end_some(latest_deadline);
+      std::vector<callback> due = end_some(latest_deadline);
       const time_point next_deadline = sorted_.empty() ? time_point::max() : sorted_.begin()->first;
       hold.unlock();
-      for (const callback& done : due) {
+      for (callback& done : due) {
         if (done) respond(done);
       }
       if (!has_unsorted && due.size() < calls_per_step) return next_deadline;

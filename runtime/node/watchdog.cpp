@@ -143,7 +143,7 @@ time_point watchdog::end_calls(time_point latest_deadline, const error& reason) 
   std::erase_if(services_, [](const auto& service) { return service.expired(); });
   const std::vector<std::weak_ptr<watched_calls>> services = services_;
   hold.unlock();
-  const auto respond = [&](const callback& done) {
+  const auto respond = [&](callback& done) {
     try {
       done(reason);
     } catch (...) {

@@ -1,5 +1,7 @@
 #include "runtime/pipeline/pipeline_state.hpp"
 
+#include "runtime/shared/copyable.hpp"
+
 #include <troupe/support/text.hpp>
 
 #include <set>
@@ -65,7 +67,8 @@ pipeline_state::pipeline_state(detail::pipeline_definition checked)
   status_.set(std::move(first));
 }
 
-void pipeline_state::drain(std::function<void()> done) {
+void pipeline_state::drain(std::move_only_function<void()> on_drained) {
+  std::function<void()> done = copyable(std::move(on_drained));
   std::function<void()> next;
   drain_.update([&](drain_state& state) {
     state.is_ordered = true;

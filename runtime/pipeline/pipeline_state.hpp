@@ -16,7 +16,7 @@ class pipeline_state final : public detail::running_pipeline {
   explicit pipeline_state(detail::pipeline_definition checked);
 
   [[nodiscard]] pipeline_status status() const override { return *status_.get(); }
-  void drain(std::function<void()> done) override;
+  void drain(std::move_only_function<void()> done) override;
 
   // The rest is for the worker.
 

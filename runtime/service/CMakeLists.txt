@@ -28,4 +28,3 @@ troupe_actor_library(troupe_runtime
           process/process_streams.cpp process/worker_metrics.cpp process/process_meter.cpp process/meter_table.cpp
           keys/key_setup.cpp keys/key_branch.cpp
   LIBRARIES troupe_keys troupe_calls troupe_isolation troupe_node troupe_actors_breaker)
-target_compile_features(troupe_runtime PUBLIC cxx_std_20)  # for programs that link an installed copy

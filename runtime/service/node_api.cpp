@@ -133,7 +133,7 @@ std::uint16_t node::http_port() const noexcept { return core_->http_port(); }
 
 void node::add_route(http_route route) { core_->add_route(std::move(route)); }
 
-void node::add_health_check(std::string name, std::function<error()> check) {
+void node::add_health_check(std::string name, std::move_only_function<error()> check) {
   core_->find_module<detail::service_module>().add_health_check(std::move(name), std::move(check));
 }
 

@@ -14,6 +14,7 @@
 #include "runtime/service/keys/local_keys.hpp"
 #include "runtime/service/policies/metrics_owner.hpp"
 #include "runtime/service/process/process_service.hpp"
+#include "runtime/shared/copyable.hpp"
 
 namespace troupe::detail {
 
@@ -211,9 +212,9 @@ module_children service_module::children() {
   return out;
 }
 
-void service_module::add_health_check(std::string name, std::function<error()> check) {
+void service_module::add_health_check(std::string name, std::move_only_function<error()> check) {
   const std::lock_guard hold(checks_lock_);
-  health_checks_.emplace_back(std::move(name), std::move(check));
+  health_checks_.emplace_back(std::move(name), copyable(std::move(check)));
 }
 
 std::vector<component_health> service_module::health_report() const {

@@ -27,7 +27,7 @@ class service_module final : public node_module,
   }
 
   /// See `node::add_health_check`.
-  void add_health_check(std::string name, std::function<error()> check);
+  void add_health_check(std::string name, std::move_only_function<error()> check);
 
   [[nodiscard]] module_children children() override;
   [[nodiscard]] error check_readiness() const override;

@@ -9,7 +9,7 @@
 namespace troupe::detail {
 
 void send_streamed(service_client& client, outgoing_request request, const std::type_info& type,
-                   chunk_reader reader, std::function<void(any_result)> done) {
+                   chunk_reader reader, std::move_only_function<void(any_result)> done) {
   send_with_sink(client, std::move(request),
                  std::make_shared<chunk_sink>(type, std::move(reader), std::move(done)));
 }

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "runtime/http/handler_runner.hpp"
+#include "runtime/shared/copyable.hpp"
 
 namespace troupe::chaos {
 
@@ -97,7 +98,8 @@ class simulated_port::event_loop final : public http::server_io,
   }
 
   // Only the handlers of these two executors never block.
-  void post(http_executor executor, std::function<void()> task) {
+  void post(http_executor executor, std::move_only_function<void()> work) {
+    std::function<void()> task = copyable(std::move(work));
     if (executor == http_executor::event_loop || executor == http_executor::work)
       return call_after(duration{0}, std::move(task));
     port_.thread_->post([weak = weak_from_this(), task = std::move(task)] {

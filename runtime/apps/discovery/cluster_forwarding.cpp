@@ -10,7 +10,7 @@
 #include <algorithm>
 #include <mutex>
 
-#include "runtime/apps/discovery/cluster_access.hpp"
+#include "messages/discovery/forwarding.pb.h"
 
 namespace troupe::detail {
 namespace {
@@ -46,10 +46,10 @@ class forwarded_exchange final : public http_exchange {
     }
     reply_(std::move(out));
   }
-  void resume(std::function<void()> work) override {
+  void resume(std::move_only_function<void()> work) override {
     threads_.run<success>(
         context_.remaining(),
-        [work = std::move(work)] {
+        [work = std::move(work)]() mutable {
           work();
           return success{};
         },
@@ -119,7 +119,7 @@ std::optional<http_response> http_response_of(result<ForwardedResponse> response
                        .retry_after = duration(response->retry_after_ns())};
 }
 
-void forward_discovery(const cluster_access& members, std::uint64_t message_limit_bytes,
+void forward_discovery(cluster_handle& members, std::uint64_t message_limit_bytes,
                        const http_request& request, const wire::discover_body& body,
                        time_point deadline,
                        std::function<void(std::optional<http_response>)> done) {
@@ -142,7 +142,8 @@ void forward_discovery(const cluster_access& members, std::uint64_t message_limi
                            .hedges_as_retries = true,
                            .cancels_if_local = true};
   const bool is_pinned = !forwarded.version().empty();
-  members.discovery(discovery_service, calls, affinity_key_of(body))
+  members.service<ForwardedDiscovery, ForwardedResponse>(discovery_service, calls)
+      .for_key(affinity_key_of(body))
       .with_attributes(std::move(attributes))
       .call(std::move(forwarded), deadline, {request.id, request.trace},
             [done = std::move(done), is_pinned](result<ForwardedResponse> response) {
@@ -177,7 +178,7 @@ class invalidation_report {
   std::vector<std::string> missed_;
 };
 
-void invalidate_on_members(const cluster_access& members,
+void invalidate_on_members(cluster_handle& members,
                            std::optional<std::uint64_t> model_version,
                            std::function<void(error)> done) {
   const auto report = std::make_shared<invalidation_report>(std::move(done));
@@ -188,7 +189,7 @@ void invalidate_on_members(const cluster_access& members,
   for (const auto& member : view.members) {
     if (member.name == view.self || std::ranges::count(member.services, cache_service) == 0)
       continue;
-    members.cache(cache_service, {.priority = call_priority::urgent, .member = member.name})
+    members.service<Invalidation, success>(cache_service, {.priority = call_priority::urgent, .member = member.name})
         .call(order, std::chrono::seconds(3),
               [report, name = member.name](const result<success>& response) {
                 if (!response) report->add_missed(name);
@@ -196,7 +197,7 @@ void invalidate_on_members(const cluster_access& members,
   }
 }
 
-http_fields labels_of(const cluster_access& members) {
+http_fields labels_of(cluster_handle& members) {
   const auto view = members.view();
   http_fields labels{{"Troupe-Node", view.self}};
   if (view.partitioned) labels.emplace_back("Troupe-Cluster", "partitioned");
@@ -205,17 +206,17 @@ http_fields labels_of(const cluster_access& members) {
 
 }  // namespace
 
-discovery_cluster share_discovery(group& node, const cluster_access& members,
+discovery_cluster share_discovery(group& services, cluster_handle& members,
                                   const discovery_backend& local) {
   const auto settings = local.settings();
-  const blocking_pool threads(node, "discovery-threads", settings->http.threads, {},
+  const blocking_pool threads(services, "discovery-threads", settings->http.threads, {},
                               worker_thread::borrowed);
   // Discovery has its own admission and breakers.
-  node.add_function(
+  services.add_function(
       discovery_service,
       discovery_worker{std::make_shared<discovery_backend>(local), threads, members.view().self},
       {.concurrent = settings->http.max_requests, .breaker = {.enabled = false}});
-  node.add_function(cache_service,
+  services.add_function(cache_service,
                     [invalidate = local.invalidate](const Invalidation& order) -> result<success> {
                       const auto version =
                           order.all_models() ? std::nullopt : std::optional(order.model_version());
@@ -225,20 +226,8 @@ discovery_cluster share_discovery(group& node, const cluster_access& members,
                     {.blocking = true,
                      .breaker = {.enabled = false},
                      .thread = worker_thread::borrowed});
-  return {std::bind_front(forward_discovery, members, settings->cluster.message_limit_bytes),
-          std::bind_front(invalidate_on_members, members), std::bind_front(labels_of, members)};
-}
-
-discovery_cluster share_discovery(group& services, cluster_handle& node,
-                                  const discovery_backend& local) {
-  const auto discovery = [&node](const std::string& name, const call_options& calls,
-                                 std::string key) {
-    return node.service<ForwardedDiscovery, ForwardedResponse>(name, calls).for_key(std::move(key));
-  };
-  const auto cache = [&node](const std::string& name, const call_options& calls) {
-    return node.service<Invalidation, success>(name, calls);
-  };
-  return share_discovery(services, {[&node] { return node.view(); }, discovery, cache}, local);
+  return {std::bind_front(forward_discovery, std::ref(members), settings->cluster.message_limit_bytes),
+          std::bind_front(invalidate_on_members, std::ref(members)), std::bind_front(labels_of, std::ref(members))};
 }
 
 }  // namespace troupe::detail

@@ -6,6 +6,7 @@
 #include "runtime/apps/discovery/cache_privacy.hpp"
 #include "runtime/apps/discovery/discovery_module.hpp"
 #include "runtime/apps/discovery/models.hpp"
+#include "runtime/shared/copyable.hpp"
 
 namespace troupe {
 
@@ -77,8 +78,8 @@ pending_answer discovery_node::discover(discovery_request request) {
 }
 
 void discovery_node::discover(discovery_request request,
-                              std::function<void(discovery_outcome)> done) {
-  discovery_.discover(std::move(request), std::move(done));
+                              std::move_only_function<void(discovery_outcome)> done) {
+  discovery_.discover(std::move(request), copyable(std::move(done)));
 }
 
 }  // namespace troupe

@@ -46,9 +46,6 @@ class discovery_module final : public node_module,
   void join(discovery_cluster others);
   [[nodiscard]] node_cache& cache() noexcept { return cache_; }
   [[nodiscard]] const node_directory& directory() const noexcept { return *parts_.directory; }
-  [[nodiscard]] std::shared_ptr<const node_directory> shared_directory() const noexcept {
-    return parts_.directory;
-  }
 
   [[nodiscard]] module_children children() override;
   [[nodiscard]] std::vector<http_route> routes() override;

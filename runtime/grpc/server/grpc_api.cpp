@@ -48,11 +48,11 @@ class channel_call final : public grpc_call, public std::enable_shared_from_this
     return names;
   }
 
-  void read(std::function<void(std::optional<std::string>)> next) override {
+  void read(std::move_only_function<void(std::optional<std::string>)> next) override {
     if (!channel_->call_terms().streams_requests)
       throw std::logic_error("only a method that `streams_requests` reads");
-    std::function<void(std::optional<http::grpc_frame>)> reader =
-        [self = shared_from_this(), next = std::move(next)](auto frame) mutable {
+    auto reader =
+        [self = shared_from_this(), next = std::move(next)](std::optional<http::grpc_frame> frame) mutable {
           self->resume([self, next = std::move(next), frame = std::move(frame)]() mutable {
             self->pass_on(std::move(frame), std::move(next));
           });
@@ -80,9 +80,13 @@ class channel_call final : public grpc_call, public std::enable_shared_from_this
     });
   }
 
-  void write(std::string_view message, std::function<void()> sent) override {
+  void write(std::string_view message, std::move_only_function<void()> sent) override {
     grpc_orders::message packed{pack(message)};
-    if (sent) packed.sent = [respond = respond_, sent = std::move(sent)] { respond.resume(sent); };
+    if (sent) {
+      packed.sent = [respond = respond_, sent = std::move(sent)]() mutable {
+        respond.resume(std::move(sent));
+      };
+    }
     order([&](grpc_orders& orders) {
       has_headers_ = true;
       orders.messages.push_back(std::move(packed));
@@ -107,7 +111,7 @@ class channel_call final : public grpc_call, public std::enable_shared_from_this
         std::nullopt, std::move(response.hidden_reason));
   }
 
-  void resume(std::function<void()> work) override { respond_.resume(std::move(work)); }
+  void resume(std::move_only_function<void()> work) override { respond_.resume(std::move(work)); }
 
   /// Ends the call because `grpc_unpack` has failed.
   void reject_message(const error& reason) {
@@ -117,7 +121,7 @@ class channel_call final : public grpc_call, public std::enable_shared_from_this
 
   /// The event loop has counted only the packed bytes of a message with deflate. This resumes `work` once it has
   /// counted the inflated ones too.
-  void reserve(std::uint64_t inflated_bytes, std::function<void()> work) {
+  void reserve(std::uint64_t inflated_bytes, std::move_only_function<void()> work) {
     order([&](grpc_orders& orders) {
       orders.inflated = grpc_orders::reservation{
           inflated_bytes, [respond = respond_, work = std::move(work)]() mutable {
@@ -138,20 +142,19 @@ class channel_call final : public grpc_call, public std::enable_shared_from_this
   }
 
   void pass_on(std::optional<http::grpc_frame> frame,
-               std::function<void(std::optional<std::string>)> next) {
+               std::move_only_function<void(std::optional<std::string>)> next) {
     if (!frame) return end_read(std::nullopt, next);
     const http::grpc_encoding encoding = frame->encoding;
     auto message = http::grpc_unpack(*std::move(frame), channel_->call_terms().max_message_bytes);
     if (!message) return reject_message(message.error());
     if (encoding != http::grpc_encoding::deflate) return end_read(*std::move(message), next);
-    const auto inflated = std::make_shared<std::string>(*std::move(message));
-    reserve(inflated->size(), [self = shared_from_this(), inflated, next = std::move(next)] {
-      self->end_read(std::move(*inflated), next);
-    });
+    const std::uint64_t size = message->size();
+    reserve(size, [self = shared_from_this(), inflated = *std::move(message),
+                   next = std::move(next)]() mutable { self->end_read(std::move(inflated), next); });
   }
 
   void end_read(std::optional<std::string> message,
-                const std::function<void(std::optional<std::string>)>& next) {
+                std::move_only_function<void(std::optional<std::string>)>& next) {
     is_reading_ = false;
     next(std::move(message));
   }

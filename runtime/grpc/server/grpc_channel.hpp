@@ -35,20 +35,20 @@ inline constexpr std::string_view grpc_service_response = "application/grpc; fro
 struct grpc_orders {
   struct message {
     std::string bytes;  // with its prefix
-    std::function<void()> sent = {};
+    std::move_only_function<void()> sent = {};
   };
 
   /// Asks that the latest message counts with this size, which was unknown until the handler's thread inflated it.
   /// If there is no memory for it, the call ends.
   struct reservation {
     std::uint64_t bytes = 0;
-    std::function<void()> granted = {};
+    std::move_only_function<void()> granted = {};
   };
 
   std::optional<reservation> inflated = {};
   std::optional<http_fields> headers = {};
   std::list<message> messages = {};
-  std::function<void(std::optional<grpc_frame>)> reader = {};
+  std::move_only_function<void(std::optional<grpc_frame>)> reader = {};
   std::optional<grpc_status> status = {};
   http_fields trailers = {};
 };

@@ -128,7 +128,7 @@ class grpc_stream {
   grpc_frame_reader input_;
   grpc_encoding encoding_ = grpc_encoding::identity;  // of those messages that are compressed
   std::size_t unconsumed_bytes_ = 0;  // by which the client's window is still smaller
-  std::function<void(std::optional<grpc_frame>)> reader_;
+  std::move_only_function<void(std::optional<grpc_frame>)> reader_;
   std::uint64_t message_bytes_ = 0;  // the `known_size` of the only one
   bool has_message_ = false;
   bool has_request_ended_ = false;

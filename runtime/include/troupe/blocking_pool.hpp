@@ -19,7 +19,7 @@ class blocking_pool {
   blocking_pool(group& parent, const std::string& name, std::uint32_t threads,
                 time_limit hang_time = {}, worker_thread thread = worker_thread::own)
       : client_(parent
-                    .add_function(name, [](const job& work) { return work(); },
+                    .add_function(name, [](const job& next) { return next.work(); },
                                   {.workers = threads,
                                    .blocking = true,
                                    .breaker = {.enabled = false},
@@ -30,14 +30,15 @@ class blocking_pool {
 
   /// Calls `done` exactly once on any thread, with an error if the work has not ended within `max_time`.
   template <class T>
-  void run(time_limit max_time, std::function<result<T>()> work,
-           std::function<void(result<T>)> done) const {
+  void run(time_limit max_time, std::move_only_function<result<T>()> work,
+           std::move_only_function<void(result<T>)> done) const {
     // The error of the work travels as a value, because it is no failure of the pool.
     detail::outgoing_request request{
-        .content = detail::to_any(job([work = std::move(work)] { return detail::to_any(work()); })),
+        .content = detail::to_any(job{[work = std::move(work)]() mutable { return detail::to_any(work()); }}),
         .deadline = detail::deadline_after(client_->now(), max_time)};
     assign_ids(request);
-    client_->send(std::move(request), [done = std::move(done)](detail::any_result response) {
+    client_->send(std::move(request), [done = std::move(done)](detail::any_result response) mutable {
+      if (!done) return;
       const auto outcome = detail::typed<detail::any_value>(std::move(response));
       if (!outcome) return done(outcome.error());
       done(take<T>(*outcome));
@@ -49,13 +50,15 @@ class blocking_pool {
   template <class Work>
   [[nodiscard]] auto run(Work&& work) const {
     using value = typename detail::response_of<decltype(as_result(work()))>::type;
-    job wrapped = [work = std::forward<Work>(work)] { return detail::to_any(as_result(work())); };
+    job wrapped{[work = std::forward<Work>(work)]() mutable { return detail::to_any(as_result(work())); }};
     return unwrap<value>(detail::call_task<detail::any_value>(
         {client_, detail::to_any(std::move(wrapped)), nullptr}));
   }
 
  private:
-  using job = std::function<detail::any_value()>;
+  struct job {
+    mutable std::move_only_function<detail::any_value()> work;  // It runs at most once.
+  };
 
   template <class T>
   static result<typename detail::response_of<T>::type> as_result(T outcome) {

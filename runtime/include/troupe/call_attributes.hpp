@@ -1,7 +1,6 @@
 #pragma once
 
 #include <troupe/ids.hpp>
-#include <troupe/support/bindings.hpp>
 
 #include <cstddef>
 #include <cstdint>
@@ -58,9 +57,6 @@ struct call_attributes {
   bool accepts_changed_request = false;
   // The reader of a streamed response. `call_streamed` of <troupe/stream.hpp> sets it. It does not pass on.
   std::shared_ptr<detail::chunk_sink> stream = {};
-
-  TROUPE_BINDS(call_attributes, caller, routing_key, priority, cancel, version, receipt,
-               trace_state)
 
   friend bool operator==(const call_attributes&, const call_attributes&) = default;
 };

@@ -81,7 +81,7 @@ class discovery_node : public cluster_node {
 
   /// See `discovery_handle`.
   [[nodiscard]] pending_answer discover(discovery_request request);
-  void discover(discovery_request request, std::function<void(discovery_outcome)> done);
+  void discover(discovery_request request, std::move_only_function<void(discovery_outcome)> done);
 
  private:
   discovery_handle& discovery_;

@@ -1,5 +1,9 @@
 #pragma once
 
+#if __cplusplus < 202302L
+#error "Troupe needs C++23. Pass -std=c++23, or link a CMake target of Troupe, which sets it."
+#endif
+
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -7,7 +11,6 @@
 #include <utility>
 
 #include <troupe/ids.hpp>
-#include <troupe/support/bindings.hpp>
 
 namespace troupe {
 
@@ -69,7 +72,6 @@ struct error {
   bool is_passed_on = false;
 
   [[nodiscard]] explicit operator bool() const noexcept { return code != errc::none; }
-  TROUPE_BINDS(error, code, text, retry_after)
 
   /// Compares only these three members.
   friend bool operator==(const error& a, const error& b) noexcept {

@@ -3,7 +3,6 @@
 #include <troupe/service.hpp>
 
 #include <future>
-#include <memory>
 #include <type_traits>
 #include <utility>
 
@@ -19,10 +18,12 @@ template <class Request, class Response>
 [[nodiscard]] std::future<result<Response>> call_async(const service<Request, Response>& target,
                                                        std::type_identity_t<Request> request,
                                                        time_limit max_time) {
-  const auto promise = std::make_shared<std::promise<result<Response>>>();
-  auto future = promise->get_future();
+  std::promise<result<Response>> promise;
+  auto future = promise.get_future();
   target.call(std::move(request), max_time,
-              [promise](result<Response> response) { promise->set_value(std::move(response)); });
+              [promise = std::move(promise)](result<Response> response) mutable {
+                promise.set_value(std::move(response));
+              });
   return future;
 }
 

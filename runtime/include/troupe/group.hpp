@@ -57,9 +57,6 @@ struct service_definition {
   bool takes_batches = false;          // Its workers have `any_worker::handle_batch`.
   std::shared_ptr<const held_command> command = {};  // of its processes, see <troupe/process.hpp>
   std::shared_ptr<const key_setup> keys = {};  // of a keyed service
-
-  TROUPE_BINDS(service_definition, name, options, make_worker, work_id, codecs, unoffered_codecs,
-               on_hang, inherits_options, takes_batches, command)
 };
 
 /// Creates a worker from its `worker_context` if it takes one, and else without.
@@ -184,7 +181,7 @@ class group {
 
   /// Calls `task` once in each period, on a thread of its own, never twice at the same time. If it
   /// throws, that is logged and counted, and the next run follows after the period.
-  void every(time_limit period, const std::string& name, std::function<void()> task,
+  void every(time_limit period, const std::string& name, std::move_only_function<void()> task,
              const task_options& options = task_options());
 
   /// Adds a group within this one.

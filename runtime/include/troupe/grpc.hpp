@@ -38,13 +38,13 @@ class grpc_call : public interface {
   /// Asks for the next message of a method that `streams_requests`; `nullopt` means that the client has sent
   /// all. A client is slowed down until its messages are asked for. Throws std::logic_error if the callback
   /// of the last `read` is still waiting.
-  virtual void read(std::function<void(std::optional<std::string>)> next) = 0;
+  virtual void read(std::move_only_function<void(std::optional<std::string>)> next) = 0;
   /// Sends the metadata that precedes the messages. Throws std::logic_error if it or a message was sent
   /// before, and std::invalid_argument for a name or value that gRPC does not allow.
   virtual void send_metadata(const http_fields& metadata) = 0;
   /// Sends a message after all earlier ones. `sent`, which may be empty, runs when the client's window has
   /// taken it. Wait for that before you make more: unsent messages count against `http.buffer_bytes`.
-  virtual void write(std::string_view message, std::function<void()> sent) = 0;
+  virtual void write(std::string_view message, std::move_only_function<void()> sent) = 0;
 
   /// Ends the call after the messages that were written. `trailers` are checked like metadata.
   virtual void finish(grpc_status status, const http_fields& trailers) = 0;
@@ -55,7 +55,7 @@ class grpc_call : public interface {
   virtual void fail(const error& reason) = 0;
 
   /// Runs `work` on a thread of the method, like `http_responder::resume`. It runs also if the call is over.
-  virtual void resume(std::function<void()> work) = 0;
+  virtual void resume(std::move_only_function<void()> work) = 0;
 };
 
 using grpc_call_ptr = std::shared_ptr<grpc_call>;

@@ -4,7 +4,6 @@
 #include <troupe/error.hpp>
 #include <troupe/ids.hpp>
 #include <troupe/interface.hpp>
-#include <troupe/support/bindings.hpp>
 
 #include <chrono>
 #include <cstdint>
@@ -111,7 +110,7 @@ class http_stream : public interface {
   /// Sends the bytes after all earlier ones. `sent` may be empty, and is called exactly once: with true when
   /// it is time for the next piece, and with false if the stream is over. It runs on an event loop, so it must
   /// not block. With false it may run on any thread, also within `write`.
-  virtual void write(std::string bytes, std::function<void(bool)> sent) = 0;
+  virtual void write(std::string bytes, std::move_only_function<void(bool)> sent) = 0;
   /// Ends the body after all that was written.
   virtual void finish() = 0;
 };
@@ -122,11 +121,11 @@ namespace detail {
 class http_exchange : public interface {
  public:
   virtual void respond(http_response response) = 0;
-  virtual void resume(std::function<void()> work) = 0;
+  virtual void resume(std::move_only_function<void()> work) = 0;
   virtual void expire_at(time_point deadline) = 0;
   /// Returns null if it cannot stream.
   virtual std::shared_ptr<http_stream> stream(const http_response& /*head*/) { return nullptr; }
-  virtual void when_quiet(const std::function<void()>& /*work*/) {}
+  virtual void when_quiet(std::move_only_function<void()> /*work*/) {}
 };
 
 }  // namespace detail
@@ -148,7 +147,7 @@ class http_responder {
   /// Runs `work` on a thread of the route, ahead of requests that have not begun. Use it in callbacks
   /// of actors for what takes long, such as writing a large response. If `work` throws, the client
   /// gets status 500. It is not run if the server has stopped.
-  void resume(std::function<void()> work) const { exchange_->resume(std::move(work)); }
+  void resume(std::move_only_function<void()> work) const { exchange_->resume(std::move(work)); }
 
   /// The client gets status 504 if there is no response by this time. It replaces the `max_time` of
   /// the route, for requests that bring a deadline of their own.
@@ -156,7 +155,7 @@ class http_responder {
 
   /// Runs `work` once if neither a response nor a stream has begun 15 s from now, so that it can begin a stream
   /// before a proxy gives up. It runs on an event loop, and must not block. A later call replaces it.
-  void when_quiet(const std::function<void()>& work) const { exchange_->when_quiet(work); }
+  void when_quiet(std::move_only_function<void()> work) const { exchange_->when_quiet(std::move(work)); }
 
  private:
   std::shared_ptr<detail::http_exchange> exchange_;
@@ -236,11 +235,6 @@ struct http_route {
   // Is asked on a thread of `executor` if a request has a Content-Encoding. With true, the handler gets the body
   // without gzip or deflate, and without that header. If it is empty, the handler gets what was sent.
   std::function<bool(const http_request&)> decompresses = {};
-
-  TROUPE_BINDS(http_route, method, path, name, description, access, executor, parameters,
-               request_body, response_body, schemas, max_time, handler, on_overload, is_traced,
-               awaits_services, cancels_calls, admits_readers, admits_limited_tokens,
-               inline_below_bytes, describe)
 };
 
 }  // namespace troupe

@@ -112,12 +112,12 @@ class keeper {
   }
 
   /// Does not block. `done` is called exactly once, on any thread, and before `start` with `unavailable`.
-  void send(Message message, std::function<void(result<Response>)> done = {},
+  void send(Message message, std::move_only_function<void(result<Response>)> done = {},
             time_limit max_time = std::chrono::minutes(1)) const {
     const std::shared_ptr<detail::service_client> client = *client_.get();
     if (!client) return done ? done(not_started()) : void();
     client->send(detail::inner_request(*client, detail::to_any(std::move(message)), max_time),
-                 [done = std::move(done)](detail::any_result response) {
+                 [done = std::move(done)](detail::any_result response) mutable {
                    if (done) done(detail::typed<Response>(std::move(response)));
                  });
   }

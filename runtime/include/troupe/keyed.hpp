@@ -6,7 +6,6 @@
 #include <troupe/requests.hpp>
 #include <troupe/saved_state.hpp>
 #include <troupe/service_options.hpp>
-#include <troupe/support/bindings.hpp>
 
 #include <concepts>
 #include <functional>
@@ -55,8 +54,6 @@ struct keyed_options {
   // The next request of a stored key runs while the last is being committed. Its response, and what it sends or calls
   // through handles, wait for that commit. Leave it off if a handler has I/O of its own. It needs `recovery = store`.
   std::optional<bool> pipelined_commits = {};
-
-  TROUPE_BINDS(keyed_options, recovery, max_keys, idle_time, service, max_timers, max_outbox)
 };
 
 /// A worker that belongs to one key. Its state is what `save` returns:

@@ -153,7 +153,7 @@ class node : public group {
 
   /// Adds a component to `health_report` and `/health`. `check` returns no error if it is healthy; if
   /// it returns one or throws, the component is unhealthy. It must be thread-safe and fast.
-  void add_health_check(std::string name, std::function<error()> check);
+  void add_health_check(std::string name, std::move_only_function<error()> check);
 
   /// Returns the module of this type. Throws std::logic_error if the node has none.
   template <class Module>

@@ -3,7 +3,6 @@
 #include <troupe/ids.hpp>
 #include <troupe/log.hpp>
 #include <troupe/objective.hpp>
-#include <troupe/support/bindings.hpp>
 
 #include <any>
 #include <chrono>
@@ -45,9 +44,6 @@ struct node_section {
   // Not a key: `load_options` clears it if `node.drain_time` is set. Simulated nodes ignore it.
   bool extends_drain = true;
   stated_node_options stated = {};
-
-  TROUPE_BINDS(node_section, name, scheduler_threads, max_throughput, drain_time, stop_time, seed,
-               extends_drain)
 };
 
 struct log_section {
@@ -99,12 +95,6 @@ struct http_section {
   bool half_close_cancels = false;
   // Web sites whose pages may use the routes that have `admits_origins`, with commas between them.
   std::string allowed_origins = {};
-
-  TROUPE_BINDS(http_section, enabled, address, port, threads, body_limit_bytes, buffer_bytes,
-               request_time, idle_time, max_connections, client_connections, max_requests,
-               client_requests, access_log_rate, token_file, trust_loopback, allowed_hosts,
-               certificate_file, key_file, client_header, writes_need_operator, ofrep_origins,
-               event_loops, prefer_http2, max_connection_age, handover_time)
 };
 
 struct discovery_section {

@@ -16,7 +16,6 @@
 #include <troupe/interface.hpp>
 #include <troupe/result.hpp>
 #include <troupe/sql.hpp>
-#include <troupe/support/bindings.hpp>
 
 #include <chrono>
 #include <cstdint>
@@ -126,9 +125,6 @@ struct data_declaration {
       read_packed = {};
   std::function<std::size_t(store::sql_connection&, std::span<const std::vector<std::string>>)>
       remove_packed = {};
-
-  TROUPE_BINDS(data_declaration, name, medium, holds, kept, key, columns, time_column, retention,
-               erase, after_change, clear, files, holder, configured_retention, audit_alias)
 };
 
 /// Something that a node has in memory about a subject.

@@ -10,7 +10,6 @@
 #include <troupe/group.hpp>
 #include <troupe/module_definition.hpp>
 #include <troupe/pipeline_ends.hpp>
-#include <troupe/support/bindings.hpp>
 
 #include <chrono>
 #include <optional>
@@ -36,8 +35,6 @@ struct pipeline_retries {
   // An item that still fails this long after its first error in the stage is a dead letter, also in an outage.
   std::optional<duration> give_up_after = {};
   stated_pipeline_retries stated = {};
-
-  TROUPE_BINDS(pipeline_retries, attempts, counts_rejections, pause, max_pause)
 };
 
 /// The members of `stage_options` that count as set although they have their defaults.
@@ -56,8 +53,6 @@ struct stage_options {
   // `concurrent` is. With false, each miss of the default deadline counts, too.
   std::optional<bool> adapts = {};
   stated_stage_options stated = {};
-
-  TROUPE_BINDS(stage_options, concurrent, deadline, retries, adapts)
 };
 
 struct pipeline_options {
@@ -142,7 +137,7 @@ struct pipeline_definition {
 class running_pipeline : public interface {
  public:
   [[nodiscard]] virtual pipeline_status status() const = 0;
-  virtual void drain(std::function<void()> done) = 0;
+  virtual void drain(std::move_only_function<void()> done) = 0;
 };
 
 [[nodiscard]] std::shared_ptr<running_pipeline> start_pipeline(group& parent,
@@ -281,7 +276,7 @@ class pipeline {
   [[nodiscard]] pipeline_status status() const { return running_->status(); }
   /// Reads no further item, for good. Does not block. `done` is called on the worker when all items are
   /// acknowledged and the source is closed, or at once if that has happened.
-  void drain(std::function<void()> done = {}) const { running_->drain(std::move(done)); }
+  void drain(std::move_only_function<void()> done = {}) const { running_->drain(std::move(done)); }
 
  private:
   std::shared_ptr<detail::running_pipeline> running_;
@@ -317,7 +312,7 @@ pipeline add_pipeline(group& parent, const std::string& name, const source_of<In
                          std::move(item.reason), item.attempts});
                    },
                .max_parked = options.max_parked.value_or(source.max_parked)}));
-}  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): it loses track of an assigned std::function
+}
 
 /// A sink that has an item when `function(value)` or `function(value, info)` has returned nothing or no `error`.
 /// An exception counts as `crashed`. It runs on the worker of the pipeline; set `blocks` if it does.

@@ -34,8 +34,6 @@ struct outgoing_request {
   time_point sent = {};  // if the caller has just read the clock
   bool is_item = false;  // see `routed_call::is_item`, which the origin of an item also sets
   call_origin origin = {};
-
-  TROUPE_BINDS(outgoing_request, content, deadline, id, trace, attributes, sent, is_item)
 };
 
 /// What `service_client::post` does with a message that it cannot deliver.
@@ -83,7 +81,7 @@ class service_client : public interface {
  public:
   [[nodiscard]] virtual time_point now() const = 0;
   /// Calls `done` exactly once, at the latest shortly after the deadline.
-  virtual void send(outgoing_request request, std::function<void(any_result)> done) = 0;
+  virtual void send(outgoing_request request, std::move_only_function<void(any_result)> done) = 0;
   /// Blocks until the response is there.
   [[nodiscard]] virtual any_result call(outgoing_request request) = 0;
   /// Counts a request as failed that the node has rejected before it reached the service.
@@ -271,10 +269,10 @@ class service {
   /// Does not block. `done` is called exactly once, on a thread of the node, and must not block
   /// either. Its exceptions are logged.
   void call(Request request, time_limit max_time,
-            std::function<void(result<Response>)> done) const {
+            std::move_only_function<void(result<Response>)> done) const {
     call<decltype(done)>(std::move(request), max_time, std::move(done));
   }
-  /// The same for a lambda, which then needs no `std::function` of its own.
+  /// The same for a lambda, which then needs no wrapper of its own.
   template <class Done>
   requires std::is_class_v<Done> && std::is_invocable_v<Done&, result<Response>>
   void call(Request request, time_limit max_time, Done done) const {
@@ -285,7 +283,7 @@ class service {
   /// Like the second function, for a request that entered the node in another way, for example by an
   /// HTTP route: the call has its deadline and its ids.
   void call(Request request, time_point deadline, const log_context& ids,
-            std::function<void(result<Response>)> done) const {
+            std::move_only_function<void(result<Response>)> done) const {
     start(request, deadline, ids, done);
   }
 
@@ -299,19 +297,24 @@ class service {
   /// worker handles. `done` is called on the worker, between two requests, so it may use the
   /// worker's members. If the worker has ended, `done` is destroyed without a call.
   void call(Request request, const call_context& context,
-            std::function<void(result<Response>)> done) const {
+            std::move_only_function<void(result<Response>)> done) const {
     auto* const open = context.open_request_key() != 0 ? context.scope()->awaited_calls : nullptr;
     if (open != nullptr) open->fetch_add(1, std::memory_order_relaxed);
     client_->send(
         part_of(std::move(request), context, context.open_request_key() != 0),
         [scope = context.scope(), open, key = context.open_request_key(), keyed = context.key(),
          call = context.as_running(), done = std::move(done)](detail::any_result response) mutable {
-          scope->post(
-              key, [open, keyed, call, done = std::move(done), response = std::move(response)]() mutable {
-                if (open != nullptr) open->fetch_sub(1, std::memory_order_relaxed);
-                const detail::call_scope running(call);
-                if (!keyed || !keyed->is_over) done(detail::typed<Response>(response));
-              });
+          auto finish = [open, keyed, call, done = std::move(done),
+                         response = std::move(response)]() mutable {
+            if (open != nullptr) open->fetch_sub(1, std::memory_order_relaxed);
+            const detail::call_scope running(call);
+            if (done && (!keyed || !keyed->is_over)) done(detail::typed<Response>(response));
+          };
+          // It may travel as a message of CAF, which must be copyable.
+          using finisher = decltype(finish);
+          scope->post_to(
+              key, [](void* posted) { (*static_cast<finisher*>(posted))(); },
+              std::make_shared<finisher>(std::move(finish)));
         });
   }
 
@@ -373,6 +376,9 @@ class service {
                    .attributes = attributes_,
                    .sent = now},
                   [done = std::move(done)](const detail::any_result& response) mutable {
+                    if constexpr (requires { done.operator bool(); }) {
+                      if (!done) return;
+                    }
                     static_cast<void>(done(detail::typed<Response>(response)));
                   });
   }

@@ -2,7 +2,6 @@
 
 #include <troupe/ids.hpp>
 #include <troupe/interceptor.hpp>
-#include <troupe/support/bindings.hpp>
 
 #include <chrono>
 #include <cstdint>
@@ -205,11 +204,6 @@ struct service_options {
   std::uint32_t min_workers = 0;  // 0: `workers`
   std::uint32_t max_workers = 0;  // 0: the number is fixed
   stated_service_options stated = {};
-
-  TROUPE_BINDS(service_options, workers, blocking, concurrent, waiting_limit, deadline, objective,
-               breaker, direct, retries, restarts, rate_limit, admission, bulkhead, cache, fallback,
-               interceptors, hang_time, version, quality, shadow, warm_up, start_time, thread,
-               isolated, isolation, batch, min_workers, max_workers)
 };
 
 }  // namespace troupe

@@ -44,6 +44,8 @@ struct simulation_options {
   duration max_time = duration::max();
   // Records spans for `simulation_report::trace`, also on nodes without `tracing_module`.
   bool records_traces = true;
+  // Whether `run` and `play` check the general rules (<troupe/simulation_rules.hpp>), with their default options.
+  bool checks_general_rules = true;
 };
 
 /// What happened in a simulation.
@@ -67,8 +69,6 @@ struct simulation_report {
   // Accepted work that was not done at the end. It is a violation only with <troupe/simulation_rules.hpp>.
   std::vector<std::string> pending = {};
 
-  TROUPE_BINDS(simulation_report, seed, time, requests, unanswered, answered_twice, errors,
-               restarts, faults, violations, events, hash, trace)
   [[nodiscard]] bool passed() const noexcept { return violations.empty(); }
 };
 
@@ -156,7 +156,7 @@ class simulation {
   /// "operator" and "admin". `done` is called exactly once, with `unavailable` if the node is down or
   /// crashes.
   void request(const std::string& node_name, const http_request& sent,
-               std::function<void(result<http_response>)> done);
+               std::move_only_function<void(result<http_response>)> done);
   /// The same without a callback.
   [[nodiscard]] result<http_response> request(const std::string& node_name,
                                               const http_request& sent);
@@ -198,10 +198,10 @@ class simulation {
   }
 
   /// Calls `action` after this time of `run`.
-  void at(duration time, std::function<void()> action);
+  void at(duration time, std::move_only_function<void()> action);
 
   /// Checks a rule of the program after all requests have been answered, while the nodes still run.
-  void require(const std::string& rule, std::function<bool()> holds);
+  void require(const std::string& rule, std::move_only_function<bool()> holds);
   /// Reports that a rule of the program was violated.
   void violate(const std::string& rule);
 
@@ -301,11 +301,11 @@ struct workload_plan {
 class scenario_clients : public interface {
  public:
   virtual void request(const std::string& node, const http_request& sent,
-                       std::function<void(result<http_response>)> done) = 0;
+                       std::move_only_function<void(result<http_response>)> done) = 0;
   /// A response is good if its status is below 400 and it comes by the deadline.
   virtual void load(const std::string& node, service_load<http_request, http_response> load) = 0;
-  virtual void at(duration time, std::function<void()> action) = 0;
-  virtual void require(const std::string& rule, std::function<bool()> holds) = 0;
+  virtual void at(duration time, std::move_only_function<void()> action) = 0;
+  virtual void require(const std::string& rule, std::move_only_function<bool()> holds) = 0;
   virtual void violate(const std::string& rule) = 0;
 
   // These two let time pass. Outside of the rules of `require` and of drills they throw std::logic_error.

@@ -15,11 +15,6 @@
 #include <type_traits>
 #include <vector>
 
-#if defined(__GNUC__) && !defined(__clang__) && __GNUC__ < 13
-#error \
-    "Use GCC 16. This compiler destroys temporaries in the operand of co_await twice (its bug 99576)."
-#endif
-
 namespace troupe::detail {
 
 /// The base of all that a task may await. Anything else might resume it on another thread.

@@ -1,7 +1,6 @@
 #pragma once
 
 #include <troupe/cluster.hpp>
-#include <troupe/support/bindings.hpp>
 
 #include <functional>
 #include <memory>
@@ -29,8 +28,6 @@ struct topic_options {
   std::optional<std::uint32_t> max_backlog = {};
   std::optional<std::uint32_t> max_sends_in_row = {};
   std::optional<duration> give_up_after = {};
-
-  TROUPE_BINDS(topic_options, max_buffered, stored, max_outbox)
 };
 
 struct subscription_options {

@@ -66,7 +66,7 @@ class worker_timer {
 /// `deadline` of the service's options. More than 100,000 timers of one worker throw std::length_error.
 class worker_timers {
  public:
-  using function = std::function<void(call_context&)>;
+  using function = std::move_only_function<void(call_context&)>;
 
   worker_timers() = default;
   explicit worker_timers(const std::shared_ptr<detail::worker_scope>& scope) : scope_(scope) {}
@@ -129,12 +129,12 @@ class worker_scope : public interface {
   /// function is destroyed instead. If the function throws, the open request with this key gets the
   /// blame. Thread-safe.
   virtual void post(std::uint64_t open_request_key, std::function<void()> function) = 0;
-  /// See `call_context::simulated_cost`.
   /// Like `post`, for a plain function and its argument.
   virtual void post_to(std::uint64_t open_request_key, void (*function)(void*),
                        std::shared_ptr<void>&& argument) {
     post(open_request_key, [function, kept = std::move(argument)] { function(kept.get()); });
   }
+  /// See `call_context::simulated_cost`.
   virtual void simulate_cost(duration cost) = 0;
   /// Returns the id of the timer. These three are for the worker's own thread.
   virtual std::uint64_t start_timer(timer_order /*order*/) { return 0; }

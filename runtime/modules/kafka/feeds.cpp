@@ -8,6 +8,7 @@
 #include "messages/failure_rules.hpp"
 #include "runtime/modules/kafka/publisher.hpp"
 #include "runtime/modules/kafka/topic_reader.hpp"
+#include "runtime/shared/copyable.hpp"
 
 namespace troupe::kafka {
 namespace {
@@ -90,7 +91,7 @@ void release_key(const record_call& call) {
     keys.erase(entry);
     return;
   }
-  const record_ledger::action next = std::move(entry->second.front());
+  auto next = std::move(entry->second.front());
   entry->second.pop_front();
   next();
 }
@@ -98,7 +99,7 @@ void release_key(const record_call& call) {
 /// The stage of a feed: it takes a `record_call` to the service, and responds with a `record_response`.
 class record_caller final : public detail::service_client {
  public:
-  using responder = std::function<void(detail::any_result)>;
+  using responder = std::move_only_function<void(detail::any_result)>;
 
   record_caller(std::shared_ptr<detail::service_client> service, const kafka_feed_options& options)
       : service_(std::move(service)), attempts_(options.attempts), deadline_(options.deadline) {}
@@ -127,7 +128,7 @@ class record_caller final : public detail::service_client {
   void pass_on(const std::shared_ptr<const record_call>& item, detail::outgoing_request request,
                responder done) {
     service_->send(std::move(request), [item, attempts = attempts_,
-                                        done = std::move(done)](detail::any_result response) {
+                                        done = std::move(done)](detail::any_result response) mutable {
       const worker_post& post = item->run.partition->post;
       if (!item->record().key.empty()) {
         post([item](const error& ended) {
@@ -135,8 +136,8 @@ class record_caller final : public detail::service_client {
         });
       }
       if (response) return done(detail::to_any(record_response{item, *std::move(response)}));
-      post([=, failure = response.error()](const error& ended) {
-        done(ended ? ended : classify_failure(*item, failure, attempts));
+      post([=, failure = response.error(), finish = copyable(std::move(done))](const error& ended) {
+        finish(ended ? ended : classify_failure(*item, failure, attempts));
       });
     });
   }

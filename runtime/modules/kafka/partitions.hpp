@@ -11,7 +11,7 @@ namespace troupe::kafka {
 
 using record_ledger = pipelines::partition_ledger<kafka_record>;
 /// The keys for which a feed has an open call, each with the calls of other partitions that wait for it.
-using key_queues = std::map<std::string, std::list<record_ledger::action>>;
+using key_queues = std::map<std::string, std::list<std::move_only_function<void()>>>;
 
 /// A partition from its assignment to its loss. Items refer to it, but only the pipeline's worker uses it.
 struct assigned_partition {

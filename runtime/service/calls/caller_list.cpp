@@ -6,7 +6,7 @@
 
 namespace troupe::detail {
 
-void invoke_callback(const watchdog::callback& done, any_result&& response, const logger& log) {
+void invoke_callback(watchdog::callback& done, any_result&& response, const logger& log) {
   try {
     if (done) done(std::move(response));
   } catch (...) {
@@ -24,7 +24,7 @@ time_point caller_list::end_calls(time_point latest_deadline, const error& reaso
   std::unique_lock hold(lock_);
   const std::uint64_t count = size();
   hold.unlock();
-  return deadlines_.end_calls(lock_, count, latest_deadline, [&](const watchdog::callback& done) {
+  return deadlines_.end_calls(lock_, count, latest_deadline, [&](watchdog::callback& done) {
     const auto respond = [&] { invoke_callback(done, reason, log_); };
     calls_ ? calls_->run_alone(respond) : respond();
   });

@@ -12,7 +12,7 @@ namespace troupe::detail {
 class dispatcher;
 
 /// Calls a callback of the program, if there is one. Its exception is logged, and must not end a router.
-void invoke_callback(const watchdog::callback& done, any_result&& response, const logger& log);
+void invoke_callback(watchdog::callback& done, any_result&& response, const logger& log);
 
 /// The calls of one service that have no response yet. Thread-safe.
 class caller_list final : public watched_calls {
@@ -45,7 +45,7 @@ class caller_list final : public watched_calls {
     size_.store(size() - 1, std::memory_order_relaxed);
   }
   /// Follows `remove`, because the caller may send its next request at once. A stop of the node waits for it.
-  void finish(const watchdog::callback& done, any_result&& response) const {
+  void finish(watchdog::callback& done, any_result&& response) const {
     invoke_callback(done, std::move(response), log_);
     in_node_->remove();
   }

@@ -14,7 +14,7 @@ error full_gate() {
 }  // namespace
 
 [[gnu::noinline]] void hold_call(hosted_client& client, outgoing_request&& request,
-                                 std::function<void(any_result)>&& done) {
+                                 std::move_only_function<void(any_result)>&& done) {
   const unconfirmed_state& seen = *unconfirmed_scope::of_thread;
   const logger& log = client.host().parts().log;
   if (seen.gate->is_full()) return deliver_response(std::move(done), full_gate(), log);

@@ -9,7 +9,7 @@ namespace troupe::detail {
 
 /// In place of `service_client::send` and `service_client::post`, which they call after the commit.
 void hold_call(hosted_client& client, outgoing_request&& request,
-               std::function<void(any_result)>&& done);
+               std::move_only_function<void(any_result)>&& done);
 [[nodiscard]] error hold_send(hosted_client& client, any_value&& message,
                               const shared_attributes& attributes, send_mode mode);
 /// Blocks until a call may leave.

@@ -64,7 +64,7 @@ result<version_route> routed_versions::route_of(const outgoing_request& request)
   return error{errc::crashed, "the router of versions threw: " + text_of(std::current_exception())};
 }
 
-error routed_versions::send(outgoing_request& request, std::function<void(any_result)>& done) {
+error routed_versions::send(outgoing_request& request, std::move_only_function<void(any_result)>& done) {
   const bool is_nested = static_cast<bool>(request.id);
   host_->assign_ids(request.id, request.trace);
   result<version_route> route = route_of(request);
@@ -89,14 +89,14 @@ void routed_versions::address(outgoing_request& request, const service_version& 
 }
 
 void routed_versions::dispatch(version_route&& route, outgoing_request& request,
-                               std::function<void(any_result)>& done, bool is_nested) {
+                               std::move_only_function<void(any_result)>& done, bool is_nested) {
   // The response may come, and free the route, before the sending has returned.
   const std::shared_ptr<const service_version> version = route.version;
   routed_service_client* const local = reachable_version::parts_of(*version).local.client.get();
   if (local != nullptr) ++open_requests_;
   done = [self = shared_from_this(), chosen = std::move(route),
           cancel = or_defaults(request.attributes).cancel, caller = std::move(done)](
-             any_result response) { self->finish(chosen, cancel, caller, std::move(response)); };
+             any_result response) mutable { self->finish(chosen, cancel, caller, std::move(response)); };
   error problem;
   if (local != nullptr) {
     problem = local->send_to_router(request, done, is_nested);
@@ -109,22 +109,22 @@ void routed_versions::dispatch(version_route&& route, outgoing_request& request,
 }
 
 void routed_versions::cover_by_standby(const version_route& route, outgoing_request request,
-                                       std::function<void(any_result)>& done) {
+                                       std::move_only_function<void(any_result)>& done) {
   if (!done) return;
   done = [self = shared_from_this(), request = std::move(request), standby = route.standby,
           caller = std::move(done),
           is_local = reachable_version::parts_of(*route.version).local.client !=
-                     nullptr](any_result response) {
+                     nullptr](any_result response) mutable {
     if (response || response.error().code == errc::deadline_exceeded ||
         self->is_imposed(response.error(), is_local, or_defaults(request.attributes).cancel) ||
         !claim_further_attempt(request.attributes))
       return caller(std::move(response));
-    self->repeat(request, standby->name(), response.error(), caller);
+    self->repeat(request, standby->name(), response.error(), std::move(caller));
   };
 }
 
 void routed_versions::repeat(outgoing_request request, const std::string& version,
-                             const error& failure, const std::function<void(any_result)>& caller) {
+                             const error& failure, std::move_only_function<void(any_result)> caller) {
   request.attributes =
       merged(std::make_shared<const call_attributes>(call_attributes{.version = version}),
              request.attributes);
@@ -132,8 +132,8 @@ void routed_versions::repeat(outgoing_request request, const std::string& versio
   result<version_route> route = route_of(request);
   if (!route) return caller(failure);
   address(request, *route->version);
-  std::function<void(any_result)> done = [caller,
-                                          has_run = failure.may_have_run](any_result response) {
+  std::move_only_function<void(any_result)> done = [caller = std::move(caller),
+                                          has_run = failure.may_have_run](any_result response) mutable {
     if (response || !has_run) return caller(std::move(response));
     error problem = std::move(response).error();
     problem.may_have_run = true;
@@ -151,7 +151,7 @@ bool routed_versions::is_imposed(const error& problem, bool is_local,
 }
 
 void routed_versions::finish(const version_route& route, const std::stop_token& cancel,
-                             const std::function<void(any_result)>& caller, any_result response) {
+                             std::move_only_function<void(any_result)>& caller, any_result response) {
   const bool is_local = reachable_version::parts_of(*route.version).local.client != nullptr;
   if (is_local) --open_requests_;
   try {  // The caller must get its response all the same.

@@ -61,7 +61,7 @@ class routed_versions final : public versioned_calls,
                   std::shared_ptr<service_host> host, std::shared_ptr<version_router> router);
 
   [[nodiscard]] error send(outgoing_request& request,
-                           std::function<void(any_result)>& done) override;
+                           std::move_only_function<void(any_result)>& done) override;
   [[nodiscard]] error invalidate(const any_value& request) override;
   [[nodiscard]] std::uint64_t open_requests() const override { return open_requests_; }
 
@@ -69,15 +69,15 @@ class routed_versions final : public versioned_calls,
   [[nodiscard]] result<version_route> route_of(const outgoing_request& request) const;
   static void address(outgoing_request& request, const service_version& version);
   void dispatch(version_route&& route, outgoing_request& request,
-                std::function<void(any_result)>& done, bool is_nested);
+                std::move_only_function<void(any_result)>& done, bool is_nested);
   void cover_by_standby(const version_route& route, outgoing_request request,
-                        std::function<void(any_result)>& done);
+                        std::move_only_function<void(any_result)>& done);
   void repeat(outgoing_request request, const std::string& version, const error& failure,
-              const std::function<void(any_result)>& caller);
+              std::move_only_function<void(any_result)> caller);
   [[nodiscard]] bool is_imposed(const error& problem, bool is_local,
                                 const std::stop_token& cancel) const;
   void finish(const version_route& route, const std::stop_token& cancel,
-              const std::function<void(any_result)>& caller, any_result response);
+              std::move_only_function<void(any_result)>& caller, any_result response);
 
   const std::shared_ptr<const service_identity> service_;
   const std::shared_ptr<service_host> host_;

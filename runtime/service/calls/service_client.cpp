@@ -57,7 +57,7 @@ any_result response_in(caf::type_erased_tuple* content, const void* request) {
 class missing_client final : public service_client {
  public:
   [[nodiscard]] time_point now() const override { return {}; }
-  void send(outgoing_request request, std::function<void(any_result)> done) override {
+  void send(outgoing_request request, std::move_only_function<void(any_result)> done) override {
     done(call(std::move(request)));
   }
   [[nodiscard]] any_result call(outgoing_request /*request*/) override {
@@ -76,7 +76,7 @@ class missing_client final : public service_client {
 /// Responses that arrive while this thread sends a request, because the request was rejected at once.
 /// They are delivered when the permit of the node has been released. A callback may send further
 /// requests, so they wait for their turn instead of filling the stack.
-thread_local std::deque<std::function<void()>> early_responses;
+thread_local std::deque<std::move_only_function<void()>> early_responses;
 // These need no construction, which each use would have to check.
 thread_local bool is_sending = false;
 thread_local bool has_early_responses = false;
@@ -91,14 +91,14 @@ template <class Delivery>
   }
 }
 
-[[gnu::noinline]] void deliver_rejection(std::function<void(any_result)>& done, error& problem,
+[[gnu::noinline]] void deliver_rejection(std::move_only_function<void(any_result)>& done, error& problem,
                                          const logger& log) {
   deliver_response(std::move(done), not_run(std::move(problem)), log);
 }
 
 [[gnu::noinline]] void deliver_early_responses() {
   while (has_early_responses) {
-    const auto delivery = std::move(early_responses.front());
+    auto delivery = std::move(early_responses.front());
     early_responses.pop_front();
     has_early_responses = !early_responses.empty();
     delivery();
@@ -109,24 +109,23 @@ template <class Delivery>
 
 error check_attributes(const shared_attributes& attributes) {
   const call_attributes& all = or_defaults(attributes);
-  const auto& [caller, routing_key, priority, cancel, version, receipt, trace_state] = all;
-  if (cancel.stop_requested()) return {errc::cancelled, "the call was cancelled"};
-  if (caller.size() > max_caller_bytes) {
+  if (all.cancel.stop_requested()) return {errc::cancelled, "the call was cancelled"};
+  if (all.caller.size() > max_caller_bytes) {
     return {errc::too_large, "the name of a caller has at most 256 bytes"};
   }
-  if (routing_key.size() > max_routing_key_bytes) {
+  if (all.routing_key.size() > max_routing_key_bytes) {
     return {errc::too_large, "a routing key has at most 512 bytes"};
   }
-  if (trace_state.size() > max_trace_state_bytes) {
+  if (all.trace_state.size() > max_trace_state_bytes) {
     return {errc::too_large, "a trace state has at most 512 bytes"};
   }
   if (all.idempotency_key.size() > max_idempotency_key_bytes) {
     return {errc::too_large, "an idempotency key has at most 256 bytes"};
   }
-  if (!version.empty() && !is_plain_file_name(version)) {
+  if (!all.version.empty() && !is_plain_file_name(all.version)) {
     return {errc::bad_input, concat({"that is no name of a version: ", plain_name_rule})};
   }
-  return priority > call_priority::urgent ? error{errc::bad_input, "there is no such priority"}
+  return all.priority > call_priority::urgent ? error{errc::bad_input, "there is no such priority"}
                                           : error{};
 }
 
@@ -145,7 +144,7 @@ const std::string* key_of(const any_value& request) {
   return envelope == nullptr ? nullptr : &envelope->key;
 }
 
-void hosted_client::send(outgoing_request request, std::function<void(any_result)> done) {
+void hosted_client::send(outgoing_request request, std::move_only_function<void(any_result)> done) {
   const bool is_outermost = !std::exchange(is_sending, true);
   if (is_output_held()) [[unlikely]] {
     hold_call(*this, std::move(request), std::move(done));
@@ -178,7 +177,7 @@ error hosted_client::post(any_value&& message, const shared_attributes& attribut
   const bool may_wait = mode == send_mode::if_room;
   if (may_wait && !has_room_for_sender()) return not_run(no_room(false));
   outgoing_request request = request_for_send(std::move(message), attributes);
-  std::function<void(any_result)> done = [lost = std::move(lost)](const any_result& response) {
+  std::move_only_function<void(any_result)> done = [lost = std::move(lost)](const any_result& response) {
     if (!response) lost->count(response.error());
   };
   const bool is_outermost = !std::exchange(is_sending, true);
@@ -190,10 +189,10 @@ error hosted_client::post(any_value&& message, const shared_attributes& attribut
   return not_run(std::move(problem));
 }
 
-void deliver_response(std::function<void(any_result)> done, any_result response, logger log) {
+void deliver_response(std::move_only_function<void(any_result)> done, any_result response, logger log) {
   if (!is_sending) return invoke_callback(done, std::move(response), log);
-  deliver([done = std::move(done), response = std::move(response), log = std::move(log)] {
-    invoke_callback(done, any_result(response), log);
+  deliver([done = std::move(done), response = std::move(response), log = std::move(log)]() mutable {
+    invoke_callback(done, std::move(response), log);
   });
 }
 
@@ -213,7 +212,7 @@ std::uint64_t routed_service_client::open_requests() const {
 }
 
 [[gnu::hot, gnu::flatten]] error routed_service_client::try_send(
-    outgoing_request& request, std::function<void(any_result)>& done) {
+    outgoing_request& request, std::move_only_function<void(any_result)>& done) {
   if (request.attributes) {
     if (auto problem = check_attributes(request.attributes)) return problem;
   }
@@ -228,7 +227,7 @@ std::uint64_t routed_service_client::open_requests() const {
 }
 
 [[gnu::noinline]] error routed_service_client::send_with_fallback(
-    outgoing_request& request, std::function<void(any_result)>& done, bool is_nested) {
+    outgoing_request& request, std::move_only_function<void(any_result)>& done, bool is_nested) {
   deps_.host->assign_ids(request.id, request.trace);
   cover_by_fallback(request, done);
   if (auto problem = send_to_router(request, done, is_nested)) {
@@ -292,7 +291,7 @@ class routed_service_client::open_call final : public service_call {
   // The router gets its time also for a call whose deadline had passed before.
   template <class Make>
   open_call(Make make, const std::shared_ptr<caller_list>& list,
-            std::function<void(any_result)>&& done)
+            std::move_only_function<void(any_result)>&& done)
       : service_call(make),
         list_(list),
         entry_{std::move(done), std::max(job.deadline, job.sent), job.origin.is_admitted} {
@@ -341,7 +340,7 @@ bool routed_service_client::add_deferred(std::uint64_t max_deferred) const noexc
 void routed_service_client::remove_deferred() const noexcept { --open_->deferred; }
 
 [[gnu::hot, gnu::flatten]] error routed_service_client::send_to_router(
-    outgoing_request& request, std::function<void(any_result)>& done, bool is_nested) {
+    outgoing_request& request, std::move_only_function<void(any_result)>& done, bool is_nested) {
   auto& host = *deps_.host;
   const auto permit = is_nested ? host.enter_nested() : host.enter();
   if (!permit) return permit.error();
@@ -390,7 +389,7 @@ void routed_service_client::remove_deferred() const noexcept { --open_->deferred
 }
 
 std::shared_ptr<service_call> routed_service_client::make_begun_call(
-    outgoing_request&& request, std::function<void(any_result)>&& done) const {
+    outgoing_request&& request, std::move_only_function<void(any_result)>&& done) const {
   const auto make_job = [&] {
     return service_job{.id = request.id,
                        .trace = request.trace,
@@ -422,7 +421,7 @@ std::shared_ptr<service_call> routed_service_client::make_begun_call(
 }
 
 [[gnu::noinline]] void routed_service_client::trace_call(
-    outgoing_request& request, std::function<void(any_result)>& done) const {
+    outgoing_request& request, std::move_only_function<void(any_result)>& done) const {
   const routing::span_target target{deps_.traces, deps_.span_name, deps_.version};
   const auto& source = routing::call_operation(target);
   auto begun = deps_.traces->begin(source, request.trace, now());
@@ -446,7 +445,7 @@ any_result hosted_client::call(outgoing_request request) {
     if (error problem = await_commit(host(), deadline)) return problem;
   }
   const auto response = std::make_shared<awaited_value<any_result>>();
-  std::function<void(any_result)> done = [response](any_result value) {
+  std::move_only_function<void(any_result)> done = [response](any_result value) {
     response->set(std::move(value));
   };
   const bool was_sending = std::exchange(is_sending, false);

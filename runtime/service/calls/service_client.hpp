@@ -42,7 +42,7 @@ class actor_slot {
 
 /// Calls a callback of the program, and logs its exception. If this thread is sending a request, that
 /// happens afterwards.
-void deliver_response(std::function<void(any_result)> done, any_result response, logger log);
+void deliver_response(std::move_only_function<void(any_result)> done, any_result response, logger log);
 
 /// Returns `too_large` if a text is longer than allowed, and `cancelled` if the call is.
 [[nodiscard]] error check_attributes(const shared_attributes& attributes);
@@ -58,7 +58,7 @@ class versioned_calls : public interface {
  public:
   /// Takes over `done` unless it returns an error.
   [[nodiscard]] virtual error send(outgoing_request& request,
-                                   std::function<void(any_result)>& done) = 0;
+                                   std::move_only_function<void(any_result)>& done) = 0;
   [[nodiscard]] virtual error invalidate(const any_value& request) = 0;
   [[nodiscard]] virtual std::uint64_t open_requests() const = 0;
 };
@@ -70,7 +70,7 @@ class watched_callback {
   watched_callback(watchdog* watch, time_point deadline, watchdog::callback&& done)
       : watch_(watch) {
     if (watch == nullptr) {
-      done_ = std::move(done);
+      done_ = std::make_shared<watchdog::callback>(std::move(done));
     } else {
       index_ = watch->add_call(deadline, std::move(done));
     }
@@ -78,13 +78,13 @@ class watched_callback {
 
   /// To be called exactly once, for all copies together. The result is empty if the call has ended.
   [[nodiscard]] watchdog::callback take() {
-    return watch_ == nullptr ? std::move(done_) : watch_->take(index_);
+    return watch_ == nullptr ? std::move(*done_) : watch_->take(index_);
   }
 
  private:
   watchdog* watch_;
   std::uint32_t index_ = 0;
-  watchdog::callback done_;
+  std::shared_ptr<watchdog::callback> done_;  // only without a watchdog
 };
 
 /// What a client needs of its node and its service.
@@ -101,7 +101,7 @@ class hosted_client : public service_client {
   explicit hosted_client(const client_home* home) noexcept : home_(home) {}
 
   [[nodiscard]] time_point now() const final { return host().now(); }
-  void send(outgoing_request request, std::function<void(any_result)> done) final;
+  void send(outgoing_request request, std::move_only_function<void(any_result)> done) final;
   [[nodiscard]] any_result call(outgoing_request request) final;
   /// A send is a call whose failure is counted.
   [[nodiscard]] error post(any_value&& message, const shared_attributes& attributes,
@@ -127,7 +127,7 @@ class hosted_client : public service_client {
  private:
   /// Takes over `done` unless it returns an error.
   [[nodiscard]] virtual error try_send(outgoing_request& request,
-                                       std::function<void(any_result)>& done) = 0;
+                                       std::move_only_function<void(any_result)>& done) = 0;
 
   const client_home* const home_;
 };
@@ -206,11 +206,11 @@ class routed_service_client final : public standalone_client {
   void route_by(std::shared_ptr<versioned_calls> versions);
 
   // The two steps of a call, for `versioned_calls`, which must see a response before a fallback replaces it.
-  void cover_by_fallback(outgoing_request& request, std::function<void(any_result)>& done) const {
+  void cover_by_fallback(outgoing_request& request, std::move_only_function<void(any_result)>& done) const {
     if (deps_.fallback) done = deps_.fallback->cover(request, now(), std::move(done));
   }
   [[nodiscard]] error send_to_router(outgoing_request& request,
-                                     std::function<void(any_result)>& done, bool is_nested);
+                                     std::move_only_function<void(any_result)>& done, bool is_nested);
 
   /// Whether a call must pass this client before a worker may begin it. See also `dispatcher::needs_permits`.
   [[nodiscard]] bool needs_permits() const noexcept {
@@ -218,7 +218,7 @@ class routed_service_client final : public standalone_client {
   }
   /// A call whose first attempt a worker has made without the router. See `dispatcher::adopt`.
   [[nodiscard]] std::shared_ptr<service_call> make_begun_call(
-      outgoing_request&& request, std::function<void(any_result)>&& done) const;
+      outgoing_request&& request, std::move_only_function<void(any_result)>&& done) const;
   [[nodiscard]] const dependencies& parts() const noexcept { return deps_; }
 
  private:
@@ -229,13 +229,13 @@ class routed_service_client final : public standalone_client {
     if (deps_.metrics) deps_.metrics->count_rejection(code, origin);
   }
   [[nodiscard]] error try_send(outgoing_request& request,
-                               std::function<void(any_result)>& done) override;
+                               std::move_only_function<void(any_result)>& done) override;
   [[nodiscard]] error send_with_fallback(outgoing_request& request,
-                                         std::function<void(any_result)>& done, bool is_nested);
+                                         std::move_only_function<void(any_result)>& done, bool is_nested);
   /// Counts and traces a call that does not reach the router.
   [[nodiscard]] error reject(const outgoing_request& request, error reason) const;
   /// For a service without a router.
-  void trace_call(outgoing_request& request, std::function<void(any_result)>& done) const;
+  void trace_call(outgoing_request& request, std::move_only_function<void(any_result)>& done) const;
   [[nodiscard]] error name_version(outgoing_request& request) const;
 
   [[nodiscard]] bool has_room(bool is_admitted) const;

@@ -14,7 +14,7 @@ namespace troupe::detail {
 struct key_cell;
 struct permit_window;
 
-using key_callback = std::function<void(any_result)>;
+using key_callback = std::move_only_function<void(any_result)>;
 
 /// The record of a call. A send gets one only for what a lane cannot finish in one step: a handler that responds later, a
 /// state to save, a span, a seam, a permit or a failure. See `key_requests`.

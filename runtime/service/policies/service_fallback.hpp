@@ -14,7 +14,7 @@ namespace troupe::detail {
 /// Thread-safe.
 class fallback_path : public std::enable_shared_from_this<fallback_path> {
  public:
-  using callback = std::function<void(any_result)>;
+  using callback = std::move_only_function<void(any_result)>;
 
   /// `stale` and `other` may be null.
   fallback_path(interceptor_context context, duration reserve,

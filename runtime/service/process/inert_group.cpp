@@ -30,7 +30,7 @@ class border_client final : public service_client {
     return {errc::bad_input, "an isolated worker cannot invalidate a cache"};
   }
 
-  void send(outgoing_request request, std::function<void(any_result)> done) override {
+  void send(outgoing_request request, std::move_only_function<void(any_result)> done) override {
     isolation::node_link* const link = link_of_this_process();
     const result<std::string> payload = payload_of(request, link);
     if (!payload) return done(not_run(payload.error()));
@@ -45,7 +45,7 @@ class border_client final : public service_client {
          .payload = *payload,
          .version = attributes.version},
         [done = std::move(done), type = codecs_.response, sources = request.attributes,
-         on_cancel](const result<std::string>& answer) {
+         on_cancel](const result<std::string>& answer) mutable {
           done(answer ? isolation::decode(type, *answer) : answer.error());
         });
     on_cancel->emplace(attributes.cancel, [link, id] {

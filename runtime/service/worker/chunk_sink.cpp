@@ -83,9 +83,10 @@ error chunk_sink::write(std::uint32_t writer, const any_value& chunk, const chun
   is_reading_ = false;
   std::optional<any_result> waiting = std::exchange(response_, std::nullopt);
   hold.unlock();
-  if (waiting)
-    invoke_callback([this](any_result response) { finish(std::move(response)); },
-                    *std::move(waiting), log);
+  if (waiting) {
+    watchdog::callback end = [this](any_result response) { finish(std::move(response)); };
+    invoke_callback(end, *std::move(waiting), log);
+  }
   return problem;
 }
 
@@ -101,7 +102,7 @@ void chunk_sink::finish(any_result response) {
   if (is_reading_) return static_cast<void>(response_.emplace(std::move(response)));
   if (failure_) response = failure_;
   const chunk_reader released = std::exchange(reader_, {});
-  const std::function<void(any_result)> done = std::exchange(done_, {});
+  std::move_only_function<void(any_result)> done = std::exchange(done_, {});
   hold.unlock();
   if (!response) failed_.request_stop();
   if (done) done(std::move(response));

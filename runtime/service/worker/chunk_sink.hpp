@@ -18,7 +18,7 @@ class chunk_sink {
  public:
   enum class reader_node : std::uint8_t { same, other };
 
-  chunk_sink(const std::type_info& type, chunk_reader reader, std::function<void(any_result)> done,
+  chunk_sink(const std::type_info& type, chunk_reader reader, std::move_only_function<void(any_result)> done,
              reader_node node = reader_node::same)
       : type_(type), node_(node), reader_(std::move(reader)), done_(std::move(done)) {}
 
@@ -61,7 +61,7 @@ class chunk_sink {
   std::stop_source failed_;
   mutable std::mutex lock_;
   chunk_reader reader_;  // empty once the call has ended
-  std::function<void(any_result)> done_;
+  std::move_only_function<void(any_result)> done_;
   std::optional<any_result> response_;  // if it has come while the reader ran
   error failure_;
   std::optional<std::uint64_t> sample_seed_;

@@ -67,7 +67,7 @@ void wait_until(time_point end, const std::shared_ptr<suspension::state>& wait,
 }
 
 /// The result may be called once, on any thread.
-std::function<void(any_result)> resumer_of(std::shared_ptr<suspension::state> wait,
+std::move_only_function<void(any_result)> resumer_of(std::shared_ptr<suspension::state> wait,
                                            std::atomic<std::uint32_t>* open = nullptr) {
   if (open != nullptr) open->fetch_add(1, std::memory_order_relaxed);
   const call_context& context = wait->frame->context();
@@ -81,7 +81,7 @@ std::function<void(any_result)> resumer_of(std::shared_ptr<suspension::state> wa
 
 class callback_response final : public late_response {
  public:
-  explicit callback_response(std::function<void(any_result)> resume) : resume_(std::move(resume)) {}
+  explicit callback_response(std::move_only_function<void(any_result)> resume) : resume_(std::move(resume)) {}
   ~callback_response() override {
     if (!delivered_) resume_(error{errc::unavailable, "the callback was dropped without a call"});
   }
@@ -91,7 +91,7 @@ class callback_response final : public late_response {
   }
 
  private:
-  std::function<void(any_result)> resume_;
+  std::move_only_function<void(any_result)> resume_;
   std::atomic<bool> delivered_ = false;
 };
 

@@ -35,7 +35,7 @@ class timer_table {
   }
 
   /// Returns a timer that is due, or null. One with a period stays, with its first time after `now`.
-  [[nodiscard]] std::shared_ptr<const timer_order> next(time_point now) {
+  [[nodiscard]] std::shared_ptr<timer_order> next(time_point now) {
     if (next_due() > now) return nullptr;
     const std::uint64_t id = by_time_.extract(by_time_.begin()).value().second;
     std::shared_ptr<timer_order> order = timers_.at(id);

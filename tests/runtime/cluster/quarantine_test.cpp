@@ -140,7 +140,7 @@ struct awaited_page final : detail::http_exchange {
   awaited_value<http_response> page;
 
   void respond(http_response response) override { page.set(std::move(response)); }
-  void resume(std::function<void()> work) override { work(); }
+  void resume(std::move_only_function<void()> work) override { work(); }
   void expire_at(time_point /*deadline*/) override {}
 };
 

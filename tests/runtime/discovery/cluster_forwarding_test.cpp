@@ -337,7 +337,7 @@ struct awaited_exchange : http_exchange {
   explicit awaited_exchange(std::function<void(http_response)> callback)
       : done(std::move(callback)) {}
   void respond(http_response response) override { done(std::move(response)); }
-  void resume(std::function<void()> work) override { work(); }
+  void resume(std::move_only_function<void()> work) override { work(); }
   void expire_at(time_point) override {}
 
   std::function<void(http_response)> done;

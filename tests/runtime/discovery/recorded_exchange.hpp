@@ -10,7 +10,7 @@ namespace troupe::detail {
 /// Plays the HTTP server for one request. It runs resumed work at once, and is not thread-safe.
 struct recorded_exchange : http_exchange {
   void respond(http_response response) override { responses.push_back(std::move(response)); }
-  void resume(std::function<void()> work) override {
+  void resume(std::move_only_function<void()> work) override {
     ++resumptions;
     work();
   }

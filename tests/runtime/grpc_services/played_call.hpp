@@ -14,11 +14,11 @@ struct played_call final : grpc_call {
   [[nodiscard]] const http_request& request() const override { return head; }
   [[nodiscard]] time_point deadline() const override { return until; }
   [[nodiscard]] std::vector<std::string> methods() const override { return {"a.B/C", "a.B/D"}; }
-  void read(std::function<void(std::optional<std::string>)> next) override {
+  void read(std::move_only_function<void(std::optional<std::string>)> next) override {
     reader = std::move(next);
   }
   void send_metadata(const http_fields& /*metadata*/) override {}
-  void write(std::string_view message, std::function<void()> sent) override {
+  void write(std::string_view message, std::move_only_function<void()> sent) override {
     written.emplace_back(message);
     unsent.push_back(std::move(sent));
   }
@@ -28,7 +28,7 @@ struct played_call final : grpc_call {
     end = grpc_code::ok;
   }
   void fail(const error& reason) override { end = grpc_code_of(reason.code); }
-  void resume(std::function<void()> work) override { work(); }
+  void resume(std::move_only_function<void()> work) override { work(); }
 
   void send(std::optional<std::string> message) { std::exchange(reader, {})(std::move(message)); }
   void take_responses() {

@@ -173,10 +173,10 @@ class simulated_grpc : public server_io {
          [this, id](response_piece&& piece) { state.streamed(id, std::move(piece), now); }});
   }
 
-  std::deque<std::function<void()>> tasks_;
+  std::deque<std::move_only_function<void()>> tasks_;
   // The last member, so that no task is posted while the others end.
   handler_runner handlers_{
-      [this](http_executor, std::function<void()> task) { tasks_.push_back(std::move(task)); },
+      [this](http_executor, std::move_only_function<void()> task) { tasks_.push_back(std::move(task)); },
       logger(log)};
 };
 

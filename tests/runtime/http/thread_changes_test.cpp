@@ -25,7 +25,7 @@ class a_new_deadline : public testing::Test {
   }
 
   std::vector<time_point> reported_;
-  std::vector<std::function<void()>> posted_;
+  std::vector<std::move_only_function<void()>> posted_;
   handler_runner runner_{1, [this](auto task) { posted_.push_back(std::move(task)); }, {}};
   std::optional<http_responder> respond_;
 };
@@ -59,7 +59,7 @@ TEST_F(a_new_deadline, is_dropped_after_the_response_so_that_it_cannot_meet_the_
 struct echoing_client final : detail::service_client {
   [[nodiscard]] time_point now() const override { return {}; }
   void send(detail::outgoing_request request,
-            std::function<void(detail::any_result)> done) override {
+            std::move_only_function<void(detail::any_result)> done) override {
     request.attributes->receipt->version = "v2";
     done(call(std::move(request)));
   }
@@ -69,7 +69,7 @@ struct echoing_client final : detail::service_client {
 
 struct recording_exchange final : detail::http_exchange {
   void respond(http_response sent) override { response = std::move(sent); }
-  void resume(std::function<void()> work) override {
+  void resume(std::move_only_function<void()> work) override {
     ++resumptions;
     work();
   }

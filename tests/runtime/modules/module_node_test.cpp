@@ -144,7 +144,7 @@ TEST(modules_that_contradict_each_other, are_named_if_they_have_one_route) {
 
 struct kept_response : detail::http_exchange {
   void respond(http_response response) override { body = response.body; }
-  void resume(std::function<void()> work) override { work(); }
+  void resume(std::move_only_function<void()> work) override { work(); }
   void expire_at(time_point /*deadline*/) override {}
   std::string body;
 };

@@ -49,7 +49,7 @@ class node_sequences : public scripted_node {
  private:
   struct kept_exchange final : detail::http_exchange {
     void respond(http_response sent) override { response = std::move(sent); }
-    void resume(std::function<void()> work) override { work(); }
+    void resume(std::move_only_function<void()> work) override { work(); }
     void expire_at(time_point) override {}
 
     http_response response;

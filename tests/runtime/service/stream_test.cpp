@@ -27,7 +27,7 @@ struct counting_worker {
 };
 
 struct recorded_body final : http_stream {
-  void write(std::string bytes, std::function<void(bool)> sent) override {
+  void write(std::string bytes, std::move_only_function<void(bool)> sent) override {
     text += bytes;
     if (sent) sent(is_connected);
   }
@@ -39,7 +39,7 @@ struct recorded_body final : http_stream {
 
 struct recorded_exchange final : detail::http_exchange {
   void respond(http_response response) override { body->text = std::to_string(response.status); }
-  void resume(std::function<void()> work) override { work(); }
+  void resume(std::move_only_function<void()> work) override { work(); }
   void expire_at(time_point /*deadline*/) override {}
   std::shared_ptr<http_stream> stream(const http_response& head) override {
     body->text = head.content_type + "|";

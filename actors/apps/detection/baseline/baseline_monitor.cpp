@@ -120,7 +120,6 @@ class baseline_monitor::state {
     std::uint8_t transport = 0;
     std::size_t log_flow = 0;
 
-    // NOLINTNEXTLINE(modernize-use-nullptr): clang 14 means the 0 in the defaulted comparison
     friend auto operator<=>(const watched_key&, const watched_key&) = default;
   };
   struct watched_flow {

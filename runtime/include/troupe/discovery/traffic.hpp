@@ -12,7 +12,6 @@
 #include <troupe/error.hpp>
 #include <troupe/ids.hpp>
 #include <troupe/packets.hpp>
-#include <troupe/support/bindings.hpp>
 
 namespace troupe {
 
@@ -156,9 +155,6 @@ struct traffic_group {
   group_layers layers = {};
   // The times come from a log that writes its clock without a zone, and were taken as UTC.
   bool lacks_time_zone = false;
-
-  TROUPE_BINDS(traffic_group, name, l4, server_port, frames, flows, messages, bytes, opening_bytes,
-               messages_seen, bytes_seen, unused, start_time, hints, tunnels, layers)
 
   [[nodiscard]] std::span<const std::uint8_t> payload(const message& m) const {
     return std::span(bytes).subspan(m.offset, m.size);

@@ -1,7 +1,6 @@
 #pragma once
 
 #include <troupe/ids.hpp>
-#include <troupe/support/bindings.hpp>
 
 #include <chrono>
 #include <cstdint>
@@ -37,9 +36,6 @@ class gradient_limit {
     std::uint32_t window_calls = 10;  // minimum number of calls in a window
     std::uint32_t long_windows = 600;
     std::optional<std::uint32_t> remeasure_rounds = {};
-
-    TROUPE_BINDS(options, initial, min, max, tolerance, smoothing, headroom, window, window_calls,
-                 long_windows)
   };
 
   explicit gradient_limit(options settings);

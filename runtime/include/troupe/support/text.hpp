@@ -44,8 +44,7 @@ namespace troupe {
 /// Whether two texts differ at most in the case of ASCII letters.
 [[nodiscard]] bool equal_ignoring_case(std::string_view a, std::string_view b) noexcept;
 
-/// Returns the parts, one after the other. Chains of operator+ would do the same, but g++ 12
-/// wrongly warns about overlapping memory in them (GCC bug 105651).
+/// Returns the parts, one after the other.
 [[nodiscard]] std::string concat(std::initializer_list<std::string_view> parts);
 
 /// Returns the text of each item, with `separator` between them. Without `text_of`, the items are

@@ -16,7 +16,7 @@ namespace troupe::http {
 /// requests which have begun are finished before new ones begin. Tasks must not throw. Thread-safe.
 class thread_pool {
  public:
-  using task = std::function<void()>;
+  using task = std::move_only_function<void()>;
   struct queued_task {
     task work;
     // Of a new request, which is abandoned when it signals. `nullopt` for one that has begun.
@@ -26,7 +26,7 @@ class thread_pool {
   explicit thread_pool(std::uint32_t threads) {
     for (std::uint32_t count = 0; count < threads; ++count) {
       threads_.emplace_back([this](const std::stop_token& stop) {
-        while (const auto next = take(stop)) next();
+        while (auto next = take(stop)) next();
       });
     }
   }

@@ -108,7 +108,6 @@ class network_generator {
     }
     if (random_.chance(0.5)) add(0.1, 0.3, narrow, constant_number(random_.small(6), narrow));
     const auto [code_bytes, write_code] = code_field(narrow);
-    // NOLINTNEXTLINE(clang-analyzer-cplusplus.NewDeleteLeaks): clang 14 loses track of a std::function
     add(0.2, random_.pick({0.4, 0.4, 2.0}), code_bytes, write_code);
     if (const auto width = random_.pick({1U, 2U, 2U, 2U, 2U, 2U, 2U, 4U, 4U, 3U});
         random_.chance(0.65))

@@ -256,12 +256,10 @@ writer readings_maker::report(bool is_most_frequent) {
     return in_sequence(several(2 + random_.below(5), [&] { return setting(random_); }));
   if (sort < 0.92) return in_sequence({status_field(random_), random_.pick(measurements_)});
   return random_.chance(0.7) ? identity(random_) : serial_number(random_);
-  // NOLINTNEXTLINE(clang-analyzer-cplusplus.NewDeleteLeaks): clang 14 loses track of a std::function
 }
 
 std::array<writer, 2> readings_maker::report_exchange(bool is_polled, bool is_most_frequent,
                                                       double pair_chance) {
-  // NOLINTNEXTLINE(clang-analyzer-cplusplus.NewDeleteLeaks): clang 14 loses track of a std::function
   std::array<writer, 2> bodies{report(is_most_frequent), nullptr};
   if (random_.chance(pair_chance)) bodies[1] = short_body();
   if (is_polled) std::swap(bodies[0], bodies[1]);
