@@ -3,6 +3,8 @@
 #include <troupe/support/hex.hpp>
 #include <troupe/support/text.hpp>
 
+#include <algorithm>
+
 #include "messages/printable_text.hpp"
 
 namespace troupe {
@@ -35,9 +37,10 @@ bool is_printable_text(std::string_view text) {
 }
 
 std::string clean_text(std::string_view raw) {
-  std::string out;
-  out.reserve(raw.size());
-  for (std::size_t offset = 0; offset < raw.size();) {
+  // Most texts are printable ASCII to their end.
+  std::string out(raw.begin(),
+                  std::ranges::find_if(raw, [](char c) { return c < ' ' || c > '~'; }));
+  for (std::size_t offset = out.size(); offset < raw.size();) {
     const auto size = printable_size(raw, offset);
     if (size == 0 || sets_direction(raw.substr(offset, size))) {
       out += "\\x";
