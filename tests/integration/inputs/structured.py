@@ -67,7 +67,7 @@ class Json(Inputs):
             "in a row": lambda items: "".join(json.dumps(item, indent=1) for item in items),
             "a map": lambda items: json.dumps({f"n{index}": item for index, item in enumerate(items)}, indent=1),
             "edited": lambda items: "```json\n// a note\n" + json.dumps(items, indent=1)[:-2] + ", # last\n]\n```\n",
-            "Windows": lambda items: json.dumps(items, indent=4).replace("\n", "\r\n").encode("utf-16")}
+            "Windows": lambda items: json.dumps(items, indent=4).replace("\n", "\r\n").encode("utf-8-sig")}
         for shape, make in shapes.items():
             for layout, write in layouts.items():
                 if (shape, layout) != ("base64", "a map"):
@@ -126,6 +126,8 @@ class Json(Inputs):
         text = json.dumps(entries(lambda data, time, _: {"hex": data.hex(), "ts": time}), indent=1)
         self.assertEqual(self.complains(self.keep("cut", text[:-12]), "breaks off"), HEXES)
         self.complains(self.keep("typo", text.replace('"ts": 1750000030', "ts: 1750000030")), "line 44: this is no JSON")
+        self.complains(self.keep("comma", text.replace("},", "}", 1)), "line 6: this is no JSON, since a comma or ]")
+        self.complains(self.keep("wide", text.encode("utf-16")), "iconv")
         self.complains(self.keep("prose", text.replace('"hex": "', '"msg": "we got ')), "no key of this JSON")
 
     def test_a_document_is_read_past_its_sample_up_to_its_limits(self):
@@ -214,7 +216,7 @@ class Senders(Inputs):
 
 
 class Opening(InFolder):
-    def test_commands_take_each_packing_and_encoding_from_a_file_and_from_standard_input(self):
+    def test_commands_take_each_packing_from_a_file_and_from_standard_input(self):
         series = "time,load\n" + "".join(f"{1750000000 + 60 * index},{index % 7}\n" for index in range(50))
         log = self.keep("log", "\n".join(digits[:12] for digits in HEXES))
         for command, text, want in [(["anomalies"], series, "in 1 series"),
@@ -222,7 +224,7 @@ class Opening(InFolder):
                                     (["findings", "import", "--again"], '{"rule": "a", "severity": "high"}\n',
                                      "1 (new|rep)")]:
             plain = text.encode()
-            for content in [gzip.compress(text.encode("utf-16")), lzma.compress(plain), shell("zstd", plain)]:
+            for content in [gzip.compress(text.encode("utf-8-sig")), lzma.compress(plain), shell("zstd", plain)]:
                 for name in [self.keep("packed", content), "-"]:
                     with self.subTest(command=command[0], magic=content[:2].hex(), name=name):
                         done = subprocess.run([TROUPE, *command, name], input=content, capture_output=True, timeout=60)

@@ -275,7 +275,7 @@ test('a file that the SDK has written is analysed, and a broken one is rejected 
   }
   const text = Buffer.from(JsonTraceSerializer.serializeRequest(exporter.getFinishedSpans())).toString();
   const analyse = (content, ...args) => run(shop, ['trace', ...args, '--file', saved(content)]);
-  for (const form of [text, `[${text}]`, `${text}\r\n{}\r\n`, Buffer.from(`\ufeff${JSON.stringify(JSON.parse(text), null, 2)}`, 'utf16le')]) {
+  for (const form of [text, `[${text}]`, `${text}\r\n{}\r\n`, `\ufeff${JSON.stringify(JSON.parse(text), null, 2)}`]) {
     assert.match(analyse(form, 'why'), /^mysql failed first \(locked\); 12 failures of GET \/cart follow/);
   }
   assert.match(analyse(text, 'latency'), /SELECT.* 100 +12 +25 ms/);
@@ -284,7 +284,8 @@ test('a file that the SDK has written is analysed, and a broken one is rejected 
   const piped = JSON.parse(run('sh', ['-c', `gzip < '${saved(`${text}\n${text.slice(0, 99)}`)}' | '${shop}' trace list --json --file -`]));
   assert.deepEqual([piped.matches, piped.warnings], [100, ['standard input: it is cut off at line 2; the whole spans before that are used (200)']]);
   for (const [content, reason] of [
-    [`${text}\n${text.slice(0, 99)}\n${text}`, /line 2: the JSON should have/], ['{"rows": []}', /save the traces as OTLP JSON/],
+    [`${text}\n${text.slice(0, 99)}\n${text}`, /line 2: the JSON cannot be read/],
+    [Buffer.from(`\ufeff${text}`, 'utf16le'), /iconv -f UTF-16/], ['{"rows": []}', /save the traces as OTLP JSON/],
     [text.replace(/"traceId":"\w+"/, `"traceId":"${'0'.repeat(32)}"`), /needs a traceId/], ['{}', /it has no span/]]) {
     assert.throws(() => analyse(content, 'list'), reason);
   }

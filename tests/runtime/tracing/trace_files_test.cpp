@@ -6,7 +6,7 @@
 #include <zstd.h>
 
 #include "actors/modules/tracing/trace_tree.hpp"
-#include "runtime/modules/tracing/files/json_stream.hpp"
+#include "runtime/modules/tracing/files/json_cursor.hpp"
 #include "runtime/modules/tracing/files/trace_file.hpp"
 #include "tests/support/contains.hpp"
 
@@ -174,8 +174,13 @@ TEST(trace_files, that_are_wrong_are_rejected_with_the_place_and_the_reason) {
   const std::vector<std::pair<std::string, std::string_view>> cases{
       {"", "it has no span"},
       {R"({"resourceSpans":[)", "cut off at line 1, and no span before that is whole"},
-      {"{}\n{\"name\":\"cu\n{}", "line 2: the JSON should have the end of a string"},
-      {R"({"a":})", "should have a string or a number"},
+      {"{}\n{\"name\":\"cu\n{}", "line 2: the JSON cannot be read, since a string is not closed"},
+      {R"({"a":})", "a value is missing"},
+      {"{\"a\":1\n\"b\":2}", "line 2: the JSON cannot be read, since a comma or } is missing"},
+      {R"({"name":[]})", "should have a string or a number"},
+      {R"({"batches":7})", "should have an array"},
+      {"{}\n{\"resourceLogs\":\"\xe4\"}", "line 2 is not UTF-8; convert the file with `iconv"},
+      {std::string("\xff\xfe[\0{\0}\0]\0", 10), "iconv -f UTF-16"},
       {"trace,span\n1,2", "line 1: no JSON object or array begins here: save the traces as"},
       {R"({"traces":[{"traceID":"ab"}]})", "has no member resourceSpans"},
       {R"([{"traceId":"ab","id":"1","binaryAnnotations":[]}])", "version 1 of Zipkin"},
@@ -187,7 +192,7 @@ TEST(trace_files, that_are_wrong_are_rejected_with_the_place_and_the_reason) {
       {R"([{"traceId":"ab","id":"1","timestamp":1790000000000000000}])", "between 1970 and 2116"},
       {R"({"spans":[{"traceID":"ab","spanID":"1","startTime":1,"processID":"p1"}]})",
        "the processID 'p1'"},
-      {std::string(201, '[').append("1"), "more than 200 levels"},
+      {std::string(201, '[').append("1"), "depth of more than 200"},
       {protobuf_request().append("\n\x02\x12\x7f"), "that is no OTLP"},
       {in_frame(otlp_document).append(in_frame("{\"a\":")), "the message there is incomplete"},
       {damaged, "the gzip data is damaged"}};
@@ -212,7 +217,13 @@ TEST(trace_files, keep_of_other_traces_only_what_names_a_callee_or_a_failure_and
   EXPECT_EQ(*parse_trace_id("00000000000000ab"), (trace_id{0, 0xab}));
 }
 
-TEST(json_streams, read_the_same_wherever_their_buffer_ends) {
+TEST(trace_files, pass_over_a_string_of_any_size_and_the_zeros_of_a_crash) {
+  EXPECT_EQ(outline_of(concat({R"({"resourceLogs":")", std::string(5U << 20U, 'a'), "\"}",
+                               std::string(100'000, '\0'), otlp_document})),
+            the_request);
+}
+
+TEST(json_cursors, read_the_same_wherever_their_buffer_ends) {
   struct slow_source : ingest::byte_source {
     std::size_t read(std::span<std::uint8_t> buffer) override {
       const std::size_t size = rest.copy(reinterpret_cast<char*>(buffer.data()), step);
@@ -222,18 +233,18 @@ TEST(json_streams, read_the_same_wherever_their_buffer_ends) {
     std::size_t step = 1;
     std::string_view rest =
         "{\"na\\u006de\" :[-1.5e3, "
-        "null,{},\"\\ud83d\\ude00\\u00e4\\u20ac\\/\"],\"b\":\"\xe4\xc3\xa4\"}";
+        "null,{},\"\\ud83d\\ude00\\u00e4\\u20ac\\/\"],\"b\":\"\xc3\xa4\xf0\x9f\x98\x80\"}";
   };
   for (std::size_t step = 1; step < 80; ++step) {
     auto source = std::make_unique<slow_source>();
     source->step = step;
     ingest::byte_reader reader(std::move(source));
-    json_stream in(reader);
+    json_cursor in(reader);
     std::string copy;
     in.skip(&copy);
     EXPECT_EQ(copy,
-              "{\"name\":[-1.5e3,null,{},\"\U0001f600\u00e4\u20ac/\"],\"b\":\"\u00e4\u00e4\"}");
-    EXPECT_TRUE(in.is_at_end());
+              "{\"name\":[-1.5e3,null,{},\"\U0001f600\u00e4\u20ac/\"],\"b\":\"\u00e4\U0001f600\"}");
+    EXPECT_TRUE(in.is_at_end(""));
   }
 }
 

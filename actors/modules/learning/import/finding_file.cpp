@@ -1,54 +1,52 @@
 #include "actors/modules/learning/import/finding_file.hpp"
 
 #include <fmt/core.h>
-#include <troupe/support/json_limits.hpp>
+#include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
 #include <troupe/tables/saved_text.hpp>
 
 #include <algorithm>
+#include <cmath>
 #include <filesystem>
 #include <set>
 
 #include "actors/files/input_file.hpp"
 #include "actors/modules/learning/import/document.hpp"
-#include "actors/modules/learning/import/json_splitter.hpp"
+#include "actors/modules/learning/import/record_lines.hpp"
 #include "messages/tables/zeek_table.hpp"
 
 namespace troupe::learning {
 namespace {
 
 constexpr std::size_t max_import_problems = 10;
-constexpr json_limits import_limits{.max_values = 1U << 23U};
+constexpr std::uint64_t max_document_values = 1U << 23U;
+constexpr ingest::json_reader_options document_options{.max_string_bytes = max_document_bytes};
 
-// Returns the offset of the comma or bracket behind the item that `text` begins with. It must be valid JSON.
-std::size_t end_of_item(std::string_view text) {
-  int depth = 0;
-  bool is_quoted = false;
-  for (std::size_t offset = 0; offset < text.size(); ++offset) {
-    const char c = text[offset];
-    if (c == '\\') ++offset;
-    if (c == '"') is_quoted = !is_quoted;
-    if (is_quoted) continue;
-    depth += static_cast<int>(c == '{' || c == '[') - static_cast<int>(c == '}' || c == ']');
-    if (depth < 0 || (depth == 0 && c == ',')) return offset;
-  }
-  return text.size();
+// pandas writes NaN for a missing value.
+nlohmann::json number_of(std::string_view text) {
+  if (const auto natural = parse_number<std::uint64_t>(text)) return *natural;
+  if (const auto integer = parse_number<std::int64_t>(text)) return *integer;
+  const bool is_tiny = text.contains("e-") || text.contains("E-");
+  const double number = parse_number<double>(text).value_or(is_tiny ? 0 : HUGE_VAL);
+  return std::isnan(number) ? nlohmann::json() : nlohmann::json(number);
 }
 
-// Only one item at a time is a tree, which takes many times the memory of its text.
-void read_array(std::string_view text, file_notation& notation, const record_visitor& visit,
-                const member_visitor& note) {
-  // Of an array that breaks off, nothing is kept. This pass builds nothing, and throws then.
-  const auto discard = [](int, nlohmann::json::parse_event_t, nlohmann::json&) { return false; };
-  nlohmann::json item = nlohmann::json::parse(text, discard);
-  for (std::uint64_t number = 1; !text.starts_with(']'); ++number) {
-    text.remove_prefix(1);
-    const std::string_view written = trimmed(text.substr(0, end_of_item(text)));
-    if (written.empty()) return;
-    item = nlohmann::json::parse(written);
-    read_array_item({item, "", notation}, number, visit, note);
-    text = trimmed(text.substr(static_cast<std::size_t>(written.end() - text.begin())));
+// The reader must have the whole text of a valid value.
+nlohmann::json take_tree(ingest::json_reader& reader) {
+  using enum ingest::json_token::kind;
+  const auto [text, type] = *reader.take();
+  if (type == string) return text;
+  if (type == number) return number_of(text);
+  if (type == null) return nullptr;
+  if (type == true_value || type == false_value) return type == true_value;
+  nlohmann::json tree = type == begin_array ? nlohmann::json::array() : nlohmann::json::object();
+  while (!reader.peek()->closes()) {
+    nlohmann::json& child =
+        type == begin_array ? tree.emplace_back() : tree[std::string(reader.take()->text)];
+    child = take_tree(reader);
   }
+  static_cast<void>(reader.take());
+  return tree;
 }
 
 nlohmann::json object_of_zeek(tables::zeek_table& table, std::string_view line) {
@@ -69,11 +67,11 @@ class finding_stream {
 
   /// Returns whether it takes more.
   bool feed(std::string_view bytes) {
-    splitter_.feed(bytes);
-    if (splitter_.buffered_bytes() > max_document_bytes)
+    records_.feed(bytes);
+    if (records_.buffered_bytes() > max_document_bytes)
       failure_ = {errc::too_large, fmt::format("line {}: a JSON value has more than {} MiB; "
                                                "split it, or write a finding on each line",
-                                               splitter_.lines() + 1, max_document_bytes >> 20U)};
+                                               records_.line(), max_document_bytes >> 20U)};
     return !failure_;
   }
 
@@ -83,7 +81,7 @@ class finding_stream {
 
   result<import_report> finish() {
     if (failure_) return failure_;
-    splitter_.finish();
+    records_.finish();
     if (failure_) return failure_;
     if (report_.rejected > 0 && report_.findings + report_.skipped == 0)
       return error{errc::bad_input,
@@ -94,37 +92,50 @@ class finding_stream {
   }
 
  private:
-  void read_value(std::string_view bytes, std::uint64_t line) {
-    const std::string text = tables::to_utf8(bytes);
-    const bool is_row = splitter_.is_in_table();
+  void read_text(const record_text& record) {
+    const std::uint64_t line = record.line;
+    if (record.type == record_text::kind::broken && record.text.contains('\0'))
+      return reject(
+          fmt::format("line {}: this is no text; unpack an archive first, and read a capture "
+                      "with `troupe detect --format jsonl`",
+                      line));
+    const result<std::string_view> text = tables::utf8_text(record.text, line);
+    if (!text) return reject(text.error().text);
+    if (record.type == record_text::kind::broken) return reject_broken(record);
+    const record_visitor visit = [&](std::string_view position, const record_reader& read) {
+      read_record(line, position, read);
+    };
+    const member_visitor note = [&](std::string_view name, std::string_view known) {
+      note_member(line, name, known);
+    };
     try {
-      if (const error excess =
-              is_row ? check_row_size(text) : check_json_limits(text, import_limits))
-        throw record_error(excess.text);
-      if (is_row && zeek_.read_header(trimmed(text)) != tables::zeek_table::line_kind::row) return;
-      const record_visitor visit = [&](std::string_view position, const record_reader& read) {
-        read_record(line, position, read);
-      };
-      const member_visitor note = [&](std::string_view name, std::string_view known) {
-        note_member(line, name, known);
-      };
-      if (text.starts_with('[')) return read_array(text, notation_, visit, note);
-      const nlohmann::json value =
-          is_row ? object_of_zeek(zeek_, text) : nlohmann::json::parse(text);
-      read_document({value, "", notation_}, visit, note);
-    } catch (const nlohmann::json::parse_error& problem) {
-      reject_syntax(text, line, problem.byte);
-    } catch (const nlohmann::json::out_of_range&) {
-      reject(fmt::format("line {}: the JSON has a number that is too large", line));
+      if (record.values > max_document_values)
+        throw record_error(
+            fmt::format("the JSON has more than {} values: use fewer", max_document_values));
+      if (record.type == record_text::kind::json) return read_json(*text, visit, note);
+      // Each cell takes many times the memory of its tab.
+      if (text->size() > 1U << 20U) throw record_error("a line of a log of Zeek has at most 1 MiB");
+      if (zeek_.read_header(trimmed(*text)) != tables::zeek_table::line_kind::row) return;
+      const nlohmann::json row = object_of_zeek(zeek_, *text);
+      read_document({row, "", notation_}, visit, note);
     } catch (const record_error& problem) {
       reject(fmt::format("line {}: {}", line, problem.what()));
     }
   }
 
-  // Each cell takes many times the memory of its tab.
-  static error check_row_size(std::string_view text) {
-    if (text.size() <= 1U << 20U) return {};
-    return {errc::too_large, "a line of a log of Zeek has at most 1 MiB"};
+  // Of an array, only one item at a time is a tree, which takes many times the memory of its text.
+  void read_json(std::string_view text, const record_visitor& visit, const member_visitor& note) {
+    reader_.restart(1);
+    reader_.add(text);
+    if (reader_.peek()->type == ingest::json_token::kind::begin_object) {
+      const nlohmann::json document = take_tree(reader_);
+      return read_document({document, "", notation_}, visit, note);
+    }
+    static_cast<void>(reader_.take());
+    for (std::uint64_t number = 1; !reader_.peek()->closes(); ++number) {
+      const nlohmann::json item = take_tree(reader_);
+      read_array_item({item, "", notation_}, number, visit, note);
+    }
   }
 
   void note_member(std::uint64_t line, std::string_view name, std::string_view known) {
@@ -134,20 +145,16 @@ class finding_stream {
                     line, tables::quoted_cell(name), known));
   }
 
-  void reject_syntax(std::string_view text, std::uint64_t line, std::size_t byte) {
-    if (text.find('\x01') != std::string_view::npos)
+  void reject_broken(const record_text& record) {
+    const ingest::json_error* fault = record.error;
+    if (fault == nullptr)
       return reject(
-          fmt::format("line {}: this is no text; unpack an archive first, and read a capture "
-                      "with `troupe detect --format jsonl`",
-                      line));
-    const std::string_view before = text.substr(0, byte - 1);
-    line += static_cast<std::uint64_t>(std::ranges::count(before, '\n'));
-    if (byte > text.size())
-      return reject(fmt::format("line {}: the JSON breaks off; was it still being written?", line));
-    const std::size_t start =
-        std::max(before.rfind('\n') + 1, std::max<std::size_t>(byte, 20) - 20);
-    reject(fmt::format("line {}: no JSON near {}; give JSON lines, Suricata's EVE or SARIF", line,
-                       tables::quoted_cell(text.substr(start, text.find('\n', start) - start))));
+          fmt::format("line {}: the JSON breaks off; was it still being written?", record.line));
+    if (fault->type == ingest::json_error::kind::limit)
+      return reject(
+          fmt::format("line {}: the JSON cannot be read, since {}", record.line, fault->reason));
+    reject(fmt::format("line {}: no JSON near {}, since {}; give JSON lines, Suricata's EVE or SARIF",
+                       record.line, tables::quoted_cell(fault->excerpt), fault->reason));
   }
 
   void read_record(std::uint64_t line, std::string_view position, const record_reader& read) {
@@ -176,8 +183,8 @@ class finding_stream {
   unix_seconds now_;
   const finding_sink& sink_;
   file_notation& notation_;
-  json_splitter splitter_{
-      [this](std::string_view text, std::uint64_t line) { read_value(text, line); }};
+  record_lines records_{[this](const record_text& record) { read_text(record); }, document_options};
+  ingest::json_reader reader_{document_options};
   tables::zeek_table zeek_;
   import_report report_;
   std::set<std::string> noted_;
@@ -186,9 +193,8 @@ class finding_stream {
 
 result<import_report> read_source(std::unique_ptr<ingest::byte_source> source, unix_seconds now,
                                   const finding_sink& sink, file_notation& notation) {
-  std::unique_ptr<ingest::byte_reader> reader = ingest::unpack(std::move(source)).reader;
-  const tables::text_encoding encoding = tables::encoding_of(as_text(reader->peek(256)));
-  reader = ingest::as_utf8(std::move(reader), encoding);
+  const std::unique_ptr<ingest::byte_reader> reader = ingest::unpack(std::move(source)).reader;
+  if (error wide = tables::check_not_wide(as_text(reader->peek(256)))) return wide;
   finding_stream stream(now, sink, notation);
   while (!reader->peek(1).empty() && stream.feed(as_text(reader->buffered())))
     reader->skip(reader->buffered().size());

@@ -63,6 +63,8 @@ std::vector<std::string_view> json_record::names() const {
 std::string json_record::text(std::string_view fallback) const {
   if (!*this) return std::string(fallback);
   if (value_->is_structured()) reject("a text");
+  if (value_->is_number_float() && std::isinf(value_->get<double>()))
+    throw record_error(fmt::format("{} is a number that is too large", tables::quoted_cell(name_)));
   if (value_->is_number_float()) return fmt::format("{}", value_->get<double>());  // 12.0 is "12".
   // Many results can refer to one long text.
   return is_text() ? value_->get_ref<const std::string&>().substr(0, 2 * max_text_bytes)

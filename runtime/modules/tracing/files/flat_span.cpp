@@ -28,7 +28,7 @@ void add_tag(tag_list& tags, std::string_view key, std::string_view text) {
   added.mutable_value()->mutable_string_value()->assign(text);
 }
 
-void read_tag_value(json_stream& in, otlp::AnyValue& out) {
+void read_tag_value(json_cursor& in, otlp::AnyValue& out) {
   const char first = in.peek();
   if (first == '{' || first == '[') return in.skip(out.mutable_string_value());
   const std::string_view text = in.text();
@@ -41,14 +41,14 @@ void read_tag_value(json_stream& in, otlp::AnyValue& out) {
   out.mutable_string_value()->assign(text);
 }
 
-void read_tag_member(json_stream& in, std::string_view name, otlp::KeyValue& out) {
+void read_tag_member(json_cursor& in, std::string_view name, otlp::KeyValue& out) {
   if (name == "value") return read_tag_value(in, *out.mutable_value());
   if (name != "key") return in.skip();
   out.mutable_key()->assign(in.text());
 }
 
 // Zipkin has an object, and Jaeger an array of keys and values.
-void read_tags(json_stream& in, tag_list& out) {
+void read_tags(json_cursor& in, tag_list& out) {
   if (in.peek() == '{') {
     return in.members([&](std::string_view key) {
       otlp::KeyValue& added = add_limited(out);
@@ -79,7 +79,7 @@ void read_error_tag(const otlp::AnyValue& value, otlp::Status& out) {
 }
 
 // Exporters of OpenTelemetry append the attributes of an event to the value of its annotation.
-void read_log_member(json_stream& in, std::string_view name, otlp::Event& out) {
+void read_log_member(json_cursor& in, std::string_view name, otlp::Event& out) {
   if (name == "endpoint") reject_version_1();
   if (name == "timestamp") return out.set_time_unix_nano(nanoseconds_in(in.text()));
   if (name == "value") {
@@ -96,7 +96,7 @@ void read_log_member(json_stream& in, std::string_view name, otlp::Event& out) {
   if (title != fields.end()) fields.erase(title);
 }
 
-void read_logs(json_stream& in, otlp::Span& out) {
+void read_logs(json_cursor& in, otlp::Span& out) {
   if (in.peek() != '[') return in.skip();
   in.items([&] {
     otlp::Event& added = add_limited(*out.mutable_events());
@@ -106,7 +106,7 @@ void read_logs(json_stream& in, otlp::Span& out) {
 
 }  // namespace
 
-void read_flat_process(json_stream& in, otlp::Resource& out) {
+void read_flat_process(json_cursor& in, otlp::Resource& out) {
   out.Clear();
   tag_list& attributes = *out.mutable_attributes();
   in.members([&](std::string_view name) {
@@ -127,13 +127,14 @@ void flat_span::clear() {
   is_of_zipkin_ = is_shared_ = has_attributes_ = false;
 }
 
-std::string* flat_span::id_member(std::string_view name) {
+// Without these attributes, GCC makes a call for each comparison with a name.
+[[gnu::flatten]] std::string* flat_span::id_member(std::string_view name) {
   if (name == "traceId" || name == "traceID") return span_.mutable_trace_id();
   if (name == "id" || name == "spanID") return span_.mutable_span_id();
   return name == "parentId" || name == "parentSpanID" ? span_.mutable_parent_span_id() : nullptr;
 }
 
-std::string* flat_span::text_member(std::string_view name) {
+[[gnu::flatten]] std::string* flat_span::text_member(std::string_view name) {
   if (name == "name" || name == "operationName") return span_.mutable_name();
   if (name == "timestamp" || name == "startTime") return &start_;
   if (name == "duration") return &duration_;
@@ -141,7 +142,7 @@ std::string* flat_span::text_member(std::string_view name) {
   return name == "processID" ? &process_key_ : nullptr;
 }
 
-void flat_span::read_member(json_stream& in, std::string_view name) {
+void flat_span::read_member(json_cursor& in, std::string_view name) {
   if (name == "traceId") is_of_zipkin_ = true;
   if (name == "attributes") has_attributes_ = true;
   if (name == "shared") {
@@ -161,7 +162,7 @@ void flat_span::read_member(json_stream& in, std::string_view name) {
   text->assign(in.text());
 }
 
-void flat_span::read_reference(json_stream& in) {
+void flat_span::read_reference(json_cursor& in) {
   if (references_.size() == max_references) return in.skip();
   reference& added = references_.emplace_back();
   in.members([&](std::string_view name) {
@@ -172,7 +173,7 @@ void flat_span::read_reference(json_stream& in) {
   });
 }
 
-void flat_span::read_remote_endpoint(json_stream& in) {
+void flat_span::read_remote_endpoint(json_cursor& in) {
   in.members([&](std::string_view name) {
     if (name != "serviceName" && name != "ipv4" && name != "ipv6") return in.skip();
     std::string& target = name == "serviceName" ? remote_service_ : remote_address_;
@@ -204,9 +205,8 @@ bool flat_span::absorb(const otlp::KeyValue& tag) {
 void flat_span::set_times() {
   const std::uint64_t start = nanoseconds_in(start_);
   span_.set_start_time_unix_nano(start == 0 && is_of_zipkin_ ? start_of_addition : start);
-  if (duration_.empty() || parse_number<double>(duration_).value_or(0) < 0 ||
-      parse_number<double>(duration_).value_or(0) > static_cast<double>(max_microseconds))
-    return;
+  const double duration = parse_number<double>(duration_).value_or(0);
+  if (duration_.empty() || duration < 0 || duration > static_cast<double>(max_microseconds)) return;
   span_.set_end_time_unix_nano(start + nanoseconds_in(duration_));
 }
 

@@ -6,7 +6,7 @@
 
 #include "actors/modules/tracing/trace_tree.hpp"
 #include "messages/tracing/otlp.pb.h"
-#include "runtime/modules/tracing/files/json_stream.hpp"
+#include "runtime/modules/tracing/files/json_cursor.hpp"
 
 namespace troupe::tracing {
 
@@ -19,7 +19,7 @@ class flat_span {
  public:
   void clear();
   /// Reads the value of any member.
-  void read_member(json_stream& in, std::string_view name);
+  void read_member(json_cursor& in, std::string_view name);
 
   /// Whether the members were those of a span.
   [[nodiscard]] bool has_ids() const noexcept {
@@ -35,8 +35,8 @@ class flat_span {
  private:
   [[nodiscard]] std::string* id_member(std::string_view name);  // Both are null for other members.
   [[nodiscard]] std::string* text_member(std::string_view name);
-  void read_reference(json_stream& in);
-  void read_remote_endpoint(json_stream& in);
+  void read_reference(json_cursor& in);
+  void read_remote_endpoint(json_cursor& in);
   [[nodiscard]] bool absorb(const otlp::KeyValue& tag);
   void set_times();
 
@@ -60,6 +60,6 @@ class flat_span {
 };
 
 /// Reads a process of Jaeger or an endpoint of Zipkin.
-void read_flat_process(json_stream& in, otlp::Resource& out);
+void read_flat_process(json_cursor& in, otlp::Resource& out);
 
 }  // namespace troupe::tracing

@@ -46,7 +46,7 @@ std::uint32_t required(std::optional<std::uint32_t> number, std::string_view tex
 }
 
 // A number that does not fit stays a text.
-void read_value_member(json_stream& in, std::string_view name, otlp::AnyValue& out) {
+void read_value_member(json_cursor& in, std::string_view name, otlp::AnyValue& out) {
   const bool is_integer = is_either(name, "intValue", "int_value");
   const bool is_double = is_either(name, "doubleValue", "double_value");
   const bool is_flag = is_either(name, "boolValue", "bool_value");
@@ -66,7 +66,7 @@ void read_value_member(json_stream& in, std::string_view name, otlp::AnyValue& o
   out.mutable_string_value()->assign(text);
 }
 
-void read_attribute_member(json_stream& in, std::string_view name, otlp::KeyValue& out) {
+void read_attribute_member(json_cursor& in, std::string_view name, otlp::KeyValue& out) {
   if (name == "key") {
     out.mutable_key()->assign(in.text());
   } else if (name == "value") {
@@ -76,14 +76,14 @@ void read_attribute_member(json_stream& in, std::string_view name, otlp::KeyValu
   }
 }
 
-void read_otlp_attributes(json_stream& in, attribute_messages& out) {
+void read_otlp_attributes(json_cursor& in, attribute_messages& out) {
   in.items([&] {
     otlp::KeyValue& added = add_limited(out);
     in.members([&](std::string_view name) { read_attribute_member(in, name, added); });
   });
 }
 
-void read_event_member(json_stream& in, std::string_view name, otlp::Event& out) {
+void read_event_member(json_cursor& in, std::string_view name, otlp::Event& out) {
   if (name == "attributes") return read_otlp_attributes(in, *out.mutable_attributes());
   if (is_either(name, "timeUnixNano", "time_unix_nano"))
     return out.set_time_unix_nano(unsigned_in(in.text()));
@@ -91,7 +91,7 @@ void read_event_member(json_stream& in, std::string_view name, otlp::Event& out)
   out.mutable_name()->assign(in.text());
 }
 
-void read_status_member(json_stream& in, std::string_view name, otlp::Status& out) {
+void read_status_member(json_cursor& in, std::string_view name, otlp::Status& out) {
   if (name == "message") {
     out.mutable_message()->assign(in.text());
   } else if (name == "code") {
@@ -102,7 +102,7 @@ void read_status_member(json_stream& in, std::string_view name, otlp::Status& ou
   }
 }
 
-void read_nested_member(json_stream& in, std::string_view name, otlp::Span& out) {
+void read_nested_member(json_cursor& in, std::string_view name, otlp::Span& out) {
   if (name == "attributes") return read_otlp_attributes(in, *out.mutable_attributes());
   if (name == "status")
     return in.members(
@@ -114,7 +114,7 @@ void read_nested_member(json_stream& in, std::string_view name, otlp::Span& out)
   });
 }
 
-void read_span_member(json_stream& in, std::string_view name, otlp::Span& out) {
+void read_span_member(json_cursor& in, std::string_view name, otlp::Span& out) {
   if (is_either(name, "traceId", "trace_id")) {
     set_id(*out.mutable_trace_id(), in.text(), 16);
   } else if (is_either(name, "spanId", "span_id")) {
@@ -183,7 +183,7 @@ void set_id(std::string& out, std::string_view text, std::size_t size) {
 
 std::uint32_t kind_named(std::string_view text) { return kind_in(text).value_or(0); }
 
-void read_otlp_resource(json_stream& in, otlp::Resource& out) {
+void read_otlp_resource(json_cursor& in, otlp::Resource& out) {
   out.Clear();
   in.members([&](std::string_view name) {
     if (name != "attributes") return in.skip();
@@ -191,7 +191,7 @@ void read_otlp_resource(json_stream& in, otlp::Resource& out) {
   });
 }
 
-void read_otlp_span(json_stream& in, otlp::Span& out) {
+void read_otlp_span(json_cursor& in, otlp::Span& out) {
   out.Clear();
   in.members([&](std::string_view name) { read_span_member(in, name, out); });
 }

@@ -4,10 +4,10 @@
 #include <string_view>
 
 #include "messages/tracing/otlp.pb.h"
-#include "runtime/modules/tracing/files/json_stream.hpp"
+#include "runtime/modules/tracing/files/json_cursor.hpp"
 
 // The parts of OTLP's JSON. They also take what the JSON mapping of Protobuf writes: names with underscores, ids in
-// base64, and enumerations by their names. They throw what a `json_stream` throws.
+// base64, and enumerations by their names. They throw what a `json_cursor` throws.
 
 namespace troupe::tracing {
 
@@ -27,7 +27,7 @@ template <class Message>
   return *list.Add();
 }
 
-void read_otlp_resource(json_stream& in, otlp::Resource& out);
-void read_otlp_span(json_stream& in, otlp::Span& out);
+void read_otlp_resource(json_cursor& in, otlp::Resource& out);
+void read_otlp_span(json_cursor& in, otlp::Span& out);
 
 }  // namespace troupe::tracing

@@ -34,11 +34,8 @@ bool has_frames(std::string_view head) {
 
 std::unique_ptr<byte_reader> open_content(std::unique_ptr<byte_source> source,
                                           std::uint64_t max_bytes) {
-  std::unique_ptr<byte_reader> reader =
-      ingest::unpack(std::move(source), {.max_bytes = max_bytes, .limits_expansion = false}).reader;
-  const std::string_view head = as_text(reader->peek(head_bytes));
-  if (is_protobuf(head) || has_frames(head)) return reader;
-  return ingest::as_utf8(std::move(reader), tables::encoding_of(head));
+  return ingest::unpack(std::move(source), {.max_bytes = max_bytes, .limits_expansion = false})
+      .reader;
 }
 
 // It grows with what is really there, whatever size the file claims.
@@ -69,7 +66,7 @@ std::uint64_t take_varint(byte_reader& reader) {
   throw std::invalid_argument("that is no OTLP");
 }
 
-/// Reads one file. Its private functions throw what a `json_stream` throws.
+/// Reads one file. Its private functions throw what a `json_cursor` throws.
 class trace_file_reader {
  public:
   explicit trace_file_reader(std::optional<trace_id> detailed)
@@ -87,6 +84,8 @@ class trace_file_reader {
       }
     } catch (const input_is_cut&) {
       is_cut = true;
+    } catch (const not_utf8& failure) {
+      problem = failure.what();
     } catch (const std::invalid_argument& failure) {
       problem = concat({place_, ": ", failure.what()});
     }
@@ -101,8 +100,10 @@ class trace_file_reader {
 
  private:
   void read_messages(byte_reader& reader) {
-    if (is_protobuf(as_text(reader.peek(head_bytes)))) return read_protobuf(reader);
-    json_stream in(reader);
+    const std::string_view head = as_text(reader.peek(head_bytes));
+    if (is_protobuf(head)) return read_protobuf(reader);
+    if (const error wide = tables::check_not_wide(head)) throw not_utf8(wide.text);
+    json_cursor in(reader);
     const auto note_line = [&] { place_ = concat({"line ", std::to_string(in.line())}); };
     try {
       json_.read(in);

@@ -2,7 +2,7 @@
 
 #include <troupe/support/text.hpp>
 
-#include <algorithm>
+#include <cstring>
 
 #include "runtime/modules/tracing/files/json_fields.hpp"
 
@@ -13,27 +13,24 @@ constexpr std::string_view readable_formats =
     "save the traces as OTLP JSON or Protobuf, or as the JSON of Jaeger, Tempo or Zipkin; they may "
     "be packed with gzip, zstd or xz";
 
-bool is_any(std::string_view name, std::initializer_list<std::string_view> names) {
-  return std::ranges::find(names, name) != names.end();
+// Each member of a span passes these comparisons, and most end at the size.
+template <std::size_t... Sizes>
+bool is_any(std::string_view name, const char (&... names)[Sizes]) {  // NOLINT(*-avoid-c-arrays)
+  return ((name.size() == Sizes - 1 && std::memcmp(name.data(), names, Sizes - 1) == 0) || ...);
 }
 
 }  // namespace
 
-void trace_json_reader::read(json_stream& in) {
-  while (!in.is_at_end()) {
-    if (in.peek() != '{' && in.peek() != '[')
-      throw std::invalid_argument(
-          concat({"no JSON object or array begins here: ", readable_formats}));
-    read_any(in);
-  }
+void trace_json_reader::read(json_cursor& in) {
+  while (!in.is_at_end(readable_formats)) read_any(in);
 }
 
-void trace_json_reader::read_any(json_stream& in) {
+void trace_json_reader::read_any(json_cursor& in) {
   if (in.peek() == '[') return in.items([&] { read_any(in); });
   read_object(in);
 }
 
-void trace_json_reader::read_object(json_stream& in) {
+void trace_json_reader::read_object(json_cursor& in) {
   const std::size_t first = out_.spans.size();
   object_state object;
   flat_.clear();
@@ -60,11 +57,11 @@ void trace_json_reader::read_object(json_stream& in) {
 
 // Reads any member, and returns whether it is one that holds spans. "batches" and "trace" are of Tempo, and "result",
 // "data" and "spans" of Jaeger. A collector may write its other signals into the same file.
-bool trace_json_reader::read_container(json_stream& in, std::string_view name,
+bool trace_json_reader::read_container(json_cursor& in, std::string_view name,
                                        object_state& object) {
-  if (is_any(name, {"resourceSpans", "resource_spans", "batches"})) {
+  if (is_any(name, "resourceSpans", "resource_spans", "batches")) {
     in.items([&] { read_resource_spans(in); });
-  } else if (is_any(name, {"trace", "result", "data", "spans"})) {
+  } else if (is_any(name, "trace", "result", "data", "spans")) {
     const bool is_nested = in.peek() == '{' || in.peek() == '[';
     if (!is_nested) {
       in.skip();
@@ -77,9 +74,9 @@ bool trace_json_reader::read_container(json_stream& in, std::string_view name,
       read_flat_process(in, resource_);
       process = builder_.process_of(resource_);
     });
-  } else if (is_any(name, {"resourceLogs", "resourceMetrics", "resourceProfiles"})) {
+  } else if (is_any(name, "resourceLogs", "resourceMetrics", "resourceProfiles")) {
     in.skip();
-  } else if (is_any(name, {"status", "error", "errors"})) {
+  } else if (is_any(name, "status", "error", "errors")) {
     read_verdict(in, name == "status", object);
     return false;
   } else {
@@ -89,23 +86,23 @@ bool trace_json_reader::read_container(json_stream& in, std::string_view name,
   return true;
 }
 
-void trace_json_reader::read_verdict(json_stream& in, bool is_status, object_state& object) {
+void trace_json_reader::read_verdict(json_cursor& in, bool is_status, object_state& object) {
   std::string value;
   in.skip(&value);
   is_partial_ = is_partial_ || value == "\"PARTIAL\"" || value.starts_with("[{");
-  if (!is_status && !is_any(value, {"null", "[]"})) object.complaint = std::move(value);
+  if (!is_status && !is_any(value, "null", "[]")) object.complaint = std::move(value);
 }
 
 // "instrumentationLibrarySpans" is the name of OTLP before 1.0, which Grafana still writes.
-void trace_json_reader::read_resource_spans(json_stream& in) {
+void trace_json_reader::read_resource_spans(json_cursor& in) {
   const std::size_t first = out_.spans.size();
   shared_process process;
   in.members([&](std::string_view name) {
     if (name == "resource") {
       read_otlp_resource(in, resource_);
       process = builder_.process_of(resource_);
-    } else if (is_any(name, {"scopeSpans", "scope_spans", "instrumentationLibrarySpans",
-                             "instrumentation_library_spans"})) {
+    } else if (is_any(name, "scopeSpans", "scope_spans", "instrumentationLibrarySpans",
+                             "instrumentation_library_spans")) {
       in.items([&] { read_scope(in, process ? process : waiting_for("")); });
     } else {
       in.skip();
@@ -117,7 +114,7 @@ void trace_json_reader::read_resource_spans(json_stream& in) {
   }
 }
 
-void trace_json_reader::read_scope(json_stream& in, const shared_process& process) {
+void trace_json_reader::read_scope(json_cursor& in, const shared_process& process) {
   in.members([&](std::string_view name) {
     if (name != "spans") return in.skip();
     in.items([&] {

@@ -15,7 +15,7 @@ class trace_json_reader {
   trace_json_reader(span_builder& builder, span_set& out) : builder_(builder), out_(out) {}
 
   /// Reads all values of the stream. Throws what that throws, also for a wrong span.
-  void read(json_stream& in);
+  void read(json_cursor& in);
 
   /// Whether the server that has answered says that it has left something out.
   [[nodiscard]] bool is_partial() const noexcept { return is_partial_; }
@@ -28,12 +28,12 @@ class trace_json_reader {
     std::string complaint = {};                                         // of a server, as JSON
   };
 
-  void read_any(json_stream& in);
-  void read_object(json_stream& in);
-  [[nodiscard]] bool read_container(json_stream& in, std::string_view name, object_state& object);
-  void read_verdict(json_stream& in, bool is_status, object_state& object);
-  void read_resource_spans(json_stream& in);
-  void read_scope(json_stream& in, const shared_process& process);
+  void read_any(json_cursor& in);
+  void read_object(json_cursor& in);
+  [[nodiscard]] bool read_container(json_cursor& in, std::string_view name, object_state& object);
+  void read_verdict(json_cursor& in, bool is_status, object_state& object);
+  void read_resource_spans(json_cursor& in);
+  void read_scope(json_cursor& in, const shared_process& process);
   void assign_processes(std::size_t first, const object_state& object);
   [[nodiscard]] const shared_process& waiting_for(const std::string& key);
   void add(const otlp::Span& from, const shared_process& process);

@@ -3,7 +3,7 @@
 #include <set>
 
 #include "actors/apps/discovery/ingest/logs/csv_layout.hpp"
-#include "actors/apps/discovery/ingest/logs/json_scanner.hpp"
+#include "actors/apps/discovery/ingest/logs/json_entries.hpp"
 #include "actors/apps/discovery/ingest/logs/late_sender.hpp"
 
 namespace troupe::logs {

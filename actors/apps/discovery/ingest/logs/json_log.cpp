@@ -246,9 +246,8 @@ class json_messages {
 
 std::optional<std::vector<json_entry>> entries_of_line(std::string_view line,
                                                        std::uint64_t number) {
-  json_scanner scanner(number);
+  json_entries scanner(number);
   scanner.add(line);
-  scanner.add(" ");
   if (scanner.error() || scanner.is_within_value() || scanner.top_values() == 0)
     return std::nullopt;
   std::vector<json_entry> entries = scanner.take_entries();
@@ -262,7 +261,7 @@ std::optional<std::vector<json_entry>> entries_of_line(std::string_view line,
 }
 
 std::string reason_against_line(std::string_view line) {
-  json_scanner scanner;
+  json_entries scanner;
   scanner.add(line);
   const std::optional<bad_line>& error = scanner.error();
   return error && scanner.is_over_limit() ? concat({"JSON that is not read, since ", error->reason})
@@ -327,7 +326,7 @@ class scanning_parser final : public json_document_parser {
     for (const json_entry& entry : scanner_.take_entries()) messages_.add(entry);
   }
 
-  json_scanner scanner_;
+  json_entries scanner_;
   json_messages messages_;
   bool ends_line_ = false;
   bool is_finished_ = false;
@@ -352,14 +351,14 @@ bool has_key_or_text(const json_member& member) {
   return member.type == json_member::kind::text || (!member.key.empty() && member.key[0] != '[');
 }
 
-bool may_be_document(const json_scanner& scanner, std::string_view sample,
+bool may_be_document(const json_entries& scanner, std::string_view sample,
                      const parser_options& options) {
   return (scanner.spans_lines() || scanner.top_values() == 1) && options.columns.empty() &&
          options.encoding != encoding::pulses &&
          (!options.data_key.empty() || !is_json_of_known_program(sample));
 }
 
-json_document_choice without_parser(const json_scanner& scanner, bool has_layout) {
+json_document_choice without_parser(const json_entries& scanner, bool has_layout) {
   const std::optional<bad_line>& error = scanner.error();
   json_document_choice choice{.needs_more_text = !error && scanner.is_within_value()};
   if (!scanner.spans_lines()) return choice;
@@ -398,7 +397,7 @@ parser_ptr make_json_lines(sample_lines sample, const parser_options& options) {
 }
 
 json_document_choice choose_json_document(std::string_view sample, const parser_options& options) {
-  json_scanner scanner;
+  json_entries scanner;
   scanner.add(sample);
   scanner.finish();
   if (!may_be_document(scanner, sample, options)) return {};

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/apps/discovery/ingest/logs/json_scanner.hpp"
+#include "actors/apps/discovery/ingest/logs/json_entries.hpp"
 
 namespace troupe::logs {
 

@@ -212,6 +212,7 @@ TEST_F(an_import, names_what_is_wrong) {
   expect(R"([{"rule": "a", "severity": 1}])", R"(line 1, item 1: "severity")");
   expect(R"({"rule": "a", "time": "03/05/2024"})", "a time such as");
   expect(R"({"rule": "a", "count": 1e999})", "too large");
+  expect(R"({"rule": Infinity})", R"("rule" is a number that is too large)");
   expect(R"({"rule": "a", "version": 2})", "newer release");
   expect(R"({"version": "1.0.0", "runs": []})", "2.1.0");
   expect(R"({"rule": "a", "time": 20240230})", "a time such as");
@@ -243,11 +244,35 @@ TEST_F(an_import, takes_an_array_apart_whatever_its_texts_contain) {
   EXPECT_PRED2(contains, report->problems.at(0), "item 2");
 }
 
-TEST_F(an_import, reads_text_as_windows_saves_it) {
+TEST_F(an_import, reads_utf8_with_its_mark_and_says_how_to_convert_other_text) {
   std::string wide = "\xff\xfe";
   for (const char c : std::string_view("[\r\n{\"rule\":\"\xe4\"}\r\n]")) wide += {c, 0};
-  ASSERT_TRUE(read(wide) && read("\xef\xbb\xbf{\"rule\":\"ä\"}") && read("{\"rule\":\"\xe4\"}"));
-  EXPECT_EQ(rules(), "ä medium;ä medium;ä medium;");
+  EXPECT_PRED2(contains, read(wide).error().text, "iconv -f UTF-16");
+  const auto report = read("\xef\xbb\xbf{\"rule\":\"ä\"}\n{\"rule\":\n\"\xe4\"}");
+  EXPECT_EQ(rules(), "ä medium;");
+  EXPECT_PRED2(contains, report->problems.at(0), "line 3 is not UTF-8");
+}
+
+TEST_F(an_import, reports_a_broken_value_once_and_goes_on_behind_it) {
+  const std::vector<std::pair<const char*, const char*>> cases{
+      {"{\n \"rule\": \"x\"\n \"y\": [\n{}\n ]\n}", "line 3: no JSON near"},
+      {"[\n{\"rule\": \"x\"},\n{rule: 1},\n{\"rule\": \"y\"}\n]", "line 3: no JSON near"},
+      {"[\n {\"rule\": \"x\"}\n {\"rule\": \"y\"}\n]", "since a comma or ] is missing"},
+      {"{\"rule\": \"x\" \"y\": 1}", "line 1: no JSON near"}};
+  for (const auto& [broken, problem] : cases) {
+    found.clear();
+    const auto report = read(fmt::format("{}\n{{\"rule\": \"a\"}}\n[\n{{\"rule\": \"b\"}}]", broken));
+    EXPECT_EQ(rules(), "a medium;b medium;") << broken;
+    ASSERT_EQ(report->rejected, 1U) << broken;
+    EXPECT_PRED2(contains, report->problems[0], problem);
+  }
+  EXPECT_PRED2(contains, read("[\n{\"rule\": \"x\"},\n{\"rule\": \"y\"}\n").error().text,
+               "line 3: the JSON breaks off");
+}
+
+TEST_F(an_import, takes_comments_a_last_comma_and_nan_for_a_missing_value) {
+  EXPECT_EQ(read("// mine\n[{\"rule\": \"a\", \"source\": NaN}, # last\n]")->rejected, 0U);
+  EXPECT_EQ(found.at(0).source, "");
 }
 
 TEST_F(an_import, reports_a_packed_file_that_is_cut_off) {

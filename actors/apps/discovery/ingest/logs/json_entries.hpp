@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/apps/discovery/ingest/logs/log_parser.hpp"
+#include "actors/files/json_reader.hpp"
 
 namespace troupe::logs {
 
@@ -21,11 +22,12 @@ struct json_member {
 using json_entry = std::vector<json_member>;
 
 /// Turns JSON values into flat entries. It takes its text in pieces of any size and builds no tree, so a document
-/// may be larger than the memory. People edit such files, so commas are not checked, and a line ends at "//", "#"
-/// or the fence of Markdown.
-class json_scanner {
+/// may be larger than the memory.
+class json_entries {
  public:
-  explicit json_scanner(std::uint64_t first_line = 1) : line_(first_line) {}
+  explicit json_entries(std::uint64_t first_line = 1) : line_(first_line) {
+    reader_.restart(first_line);
+  }
 
   /// Does nothing after an error.
   void add(std::string_view text);
@@ -44,8 +46,6 @@ class json_scanner {
   [[nodiscard]] std::uint64_t line() const { return line_; }
 
  private:
-  enum class token : std::uint8_t { key, colon, value };
-
   struct container {
     bool is_object = false;
     bool is_entry = false;
@@ -59,33 +59,23 @@ class json_scanner {
     std::uint64_t line = 0;
   };
 
-  void add_character(char c);
-  void add_to_string(char c);
-  void add_punctuation(char c);
-  void end_word();
-  [[nodiscard]] bool begin_value();
+  void add_token(const ingest::json_token& token);
   void add_scalar(std::string value, json_member::kind type);
   void add_item(std::string value, json_member::kind type, std::uint64_t line);
   void add_member(json_member member);
   void release_items();
   void open(bool is_object);
-  void close(bool is_object);
+  void close();
   void emit(json_entry& entry);
-  void fail(std::string_view reason);
-  void fail_at_limit(std::string_view reason);
+  void fail_at_size_limit();
 
+  ingest::json_reader reader_;
   std::vector<container> containers_;
   std::vector<json_entry> open_entries_;
   std::vector<json_entry> entries_;
   std::size_t open_bytes_ = 0;  // about the memory of `open_entries_`
-  std::string text_;            // of the open string or word
-  token expected_ = token::value;
-  bool is_in_string_ = false;
-  bool is_in_comment_ = false;
-  bool is_escaped_ = false;
   bool spans_lines_ = false;
   bool is_over_limit_ = false;
-  char previous_ = 0;
   std::uint64_t line_;
   std::uint64_t objects_ = 0;
   std::uint64_t top_values_ = 0;
