@@ -24,9 +24,23 @@ constexpr std::string_view end_padding = "\0\x1a"sv;
 
 // Returns the size of the longest beginning that is UTF-8.
 std::size_t valid_size(std::string_view bytes) {
+  // u8_check takes seven instructions for a byte of ASCII, so it gets only the stretches between blocks of that.
+  constexpr std::size_t block_bytes = 32;
   const std::uint8_t* const begin = as_bytes(bytes).data();
-  const std::uint8_t* const bad = u8_check(begin, bytes.size());
-  return bad == nullptr ? bytes.size() : static_cast<std::size_t>(bad - begin);
+  const auto is_ascii_block = [&](std::size_t offset) {
+    if (offset + block_bytes > bytes.size()) return false;
+    std::array<std::uint64_t, 4> words{};
+    std::memcpy(words.data(), begin + offset, block_bytes);
+    return ((words[0] | words[1] | words[2] | words[3]) & 0x8080'8080'8080'8080U) == 0;
+  };
+  for (std::size_t offset = 0; offset < bytes.size(); offset += block_bytes) {
+    if (is_ascii_block(offset)) continue;
+    const std::size_t start = offset;
+    while (offset < bytes.size() && !is_ascii_block(offset)) offset += block_bytes;
+    if (const std::uint8_t* bad = u8_check(begin + start, std::min(offset, bytes.size()) - start))
+      return static_cast<std::size_t>(bad - begin);
+  }
+  return bytes.size();
 }
 
 std::string line_name(std::uint64_t line) { return concat({"line ", std::to_string(line)}); }
@@ -42,10 +56,11 @@ error not_utf8(std::string_view subject, std::string_view encoding = "ENCODING")
 }
 
 error zero_byte_in(std::uint64_t line) {
-  return {errc::bad_input,
-          concat({line_name(line),
-                  " has a zero byte, so this is no text in UTF-8; save it as plain text, or convert it "
-                  "with `iconv -f ENCODING -t UTF-8`"})};
+  return {
+      errc::bad_input,
+      concat({line_name(line),
+              " has a zero byte, so this is no text in UTF-8; save it as plain text, or convert it "
+              "with `iconv -f ENCODING -t UTF-8`"})};
 }
 
 // Returns the name for iconv that the mark of a file stands for, or "".
@@ -135,7 +150,8 @@ error text_decoder::take(std::string_view& bytes, bool is_last, std::string& tex
   const std::size_t start = text.size();
   const bool is_text = append(bytes.substr(0, size), text);
   bytes.remove_prefix(size);
-  line_ += static_cast<std::uint64_t>(std::ranges::count(std::string_view(text).substr(start), '\n'));
+  line_ +=
+      static_cast<std::uint64_t>(std::ranges::count(std::string_view(text).substr(start), '\n'));
   if (!is_text) return zero_byte_in(line_);
   if (bytes.empty()) return {};
   ucs4_t character = 0;
