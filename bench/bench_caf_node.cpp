@@ -116,7 +116,7 @@ cost measure(caf::actor_system& system, const server& called, int in_flight) {
   return {server_us, server_us + (processor_us(::getpid()) - own_before) / (each * in_flight)};
 }
 
-double median(std::vector<cost> costs, double cost::*member) {
+double median(std::vector<cost> costs, double cost::* member) {
   std::ranges::sort(costs, {}, member);
   return costs[costs.size() / 2].*member;
 }

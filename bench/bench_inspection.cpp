@@ -225,8 +225,7 @@ bool measure(const std::filesystem::path& token_file) {
       "The longest step of a worker beside %d actors, in ms\n%-14s %9s %10s %10s %10s %10s\n",
       actor_count, "", "steps", "processor", "held", "stalled", "clock");
   const duration end = read_clock(CLOCK_MONOTONIC) + 5s;
-  probe_until(
-      probe, [end] { return read_clock(CLOCK_MONOTONIC) >= end; }, "without views");
+  probe_until(probe, [end] { return read_clock(CLOCK_MONOTONIC) >= end; }, "without views");
   std::future<duration> views = std::async(std::launch::async, open_views, url);
   const longest_step longest = probe_until(
       probe, [&] { return views.wait_for(0s) == std::future_status::ready; }, "with views");

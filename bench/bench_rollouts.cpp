@@ -72,9 +72,7 @@ void measure_with_all_modules(options settings) {
                                                     {.steps = {{10}}, .holds = true}));
   auto& system = actor_system_of(running);
   const auto rate_of = [&](const service_actor<int, int>& target) {
-    return run_closed_loop<int, int>(
-               system, target, [] { return 1; }, 50'000, 8)
-        .per_second();
+    return run_closed_loop<int, int>(system, target, [] { return 1; }, 50'000, 8).per_second();
   };
   std::vector<double> ratios(rounds);
   for (double& ratio : ratios)

@@ -98,8 +98,7 @@ class json_reader::token_sink : public rapid::BaseReaderHandler<valid_utf8, toke
 
   bool Null() { return add({stream_.src_ - 4, 4}, null); }
   bool Bool(bool value) {
-    return value ? add({stream_.src_ - 4, 4}, true_value)
-                 : add({stream_.src_ - 5, 5}, false_value);
+    return value ? add({stream_.src_ - 4, 4}, true_value) : add({stream_.src_ - 5, 5}, false_value);
   }
   // A number may go on in the next window.
   bool RawNumber(const char* text, unsigned size, bool /*copy*/) {
@@ -242,19 +241,13 @@ void json_reader::parse_window() {
     case rapid::kParseErrorNone:
       expected_ = open_brackets_.empty() ? expectation::container : expectation::parser;
       return;
-    case rapid::kParseErrorObjectMissColon:
-      expected_ = expectation::colon;
-      return;
+    case rapid::kParseErrorObjectMissColon: expected_ = expectation::colon; return;
     case rapid::kParseErrorObjectMissCommaOrCurlyBracket:
-    case rapid::kParseErrorArrayMissCommaOrSquareBracket:
-      expected_ = expectation::comma;
-      return;
+    case rapid::kParseErrorArrayMissCommaOrSquareBracket: expected_ = expectation::comma; return;
     case rapid::kParseErrorStringUnicodeEscapeInvalidHex:
     case rapid::kParseErrorStringUnicodeSurrogateInvalid:
     case rapid::kParseErrorStringEscapeInvalid:
-    case rapid::kParseErrorStringMissQuotationMark:
-      stop_ = offset_of_open_string();
-      break;
+    case rapid::kParseErrorStringMissQuotationMark: stop_ = offset_of_open_string(); break;
     default:
       while (stop_ > 0 && is_in_word(pending_[stop_ - 1])) --stop_;
   }

@@ -51,12 +51,18 @@ struct named_relay {
     if (const error problem = this_service<named_relay>(context).for_key(next).send(passed))
       fail(problem.text);
   }
-  [[nodiscard]] google::protobuf::Int64Value save() const requires Saves {
+  [[nodiscard]] google::protobuf::Int64Value save() const
+    requires Saves
+  {
     google::protobuf::Int64Value saved;
     saved.set_value(hops);
     return saved;
   }
-  void restore(const google::protobuf::Int64Value& saved) requires Saves { hops = saved.value(); }
+  void restore(const google::protobuf::Int64Value& saved)
+    requires Saves
+  {
+    hops = saved.value();
+  }
 };
 
 static_assert(keyed_worker<named_relay<true>> && !keyed_worker<named_relay<false>>);

@@ -17,11 +17,12 @@ std::map<std::string, std::string> retired_of_discovery() {
                                            {"case forwarded", "remove it"},
                                            {"fault partition", use_mixed}};
   for (const std::string name :
-       {"breaker_history", "breaker_window", "breakers", "budgets", "bulkhead", "cache",
-        "cache_counts", "cache_history", "callers", "costs", "deadlines", "expiry",
-        "failing_stage", "flights", "http_limits", "http_requests", "http_routes",
-        "http_settings", "kill", "late_work", "objectives", "overload", "plans", "poison",
-        "queues", "rate_history", "rate_limits", "store", "trial_calls", "warming"})
+       {"breaker_history", "breaker_window", "breakers",      "budgets",     "bulkhead",
+        "cache",           "cache_counts",   "cache_history", "callers",     "costs",
+        "deadlines",       "expiry",         "failing_stage", "flights",     "http_limits",
+        "http_requests",   "http_routes",    "http_settings", "kill",        "late_work",
+        "objectives",      "overload",       "plans",         "poison",      "queues",
+        "rate_history",    "rate_limits",    "store",         "trial_calls", "warming"})
     steps["drill " + name] = "remove it from `drills`";
   return steps;
 }
@@ -38,18 +39,18 @@ run_result simulate_discovery(const stage_setup& stages, const scenario& played,
 }  // namespace
 
 workload_ptr discovery_workload(const stage_setup& stages) {
-  return std::make_shared<const workload>(workload{
-      .name = "discovery",
-      .about = "Requests for protocol discovery, with a cache that the nodes can share.",
-      .load_parameters = discovery_load::parameters(),
-      .drills = operations::drill_names(),
-      .retired = retired_of_discovery(),
-      .simulate = std::bind_front(simulate_discovery, stages),
-      .invariants = check_discovery,
-      .draw_scenario = draw_discovery_scenario,
-      .fault_targets = {"*/workers/*", "*/resilience/*", "*/grammar/*", "*/statistics/*",
-                        "*/router", "*/coordinators/*", "*/cache/*", "*/gateway/*", "*/entrance",
-                        "*"}});
+  return std::make_shared<const workload>(
+      workload{.name = "discovery",
+               .about = "Requests for protocol discovery, with a cache that the nodes can share.",
+               .load_parameters = discovery_load::parameters(),
+               .drills = operations::drill_names(),
+               .retired = retired_of_discovery(),
+               .simulate = std::bind_front(simulate_discovery, stages),
+               .invariants = check_discovery,
+               .draw_scenario = draw_discovery_scenario,
+               .fault_targets = {"*/workers/*", "*/resilience/*", "*/grammar/*", "*/statistics/*",
+                                 "*/router", "*/coordinators/*", "*/cache/*", "*/gateway/*",
+                                 "*/entrance", "*"}});
 }
 
 }  // namespace troupe::chaos

@@ -73,11 +73,11 @@ class office final : public node_module, public personal_data_holder {
     return {
         door,
         order_route("visit", "address", std::bind_front(&office::visit, this)),
-        order_route(
-            "model", "version",
-            [this](const std::string& version) {
-              return node_.find<model_registry>().add({"pricing", version, {{"number", version}}});
-            }),
+        order_route("model", "version",
+                    [this](const std::string& version) {
+                      return node_.find<model_registry>().add(
+                          {"pricing", version, {{"number", version}}});
+                    }),
         {.method = "POST",
          .path = "/v1/office/price",
          .name = "price",

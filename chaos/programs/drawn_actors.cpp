@@ -220,9 +220,8 @@ std::shared_ptr<detail::service_client> drawn_actors::add_actors(group& node,
   if (kind == service_kind::singleton ||
       (kind == service_kind::remote && cluster.view().self != "n1"))
     return cluster.actor_of<actor>("actors").client();
-  return node
-      .add_workers(
-          "actors", [unsaved](worker_context&) { return unsaved(""); }, all.service)
+  return node.add_workers(
+                 "actors", [unsaved](worker_context&) { return unsaved(""); }, all.service)
       .client();
 }
 

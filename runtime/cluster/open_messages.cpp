@@ -61,7 +61,7 @@ void open_messages::note_group(std::uint64_t receiver, const admitted_send& firs
   own.group = own.posts++ == first.posts ? group : nullptr;
 }
 
-void open_messages::remove(std::uint64_t receiver, std::size_t amount::*kind, std::size_t count,
+void open_messages::remove(std::uint64_t receiver, std::size_t amount::* kind, std::size_t count,
                            std::size_t bytes) {
   const std::lock_guard hold(lock_);
   amount& own = by_receiver_.at(receiver);

@@ -56,7 +56,7 @@ class open_messages {
     std::weak_ptr<open_send_group> group = {};
   };
 
-  void remove(std::uint64_t receiver, std::size_t amount::*kind, std::size_t count,
+  void remove(std::uint64_t receiver, std::size_t amount::* kind, std::size_t count,
               std::size_t bytes);
 
   const std::size_t max_bytes_;

@@ -12,7 +12,7 @@ namespace {
 
 struct count_key {
   std::string_view name;
-  std::uint32_t worker_counts::*member;
+  std::uint32_t worker_counts::* member;
 };
 
 constexpr std::array count_keys{count_key{"workers", &worker_counts::workers},

@@ -9,7 +9,8 @@ struct stream_writer::report final : interface {
   // About what a piece takes besides its bytes, so that tiny ones are limited too.
   static constexpr std::uint64_t overhead_bytes = 256;
 
-  report(const stream_writer& writer, std::uint64_t size, std::move_only_function<void(bool)> callback)
+  report(const stream_writer& writer, std::uint64_t size,
+         std::move_only_function<void(bool)> callback)
       : target(writer.outlet_),
         unsent_bytes(writer.unsent_bytes_),
         bytes(size + overhead_bytes),
@@ -34,7 +35,8 @@ response_piece stream_writer::reminder(const std::weak_ptr<outlet>& target,
   auto on_release = [target, work = std::move(work), is_late](const bool* /*flag*/) mutable {
     if (const auto open = *is_late ? target.lock() : nullptr) open->run_guarded(std::ref(work));
   };
-  return {.kind = response_piece::step::reminder, .is_sent = sent_flag(is_late.get(), std::move(on_release))};
+  return {.kind = response_piece::step::reminder,
+          .is_sent = sent_flag(is_late.get(), std::move(on_release))};
 }
 
 stream_writer::~stream_writer() {

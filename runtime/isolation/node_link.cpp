@@ -49,7 +49,7 @@ void write_stacks_on_fatal_signals() {
   void* first_frame = nullptr;
   ::backtrace(&first_frame, 1);  // It loads a library, which a signal handler must not.
   for (const int signal : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGABRT, SIGTRAP}) {
-    struct sigaction action {};
+    struct sigaction action{};
     if (::sigaction(signal, nullptr, &action) != 0 || action.sa_handler != SIG_DFL) continue;
     action.sa_handler = write_stack;
     action.sa_flags = static_cast<int>(SA_ONSTACK | SA_RESETHAND);
@@ -179,7 +179,8 @@ void node_link::read() {
   for (auto& notice : notices) notice();
 }
 
-void node_link::accept(const frame& arrived, std::vector<std::move_only_function<void()>>& notices) {
+void node_link::accept(const frame& arrived,
+                       std::vector<std::move_only_function<void()>>& notices) {
   if (arrived.kind == frame_kind::request) return accept_request(arrived);
   if (arrived.kind == frame_kind::credit) return accept_credit(arrived, notices);
   if (arrived.kind == frame_kind::batch) {
@@ -200,7 +201,8 @@ void node_link::accept(const frame& arrived, std::vector<std::move_only_function
   }
 }
 
-void node_link::accept_credit(const frame& arrived, std::vector<std::move_only_function<void()>>& notices) {
+void node_link::accept_credit(const frame& arrived,
+                              std::vector<std::move_only_function<void()>>& notices) {
   const auto found = credits_.find(arrived.id);
   if (found == credits_.end()) return;
   found->second.chunks += read_body<credit_message>(arrived).chunks;

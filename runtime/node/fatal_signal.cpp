@@ -175,7 +175,7 @@ void report_fatal_signals(const log_section& log) {
   fatal_outputs.is_json = log.format == "json";
   // NOLINTBEGIN(cppcoreguidelines-pro-type-union-access): POSIX defines it so
   for (const named_signal& signal : fatal_signals) {
-    struct sigaction action {};
+    struct sigaction action{};
     if (::sigaction(signal.number, nullptr, &action) != 0 || action.sa_handler != SIG_DFL) continue;
     action.sa_sigaction = on_fatal_signal;
     action.sa_flags = SA_SIGINFO | SA_ONSTACK;

@@ -15,7 +15,7 @@ template <class Status>
 struct metric_row {
   std::string_view name;
   std::string_view help;
-  std::uint64_t Status::*value;
+  std::uint64_t Status::* value;
 };
 
 constexpr auto pipeline_rows = std::to_array<metric_row<pipeline_status>>({

@@ -53,7 +53,8 @@ class starting_client final : public standalone_client {
     return outcome_ && *outcome_ ? **outcome_ : nullptr;
   }
 
-  error try_send(outgoing_request& request, std::move_only_function<void(any_result)>& done) override {
+  error try_send(outgoing_request& request,
+                 std::move_only_function<void(any_result)>& done) override {
     std::unique_lock hold(lock_);
     if (const std::optional<started_service> outcome = outcome_) {
       hold.unlock();

@@ -67,7 +67,7 @@ void crash_note::create() {
 
 // A node that stops removes the file before it releases the lock.
 void crash_note::take(int descriptor) {
-  struct stat status {};
+  struct stat status{};
   if (::flock(descriptor, LOCK_EX | LOCK_NB) != 0 || ::fstat(descriptor, &status) != 0 ||
       status.st_nlink == 0) {
     ::close(descriptor);

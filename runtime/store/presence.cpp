@@ -57,13 +57,13 @@ void begin_alone_in_file(sql_connection& connection) try {
 }  // namespace
 
 std::shared_ptr<const void> mark_presence(const store_section& settings) {
-  struct flock range {};
+  struct flock range{};
   range.l_type = F_RDLCK;
   return lock_in_folder(settings, F_OFD_SETLK, range);
 }
 
 error check_absence(const store_section& settings) {
-  struct flock range {};
+  struct flock range{};
   range.l_type = F_WRLCK;
   if (!lock_in_folder(settings, F_OFD_GETLK, range) || range.l_type == F_UNLCK) return {};
   return {errc::fenced, concat({settings.file, " is in use by a running node", stop_advice})};

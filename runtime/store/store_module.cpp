@@ -31,7 +31,7 @@ struct call_histograms {
 
 void define_pool_metrics(metric_registry& metrics, const durable_store& store) {
   using status = database::pool_status;
-  const auto reader = [&](std::uint64_t status::*number) {
+  const auto reader = [&](std::uint64_t status::* number) {
     return [state = store.implementation(), number] {
       return static_cast<double>(state->pool.connections().*number);
     };
@@ -72,7 +72,7 @@ void observe_calls(const std::shared_ptr<metric_registry>& metrics, const durabl
 }  // namespace
 
 void define_store_metrics(metric_registry& metrics, const durable_store& store) {
-  const auto reader = [&](std::uint64_t store_status::*number) {
+  const auto reader = [&](std::uint64_t store_status::* number) {
     return [store, number] { return static_cast<double>(store.status().*number); };
   };
   metrics.observable_gauge("troupe_database_up", "0 if the last call to the store has failed",

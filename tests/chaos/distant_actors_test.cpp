@@ -80,8 +80,7 @@ class distant_keys : public testing::Test {
     return sum;
   }
   /// `check` runs at the end, while the nodes are still up.
-  void play(
-      duration time, const std::function<void()>& check = [] {}) {
+  void play(duration time, const std::function<void()>& check = [] {}) {
     world_.require("the checks have run", [&] {
       check();
       return true;

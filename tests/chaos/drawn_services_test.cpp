@@ -63,7 +63,9 @@ template <class Worker>
 class drawn_service {
  public:
   explicit drawn_service(const simulation_options& options)
-      : world_(without_general_rules(options)), random_(options.seed), place_(static_cast<place>(options.seed % 5)) {}
+      : world_(without_general_rules(options)),
+        random_(options.seed),
+        place_(static_cast<place>(options.seed % 5)) {}
 
   simulation_report play() {
     const service_options options = draw_options();

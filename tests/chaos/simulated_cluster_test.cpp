@@ -142,9 +142,8 @@ TEST(a_key_that_responds_later, gets_no_callback_after_its_worker_has_ended) {
           co_await context.sleep(1s);
           co_return request;
         });
-    members.add_keyed<forwarder>("keys", {}, [&callbacks, slow](const std::string&) {
-      return forwarder{slow, &callbacks};
-    });
+    members.add_keyed<forwarder>(
+        "keys", {}, [&callbacks, slow](const std::string&) { return forwarder{slow, &callbacks}; });
   });
   const auto key = cluster.service<phrase, phrase>("n1", "keys", "k");
   EXPECT_EQ(outcome_of(key.call({"now"}, 5s)), "now");

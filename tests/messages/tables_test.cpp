@@ -98,7 +98,8 @@ TEST(saved_text, wide_text_is_rejected_and_only_its_mark_names_an_encoding) {
     EXPECT_EQ(error_of(utf8_line(unmarked)), advice_for("it"));
   }
   EXPECT_EQ(error_of(decode_text("\xff\xfe\0\0x\0\0\0y\0\0\0"s)), advice_for("line 1", "UTF-32"));
-  for (const std::string& bytes : {"\xff\xfex\0y"s, utf16(u"\ufeff温度", true), utf16(u"xy", false)})
+  for (const std::string& bytes :
+       {"\xff\xfex\0y"s, utf16(u"\ufeff温度", true), utf16(u"xy", false)})
     EXPECT_TRUE(contains(error_of(decode_text(bytes)), "iconv -f ENCODING -t UTF-8"));
 }
 

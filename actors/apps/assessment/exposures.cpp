@@ -52,9 +52,8 @@ void find_in_logins(std::string_view bytes, const exposure_visitor& visit) {
       {"JSON Web Token", R"(\b(eyJ[\w-]{8,}\.eyJ[\w-]{8,}\.[\w-]*))", severity::medium},
   });
   for (const secret_rule& rule : rules)
-    rule.pattern.for_each(bytes, [&](std::string_view value) {
-      visit({rule.field, value, rule.level});
-    });
+    rule.pattern.for_each(bytes,
+                          [&](std::string_view value) { visit({rule.field, value, rule.level}); });
 }
 
 /// Such as "Forgot your password?" and "pass=120". `value` is a view into `bytes`.
@@ -288,9 +287,8 @@ void find_personal_data(std::string_view bytes, const exposure_visitor& visit) {
   static const byte_pattern degrees(
       R"((?i)\b(?:lat|latitude|lon|lng|longitude)["]? ?[=:>] ?"?(-?1?\d?\d\.\d{3,}))");
   for (const byte_pattern* position : {&nmea, &degrees})
-    position->for_each(bytes, [&](std::string_view value) {
-      visit({"position", value, severity::medium});
-    });
+    position->for_each(
+        bytes, [&](std::string_view value) { visit({"position", value, severity::medium}); });
 }
 
 }  // namespace troupe::assessment

@@ -259,7 +259,7 @@ void deliveries::begin(const lane_id& id, const std::string& name) {
 
 void deliveries::begin_turn(const lane_id& id, const key_ptr& key) {
   const bool is_timer = id.kind == turn_kind::timer;
-  bool stored_key::*const awaits =
+  bool stored_key::* const awaits =
       is_timer ? &stored_key::awaits_timer : &stored_key::awaits_upkeep;
   if (std::exchange((*key).*awaits, true)) return;
   // The key owns this request, so a strong pointer would leak both if the table ends first.

@@ -258,9 +258,8 @@ void watch_table::miss_owner(position watch) {
   if (!parts_.members.self().is_up()) return retry(watch);
   const service_placement* const placement = parts_.directory.find(record.service());
   if (placement != nullptr && record.member().empty() &&
-      std::ranges::none_of(
-          placement->providers, can_be_watched,
-          [](const provider& each) -> auto& { return *each.offer; })) {
+      std::ranges::none_of(placement->providers, can_be_watched,
+                           [](const provider& each) -> auto& { return *each.offer; })) {
     actors().count_losses(
         record.watcher().service(),
         {errc::bad_input,

@@ -28,9 +28,8 @@ std::string alert::key() const {
 }
 
 std::string labels_text(const label_map& labels) {
-  return join(labels, ", ", [](const auto& each) {
-    return concat({each.first, "=", each.second});
-  });
+  return join(labels, ", ",
+              [](const auto& each) { return concat({each.first, "=", each.second}); });
 }
 
 bool is_free_label(std::string_view name) {

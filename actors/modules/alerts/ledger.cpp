@@ -48,9 +48,9 @@ void drop_oldest_incarnation(std::map<std::string, node_report>& reports, const 
 
 // The first alert of a rule always has room, so that a flood of one rule hides no other.
 bool has_room(const std::map<std::string, alert>& active, const alert& added) {
-  return active.size() < ledger::max_alerts || std::ranges::none_of(active, [&](const auto& each) {
-           return each.second.rule == added.rule;
-         });
+  return active.size() < ledger::max_alerts ||
+         std::ranges::none_of(
+             active, [&](const auto& each) { return each.second.rule == added.rule; });
 }
 
 bool silences_alert(const silence& entry, const alert& subject) {

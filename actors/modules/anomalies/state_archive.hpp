@@ -35,15 +35,19 @@ class state_archive {
 
  private:
   template <class Number>
-  requires std::is_arithmetic_v<Number>
-  void field(Number& number) { copy(&number, sizeof number); }
+    requires std::is_arithmetic_v<Number>
+  void field(Number& number) {
+    copy(&number, sizeof number);
+  }
   template <class Item, std::size_t Size>
   void field(std::array<Item, Size>& items) {
     for (Item& item : items) field(item);
   }
   template <class Part>
-  requires std::is_class_v<Part>
-  void field(Part& part) { part.transfer(*this); }
+    requires std::is_class_v<Part>
+  void field(Part& part) {
+    part.transfer(*this);
+  }
   void field(bool& flag);
   void copy(void* address, std::size_t size);
 

@@ -16,8 +16,7 @@ void normalize_text(std::string& text, std::size_t max_bytes) {
   const bool is_plain = std::ranges::all_of(text, [](char c) { return c >= ' ' && c <= '~'; });
   if (is_plain && text.size() <= max_bytes && !text.starts_with(' ') && !text.ends_with(' '))
     return;
-  std::ranges::replace_if(
-      text, [](char c) { return c == '\n' || c == '\r' || c == '\t'; }, ' ');
+  std::ranges::replace_if(text, [](char c) { return c == '\n' || c == '\r' || c == '\t'; }, ' ');
   text = clean_text(trimmed(text).substr(0, max_bytes + 4));
   if (text.size() <= max_bytes) return;
   while ((as_bytes(text)[max_bytes] & 0xc0U) == 0x80U) --max_bytes;

@@ -133,8 +133,7 @@ void offer_to_detection(const pattern_key& key, pattern& found) {
     found.advice = "Add it to detection.silences, or pass it to `troupe detect --silence`.";
   } else if (is_kind && names_host(key)) {
     std::string name = key.value;
-    std::ranges::replace_if(
-        name, [](char c) { return c == '.' || c == ':'; }, '_');
+    std::ranges::replace_if(name, [](char c) { return c == '.' || c == ':'; }, '_');
     found.offer = fmt::format(
         "- {{name: known_{0}_{1}_{2}, kind: {0}, severity: high, sure: false, when: '{1} == {3}'}}",
         key.name, key.field, name, key.value);

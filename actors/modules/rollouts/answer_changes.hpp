@@ -13,7 +13,7 @@ namespace troupe::rollouts {
 
 struct answer_aspect {
   const char* name;
-  std::optional<rollout_criterion> rollout_criteria::*criterion;
+  std::optional<rollout_criterion> rollout_criteria::* criterion;
 };
 
 inline constexpr std::array answer_aspects{answer_aspect{"nulls", &rollout_criteria::nulls},

@@ -64,7 +64,7 @@ std::vector<criterion_result> criteria_of(const rollout& running, const step_tal
                      .active_value = values.second});
     };
     const auto add_counts = [&](const char* name, const rollout_criterion& rule,
-                                loss_counts arm_tally::*counts) {
+                                loss_counts arm_tally::* counts) {
       const double fraction = percents[index] / (percents[index] + percents[0]);
       add(name, rule, bets_on(arm.*counts, active.*counts, fraction, rule.margin),
           (arm.*counts).units, {loss_fraction(arm.*counts), loss_fraction(active.*counts)});

@@ -93,7 +93,7 @@ double support_of(const instance& end, bool is_callee, const change& link, doubl
 }
 
 /// The service, its instance that most of the origins have, and all services of that node.
-double best_support(instance site::*end, const change& link, double size, const visit_log& log) {
+double best_support(instance site::* end, const change& link, double size, const visit_log& log) {
   std::map<std::string_view, std::size_t> nodes;
   for (const noted_origin* each : link.origins) ++nodes[(each->place->where.*end).node];
   const auto& [node, count] =

@@ -27,8 +27,7 @@ class simulated_discovery final : public simulated_world, public discovery_nodes
   [[nodiscard]] const message_controls& messages() const override { return discovery_messages(); }
 
   void start() override;
-  void submit(std::uint32_t number, discovery_request request,
-              outcome_callback done) override;
+  void submit(std::uint32_t number, discovery_request request, outcome_callback done) override;
 
   [[nodiscard]] double extra_attempts() override;
   [[nodiscard]] std::map<std::string, double> answer_counts() override;

@@ -18,8 +18,7 @@ class discovery_nodes : public interface {
  public:
   /// A client of `node` sends a request to it. `done` is called in
   /// `run_until` for each answer. There should be exactly one.
-  virtual void submit(std::uint32_t node, discovery_request request,
-                      outcome_callback done) = 0;
+  virtual void submit(std::uint32_t node, discovery_request request, outcome_callback done) = 0;
 
   /// By how much retries and hedges exceed the budget, at the router where this is worst. Also 0 if
   /// the world cannot measure it.

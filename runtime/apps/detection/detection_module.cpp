@@ -44,12 +44,8 @@ live_indicators::listener logging_listener(const logger& log) {
                                            {"exceptions", std::to_string(list.exceptions().size())},
                                            {"columns", list.columns()}});
           },
-          [log](const std::string& text) {
-            log.warn("indicators_left_out", {{"reason", text}});
-          },
-          [log](const std::string& text) {
-            log.error("indicators_rejected", {{"reason", text}});
-          }};
+          [log](const std::string& text) { log.warn("indicators_left_out", {{"reason", text}}); },
+          [log](const std::string& text) { log.error("indicators_rejected", {{"reason", text}}); }};
 }
 
 result<grammar::grammar_model> configured_grammar(const options& settings) {

@@ -59,7 +59,9 @@ class batch_call : public std::enable_shared_from_this<batch_call> {
     }
 
     void respond(http_response response) override { finish(std::move(response)); }
-    void resume(std::move_only_function<void()> work) override { batch_->respond_.resume(std::move(work)); }
+    void resume(std::move_only_function<void()> work) override {
+      batch_->respond_.resume(std::move(work));
+    }
     void expire_at(time_point /*deadline*/) override {}
 
    private:

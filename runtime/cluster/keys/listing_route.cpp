@@ -105,8 +105,8 @@ void find_key_page(const cluster_hub& hub, cluster_state& state, const key_page_
     if (stores_keys(holder)) {
       return page.fail(
           {errc::unavailable,
-           concat({name,
-                   " stores them and others do not; wait until all have the same `recovery`"})});
+           concat(
+               {name, " stores them and others do not; wait until all have the same `recovery`"})});
     }
     members.push_back(name);
   }

@@ -10,9 +10,9 @@
 #include "actors/cluster/keys/key_lease.hpp"
 #include "actors/cluster/keys/key_rows.hpp"
 #include "messages/printable_text.hpp"
+#include "messages/utc_time.hpp"
 #include "runtime/cluster/keys/pending_orders.hpp"
 #include "runtime/http/http_rules.hpp"
-#include "messages/utc_time.hpp"
 
 namespace troupe::cluster {
 namespace {
@@ -188,8 +188,8 @@ void replay_work(const pending_request& order) {
   if (period.from_ms > period.to_ms)
     return order.respond(error_response({errc::bad_input, "`since` must be in the past"}));
   const std::string detail = concat({period.service.empty() ? "all services" : period.service,
-                                     " from ", format_utc(period.from_ms / 1000, "%FT%TZ"),
-                                     " to ", format_utc(period.to_ms / 1000, "%FT%TZ")});
+                                     " from ", format_utc(period.from_ms / 1000, "%FT%TZ"), " to ",
+                                     format_utc(period.to_ms / 1000, "%FT%TZ")});
   if (!order.is_admitted("cluster replay", detail)) return;
   replay_dead_letters(order.hub, search,
                       [respond = order.respond, period](const result<replay_progress>& progress) {

@@ -51,12 +51,12 @@ class channel_call final : public grpc_call, public std::enable_shared_from_this
   void read(std::move_only_function<void(std::optional<std::string>)> next) override {
     if (!channel_->call_terms().streams_requests)
       throw std::logic_error("only a method that `streams_requests` reads");
-    auto reader =
-        [self = shared_from_this(), next = std::move(next)](std::optional<http::grpc_frame> frame) mutable {
-          self->resume([self, next = std::move(next), frame = std::move(frame)]() mutable {
-            self->pass_on(std::move(frame), std::move(next));
-          });
-        };
+    auto reader = [self = shared_from_this(),
+                   next = std::move(next)](std::optional<http::grpc_frame> frame) mutable {
+      self->resume([self, next = std::move(next), frame = std::move(frame)]() mutable {
+        self->pass_on(std::move(frame), std::move(next));
+      });
+    };
     order([&](grpc_orders& orders) {
       if (is_reading_.exchange(true)) throw std::logic_error("a call has one `read` at a time");
       orders.reader = std::move(reader);
@@ -149,8 +149,9 @@ class channel_call final : public grpc_call, public std::enable_shared_from_this
     if (!message) return reject_message(message.error());
     if (encoding != http::grpc_encoding::deflate) return end_read(*std::move(message), next);
     const std::uint64_t size = message->size();
-    reserve(size, [self = shared_from_this(), inflated = *std::move(message),
-                   next = std::move(next)]() mutable { self->end_read(std::move(inflated), next); });
+    reserve(size,
+            [self = shared_from_this(), inflated = *std::move(message),
+             next = std::move(next)]() mutable { self->end_read(std::move(inflated), next); });
   }
 
   void end_read(std::optional<std::string> message,

@@ -231,12 +231,12 @@ inline constexpr bool is_actor_ref<actor_ref<Worker>> = true;
 
 // These two and `std::hash` are so general that those of a program take precedence.
 template <class Handle>
-requires detail::is_actor_ref<Handle>
+  requires detail::is_actor_ref<Handle>
 [[nodiscard]] bool operator==(const Handle& a, const Handle& b) {
   return std::is_eq(detail::compare_actors(*a.client(), *b.client()));
 }
 template <class Handle>
-requires detail::is_actor_ref<Handle>
+  requires detail::is_actor_ref<Handle>
 [[nodiscard]] std::strong_ordering operator<=>(const Handle& a, const Handle& b) {
   return detail::compare_actors(*a.client(), *b.client());
 }
@@ -266,10 +266,11 @@ class keyed_service {
   }
   /// The same without a parent.
   template <class... Argument>
-  requires(!detail::is_first_a_context<Argument...>)
-      // NOLINTNEXTLINE(modernize-use-nodiscard): likewise
-      actor_ref<Worker> spawn(Argument&&... arguments)
-  const { return spawn_under(nullptr, std::forward<Argument>(arguments)...); }
+    requires(!detail::is_first_a_context<Argument...>)
+  // NOLINTNEXTLINE(modernize-use-nodiscard): likewise
+  actor_ref<Worker> spawn(Argument&&... arguments) const {
+    return spawn_under(nullptr, std::forward<Argument>(arguments)...);
+  }
   /// For routes of HTTP and gRPC, which pass the key as the routing key.
   [[nodiscard]] auto as_service() const { return all_.as_service(); }
 
@@ -427,7 +428,7 @@ template <class Worker>
 }  // namespace troupe
 
 template <class Handle>
-requires troupe::detail::is_actor_ref<Handle>
+  requires troupe::detail::is_actor_ref<Handle>
 struct std::hash<Handle> {
   [[nodiscard]] std::size_t operator()(const Handle& handle) const {
     return troupe::detail::hash_of_actor(*handle.client());

@@ -52,9 +52,7 @@ template <class T>
 concept sent_as_bytes = serializable<T> && !caf::detail::is_inspectable<caf::serializer, T>::value;
 
 template <class T>
-concept converts_to_caf = requires(const T& value) {
-  std::apply(&T::from_caf, value.to_caf());
-};
+concept converts_to_caf = requires(const T& value) { std::apply(&T::from_caf, value.to_caf()); };
 
 /// The values of the message that stands for a request or a response.
 template <class T>

@@ -134,9 +134,7 @@ template <class Handle, class Worker>
 }
 
 template <class T>
-concept caf_handle = requires {
-  typename T::signatures;
-};
+concept caf_handle = requires { typename T::signatures; };
 
 }  // namespace detail
 

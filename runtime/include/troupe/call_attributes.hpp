@@ -118,7 +118,7 @@ struct linked_attributes : call_attributes {
     static_cast<call_attributes&>(*out) = *own;
     return *out;
   };
-  const auto inherit = [&, &defaults = or_defaults({})](auto call_attributes::*member) {
+  const auto inherit = [&, &defaults = or_defaults({})](auto call_attributes::* member) {
     if (*own.*member != defaults.*member || *inherited.*member == defaults.*member) return;
     copy().*member = *inherited.*member;
   };

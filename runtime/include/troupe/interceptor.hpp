@@ -156,13 +156,13 @@ class intercepted_call {
   /// Keeps a value from `before` to `after`. Each interceptor has its own for each call, whose bytes
   /// are zero until it is set.
   template <class Note>
-  requires std::is_trivially_copyable_v<Note> &&
-      (sizeof(Note) <= max_note_bytes) void set_note(const Note& note) noexcept {
+    requires std::is_trivially_copyable_v<Note> && (sizeof(Note) <= max_note_bytes)
+  void set_note(const Note& note) noexcept {
     std::memcpy(note_->data(), &note, sizeof note);
   }
   template <class Note>
-  requires std::is_trivially_copyable_v<Note> &&(sizeof(Note) <= max_note_bytes) [[nodiscard]] Note
-      note() const noexcept {
+    requires std::is_trivially_copyable_v<Note> && (sizeof(Note) <= max_note_bytes)
+  [[nodiscard]] Note note() const noexcept {
     Note out{};
     std::memcpy(static_cast<void*>(&out), note_->data(), sizeof out);
     return out;

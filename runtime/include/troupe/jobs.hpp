@@ -98,9 +98,9 @@ class job_task {
     }
   }
   template <class Function>
-  requires(std::invocable<Function&> && !std::invocable<Function, job_run&>)
-      // NOLINTNEXTLINE(google-explicit-constructor): callers pass a lambda
-      job_task(Function function)
+    requires(std::invocable<Function&> && !std::invocable<Function, job_run&>)
+  // NOLINTNEXTLINE(google-explicit-constructor): callers pass a lambda
+  job_task(Function function)
       : job_task([function = std::move(function)](job_run&) mutable { return function(); }) {}
 
   [[nodiscard]] error execute(job_run& run) const { return function_(run); }

@@ -157,7 +157,8 @@ void append_transform(std::vector<stage_definition>& stages, item_transform next
 template <class In, class Out = In>
 class pipeline_stages {
  public:
-  pipeline_stages() requires std::same_as<In, Out>
+  pipeline_stages()
+    requires std::same_as<In, Out>
   = default;
   explicit pipeline_stages(std::vector<detail::stage_definition> stages)
       : stages_(std::move(stages)) {}
@@ -165,7 +166,7 @@ class pipeline_stages {
   /// Calls a service with each item. The `routing_key` of the call is what `key_of` returns, or else the item's key.
   /// A `cluster_service` is called `for_key` with it.
   template <class Service, class Response = typename Service::response_type>
-  requires std::same_as<typename Service::request_type, Out>
+    requires std::same_as<typename Service::request_type, Out>
   [[nodiscard]] pipeline_stages<In, Response> then(
       std::string name, const Service& target, const stage_options& options = {},
       std::function<std::string(const Out&)> key_of = {}) const {
@@ -188,8 +189,8 @@ class pipeline_stages {
   /// order. No item waits for others. If the call fails, but for a rejection, each of its items is tried alone. A call
   /// for several has nothing of their `item_info`. `options.concurrent` counts items.
   template <class Service, class Next = typename Service::response_type::value_type>
-  requires std::same_as<typename Service::request_type, std::vector<Out>> &&
-      std::same_as<typename Service::response_type, std::vector<Next>>
+    requires std::same_as<typename Service::request_type, std::vector<Out>> &&
+             std::same_as<typename Service::response_type, std::vector<Next>>
   [[nodiscard]] pipeline_stages<In, Next> then_grouped(
       std::string name, const Service& target, std::uint32_t max_group,
       const stage_options& options = {.concurrent = 256, .adapts = true}) const {

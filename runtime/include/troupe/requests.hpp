@@ -56,12 +56,15 @@ class one_of {
   one_of(T&& message)
       : value(std::in_place_type<std::remove_cvref_t<T>>, std::forward<T>(message)) {}
 
-  [[nodiscard]] detail::named_message to_proto() const requires(serializable<Message>&&...) {
+  [[nodiscard]] detail::named_message to_proto() const
+    requires(serializable<Message> && ...)
+  {
     return {names()[value.index()],
             std::visit([](const auto& message) { return detail::serialize(message); }, value)};
   }
-  [[nodiscard]] static one_of from_proto(const detail::named_message& named) requires(
-      serializable<Message>&&...) {
+  [[nodiscard]] static one_of from_proto(const detail::named_message& named)
+    requires(serializable<Message> && ...)
+  {
     return std::array{&decode<Message>...}[named.index_among(names())](named);
   }
 
@@ -115,9 +118,8 @@ struct moving_overload_for {
 };
 
 template <class Worker, class Event>
-concept has_hook = declares_requests<Worker> && requires {
-  overload_for<Event>::in(&Worker::operator());
-};
+concept has_hook =
+    declares_requests<Worker> && requires { overload_for<Event>::in(&Worker::operator()); };
 
 template <class Worker, class Message>
 auto find_overload() {

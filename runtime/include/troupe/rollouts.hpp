@@ -32,7 +32,7 @@ template <class T>
     return value.ShortDebugString();
   } else if constexpr (protobuf_convertible<T>) {
     return example_text(value.to_proto());
-  } else if constexpr (requires(std::ostream & out) { out << value; }) {
+  } else if constexpr (requires(std::ostream& out) { out << value; }) {
     std::ostringstream text;
     text << value;
     return text.str();

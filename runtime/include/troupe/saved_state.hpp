@@ -31,9 +31,8 @@ void check_wire_types_for(const google::protobuf::MessageLite& prototype, const 
                                     const std::string& stored, const std::string& saved);
 
 template <class T>
-concept generated_message = requires(const T* message) {
-  static_cast<const google::protobuf::MessageLite*>(message);
-};
+concept generated_message =
+    requires(const T* message) { static_cast<const google::protobuf::MessageLite*>(message); };
 
 template <serializable State>
 [[nodiscard]] std::string serialize_state(const State& state) {

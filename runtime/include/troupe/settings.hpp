@@ -104,14 +104,19 @@ class target {
   target(option_slot (*slot)(options&)) : slot_(slot) {}
 
   template <class Settings, class Value>
-  requires allows<Value> target(Value Settings::*member)
+    requires allows<Value>
+  target(Value Settings::* member)
       : slot_([member](options& all) -> option_slot { return &(all.of<Settings>().*member); }) {}
 
   template <class Settings, class Value>
-  requires allows<Value> target(std::vector<Value> Settings::*member) { collect<false>(member); }
+    requires allows<Value>
+  target(std::vector<Value> Settings::* member) {
+    collect<false>(member);
+  }
 
   template <class Settings, class Value>
-  requires allows<Value> target(std::map<std::string, Value> Settings::*member) {
+    requires allows<Value>
+  target(std::map<std::string, Value> Settings::* member) {
     collect<true>(member);
   }
   // NOLINTEND(google-explicit-constructor)
@@ -131,7 +136,7 @@ class target {
 
  private:
   template <bool IsMap, class Settings, class Values>
-  void collect(Values Settings::*member) {
+  void collect(Values Settings::* member) {
     const auto add = [member](options& all, [[maybe_unused]] const std::string& name) {
       Values& values = all.of<Settings>().*member;
       if constexpr (IsMap) {

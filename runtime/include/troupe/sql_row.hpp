@@ -34,7 +34,7 @@ inline bool read_cell(const std::string& cell, bool& value) {
 }
 
 template <class Number>
-requires std::is_arithmetic_v<Number>
+  requires std::is_arithmetic_v<Number>
 bool read_cell(const std::string& cell, Number& value) {
   const auto [end, problem] = std::from_chars(cell.data(), cell.data() + cell.size(), value);
   return problem == std::errc() && end == cell.data() + cell.size();

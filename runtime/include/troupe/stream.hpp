@@ -20,7 +20,8 @@ using chunk_taken = std::function<void()>;
 namespace detail {
 
 /// An error ends the call.
-using chunk_reader = std::move_only_function<error(const any_value& chunk, const chunk_taken& taken)>;
+using chunk_reader =
+    std::move_only_function<error(const any_value& chunk, const chunk_taken& taken)>;
 
 void send_streamed(service_client& client, outgoing_request request, const std::type_info& type,
                    chunk_reader reader, std::move_only_function<void(any_result)> done);
@@ -97,7 +98,8 @@ template <class Request, class Response>
 void call_streamed(
     const service<Request, Response>& target, std::type_identity_t<Request> request,
     time_limit max_time,
-    std::type_identity_t<std::move_only_function<void(const Response&, const chunk_taken&)>> on_chunk,
+    std::type_identity_t<std::move_only_function<void(const Response&, const chunk_taken&)>>
+        on_chunk,
     std::type_identity_t<std::move_only_function<void(result<Response>)>> done) {
   detail::send_streamed(
       *target.client(),
@@ -105,7 +107,8 @@ void call_streamed(
        .deadline = detail::deadline_after(target.client()->now(), max_time),
        .attributes = target.attributes()},
       typeid(Response),
-      [read = std::move(on_chunk)](const detail::any_value& chunk, const chunk_taken& taken) mutable {
+      [read = std::move(on_chunk)](const detail::any_value& chunk,
+                                   const chunk_taken& taken) mutable {
         if (!read) return error{errc::bad_input, "the reader of the stream is empty"};
         read(*static_cast<const Response*>(chunk.get()), taken);
         return error{};

@@ -114,8 +114,7 @@ class topic : public any_topic {
   template <class Response>
   void subscribe(const std::string& name, const service<Event, Response>& target,
                  const subscription_options& settings = {}) const {
-    subscribe_calls(
-        name, [target](const Event& /*event*/) { return target; }, settings);
+    subscribe_calls(name, [target](const Event& /*event*/) { return target; }, settings);
   }
 
   /// Calls the key that `key_of` names for each event.
@@ -130,8 +129,7 @@ class topic : public any_topic {
   template <class Worker>
   void subscribe(const std::string& name, const actor_ref<Worker>& target,
                  const subscription_options& settings = {}) const {
-    subscribe_calls(
-        name, [target](const Event& /*event*/) { return target; }, settings);
+    subscribe_calls(name, [target](const Event& /*event*/) { return target; }, settings);
   }
   template <class Worker, std::invocable<const Event&> KeyOf>
   void subscribe(const std::string& name, const keyed_service<Worker>& keys, const KeyOf& key_of,

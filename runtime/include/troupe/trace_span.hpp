@@ -50,7 +50,7 @@ class trace_span {
     if (open_) store(key, std::string(value.substr(0, 2 * max_text_bytes)));
   }
   template <class Number>
-  requires std::is_arithmetic_v<Number>
+    requires std::is_arithmetic_v<Number>
   void set(std::string_view key, Number value) {
     using integer = std::conditional_t<std::same_as<Number, bool>, bool, std::int64_t>;
     using stored = std::conditional_t<std::floating_point<Number>, double, integer>;

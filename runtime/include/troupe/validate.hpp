@@ -56,9 +56,9 @@ inline std::vector<std::string> edges_like(const validate::text_bounds& bounds,
 }
 template <class Collection>
 concept repeatable = std::copyable<typename Collection::value_type> &&
-    requires(Collection values, typename Collection::value_type element) {
-  values.resize(std::size_t{1}, element);
-};
+                     requires(Collection values, typename Collection::value_type element) {
+                       values.resize(std::size_t{1}, element);
+                     };
 template <repeatable Collection>
 std::vector<Collection> edges_like(const validate::size_bounds& bounds, validate::side wanted,
                                    const Collection& example) {
@@ -67,7 +67,8 @@ std::vector<Collection> edges_like(const validate::size_bounds& bounds, validate
 }
 
 template <class Validator, class Value>
-concept has_edges = std::is_copy_assignable_v<Value> &&
+concept has_edges =
+    std::is_copy_assignable_v<Value> &&
     std::same_as<decltype(edges_like(std::declval<Validator>(), validate::side::inside,
                                      std::declval<Value>())),
                  std::vector<std::remove_const_t<Value>>>;
@@ -216,7 +217,7 @@ class rules {
   }
 
   template <class Value, class Owner, class Validator>
-  void add_edges(Value Owner::*member, const Validator& validator) {
+  void add_edges(Value Owner::* member, const Validator& validator) {
     if constexpr (detail::has_edges<Validator, Value>) {
       edges_.emplace_back([member, validator](const Request& example, side wanted) -> change {
         auto values = detail::edges_like(validator, wanted, example.*member);

@@ -49,7 +49,7 @@ static_assert(std::numeric_limits<wide_number>::digits >= 64);
 /// A number for `wide_number`, and a duration for `wide_duration`.
 template <class Value, class Wide>
 concept measured_as = std::convertible_to<Value, Wide> &&
-    (std::is_arithmetic_v<Value> || std::is_arithmetic_v<typename Value::rep>);
+                      (std::is_arithmetic_v<Value> || std::is_arithmetic_v<typename Value::rep>);
 
 /// Which edge values are wanted: those that are just allowed, or those that just violate.
 enum class side : std::uint8_t { inside, outside };

@@ -175,7 +175,7 @@ class anomalies_module final : public node_module, public anomalies_handle {
 
   void define_metrics() const {
     metric_registry& metrics = *node_.parts.node_metrics;
-    const auto reader = [this](std::atomic<std::uint64_t> feed_counters::*figure) {
+    const auto reader = [this](std::atomic<std::uint64_t> feed_counters::* figure) {
       return [counters = counters_, figure] { return static_cast<double>((*counters).*figure); };
     };
     for (const severity level :

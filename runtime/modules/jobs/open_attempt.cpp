@@ -136,9 +136,8 @@ void open_attempt::decide(const char* outcome, const std::string& detail) {
 result<job_attempt> open_attempt::record() {
   const time_point start = node_->now();
   job_attempt row = *row_.get();
-  const result<job_step> step = apply_step(*node_, *job_, [&](job_record& record) {
-    row = record.finish({row, claim_.leader});
-  });
+  const result<job_step> step = apply_step(
+      *node_, *job_, [&](job_record& record) { row = record.finish({row, claim_.leader}); });
   if (!step) return step.error();
   next_due_.set(step->due(start));
   return row;

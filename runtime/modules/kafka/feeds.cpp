@@ -127,8 +127,8 @@ class record_caller final : public detail::service_client {
  private:
   void pass_on(const std::shared_ptr<const record_call>& item, detail::outgoing_request request,
                responder done) {
-    service_->send(std::move(request), [item, attempts = attempts_,
-                                        done = std::move(done)](detail::any_result response) mutable {
+    service_->send(std::move(request), [item, attempts = attempts_, done = std::move(done)](
+                                           detail::any_result response) mutable {
       const worker_post& post = item->run.partition->post;
       if (!item->record().key.empty()) {
         post([item](const error& ended) {
@@ -340,12 +340,11 @@ feed_start service_feed(const link_ptr& link, detail::kafka_target target, durat
 feed_start handler_feed(const link_ptr& link, handler_factory make_handler, duration drain_time,
                         std::stop_token stop) {
   const auto source = detail::typed_topic_source<topic_run>::of(topic_reader_of(
-      link, {.rules = {.max_run = 1000, .max_open = 1, .idle_period = std::chrono::seconds(1)},
-             .make_item =
-                 [](topic_run run) {
-                   return detail::source_item{detail::to_any(std::move(run)), {}};
-                 },
-             .max_drain_time = drain_time}));
+      link,
+      {.rules = {.max_run = 1000, .max_open = 1, .idle_period = std::chrono::seconds(1)},
+       .make_item =
+           [](topic_run run) { return detail::source_item{detail::to_any(std::move(run)), {}}; },
+       .max_drain_time = drain_time}));
   return [source, sink = publishing<handler_sink, topic_run>(
                       link, std::move(make_handler), std::move(stop))](group& parent,
                                                                        const std::string& name) {

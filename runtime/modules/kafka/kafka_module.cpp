@@ -117,7 +117,7 @@ void define_metrics(topic_link& link) {
 
 // The module keeps the link for as long as the callbacks.
 void define_gauges(const topic_link& link) {
-  const auto gauge = [&](const char* name, std::uint64_t reading_status::*member,
+  const auto gauge = [&](const char* name, std::uint64_t reading_status::* member,
                          const char* help) {
     link.metrics->observable_gauge(
         name, help, [&link, member] { return static_cast<double>(*link.reading.get().*member); },

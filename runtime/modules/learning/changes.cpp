@@ -14,8 +14,7 @@ error clean_feedback_text(const workspace& team, std::string& text, const char* 
   if (text.size() > max_bytes) {
     return {errc::bad_input, fmt::format("{} has at most {} bytes", name, max_bytes)};
   }
-  std::ranges::replace_if(
-      text, [](char c) { return c == '\n' || c == '\r' || c == '\t'; }, ' ');
+  std::ranges::replace_if(text, [](char c) { return c == '\n' || c == '\r' || c == '\t'; }, ' ');
   text = clean_text(team.pseudonyms.apply(trimmed(text)));
   return {};
 }

@@ -85,7 +85,7 @@ void write_examples(sql_connection& connection, const finding_list& findings) {
 
 // In this order, one search of an index follows the path of the one before.
 std::vector<std::string_view> sorted_keys(const finding_list& findings,
-                                          std::string incoming_finding::*member) {
+                                          std::string incoming_finding::* member) {
   std::vector<std::string_view> keys;
   for (const incoming_finding* next : findings)
     if (!(next->*member).empty()) keys.emplace_back(next->*member);
@@ -160,7 +160,7 @@ std::optional<incoming_finding> with_composed_names(sql_connection& connection,
                                                     const incoming_finding& next) {
   constexpr std::array names{&finding::origin, &finding::rule, &finding::category, &finding::source,
                              &finding::target};
-  const auto is_composed = [&](std::string finding::*name) {
+  const auto is_composed = [&](std::string finding::* name) {
     return composed(next.item.*name) == next.item.*name;
   };
   // The repeat key of an exported finding was made of its names as they are.
@@ -172,7 +172,7 @@ std::optional<incoming_finding> with_composed_names(sql_connection& connection,
       {next.project, is_by_rule ? next.item.rule : next.fingerprint});
   if (!stored.empty()) return std::nullopt;
   incoming_finding renamed = next;
-  for (std::string finding::*name : names) renamed.item.*name = composed(next.item.*name);
+  for (std::string finding::* name : names) renamed.item.*name = composed(next.item.*name);
   normalize(renamed.item);
   renamed.fingerprint = fingerprint(renamed.item);
   return renamed;

@@ -68,7 +68,7 @@ void define_learning_metrics(const module_context& node, const backlog& waiting,
   metric_registry& metrics = *node.parts.node_metrics;
   metrics.observable_gauge("troupe_learning_backlog", "Findings that wait for the store",
                            [&waiting] { return static_cast<double>(waiting.size()); });
-  const auto gauge = [&](const char* name, const char* help, std::int64_t upkeep_status::*member) {
+  const auto gauge = [&](const char* name, const char* help, std::int64_t upkeep_status::* member) {
     metrics.observable_gauge(
         name, help, [&status, member] { return static_cast<double>((*status.get()).*member); });
   };

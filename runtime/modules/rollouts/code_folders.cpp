@@ -23,7 +23,7 @@ namespace fs = std::filesystem;
 // Kubernetes mounts its read-only volumes with the mode 777.
 bool is_open_to_all(const fs::path& path) {
   if ((fs::status(path).permissions() & fs::perms::others_write) == fs::perms::none) return false;
-  struct statvfs volume {};
+  struct statvfs volume{};
   return ::statvfs(path.c_str(), &volume) != 0 || (volume.f_flag & ST_RDONLY) == 0;
 }
 

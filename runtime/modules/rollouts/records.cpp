@@ -101,8 +101,8 @@ constexpr version_state last_of(version_state /*any*/) { return version_state::r
 
 template <class T>
 concept plain = std::is_arithmetic_v<T> || std::is_same_v<T, std::string> ||
-    std::is_same_v<T, capital> || std::is_same_v<T, decltype(gate_rule::allowed)> ||
-    std::is_same_v<T, decltype(value_histogram::bins)>;
+                std::is_same_v<T, capital> || std::is_same_v<T, decltype(gate_rule::allowed)> ||
+                std::is_same_v<T, decltype(value_histogram::bins)>;
 
 void in_pairs(const auto& /*call*/) {}
 void in_pairs(const auto& call, const char* name, auto& member, auto&&... rest) {

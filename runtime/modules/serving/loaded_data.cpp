@@ -18,7 +18,7 @@ constexpr off_t first_byte_of_changes = 2;
 
 // A length of 0 means all further bytes.
 std::optional<off_t> any_locked_byte(int file, off_t start, off_t length = 0) {
-  struct flock range {};
+  struct flock range{};
   range.l_type = F_WRLCK;
   range.l_whence = SEEK_SET;
   range.l_start = start;

@@ -88,9 +88,7 @@ service_definition define_stand_ins(const declaration& declared, const char* rea
                                     const std::shared_ptr<const void>& files) {
   return define_service(
       declared.model.name,
-      [reason, files](worker_context&) {
-        return python_stand_in{reason, files};
-      },
+      [reason, files](worker_context&) { return python_stand_in{reason, files}; },
       declared.options);
 }
 

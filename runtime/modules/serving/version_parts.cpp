@@ -43,7 +43,7 @@ std::string checks_for(const version_part& part) {
   nlohmann::json checks = nlohmann::json::object();
   for (const auto& [name, file] : part.listing.files) {
     const std::string path = part.root / name;
-    struct stat facts {};
+    struct stat facts{};
     if (::stat(path.c_str(), &facts) != 0) require_file(path);
     checks[path] = {file.bytes, facts.st_ctim.tv_sec * 1'000'000'000 + facts.st_ctim.tv_nsec,
                     file.sha256};

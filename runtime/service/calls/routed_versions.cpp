@@ -64,7 +64,8 @@ result<version_route> routed_versions::route_of(const outgoing_request& request)
   return error{errc::crashed, "the router of versions threw: " + text_of(std::current_exception())};
 }
 
-error routed_versions::send(outgoing_request& request, std::move_only_function<void(any_result)>& done) {
+error routed_versions::send(outgoing_request& request,
+                            std::move_only_function<void(any_result)>& done) {
   const bool is_nested = static_cast<bool>(request.id);
   host_->assign_ids(request.id, request.trace);
   result<version_route> route = route_of(request);
@@ -95,8 +96,10 @@ void routed_versions::dispatch(version_route&& route, outgoing_request& request,
   routed_service_client* const local = reachable_version::parts_of(*version).local.client.get();
   if (local != nullptr) ++open_requests_;
   done = [self = shared_from_this(), chosen = std::move(route),
-          cancel = or_defaults(request.attributes).cancel, caller = std::move(done)](
-             any_result response) mutable { self->finish(chosen, cancel, caller, std::move(response)); };
+          cancel = or_defaults(request.attributes).cancel,
+          caller = std::move(done)](any_result response) mutable {
+    self->finish(chosen, cancel, caller, std::move(response));
+  };
   error problem;
   if (local != nullptr) {
     problem = local->send_to_router(request, done, is_nested);
@@ -124,7 +127,8 @@ void routed_versions::cover_by_standby(const version_route& route, outgoing_requ
 }
 
 void routed_versions::repeat(outgoing_request request, const std::string& version,
-                             const error& failure, std::move_only_function<void(any_result)> caller) {
+                             const error& failure,
+                             std::move_only_function<void(any_result)> caller) {
   request.attributes =
       merged(std::make_shared<const call_attributes>(call_attributes{.version = version}),
              request.attributes);
@@ -132,13 +136,13 @@ void routed_versions::repeat(outgoing_request request, const std::string& versio
   result<version_route> route = route_of(request);
   if (!route) return caller(failure);
   address(request, *route->version);
-  std::move_only_function<void(any_result)> done = [caller = std::move(caller),
-                                          has_run = failure.may_have_run](any_result response) mutable {
-    if (response || !has_run) return caller(std::move(response));
-    error problem = std::move(response).error();
-    problem.may_have_run = true;
-    caller(std::move(problem));
-  };
+  std::move_only_function<void(any_result)> done =
+      [caller = std::move(caller), has_run = failure.may_have_run](any_result response) mutable {
+        if (response || !has_run) return caller(std::move(response));
+        error problem = std::move(response).error();
+        problem.may_have_run = true;
+        caller(std::move(problem));
+      };
   dispatch(*std::move(route), request, done, true);
 }
 
@@ -151,7 +155,8 @@ bool routed_versions::is_imposed(const error& problem, bool is_local,
 }
 
 void routed_versions::finish(const version_route& route, const std::stop_token& cancel,
-                             std::move_only_function<void(any_result)>& caller, any_result response) {
+                             std::move_only_function<void(any_result)>& caller,
+                             any_result response) {
   const bool is_local = reachable_version::parts_of(*route.version).local.client != nullptr;
   if (is_local) --open_requests_;
   try {  // The caller must get its response all the same.

@@ -3,7 +3,7 @@
 namespace troupe::detail {
 
 /// A list whose links are members of its nodes, so that it never allocates. It owns none of them. Not thread-safe.
-template <class Node, Node* Node::*Next, Node* Node::*Previous>
+template <class Node, Node* Node::* Next, Node* Node::* Previous>
 class linked_list {
  public:
   [[nodiscard]] Node* first() const noexcept { return first_; }

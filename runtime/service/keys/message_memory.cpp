@@ -14,7 +14,7 @@ constexpr std::uint32_t max_spare_blocks = 256;  // of each size
 constexpr std::size_t block_alignment = 128;
 
 void delete_block(void* memory) noexcept {
-  ::operator delete (memory, std::align_val_t{block_alignment});
+  ::operator delete(memory, std::align_val_t{block_alignment});
 }
 
 }  // namespace
@@ -46,7 +46,7 @@ void message_memory::begin() noexcept {
 [[gnu::noinline]] void message_memory::add_block(std::size_t bytes) noexcept {
   begin();
   const std::size_t size = (bytes + block_alignment - 1) / block_alignment * block_alignment;
-  if (void* const memory = ::operator new (size, std::align_val_t{block_alignment}, std::nothrow))
+  if (void* const memory = ::operator new(size, std::align_val_t{block_alignment}, std::nothrow))
     put(memory, bytes);
 }
 

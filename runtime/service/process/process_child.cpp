@@ -73,7 +73,7 @@ std::shared_ptr<tracer> crossing_tracer(node_link& link) {
 // SIG_IGN would pass on to the programs that a handler starts. A handler of the program stays.
 void outlive_sigterm() {
   static const pid_t worker = ::getpid();
-  struct sigaction action {};
+  struct sigaction action{};
   if (::sigaction(SIGTERM, nullptr, &action) != 0 || action.sa_handler != SIG_DFL) return;
   action.sa_handler = [](int signal) {
     if (::getpid() == worker) return;

@@ -66,8 +66,7 @@ void exported_worker_metrics::record(const isolation::metric_message& sample, st
   const std::string name = exported_metric_text(sample.name);
   std::string help = exported_metric_text(sample.help);
   // It is written as it is, and these would break the whole page for a scraper.
-  std::ranges::replace_if(
-      help, [](char letter) { return letter == '\\' || letter == '\n'; }, ' ');
+  std::ranges::replace_if(help, [](char letter) { return letter == '\\' || letter == '\n'; }, ' ');
   is_used_ = true;
   if (sample.type == isolation::metric_message::form::gauge)
     labels.emplace("worker", std::to_string(worker));

@@ -18,8 +18,8 @@ class chunk_sink {
  public:
   enum class reader_node : std::uint8_t { same, other };
 
-  chunk_sink(const std::type_info& type, chunk_reader reader, std::move_only_function<void(any_result)> done,
-             reader_node node = reader_node::same)
+  chunk_sink(const std::type_info& type, chunk_reader reader,
+             std::move_only_function<void(any_result)> done, reader_node node = reader_node::same)
       : type_(type), node_(node), reader_(std::move(reader)), done_(std::move(done)) {}
 
   /// When a writer that begins to wait `now` gives the reader up. If possible that is before the deadline, which

@@ -68,7 +68,7 @@ void wait_until(time_point end, const std::shared_ptr<suspension::state>& wait,
 
 /// The result may be called once, on any thread.
 std::move_only_function<void(any_result)> resumer_of(std::shared_ptr<suspension::state> wait,
-                                           std::atomic<std::uint32_t>* open = nullptr) {
+                                                     std::atomic<std::uint32_t>* open = nullptr) {
   if (open != nullptr) open->fetch_add(1, std::memory_order_relaxed);
   const call_context& context = wait->frame->context();
   return [wait = std::move(wait), open, scope = context.scope(),
@@ -81,7 +81,8 @@ std::move_only_function<void(any_result)> resumer_of(std::shared_ptr<suspension:
 
 class callback_response final : public late_response {
  public:
-  explicit callback_response(std::move_only_function<void(any_result)> resume) : resume_(std::move(resume)) {}
+  explicit callback_response(std::move_only_function<void(any_result)> resume)
+      : resume_(std::move(resume)) {}
   ~callback_response() override {
     if (!delivered_) resume_(error{errc::unavailable, "the callback was dropped without a call"});
   }

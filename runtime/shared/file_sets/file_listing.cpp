@@ -221,7 +221,7 @@ std::uint64_t total_bytes_of(const file_paths& paths) {
 }
 
 std::uint64_t stamp_of_file(const fs::path& path) {
-  struct stat facts {};
+  struct stat facts{};
   if (::stat(path.c_str(), &facts) != 0) return 0;
   std::uint64_t stamp = facts.st_ino;
   for (const std::int64_t part : {facts.st_size, facts.st_mtim.tv_sec, facts.st_mtim.tv_nsec})

@@ -32,7 +32,7 @@ void remove_abandoned(const fs::path& parent) {
     const int folder =
         path.filename().string().starts_with(private_folder::name_prefix) ? open_folder(path) : -1;
     if (folder < 0) continue;
-    struct stat status {};
+    struct stat status{};
     if (::fstat(folder, &status) == 0 && status.st_uid == ::geteuid() &&
         fs::exists(path / marker_name, ignored) && ::flock(folder, LOCK_EX | LOCK_NB) == 0)
       fs::remove_all(path, ignored);

@@ -92,7 +92,8 @@ TEST(a_json_reader, takes_a_depth_of_200_and_not_of_201) {
   EXPECT_TRUE(whole.ends_with("] b: 1 } "));
   for (const std::size_t step : {1U, 7U, 600U}) {
     EXPECT_EQ(tokens_in(deep, step), whole);
-    EXPECT_TRUE(tokens_in("[" + deep, step).ends_with("depth of more than 200, which is the limit"));
+    EXPECT_TRUE(
+        tokens_in("[" + deep, step).ends_with("depth of more than 200, which is the limit"));
   }
 }
 

@@ -25,9 +25,7 @@ double score_of(const std::string& text, std::array<double, 2> row) {
 std::string rows_in(std::string_view text, const std::string& model = small_model(),
                     const row_options& options = {}) {
   std::string out;
-  const row_sink sink{[&](auto row) {
-                        out += concat({join(row, " ", exact_number), ";"});
-                      },
+  const row_sink sink{[&](auto row) { out += concat({join(row, " ", exact_number), ";"}); },
                       [&](auto) { out += "note;"; }};
   const error defect = read_rows(text, ensemble::read(model)->content(), sink, options);
   return defect ? defect.text : out;

@@ -36,9 +36,8 @@ class failing_owner : public testing::TestWithParam<int> {
   void start(std::size_t nodes) {
     cluster_.emplace(world_, nodes, [this](group& /*node*/, cluster_handle& cluster) {
       const auto make = [this, node = cluster.view().self](const auto&) {
-        return tally_worker{[this, node] {
-          return broken_.contains(node) ? error{code_, "broken"} : error{};
-        }};
+        return tally_worker{
+            [this, node] { return broken_.contains(node) ? error{code_, "broken"} : error{}; }};
       };
       if (keys_ == 0) {
         cluster.add_singleton<tally_worker>("tally", {}, make);

@@ -127,8 +127,7 @@ template <class Worker>
 [[nodiscard]] service_kind::installer stateless(service_options settings = {}) {
   settings.workers = workers;
   return [settings](group& node, cluster_handle& /*cluster*/, machine& host) {
-    node.add_workers(
-        service_name, [&host](worker_context&) { return Worker{&host}; }, settings);
+    node.add_workers(service_name, [&host](worker_context&) { return Worker{&host}; }, settings);
   };
 }
 

@@ -57,7 +57,7 @@ class cell_run {
   void add_call(caller_role role, duration time) {
     world_.at(time, [this, role, time] { call(role, role == innocent && time >= counted_from_); });
   }
-  void damage_machine(bool machine::*defect) {
+  void damage_machine(bool machine::* defect) {
     world_.at(trouble_begin, [this, defect] { machines_.at("n2").*defect = true; });
   }
   void sicken_worker() { world_.inject("sick_worker", "from: 5s, target: 'n2/*/echo/workers/*'"); }

@@ -40,10 +40,9 @@ class operated_keys : public outbox_fixture {
 
   void install(cluster_handle& members) {
     const topic<note> news(members, "news", {.stored = true});
-    members.add_keyed<guarded_diary>("diaries", {.recovery = key_recovery::store},
-                                     [this](const std::string&) {
-                                       return guarded_diary{{}, &failure_};
-                                     });
+    members.add_keyed<guarded_diary>(
+        "diaries", {.recovery = key_recovery::store},
+        [this](const std::string&) { return guarded_diary{{}, &failure_}; });
     add_scripted_keys(members, 1000, [news](const note& request, const key_context& key) {
       if (request.text == "publish") return news.publish_stored(key, {"event"});
       if (request.text == "subscribe")

@@ -339,9 +339,7 @@ TEST_P(commits_of_keys, an_outbox_brings_many_sends_to_a_stored_key_in_a_round_t
     }
     members.add_keyed<acting_key>(
         "far", {.recovery = key_recovery::store, .pipelined_commits = GetParam()},
-        [this](const std::string& /*key*/) {
-          return acting_key{{}, &act_};
-        });
+        [this](const std::string& /*key*/) { return acting_key{{}, &act_}; });
   });
   world_->inject("latency", "kind: link, delay: 20ms");
   world_->at(1s, [this] {
@@ -446,9 +444,8 @@ TEST_F(outbox_fixture, a_send_waits_in_the_turn_of_the_caller_that_its_key_had_b
   start(1, [&](group& /*node*/, cluster_handle& members) {
     keyed_options options{.recovery = key_recovery::store};
     options.service.workers = 1;
-    members.add_keyed<acting_key>("keys", options, [&](const std::string& /*key*/) {
-      return acting_key{{}, &work};
-    });
+    members.add_keyed<acting_key>(
+        "keys", options, [&](const std::string& /*key*/) { return acting_key{{}, &work}; });
     add_scripted_keys(members, 100, [](const note& receivers, const key_context& key) {
       for (const char name : receivers.text) key.send("keys", {name}, note{"x"});
       return error{};

@@ -42,13 +42,12 @@ class a_ruled_simulation : public testing::Test {
   void start_key(key_recovery recovery,
                  const std::function<void(std::int64_t, const key_context&)>& script) {
     const cluster_simulation cluster(world, 1, [=, this](group& /*node*/, cluster_handle& members) {
-      members.add_keyed<scripted_key>("keys",
-                                      {.recovery = recovery,
-                                       .max_timers = 1,
-                                       .max_outbox = recovery == key_recovery::store ? 10U : 0U},
-                                      [script, this](const std::string& /*key*/) {
-                                        return scripted_key{script, cost};
-                                      });
+      members.add_keyed<scripted_key>(
+          "keys",
+          {.recovery = recovery,
+           .max_timers = 1,
+           .max_outbox = recovery == key_recovery::store ? 10U : 0U},
+          [script, this](const std::string& /*key*/) { return scripted_key{script, cost}; });
     });
     ASSERT_TRUE((
         cluster.service<ruled_number, ruled_number>("n1", "keys", "a").call(first_request(), 10s)));

@@ -236,7 +236,7 @@ def main():
     parser.add_argument("--pipelined", action="store_true", help="the stored keys have `pipelined_commits`")
     parser.add_argument("--recovery", choices=["empty", "store"], default="empty", help="of the keys after the restart")
     parser.add_argument("--old", type=pathlib.Path, default=os.environ.get("TROUPE_RELEASED_BIN") or None,
-                        help="the folder with key_test_node of the last release (TROUPE_RELEASED_BIN); otherwise it is built")
+                        help="the folder with key_test_node of the last release (TROUPE_RELEASED_BIN); else it is built")
     parser.add_argument("--program-folder", type=pathlib.Path, default=ROOT / "build/release/bin")
     arguments = parser.parse_args()
     enter_own_namespaces()

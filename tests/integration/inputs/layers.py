@@ -126,7 +126,7 @@ class Layers(InFolder):
 
     def test_a_key_log_may_be_saved_in_any_way_but_must_be_one(self):
         wanted = self.output("messages", "tls.pcap", "--tls-keys", "keys.log")
-        pathlib.Path("windows.log").write_bytes(pathlib.Path("keys.log").read_text().replace("\n", "\r\n").encode("utf-8-sig"))
+        pathlib.Path("windows.log").write_text(pathlib.Path("keys.log").read_text(), "utf-8-sig", newline="\r\n")
         shell("gzip windows.log")
         self.assertEqual(self.output("messages", "tls.pcap", "--tls-keys", "windows.log.gz"), wanted)
         for path, reason in [("key.pem", "not a private key"), ("missing.log", "missing.log")]:

@@ -91,7 +91,8 @@ class SavedFiles(InFolder):
                 with self.subTest(encoding=encoding, command=command[1:]):
                     code, text = capped(*command)
                     self.assertNotEqual(code, 0, text)
-                    self.assertIn(f"saved.yaml: line {line} is not UTF-8; convert the file with `iconv -f {named} -t UTF-8`", text)
+                    self.assertIn(f"saved.yaml: line {line} is not UTF-8; convert the file with "
+                                  f"`iconv -f {named} -t UTF-8`", text)
                     self.assertEqual(pathlib.Path(saved).read_bytes(), content)
 
     def test_a_cause_that_is_hard_to_see_is_named(self):

@@ -11,7 +11,9 @@ namespace {
 }
 
 [[noreturn]] void end_in_time() {
-  { const exit_deadline deadline(std::chrono::hours(1), "a handler is stuck\n"); }
+  {
+    const exit_deadline deadline(std::chrono::hours(1), "a handler is stuck\n");
+  }
   std::_Exit(0);
 }
 

@@ -147,18 +147,18 @@ void add_methods(troupe::node& node) {
                            troupe::stage("sizes", sizes).flatten()),
         troupe::grpc_route({.name = test + "UnaryCall", .handler = unary}),
         troupe::grpc_route({.name = test + "StreamingInputCall",
-        .streams_requests = true,
-        .handler = [](const grpc_call_ptr& call) { count_bytes(call, 0); }}),
+                            .streams_requests = true,
+                            .handler = [](const grpc_call_ptr& call) { count_bytes(call, 0); }}),
         troupe::grpc_route({.name = test + "FullDuplexCall",
-        .streams_requests = true,
-        .handler =
+                            .streams_requests = true,
+                            .handler =
                                 [](const grpc_call_ptr& call) {
                                   call->send_metadata(echo_of(call, "x-grpc-test-echo-initial"));
                                   ping_pong(call);
                                 }}),
         troupe::grpc_route({.name = "xds.service.orca.v3.OpenRcaService/StreamCoreMetrics",
-        .executor = troupe::http_executor::status,
-        .handler = [](const grpc_call_ptr& call) { loads().add(call); }}),
+                            .executor = troupe::http_executor::status,
+                            .handler = [](const grpc_call_ptr& call) { loads().add(call); }}),
         troupe::grpc_route(node, "grpc.testing.Numbers/Double", twice),
         troupe::grpc_route(node, "grpc.testing.Numbers/Add", twice, add),
         troupe::grpc_route(node, "grpc.testing.Numbers/Total", twice,

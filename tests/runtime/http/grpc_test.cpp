@@ -135,9 +135,8 @@ TEST_F(grpc_serving, metadata_trace_context_and_status_pass_in_both_directions) 
 
 TEST_F(grpc_serving, a_defect_of_a_handler_is_logged_and_not_revealed) {
   add({.name = "t/Throw", .handler = [](const auto&) { throw std::runtime_error("secret1"); }});
-  add({.name = "t/Crash", .handler = [](const auto& call) {
-         call->fail({errc::crashed, "secret2"});
-       }});
+  add({.name = "t/Crash",
+       .handler = [](const auto& call) { call->fail({errc::crashed, "secret2"}); }});
   add({.name = "t/Drop", .handler = [](const auto&) {}});
   for (const auto* method : {"t/Throw", "t/Crash", "t/Drop"}) {
     auto& response = seen(begin(frames::unary(1, method, "")));

@@ -175,9 +175,10 @@ class simulated_grpc : public server_io {
 
   std::deque<std::move_only_function<void()>> tasks_;
   // The last member, so that no task is posted while the others end.
-  handler_runner handlers_{
-      [this](http_executor, std::move_only_function<void()> task) { tasks_.push_back(std::move(task)); },
-      logger(log)};
+  handler_runner handlers_{[this](http_executor, std::move_only_function<void()> task) {
+                             tasks_.push_back(std::move(task));
+                           },
+                           logger(log)};
 };
 
 }  // namespace troupe::http

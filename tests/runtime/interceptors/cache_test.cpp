@@ -128,8 +128,7 @@ TEST_F(cached_service, a_type_of_the_program_needs_a_function_cache_key) {
             "crashed: the interceptor 'cache' of services/a threw: empty basket");
   EXPECT_EQ(target.invalidate({}), (error{errc::crashed, "cache_key threw: empty basket"}));
   const auto add = [&] {
-    services_.add_function(
-        "b", [](const unrecognisable&) { return 1; }, options);
+    services_.add_function("b", [](const unrecognisable&) { return 1; }, options);
   };
   EXPECT_TRUE(contains(thrown_by<std::invalid_argument>(add), "define `std::string cache_key("));
 }

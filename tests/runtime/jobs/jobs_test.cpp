@@ -23,8 +23,7 @@ std::string outcomes_of(const jobs_handle& jobs) {
 struct driven_node {
   void tick() {
     if (!plans) {
-      plans.emplace(
-          jobs, [this](int, const auto& attempt) { mailbox.push_back(attempt); }, heir);
+      plans.emplace(jobs, [this](int, const auto& attempt) { mailbox.push_back(attempt); }, heir);
     }
     plans->tick();
   }
@@ -65,8 +64,7 @@ class two_schedulers : public store::store_fixture {
   }
   void schedule(const job_task& task, const job_options& options = {}) {
     first_.schedule("@hourly", "report", task, options);
-    second_.schedule(
-        "@hourly", "report", [this] { ++runs_on_second_; }, options);
+    second_.schedule("@hourly", "report", [this] { ++runs_on_second_; }, options);
   }
   void pass(duration time, std::initializer_list<driven_node*> nodes) {
     for (const time_point end = now_ + time; now_ < end;) {
@@ -202,8 +200,7 @@ TEST_F(two_schedulers, leave_no_file_and_no_series_for_an_idle_or_paused_job) {
 TEST_F(two_schedulers, reject_an_invalid_job) {
   const auto rejection = [&](const char* text, const char* name, const job_options& options) {
     try {
-      first_.schedule(
-          text, name, [] {}, options);
+      first_.schedule(text, name, [] {}, options);
     } catch (const std::invalid_argument& failure) {
       return std::string(failure.what());
     }

@@ -95,8 +95,8 @@ TEST(the_settings_of_a_module, come_from_variables_and_arguments_which_can_set_o
 TEST(the_settings_of_a_module, keep_every_text_that_has_a_meaning_in_yaml) {
   const auto key = keys::text("shop.depots", &shop_settings::depots, "");
   options written;
-  written.of<shop_settings>().depots = {"",     "null",    "~",   "a, b", "[x]", "k: v",
-                                        "# no", " gap ",   "'\"", "*a",   "&a",  "!t",
+  written.of<shop_settings>().depots = {"",     "null",     "~",   "a, b", "[x]", "k: v",
+                                        "# no", " gap ",    "'\"", "*a",   "&a",  "!t",
                                         "-",    "größe ☕", "?",   "\\n"};
   options read;
   EXPECT_EQ(assign(key, text_of(key, written), read), std::nullopt) << text_of(key, written);

@@ -214,9 +214,8 @@ TEST_F(an_item, is_judged_by_default_values_that_its_stage_states) {
                                         return value;
                                       },
                                       {.blocking = true});
-  const auto faulty = host.add_function("faulty", [](const cents&) -> result<cents> {
-    return error{errc::internal, "a defect"};
-  });
+  const auto faulty = host.add_function(
+      "faulty", [](const cents&) -> result<cents> { return error{errc::internal, "a defect"}; });
   start(host, stage("slow", slow, {.retries = {.attempts = 1}, .stated = {.deadline = true}})
                   .then("faulty", faulty, {.retries = {.stated = {.attempts = true}}}));
   for (int count = 0; count < 4; ++count) offer(count);

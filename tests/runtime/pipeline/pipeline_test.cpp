@@ -253,12 +253,9 @@ TEST(pipeline, does_not_keep_a_client_waiting_for_a_defect_to_pass) {
       .make = [](pipeline_context&) { return std::make_unique<waiting_client>(); },
       .poll_period = 1ms};
   add_pipeline(world.node("shop"), "stream", source, pipeline_stages<int>(),
-               sink_function<int>([](int) {
-                 return error{errc::internal, "a defect"};
-               }),
-               {}, sink_function<failed_item<int>>([&](const failed_item<int>& item) {
-                 attempts = item.attempts;
-               }));
+               sink_function<int>([](int) { return error{errc::internal, "a defect"}; }), {},
+               sink_function<failed_item<int>>(
+                   [&](const failed_item<int>& item) { attempts = item.attempts; }));
   EXPECT_TRUE(world.run(1s).passed());
   EXPECT_EQ(attempts, 1U);
 }

@@ -32,9 +32,8 @@ class a_cluster_with_rollouts : public testing::Test {
       add_node(std::string("n").append(std::to_string(index)),
                [errors = index == count ? errors_on_last : 0](group& node, cluster_handle&) {
                  node.add_function("pricing", constant{1});
-                 node.add_version_workers("pricing", "2.0", [errors](worker_context&) {
-                   return constant{2, errors};
-                 });
+                 node.add_version_workers(
+                     "pricing", "2.0", [errors](worker_context&) { return constant{2, errors}; });
                });
     }
     wait(2s);

@@ -65,8 +65,8 @@ void expect_to_survive(const Record& record) {
 }
 
 TEST(the_records_of_rollouts, say_what_a_node_of_0_7_0_requires_of_the_others) {
-  const json row = json::parse(rollouts::encode(
-      rollouts::node_report{.name = "n", .services = {{"s", {.first_version = "1.0", .compares_answers = true}}}}));
+  const json row = json::parse(rollouts::encode(rollouts::node_report{
+      .name = "n", .services = {{"s", {.first_version = "1.0", .compares_answers = true}}}}));
   EXPECT_EQ(row.at("can_object"), true);
   EXPECT_EQ(row.at("reports_survival"), true);
   EXPECT_EQ(row.at("services").at("s").at("compares_answers"), true);

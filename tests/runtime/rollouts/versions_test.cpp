@@ -90,11 +90,8 @@ TEST_F(a_service_with_versions, takes_back_one_that_never_responds) {
 
 TEST_F(a_service_with_versions, judges_a_canary_by_its_own_errors_although_a_fallback_hides_them) {
   node_.add<times<9>>("spare");
-  add_third(
-      [](const int&) -> result<int> {
-        return error{errc::internal, "no"};
-      },
-      {.fallback = {.service = "spare"}});
+  add_third([](const int&) -> result<int> { return error{errc::internal, "no"}; },
+            {.fallback = {.service = "spare"}});
   ASSERT_FALSE(rollouts().start("pricing", {"3.0"}));
   EXPECT_EQ(call_often(prices_, 500), (counts{{"1", 494}, {"9", 6}}));
 }
@@ -104,11 +101,8 @@ TEST_F(a_service_with_versions, rejects_one_that_cannot_start_warm_up_or_has_oth
       node_.add_version_workers(
           "pricing", "3.0", [](worker_context&) -> times<3> { throw std::runtime_error("no"); }),
       std::runtime_error);
-  EXPECT_THROW(add_third(
-                   [](const int&) -> result<int> {
-                     return error{errc::internal, "cold"};
-                   },
-                   {.warm_up = warm_up_by<int>({1})}),
+  EXPECT_THROW(add_third([](const int&) -> result<int> { return error{errc::internal, "cold"}; },
+                         {.warm_up = warm_up_by<int>({1})}),
                std::runtime_error);
   EXPECT_THROW(add_third([](const int&) { return 1.5; }), std::invalid_argument);
   EXPECT_THROW(node_.add_version<times<3>>("pricing", "2.0"), std::invalid_argument);

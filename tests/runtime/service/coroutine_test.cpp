@@ -270,9 +270,8 @@ TEST_F(a_coroutine, awaits_many_tasks_that_never_wait_without_filling_the_stack)
 TEST_F(a_coroutine, awaits_the_value_or_the_error_of_a_blocking_function) {
   const blocking_pool pool(services_, "pool", 1);
   const auto outer = add([&](const int& value) -> task<int> {
-    const auto checked = co_await pool.run([value] {
-      return value > 0 ? error{} : error{errc::bad_input, "not positive"};
-    });
+    const auto checked = co_await pool.run(
+        [value] { return value > 0 ? error{} : error{errc::bad_input, "not positive"}; });
     if (!checked) co_return checked.error();
     co_return co_await pool.run([value] { return 2 * value; });
   });

@@ -194,8 +194,7 @@ std::uint64_t call_until_a_stop(rng& random, std::uint64_t max_calls) {
     node running(settings);
     const service_options rules{
         .workers = 2, .breaker = {.enabled = false}, .restarts = {.max_restarts = 1'000'000}};
-    const auto parts = running.add_function(
-        "parts", [](const int& value) { return value; }, rules);
+    const auto parts = running.add_function("parts", [](const int& value) { return value; }, rules);
     const auto orders = running.add_function("orders", erratic_orders{parts, frames}, rules);
     std::vector<std::stop_source> sources(8);
     std::jthread stopper;

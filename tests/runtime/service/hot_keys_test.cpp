@@ -53,8 +53,16 @@ struct runner {
     return count;
   }
   long operator()(read /*request*/) const { return count; }
-  [[nodiscard]] counted save() const requires Saves { return {count}; }
-  void restore(const counted& saved) requires Saves { count = saved.value; }
+  [[nodiscard]] counted save() const
+    requires Saves
+  {
+    return {count};
+  }
+  void restore(const counted& saved)
+    requires Saves
+  {
+    count = saved.value;
+  }
 };
 
 /// What the test knows of one key. It has no lock, so a sanitizer sees it if two messages of the key overlap.
@@ -172,10 +180,11 @@ TEST_F(hot_keys, handle_each_drawn_message_of_four_threads_once_alone_and_in_ord
       const std::size_t key = random.below(key_count);
       const member::numbered message{sender, numbers.at(key), random.below(1'000'000)};
       const actor_ref<member> target = members.for_key(std::to_string(key));
-      const bool has_run = random.below(100) == 0
-                               ? [&] { const auto response = target.call(message, 5min);
-                                       return response || response.error().may_have_run; }()
-                               : !target.send(message);
+      const bool has_run = random.below(100) == 0 ? [&] {
+        const auto response = target.call(message, 5min);
+        return response || response.error().may_have_run;
+      }()
+                                                  : !target.send(message);
       numbers.at(key) += has_run ? 1 : 0;
       sent += has_run ? 1 : 0;
     }

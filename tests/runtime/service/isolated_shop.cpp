@@ -219,11 +219,7 @@ bool run_shop(const std::vector<std::string>& words) {
       .isolated = true,
       .isolation = {.max_memory_bytes = resident_bytes() + (128U << 20U), .max_run_time = 500ms}};
   const text_service orders = node.add_workers(
-      "shop",
-      [&](troupe::worker_context&) {
-        return shop{greeting, stock};
-      },
-      isolated);
+      "shop", [&](troupe::worker_context&) { return shop{greeting, stock}; }, isolated);
   if (mode == "endure") return endurance(orders, std::stoi(words.at(1))).run();
   if (mode == "hold") {
     std::cout << ::getpid() << ' ' << shown(orders.call("pid", 1min)) << ' '

@@ -101,9 +101,8 @@ action increment() {
   return [](int& number, call_context&) { return ++number; };
 }
 action refusal() {
-  return [](int& number, call_context&) {
-    return error{errc::bad_input, std::to_string(++number)};
-  };
+  return
+      [](int& number, call_context&) { return error{errc::bad_input, std::to_string(++number)}; };
 }
 action crash() {
   return [](int&, call_context&) -> int { throw std::runtime_error("broken"); };

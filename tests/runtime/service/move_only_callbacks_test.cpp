@@ -51,13 +51,14 @@ TEST_F(a_callback_that_cannot_be_copied, gets_the_response_of_a_nested_call) {
 }
 
 TEST_F(a_callback_that_cannot_be_copied, reads_a_stream) {
-  const auto counter = node_.add_function(
-      "counter",
-      [](int last, call_context& context) -> result<int> {
-        if (error failure = response_stream<int>(context).write(last)) return failure;
-        return 0;
-      },
-      {.blocking = true});
+  const auto counter =
+      node_.add_function("counter",
+                         [](int last, call_context& context) -> result<int> {
+                           if (error failure = response_stream<int>(context).write(last))
+                             return failure;
+                           return 0;
+                         },
+                         {.blocking = true});
   call_streamed(
       counter, 7, long_time,
       [take = take_response()](const int& chunk, const chunk_taken& taken) mutable {
@@ -78,7 +79,8 @@ TEST_F(a_callback_that_cannot_be_copied, runs_in_a_blocking_pool) {
 
 TEST_F(a_callback_that_cannot_be_copied, runs_as_the_timer_of_a_worker) {
   const auto waiter = node_.add_function("waiter", [this](int value, call_context& context) {
-    context.timers().after(1ms, [value, take = take_response()](call_context&) mutable { take(value); });
+    context.timers().after(1ms,
+                           [value, take = take_response()](call_context&) mutable { take(value); });
     return 0;
   });
   ASSERT_TRUE(waiter.call(8, long_time));
@@ -96,7 +98,8 @@ TEST_F(a_callback_that_cannot_be_copied, checks_the_health) {
   node_.add_health_check("database", [reason = std::make_unique<std::string>("it is down")] {
     return error{errc::unavailable, *reason};
   });
-  EXPECT_TRUE(std::ranges::contains(node_.health_report(), "it is down", &component_health::reason));
+  EXPECT_TRUE(
+      std::ranges::contains(node_.health_report(), "it is down", &component_health::reason));
 }
 
 TEST(an_empty_callback, is_not_called_and_its_request_runs) {

@@ -19,13 +19,13 @@ struct huge_page_allocator {
   [[nodiscard]] Item* allocate(std::size_t count) {
     const std::size_t bytes = count * sizeof(Item);
     if (bytes < page_bytes) return std::allocator<Item>().allocate(count);
-    void* block = ::operator new (bytes, std::align_val_t{page_bytes});
+    void* block = ::operator new(bytes, std::align_val_t{page_bytes});
     ::madvise(block, bytes, MADV_HUGEPAGE);  // If the kernel declines, small pages serve as well.
     return static_cast<Item*>(block);
   }
   void deallocate(Item* block, std::size_t count) noexcept {
     if (count * sizeof(Item) < page_bytes) return std::allocator<Item>().deallocate(block, count);
-    ::operator delete (block, std::align_val_t{page_bytes});
+    ::operator delete(block, std::align_val_t{page_bytes});
   }
 
   template <class Other>

@@ -252,8 +252,7 @@ error read_json_list(list_text& text, indicator_list& list, const column_choice&
   while ((input >> std::ws).good()) {
     if (!nlohmann::json::sax_parse(input, &collector, nlohmann::json::input_format_t::json, false))
       return {errc::bad_input,
-              concat({"line ", std::to_string(text.line()),
-                      ": ", collector.problem()})};
+              concat({"line ", std::to_string(text.line()), ": ", collector.problem()})};
   }
   if (collector.has_objects()) return objects.finish();
   return {errc::bad_input,

@@ -70,7 +70,7 @@ void list_columns::settle(std::span<const tables::table_row> sample) {
 }
 
 void list_columns::count_indicators(const tables::table_row& row) {
-  for (std::size_t index = 0; column & each : columns_) {
+  for (std::size_t index = 0; column& each : columns_) {
     const std::string& cell = row[index++];
     if (!each.is_used && each.role != column_role::remark && each.role != column_role::source)
       each.indicator_lead += indicator_vote(cell);

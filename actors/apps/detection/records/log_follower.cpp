@@ -13,7 +13,7 @@ namespace troupe::detection {
 namespace {
 
 struct stat status_of_log(std::FILE* file) {
-  struct stat status {};
+  struct stat status{};
   ::fstat(::fileno(file), &status);
   return status;
 }
@@ -136,8 +136,7 @@ void log_follower::learn_columns() {
     lines_ = start;
     read_block(earlier_head, ignore_flow, seen);
     seen = {};
-    read_block(
-        head, [&](sensed_flow&& /*flow*/) { has_flow = true; }, seen);
+    read_block(head, [&](sensed_flow&& /*flow*/) { has_flow = true; }, seen);
     position_ = position;
     account_ = account;
     return has_flow || seen.unreadable == 0;

@@ -153,8 +153,9 @@ class finding_stream {
     if (fault->type == ingest::json_error::kind::limit)
       return reject(
           fmt::format("line {}: the JSON cannot be read, since {}", record.line, fault->reason));
-    reject(fmt::format("line {}: no JSON near {}, since {}; give JSON lines, Suricata's EVE or SARIF",
-                       record.line, tables::quoted_cell(fault->excerpt), fault->reason));
+    reject(
+        fmt::format("line {}: no JSON near {}, since {}; give JSON lines, Suricata's EVE or SARIF",
+                    record.line, tables::quoted_cell(fault->excerpt), fault->reason));
   }
 
   void read_record(std::uint64_t line, std::string_view position, const record_reader& read) {
@@ -206,8 +207,8 @@ result<import_report> read_source(std::unique_ptr<ingest::byte_source> source, u
 
 // What cannot be read is reported when its turn comes.
 void pass_cells(std::unique_ptr<ingest::byte_source> source, file_notation& notation) {
-  static_cast<void>(read_source(
-      std::move(source), 0, [](const finding&) { return error{}; }, notation));
+  static_cast<void>(
+      read_source(std::move(source), 0, [](const finding&) { return error{}; }, notation));
 }
 
 }  // namespace

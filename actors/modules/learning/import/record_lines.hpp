@@ -13,9 +13,9 @@ struct record_text {
   enum class kind : std::uint8_t { json, zeek_row, broken };
 
   kind type = kind::json;
-  std::string_view text;   // of a broken value, only the line in which that shows
-  std::uint64_t line = 0;  // where `text` begins, from 1
-  std::uint64_t values = 0;                   // the members and items in JSON, at any depth
+  std::string_view text;     // of a broken value, only the line in which that shows
+  std::uint64_t line = 0;    // where `text` begins, from 1
+  std::uint64_t values = 0;  // the members and items in JSON, at any depth
   const ingest::json_error* error = nullptr;  // null if the value only breaks off
 };
 

@@ -12,8 +12,8 @@
 #include "actors/apps/detection/base/direction.hpp"
 #include "actors/apps/explanation/decision_json.hpp"
 #include "messages/codecs/base64.hpp"
-#include "runtime/apps/detection/input/incident_explainer.hpp"
 #include "messages/utc_time.hpp"
+#include "runtime/apps/detection/input/incident_explainer.hpp"
 
 namespace troupe::detection {
 namespace {

@@ -11,9 +11,7 @@ using nlohmann::json;
 
 std::string labels_in(const json& object) {
   return clean_text(join(object.at("labels").get<std::map<std::string, std::string>>(), ", ",
-                         [](const auto& each) {
-                           return concat({each.first, "=", each.second});
-                         }));
+                         [](const auto& each) { return concat({each.first, "=", each.second}); }));
 }
 
 void print_silences(const json& response, console& io) {

@@ -177,7 +177,7 @@ class training_run {
     const auto key = text ? models::secret_key::parse(*text, "") : text.error();
     if (!key) throw std::runtime_error(concat({"retraining.key_file: ", key.error().text}));
     const models::manifest described = ensured(models::manifest::of(candidate));
-    for (std::size_t index = 0; model_file & file : candidate.files)
+    for (std::size_t index = 0; model_file& file : candidate.files)
       file.signature = key->sign(file.bytes, described.comment_of(index++)).file();
   }
 

@@ -43,9 +43,9 @@ const json_token& json_cursor::refill_within_value() {
   if (refill()) return *reader_.peek();
   const std::optional<ingest::json_error>& error = reader_.error();
   if (!error) throw input_is_cut();
-  throw std::invalid_argument(
-      concat({"the JSON cannot be read, since ", error->reason,
-              error->excerpt.empty() ? "" : concat({", at ", tables::quoted_cell(error->excerpt)})}));
+  throw std::invalid_argument(concat(
+      {"the JSON cannot be read, since ", error->reason,
+       error->excerpt.empty() ? "" : concat({", at ", tables::quoted_cell(error->excerpt)})}));
 }
 
 bool json_cursor::is_at_end(std::string_view advice) {

@@ -102,7 +102,7 @@ void trace_json_reader::read_resource_spans(json_cursor& in) {
       read_otlp_resource(in, resource_);
       process = builder_.process_of(resource_);
     } else if (is_any(name, "scopeSpans", "scope_spans", "instrumentationLibrarySpans",
-                             "instrumentation_library_spans")) {
+                      "instrumentation_library_spans")) {
       in.items([&] { read_scope(in, process ? process : waiting_for("")); });
     } else {
       in.skip();

@@ -27,9 +27,8 @@ double normal_number(rng& random) {
 }
 
 void answer_call(played_rollout& played, const answering& model, std::string_view key = {}) {
-  const std::uint32_t arm = played.call(key, [](std::uint32_t) {
-    return step_recorder::outcome{false, 1ms};
-  });
+  const std::uint32_t arm =
+      played.call(key, [](std::uint32_t) { return step_recorder::outcome{false, 1ms}; });
   if (!played.recorder->samples_answer({key}, arm)) return;
   const payload answer = model(arm);
   played.recorder->tally().answers.add(arm, profile_of(answer, played.random()));
@@ -107,7 +106,7 @@ TEST(compared_answers, have_lost_their_fields_only_if_none_is_left) {
 }
 
 TEST(a_canary_without_fields, waits_unless_the_shape_has_a_criterion) {
-  const auto phase_with = [](std::optional<rollout_criterion> rollout_criteria::*aspect,
+  const auto phase_with = [](std::optional<rollout_criterion> rollout_criteria::* aspect,
                              rollout_criterion rule) {
     rollout_options options = lenient_canary();
     options.steps[0].min_time = 1s;

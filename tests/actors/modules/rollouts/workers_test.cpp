@@ -108,9 +108,8 @@ void play_workers(const habits_of_versions& choose, std::uint64_t seed, worker_o
   std::int64_t second = 0;
   for (; played.phase() == rollout_phase::running && second < 7200; ++second) {
     for (int call = 0; call < 100; ++call) {
-      const std::uint32_t arm = played.call({}, [](std::uint32_t) {
-        return step_recorder::outcome{false, 1ms};
-      });
+      const std::uint32_t arm =
+          played.call({}, [](std::uint32_t) { return step_recorder::outcome{false, 1ms}; });
       nodes.at(random.below(nodes.size())).versions.at(arm).call(random);
     }
     for (std::size_t index = 0; index < nodes.size(); ++index) {
@@ -245,9 +244,8 @@ TEST(a_crashing_canary, whose_calls_fail_goes_on_until_it_is_rolled_back) {
   rollout.played.current.latest.options.criteria.errors = {0.2};
   const auto make_calls = [&](int count) {
     for (int number = 0; number < count; ++number) {
-      rollout.played.call({}, [](std::uint32_t arm) {
-        return step_recorder::outcome{arm != 0, 1ms};
-      });
+      rollout.played.call({},
+                          [](std::uint32_t arm) { return step_recorder::outcome{arm != 0, 1ms}; });
     }
   };
   rollout.after(1);

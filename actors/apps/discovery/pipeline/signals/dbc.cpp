@@ -41,8 +41,7 @@ std::string page_names(const dbc_message& message) {
 
 std::vector<std::string> words_in(std::string_view text) {
   std::string spaced(text);
-  std::ranges::replace_if(
-      spaced, [](char c) { return c == ':' || c == ',' || c == ';'; }, ' ');
+  std::ranges::replace_if(spaced, [](char c) { return c == ':' || c == ',' || c == ';'; }, ' ');
   std::istringstream stream(spaced);
   return {std::istream_iterator<std::string>(stream), {}};
 }

@@ -127,11 +127,10 @@ TEST(indicators, are_read_from_each_format) {
 }
 
 TEST(indicators, a_byte_that_is_not_utf8_costs_its_row_and_gives_a_warning) {
-  for (const char* text :
-       {"ok.test\nx.test # K\xfchl\nbad.test\n",
-        "domain,note\nx.test,\"K\xfchl\ngood.test,\"\nbad.test,\n",
-        "domain,note\nx.test,\"\ngood.test,K\xfchl\"\nbad.test,\n",
-        "$TTL 60\nx.test CNAME . ; K\xfchl\nbad.test CNAME .\n"}) {
+  for (const char* text : {"ok.test\nx.test # K\xfchl\nbad.test\n",
+                           "domain,note\nx.test,\"K\xfchl\ngood.test,\"\nbad.test,\n",
+                           "domain,note\nx.test,\"\ngood.test,K\xfchl\"\nbad.test,\n",
+                           "$TTL 60\nx.test CNAME . ; K\xfchl\nbad.test CNAME .\n"}) {
     const result<list_ptr> list = list_from(text);
     ASSERT_TRUE(list) << text;
     const std::string warnings = join((*list)->warnings(), "; ");

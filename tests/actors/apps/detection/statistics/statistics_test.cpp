@@ -37,7 +37,7 @@ TEST(a_flood, must_be_five_times_the_past_of_its_target) {
 }
 
 TEST(a_busy_server, raises_no_flood_even_if_only_one_direction_is_recorded) {
-  for (flow_side flow_record::*unseen : {&flow_record::sent, &flow_record::received}) {
+  for (flow_side flow_record::* unseen : {&flow_record::sent, &flow_record::received}) {
     const auto one_sided = [&](int serial) {
       flow_record record = session(serial, 2, 80);
       record.*unseen = attempt(1, 2, 80).received;

@@ -261,7 +261,8 @@ TEST_F(an_import, reports_a_broken_value_once_and_goes_on_behind_it) {
       {"{\"rule\": \"x\" \"y\": 1}", "line 1: no JSON near"}};
   for (const auto& [broken, problem] : cases) {
     found.clear();
-    const auto report = read(fmt::format("{}\n{{\"rule\": \"a\"}}\n[\n{{\"rule\": \"b\"}}]", broken));
+    const auto report =
+        read(fmt::format("{}\n{{\"rule\": \"a\"}}\n[\n{{\"rule\": \"b\"}}]", broken));
     EXPECT_EQ(rules(), "a medium;b medium;") << broken;
     ASSERT_EQ(report->rejected, 1U) << broken;
     EXPECT_PRED2(contains, report->problems[0], problem);

@@ -65,9 +65,7 @@ TEST(encoded_types, are_found_behind_a_header_and_before_a_checksum) {
   const std::vector<std::pair<std::string, std::string (*)(std::size_t)>> bodies{
       {"Protocol Buffers", status_of},
       {"JSON",
-       [](std::size_t index) {
-         return concat({R"({"level":)", std::to_string(index), "}"});
-       }},
+       [](std::size_t index) { return concat({R"({"level":)", std::to_string(index), "}"}); }},
       {"CBOR",
        [](std::size_t index) {
          return unhex("a3 6474656d70 f94d20 626f6e f5 626964 1901") + static_cast<char>(index);

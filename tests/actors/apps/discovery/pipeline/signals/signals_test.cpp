@@ -44,9 +44,8 @@ std::int64_t wave(int step, double middle, double height, double period) {
 }
 
 std::string layout_text(const signal_layout& layout) {
-  return join(layout.signals, " ", [](const bit_signal& entry) {
-    return concat({entry.name, "=", bits_text(entry)});
-  });
+  return join(layout.signals, " ",
+              [](const bit_signal& entry) { return concat({entry.name, "=", bits_text(entry)}); });
 }
 
 TEST(signals, bits_are_numbered_as_in_a_dbc_file) {
@@ -82,11 +81,11 @@ TEST(signals, start_length_order_and_sign_follow_from_how_the_bits_change) {
 }
 
 TEST(signals, a_counter_with_a_checksum_is_no_multiplexer) {
-  EXPECT_EQ(
-      layout_text(find_signals(can_group([](int i) {
-        return signal_values{{"3|4@0+", i}, {"63|8@0+", (i % 16 + 3) * (i % 16 + 7) * 37 % 251}};
-      }))),
-      "counter_3=3|4@0+ checksum_63=63|8@0+");
+  EXPECT_EQ(layout_text(find_signals(can_group([](int i) {
+              return signal_values{{"3|4@0+", i},
+                                   {"63|8@0+", (i % 16 + 3) * (i % 16 + 7) * 37 % 251}};
+            }))),
+            "counter_3=3|4@0+ checksum_63=63|8@0+");
 }
 
 TEST(signals, a_sum_or_xor_is_found_in_any_byte_although_no_message_comes_again) {
@@ -94,12 +93,12 @@ TEST(signals, a_sum_or_xor_is_found_in_any_byte_although_no_message_comes_again)
   for (const rule check : std::initializer_list<rule>{[](auto a, auto b) { return a + b + 9; },
                                                       [](auto a, auto b) { return -a - b; },
                                                       [](auto a, auto b) { return a ^ b; }})
-    EXPECT_EQ(
-        layout_text(find_signals(can_group([&](int i) {
-          const std::int64_t level = wave(i, 128, 100, 200);
-          return signal_values{{"7|8@0+", level}, {"23|8@0+", check(level, i)}, {"39|8@0+", i}};
-        }))),
-        "number_7=7|8@0+ checksum_23=23|8@0+ counter_39=39|8@0+");
+    EXPECT_EQ(layout_text(find_signals(can_group([&](int i) {
+                const std::int64_t level = wave(i, 128, 100, 200);
+                return signal_values{
+                    {"7|8@0+", level}, {"23|8@0+", check(level, i)}, {"39|8@0+", i}};
+              }))),
+              "number_7=7|8@0+ checksum_23=23|8@0+ counter_39=39|8@0+");
 }
 
 TEST(signals, a_number_that_is_sent_twice_is_no_checksum) {
@@ -131,9 +130,8 @@ TEST(signals, each_page_of_a_multiplexer_has_signals_of_its_own) {
 }
 
 TEST(signals, inference_goes_on_around_what_is_stated_and_fits) {
-  traffic_group group = can_group([](int i) {
-    return signal_values{{"7|16@0+", wave(i, 32768, 30000, 90)}};
-  });
+  traffic_group group =
+      can_group([](int i) { return signal_values{{"7|16@0+", wave(i, 32768, 30000, 90)}}; });
   stated_signals stated;
   for (const char* hint :
        {"CAN/0x1A0 7|4@0+ = top /4", "CAN/0x1a0 7|4@0+ = top /2", "CAN/0x1a0 64|1@1+ = far",
