@@ -55,6 +55,7 @@ def content_of(file):
     if file.suffix == ".py":
         return ast.dump(ast.parse(text))
     if file.suffix == ".md":
+        text = re.sub(r"^\$ pip install .*", "", text, flags=re.M)  # The pins of other packages are no part of Troupe.
         return re.findall(r"^(?:<!-- test: [^\n]*\n)*```(?:console|python)\n.*?^```", text, re.M | re.S)
     if file.suffix in (".cpp", ".hpp", ".proto"):
         return [token for token in re.findall(r'"(?:\\.|[^"\\\n])*"|//.*|\w+|\S', text) if not token.startswith("//")]

@@ -166,8 +166,7 @@ class Files(InFolder):
                 with self.subTest(replay):
                     played = self.programs.run("troupe-chaos", "simulate", replay)
                     self.assertIn("PASS", played.stdout)
-                    if release == FIRST:
-                        self.assertIn("an earlier release saved this replay", played.stderr)
+                    self.assertIn("an earlier release saved this replay", played.stderr)
 
     def test_the_labelled_messages_of_0_1_train_a_grammar(self):
         self.troupe("train", "grammar", "--made-up", "10", "--output", "own.model", FIRST / "labelled")

@@ -234,6 +234,10 @@ TEST_F(http_requests, retry_after_is_sent_in_whole_seconds_rounded_up) {
   EXPECT_EQ(call(work("")).header("Retry-After"), "");
 }
 
+TEST_F(http_requests, the_path_ends_at_the_first_question_mark) {
+  EXPECT_EQ(call(head("GET /live?time=a?b")).status, 200);
+}
+
 TEST_F(http_requests, responses_are_counted_by_endpoint_and_status) {
   call(work(""));
   call(head("GET /none"));
