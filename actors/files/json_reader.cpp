@@ -72,9 +72,10 @@ std::string as_valid_string(std::string_view text, bool has_escapes = true) {
     if (byte < ' ' || (!has_escapes && (byte == '\\' || byte == '"'))) {
       valid += std::format("\\u{:04x}", byte);
     } else if (const std::optional<std::uint16_t> code = escaped_code(rest)) {
-      size = 6;
-      const bool lacks_half =
-          *code >> 10U == 0x36 && escaped_code(rest.substr(size)).value_or(0) >> 10U != 0x37;
+      const bool is_pair =
+          *code >> 10U == 0x36 && escaped_code(rest.substr(6)).value_or(0) >> 10U == 0x37;
+      size = is_pair ? 12 : 6;
+      const bool lacks_half = !is_pair && *code >> 11U == 0x1b;
       valid += lacks_half ? "\\ufffd" : rest.substr(0, size);
     } else {
       size = byte == '\\' ? 2 : 1;

@@ -119,11 +119,13 @@ void http_clients::load(const std::string& node, service_load<http_request, http
 
 void http_clients::at(duration time, std::move_only_function<void()> action) {
   check_not_started();
+  if (!action) throw std::invalid_argument("the action is empty");
   actions_.emplace_back(time, std::move(action));
 }
 
 void http_clients::require(const std::string& rule, std::move_only_function<bool()> holds) {
   check_not_started();
+  if (!holds) throw std::invalid_argument("the check of a rule is empty");
   rules_.emplace_back(rule, std::move(holds));
 }
 

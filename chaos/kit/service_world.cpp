@@ -119,7 +119,7 @@ void service_world::request(const std::string& name, const http_request& sent,
     const http_request head{.headers = response ? response->headers : http_fields{}};
     const trace_id outer = std::exchange(
         answered_trace_, http::parse_traceparent(head.header("traceparent").value_or("")));
-    done(std::move(response));
+    if (done) done(std::move(response));
     answered_trace_ = outer;
   });
 }

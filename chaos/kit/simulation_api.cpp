@@ -59,10 +59,12 @@ void simulation::inject(const std::string& fault, const std::string& settings) {
 void simulation::add_load(detail::any_load load) { world_->add_load(std::move(load)); }
 
 void simulation::at(duration time, std::move_only_function<void()> action) {
+  if (!action) throw std::invalid_argument("the action is empty");
   world_->at(time, std::move(action));
 }
 
 void simulation::require(const std::string& rule, std::move_only_function<bool()> holds) {
+  if (!holds) throw std::invalid_argument("the check of a rule is empty");
   world_->require(rule, std::move(holds));
 }
 

@@ -4,6 +4,7 @@
 
 #include "chaos/kit/service_world.hpp"
 #include "chaos/programs/option_table.hpp"
+#include "runtime/shared/copyable.hpp"
 
 namespace troupe::chaos::programs {
 
@@ -20,7 +21,7 @@ class drawn_callers::steady_client final : public detail::service_client {
   void send(detail::outgoing_request request,
             std::move_only_function<void(detail::any_result)> done) override {
     attempt(*static_cast<const Work*>(request.content.get()), request.deadline - now(),
-            request.trace, retries_, [done = std::move(done)](result<Applied> response) {
+            request.trace, retries_, [done = copyable(std::move(done))](result<Applied> response) {
               done(detail::to_any_result(std::move(response)));
             });
   }

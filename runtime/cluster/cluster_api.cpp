@@ -245,7 +245,7 @@ void cluster_handle::add_singleton_service(const std::string& name, service_opti
 }
 
 void cluster_handle::every_in_cluster(time_limit interval, const std::string& name,
-                                      std::move_only_function<void(const lease&)> task) {
+                                      std::function<void(const lease&)> task) {
   if (is_worker_process()) return;
   const duration period = interval.value;
   auto& hub = *running_hub(module_);

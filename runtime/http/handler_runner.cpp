@@ -212,13 +212,14 @@ class handler_runner::exchange final : public detail::http_exchange,
   }
 
   void resume(std::move_only_function<void()> work) override {
+    if (!work) throw std::invalid_argument("the work to resume is empty");
     executors_->post(route_->executor, [self = shared_from_this(), work = std::move(work)]() mutable {
       self->guard(work, self->route_->executor);
     });
   }
 
   void when_quiet(std::move_only_function<void()> work) override {
-    if (!is_grpc_ && report_.streamed) post(stream_writer::reminder(weak_from_this(), std::move(work)));
+    if (work && !is_grpc_ && report_.streamed) post(stream_writer::reminder(weak_from_this(), std::move(work)));
   }
 
   void expire_at(time_point deadline) override {

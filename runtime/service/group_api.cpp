@@ -7,7 +7,6 @@
 
 #include "runtime/service/supervised_group.hpp"
 
-#include "runtime/shared/copyable.hpp"
 
 namespace troupe {
 namespace {
@@ -37,10 +36,10 @@ void group::remove_version(const std::string& name, const std::string& version) 
   implementation_->remove_version(name, version);
 }
 
-void group::every(time_limit period, const std::string& name, std::move_only_function<void()> task,
+void group::every(time_limit period, const std::string& name, std::function<void()> task,
                   const task_options& options) {
   add_named(*this, name, [&](const std::string& chosen) {
-    implementation_->every(period.value, chosen, copyable(std::move(task)), options);
+    implementation_->every(period.value, chosen, std::move(task), options);
   });
 }
 

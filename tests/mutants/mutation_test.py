@@ -73,7 +73,7 @@ class Plays(unittest.TestCase):
         source = tool.INCLUDE + "#include <csignal>\nint main() { TROUPE_MUTANT(7); std::raise(SIGKILL); }"
         root = pathlib.Path(__file__).resolve().parents[2]
         with tempfile.TemporaryDirectory() as folder:
-            subprocess.run(["c++", "-std=c++20", f"-I{root}", "-xc++", "-"], input=source, text=True, cwd=folder, check=True)
+            subprocess.run(["c++", "-std=c++23", f"-I{root}", "-xc++", "-"], input=source, text=True, cwd=folder, check=True)
             play = tool.Play("tests", "parent", ["sh", "-c", "./a.out; true"], folder)
             self.assertTrue(play.learn(60))
         self.assertEqual(play.reached, {7})

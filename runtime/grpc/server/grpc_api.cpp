@@ -49,6 +49,7 @@ class channel_call final : public grpc_call, public std::enable_shared_from_this
   }
 
   void read(std::move_only_function<void(std::optional<std::string>)> next) override {
+    if (!next) throw std::invalid_argument("the reader of the next message is empty");
     if (!channel_->call_terms().streams_requests)
       throw std::logic_error("only a method that `streams_requests` reads");
     auto reader = [self = shared_from_this(),

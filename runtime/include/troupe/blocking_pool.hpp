@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <stdexcept>
 #include <string>
 #include <utility>
 
@@ -32,6 +33,7 @@ class blocking_pool {
   template <class T>
   void run(time_limit max_time, std::move_only_function<result<T>()> work,
            std::move_only_function<void(result<T>)> done) const {
+    if (!work) throw std::invalid_argument("the work for a blocking pool is empty");
     // The error of the work travels as a value, because it is no failure of the pool.
     detail::outgoing_request request{
         .content = detail::to_any(job{[work = std::move(work)]() mutable { return detail::to_any(work()); }}),

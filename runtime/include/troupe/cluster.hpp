@@ -138,7 +138,7 @@ class cluster_handle {
   /// At least `period` passes between the beginnings of two runs, also if the node changes or all restart.
   /// A run that its node does not survive is not repeated.
   void every_in_cluster(time_limit period, const std::string& name,
-                        std::move_only_function<void(const lease&)> task);
+                        std::function<void(const lease&)> task);
 
   /// It is at most half a heartbeat interval old. Does not block.
   [[nodiscard]] cluster_view view() const;

@@ -181,7 +181,7 @@ class group {
 
   /// Calls `task` once in each period, on a thread of its own, never twice at the same time. If it
   /// throws, that is logged and counted, and the next run follows after the period.
-  void every(time_limit period, const std::string& name, std::move_only_function<void()> task,
+  void every(time_limit period, const std::string& name, std::function<void()> task,
              const task_options& options = task_options());
 
   /// Adds a group within this one.

@@ -66,7 +66,7 @@ struct simulation_report {
   // A waterfall of the first request that broke a rule: one without exactly one response, or for whose
   // response `violate` was called. Empty if no violation belongs to a request.
   std::string trace = {};
-  // Accepted work that was not done at the end. It is a violation only with <troupe/simulation_rules.hpp>.
+  // Accepted work that was not done at the end. The general rules make it a violation.
   std::vector<std::string> pending = {};
 
   [[nodiscard]] bool passed() const noexcept { return violations.empty(); }

@@ -13,6 +13,7 @@ namespace {
 
 worker_timer start_timer(const std::shared_ptr<detail::worker_scope>& scope, duration delay,
                          duration period, worker_timers::function call) {
+  if (!call) throw std::invalid_argument("the function of a timer is empty");
   if (!scope) return {};
   // A timer that sets itself again without a delay must not keep its worker from other work.
   const time_point due = scope->now() + std::max(delay, duration{1});

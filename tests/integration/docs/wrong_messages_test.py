@@ -45,7 +45,7 @@ MAX_LINES_OF_ERROR = 20
 
 class WrongMessages(unittest.TestCase):
     def test_each_is_one_short_error_that_names_its_line(self):
-        command = [*sys.argv[1:], "-std=c++20", "-fsyntax-only", "-w", "-x", "c++", "-"]
+        command = [*sys.argv[1:], "-std=c++23", "-fsyntax-only", "-w", "-x", "c++", "-"]
         output = subprocess.run(command, input=PRELUDE + "\n".join(MISTAKES) + "}", encoding="utf-8",
                                 capture_output=True).stderr
         errors = re.findall(r": error: (.*)", output)

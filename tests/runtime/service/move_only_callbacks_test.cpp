@@ -87,13 +87,6 @@ TEST_F(a_callback_that_cannot_be_copied, runs_as_the_timer_of_a_worker) {
   EXPECT_EQ(outcome_.get(), 8);
 }
 
-TEST_F(a_callback_that_cannot_be_copied, keeps_its_state_between_the_runs_of_a_task) {
-  node_.every(1ms, "task", [runs = 0, take = take_response()]() mutable {
-    if (++runs == 3) take(runs);
-  });
-  EXPECT_EQ(outcome_.get(), 3);
-}
-
 TEST_F(a_callback_that_cannot_be_copied, checks_the_health) {
   node_.add_health_check("database", [reason = std::make_unique<std::string>("it is down")] {
     return error{errc::unavailable, *reason};

@@ -45,7 +45,7 @@ struct recorded_exchange final : detail::http_exchange {
     body->text = head.content_type + "|";
     return body;
   }
-  void when_quiet(const std::function<void()>& work) override {
+  void when_quiet(std::move_only_function<void()> work) override {
     if (is_quiet) work();
   }
 
