@@ -9,6 +9,7 @@
 
 #include "actors/apps/detection/models/flow_model.hpp"
 #include "actors/apps/detection/statistics/statistics.hpp"
+#include "actors/trees/stored_model.hpp"
 #include "messages/versions.hpp"
 
 namespace troupe::detection {
@@ -129,7 +130,9 @@ void engine_services::add_model(group& services, const std::string& name, const 
   served_.push_back(std::move(added));
   if (registry == nullptr) return;
   registry->serve(name, [name](const model_files& files) {
-    result<engine_worker> worker = read_worker(name, files.at(0).bytes);
+    const std::string& bytes = files.at(0).bytes;
+    result<engine_worker> worker =
+        read_worker(name, name == forest_service ? bytes : trees::migrate_stored_model(bytes));
     if (!worker) throw std::invalid_argument(worker.error().text);
     return *std::move(worker);
   });

@@ -293,7 +293,7 @@ void grpc_stream::send_headers(http_fields more, bool has_body) {
 http2_session::listener::produced grpc_stream::produce(std::span<char> buffer) {
   std::size_t size = 0;
   while (size < buffer.size() && !unsent_.empty()) {
-    const grpc_orders::message& first = unsent_.front();
+    grpc_orders::message& first = unsent_.front();
     const std::size_t copied = first.bytes.copy(&buffer[size], buffer.size() - size, sent_offset_);
     size += copied;
     sent_offset_ += copied;

@@ -8,6 +8,7 @@
 #include <stdexcept>
 
 #include "actors/modules/serving/model_data.hpp"
+#include "actors/trees/stored_model.hpp"
 
 namespace troupe::serving {
 namespace {
@@ -98,7 +99,8 @@ detail::loaded_model model_workers::from_registry(const detail::model_content& c
   if (!first_trees_) return {first_version(), {total_bytes}};
   if (files.size() != 1) throw std::runtime_error("a model of LightGBM or XGBoost is one file");
   const model_file& file = files.front();
-  const tree_scorer scorer = read_trees(file.name, file.bytes);
+  const tree_scorer scorer = read_trees(
+      file.name, content.is_trial ? file.bytes : trees::migrate_stored_model(file.bytes));
   if (!content.is_trial) describe_trees(content.version, listing_of_trees(file.name, file.bytes));
   return {define_trees(scorer), {scorer.model().memory_bytes()}};
 }

@@ -1,6 +1,6 @@
 # One program for the trees and for the engines of detection, which compiles faster than four.
 troupe_test(engines_test
-  SOURCES ensemble_test.cpp ../apps/detection/baseline/baseline_monitor_test.cpp ../apps/detection/models/flow_model_test.cpp
+  SOURCES ensemble_test.cpp stored_model_test.cpp ../apps/detection/baseline/baseline_monitor_test.cpp ../apps/detection/models/flow_model_test.cpp
           ../apps/detection/rules/rule_file_test.cpp ../apps/detection/rules/validator_hook_test.cpp
   LIBRARIES troupe_core_detection_baseline troupe_core_detection_models troupe_core_detection_rules troupe_discovery
             troupe_test_packets nlohmann_json::nlohmann_json)

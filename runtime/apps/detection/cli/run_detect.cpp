@@ -11,6 +11,7 @@
 #include "actors/apps/detection/models/forest_learner.hpp"
 #include "actors/apps/detection/rules/rule_file.hpp"
 #include "actors/apps/detection/statistics/statistics.hpp"
+#include "actors/trees/stored_model.hpp"
 #include "runtime/apps/detection/cli/incident_report.hpp"
 #include "runtime/apps/detection/cli/input_session.hpp"
 #include "runtime/apps/detection/cli/story_report.hpp"
@@ -132,7 +133,8 @@ class detect_run {
   [[nodiscard]] result<engine> read_version(const model_version& active) {
     const std::string& bytes = active.files.at(0).bytes;
     if (active.name != "forest")
-      return tree_engine(active.name, flow_model::read(active.name, bytes));
+      return tree_engine(active.name,
+                         flow_model::read(active.name, trees::migrate_stored_model(bytes)));
     const result<forest_ptr> forest = flow_forest::read(bytes);
     if (!forest) return forest.error();
     return forest_engine(*forest, request_.explains);

@@ -6,6 +6,7 @@
 
 #include <filesystem>
 
+#include "actors/trees/stored_model.hpp"
 #include "runtime/apps/detection/feedback/alert_finding.hpp"
 #include "runtime/apps/detection/feedback/rehearsal.hpp"
 #include "runtime/apps/detection/feedback/xgboost_library.hpp"
@@ -108,7 +109,7 @@ class alert_trainer final : public model_trainer {
 
  private:
   [[nodiscard]] result<flow_model> read(const model_files& files) const {
-    return flow_model::read(name_, files.at(0).bytes);
+    return flow_model::read(name_, trees::migrate_stored_model(files.at(0).bytes));
   }
 
   std::string name_;
