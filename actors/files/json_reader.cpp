@@ -33,14 +33,6 @@ constexpr std::string_view filler = " \t\r\n\0\x1a"sv;
 // Also commas, the separator of RFC 7464, and the byte order marks of files that were joined.
 constexpr std::string_view between_values = " \t\r\n\0\x1a,\x1e\xef\xbb\xbf"sv;
 
-// RapidJSON would encode the second half of a pair of surrogates that stands alone.
-struct valid_utf8 : rapid::UTF8<> {
-  template <class Output>
-  static void Encode(Output& out, unsigned code) {  // NOLINT(readability-identifier-naming)
-    rapid::UTF8<>::Encode(out, code >> 11U == 0x1b ? 0xfffd : code);
-  }
-};
-
 bool is_in_word(char c) {
   const auto lower = static_cast<char>(c | 0x20);
   return (c >= '0' && c <= '9') || (lower >= 'a' && lower <= 'z') || c == '-' || c == '+' ||
@@ -90,6 +82,14 @@ std::string as_valid_string(std::string_view text, bool has_escapes = true) {
 }  // namespace
 
 // NOLINTBEGIN(readability-identifier-naming): RapidJSON calls these.
+// RapidJSON would encode the second half of a pair of surrogates that stands alone.
+struct valid_utf8 : rapid::UTF8<> {
+  template <class Output>
+  static void Encode(Output& out, unsigned code) {
+    rapid::UTF8<>::Encode(out, code >> 11U == 0x1b ? 0xfffd : code);
+  }
+};
+
 class json_reader::token_sink : public rapid::BaseReaderHandler<valid_utf8, token_sink> {
  public:
   using enum json_token::kind;

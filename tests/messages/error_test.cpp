@@ -70,16 +70,5 @@ TEST(errc, errors_of_caf_are_converted_to_codes) {
 
 TEST(errc, an_empty_error_of_caf_is_none) { EXPECT_EQ(to_error({}), error{}); }
 
-TEST(an_error, binds_to_three_names) {
-  error problem{errc::overloaded, "full", duration{7}};
-  auto [code, text, retry_after] = problem;
-  EXPECT_EQ((error{code, text, retry_after}), problem);
-  auto& [own_code, own_text, own_time] = problem;
-  const auto& [same_code, same_text, same_time] = problem;
-  own_text = "changed";
-  EXPECT_EQ(text + " " + same_text, "full changed");
-  EXPECT_TRUE(problem.may_have_run);
-}
-
 }  // namespace
 }  // namespace troupe

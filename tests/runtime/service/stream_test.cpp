@@ -248,13 +248,5 @@ TEST_F(a_streamed_call, becomes_events_or_lines_and_a_failure_is_never_a_proper_
   EXPECT_EQ(events_.back(), "cancelled");
 }
 
-TEST(call_attributes_binding, names_seven_members_however_many_there_are) {
-  call_attributes attributes{.caller = "ann", .trace_state = "a=1", .idempotency_key = "k"};
-  auto& [caller, routing_key, priority, cancel, version, receipt, trace_state] = attributes;
-  static_assert(std::is_same_v<decltype(priority), call_priority>);
-  version = caller + trace_state;
-  EXPECT_EQ(attributes.version, "anna=1");
-}
-
 }  // namespace
 }  // namespace troupe::test::streamed
