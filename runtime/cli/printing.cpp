@@ -1,8 +1,8 @@
 #include "runtime/cli/printing.hpp"
 
-#include <ostream>
+#include <troupe/support/utc_time.hpp>
 
-#include "messages/utc_time.hpp"
+#include <ostream>
 
 namespace troupe::cli {
 

@@ -2,11 +2,10 @@
 
 #include <troupe/audit.hpp>
 #include <troupe/support/text.hpp>
+#include <troupe/support/utc_time.hpp>
 
 #include <algorithm>
 #include <sstream>
-
-#include "messages/utc_time.hpp"
 
 namespace troupe::cluster {
 namespace {

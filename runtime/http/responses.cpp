@@ -1,6 +1,7 @@
 #include "runtime/http/responses.hpp"
 
 #include <troupe/support/text.hpp>
+#include <troupe/support/utc_time.hpp>
 
 #include <boost/beast/http/rfc7230.hpp>
 #include <boost/beast/http/status.hpp>
@@ -14,7 +15,6 @@
 #include <utility>
 
 #include "messages/codecs/deflate.hpp"
-#include "messages/utc_time.hpp"
 #include "runtime/http/http_rules.hpp"
 
 namespace troupe::http {

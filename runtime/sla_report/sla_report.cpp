@@ -1,13 +1,13 @@
 #include "runtime/sla_report/sla_report.hpp"
 
 #include <troupe/support/number_text.hpp>
+#include <troupe/support/utc_time.hpp>
 
 #include <cmath>
 #include <ctime>
 #include <limits>
 
 #include "runtime/report/svg_chart.hpp"
-#include "messages/utc_time.hpp"
 
 namespace troupe::sla_report {
 

@@ -1,4 +1,4 @@
-#include "messages/utc_time.hpp"
+#include <troupe/support/utc_time.hpp>
 
 #include <gtest/gtest.h>
 

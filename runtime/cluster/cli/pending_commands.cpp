@@ -1,6 +1,6 @@
 #include "runtime/cluster/cli/pending_commands.hpp"
 
-#include "messages/utc_time.hpp"
+#include <troupe/support/utc_time.hpp>
 
 namespace troupe::cli {
 namespace {

@@ -6,11 +6,11 @@
 #include <troupe/support/text.hpp>
 
 #include <nlohmann/json.hpp>
+#include <troupe/support/utc_time.hpp>
 
 #include "actors/cluster/keys/key_lease.hpp"
 #include "actors/cluster/keys/key_rows.hpp"
 #include "messages/printable_text.hpp"
-#include "messages/utc_time.hpp"
 #include "runtime/cluster/keys/pending_orders.hpp"
 #include "runtime/http/http_rules.hpp"
 

@@ -5,13 +5,13 @@
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 #include <nlohmann/json.hpp>
+#include <troupe/support/utc_time.hpp>
 
 #include <algorithm>
 #include <ctime>
 #include <stdexcept>
 
 #include "messages/codecs/base64.hpp"
-#include "messages/utc_time.hpp"
 
 namespace troupe::alerts {
 namespace {

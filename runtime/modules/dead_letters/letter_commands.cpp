@@ -5,10 +5,9 @@
 
 #include <fmt/core.h>
 #include <nlohmann/json.hpp>
+#include <troupe/support/utc_time.hpp>
 
 #include <sstream>
-
-#include "messages/utc_time.hpp"
 
 namespace troupe::letters {
 namespace {

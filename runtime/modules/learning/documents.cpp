@@ -3,8 +3,7 @@
 #include <algorithm>
 #include <cmath>
 #include <nlohmann/json.hpp>
-
-#include "messages/utc_time.hpp"
+#include <troupe/support/utc_time.hpp>
 
 namespace troupe::learning {
 namespace {

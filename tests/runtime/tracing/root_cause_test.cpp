@@ -32,7 +32,8 @@ struct collecting_module final : node_module {
 
 struct traced_run {
   traced_run(std::uint64_t seed, std::uint64_t fault_count) {
-    drawn_system system({.seed = seed, .records_traces = false},
+    // The systems have errors in the background, which the general rules would report.
+    drawn_system system({.seed = seed, .records_traces = false, .checks_general_rules = false},
                         {define_module<collecting_module>("collecting")});
     for (; fault_count > 0; --fault_count) faults.insert(system.inject_fault());
     std::vector<span> spans;

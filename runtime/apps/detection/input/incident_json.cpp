@@ -9,10 +9,10 @@
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/mix.hpp>
 #include <troupe/support/text.hpp>
+#include <troupe/support/utc_time.hpp>
 #include "actors/apps/detection/base/direction.hpp"
 #include "actors/apps/explanation/decision_json.hpp"
 #include "messages/codecs/base64.hpp"
-#include "messages/utc_time.hpp"
 #include "runtime/apps/detection/input/incident_explainer.hpp"
 
 namespace troupe::detection {

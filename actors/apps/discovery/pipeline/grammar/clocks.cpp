@@ -1,6 +1,7 @@
 #include "actors/apps/discovery/pipeline/grammar/clocks.hpp"
 
 #include <troupe/support/text.hpp>
+#include <troupe/support/utc_time.hpp>
 
 #include <algorithm>
 #include <array>
@@ -10,7 +11,6 @@
 #include <set>
 
 #include "actors/apps/discovery/pipeline/parser/numbers.hpp"
-#include "messages/utc_time.hpp"
 
 namespace troupe::grammar {
 

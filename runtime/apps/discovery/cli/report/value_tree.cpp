@@ -2,10 +2,10 @@
 
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
+#include <troupe/support/utc_time.hpp>
 
 #include <algorithm>
 
-#include "messages/utc_time.hpp"
 #include "runtime/apps/discovery/cli/report/formatting.hpp"
 #include "runtime/cli/table.hpp"
 
