@@ -5,8 +5,8 @@ nodes: 3
 load: {rate: 40/s, deadline: 1s}
 time: {before: 2s, during: 12s, after: 14s}
 expect:
-  invariants: [one_effect, linearizable, full_recovery]
-  good_during: 98%
+  invariants: [innocents_succeed, one_effect, linearizable, full_recovery]
+  good_during: 83%  # The keys reject an eighth of the load on purpose.
   recovery: 2s
 config:
   mixed.parts: [service, keys]
