@@ -32,15 +32,15 @@ struct played_call final : grpc_call {
 
   void send(std::optional<std::string> message) { std::exchange(reader, {})(std::move(message)); }
   void take_responses() {
-    for (const auto& sent : std::exchange(unsent, {})) sent();
+    for (auto& sent : std::exchange(unsent, {})) sent();
   }
 
   time_point until = time_point::max();
   std::stop_source cancel;
   http_request head{.stop = cancel.get_token()};
-  std::function<void(std::optional<std::string>)> reader;
+  std::move_only_function<void(std::optional<std::string>)> reader;
   std::vector<std::string> written;
-  std::vector<std::function<void()>> unsent;
+  std::vector<std::move_only_function<void()>> unsent;
   std::optional<grpc_code> end;
 };
 
