@@ -29,6 +29,7 @@ scenario with_worker_crashes(scenario out, seeded_rng& rng) {
   for (const auto* cause : {"kill", "exception"}) {
     fault_plan plan;
     plan.family = find_family("crash");
+    for (const parameter& field : plan.family->parameters) plan.settings.set_default(field);
     plan.name = cause;
     plan.targets.path = "*/workers/*";
     plan.settings.words["how"] = cause;
@@ -57,6 +58,7 @@ scenario with_failing_stage(scenario out, seeded_rng& rng) {
   const auto add = [&](std::string_view family, std::string target) {
     fault_plan plan;
     plan.family = find_family(family);
+    for (const parameter& field : plan.family->parameters) plan.settings.set_default(field);
     plan.name = concat({family, "_", std::to_string(out.faults.size())});
     plan.targets.path = std::move(target);
     plan.until = out.during;

@@ -120,6 +120,7 @@ TEST_F(a_simulation_with_the_settings_of_production, detects_in_a_source_beside_
   settings.config_folder = source_path("config");
   settings.of<kafka_settings>().brokers = outside.address();
   settings.of<detection_settings>() = {.netflow = "0", .topic = "flows", .logs = {"conn.log"}};
+  setup.checks_general_rules = false;  // One item fails on purpose.
   simulation world(setup);
   group& node = world.node("shop", {detection_module(), kafka_module()});
   auto& threats = world.find_module<detection_handle>("shop");
@@ -167,6 +168,7 @@ TEST(a_pipeline_into_detection, is_drained_by_the_stop_of_a_real_node) {
 
 TEST_F(a_simulation_with_the_settings_of_production, fails_each_write_to_a_topic) {
   settings.of<kafka_settings>().brokers = outside.address();
+  setup.checks_general_rules = false;  // The item fails on purpose.
   simulation world(setup);
   group& node = world.node("shop", {kafka_module()});
   const pipeline_inlet<std::string> orders(1);

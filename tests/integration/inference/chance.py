@@ -136,6 +136,9 @@ def true_answers(folder: pathlib.Path) -> collections.abc.Iterator[tuple[str, Re
     for readings in sorted(DATA.glob("reports/*/*/readings.csv")):
         case = readings.parent
         log = case / "control.log" if case.name == "switched-load" else min([*case.glob("input.*"), *case.glob("device.*")])
+        if case.name == "readings-utf16":
+            (folder / "converted.csv").write_text(readings.read_text("utf-16"), "utf-8")
+            readings = folder / "converted.csv"
         yield from ((f"{case.name} {name}", found) for name, found in locate(log, readings).items())
     for path in sorted(DATA.glob("field/*/messages.jsonl")):
         messages = [json.loads(line) for line in path.read_text().splitlines()]

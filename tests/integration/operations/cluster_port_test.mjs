@@ -23,7 +23,8 @@ const protobuf = fields => Object.entries(fields).flatMap(([field, value]) => {
   return [field * 8 + 2, ...varint(bytes.length), ...bytes];
 });
 function hello({ name = 'gamma', version = 1, clock = Date.now() }) {
-  const frame = protobuf({ 1: { 1: version, 2: version, 3: 'troupe', 4: { 1: name, 3: 1, 8: 100 }, 5: clock, 6: 1 << 20 } });
+  const fields = { 1: version, 2: version, 3: 'troupe', 4: { 1: name, 3: 1, 8: 100 }, 6: 1 << 20 };
+  const frame = protobuf({ 1: clock === null ? fields : { ...fields, 8: { 2: clock, 3: clock } } });
   return Buffer.from([0, 0, 0, frame.length, 1, ...frame]);
 }
 
@@ -59,6 +60,8 @@ test('a cluster with TLS survives', async context => {
   await survives('a plain client', rejections('tls'), /TLS has failed/, () => send(alpha, 'GET / HTTP/1.1\r\n\r\n'));
   await survives('the right CA with a wrong name', rejections('wrong_name'), /delta was issued for another name/, () => send(alpha, hello({ name: 'delta' }), gamma));
   await survives('another version', rejections('version'), /its peer 7 to 7/, () => send(alpha, hello({ version: 7 }), gamma));
+  await survives('a release before 0.7.0', rejections('version'), /upgrade all nodes to 0.7.0 first/,
+    () => send(alpha, hello({ clock: null }), gamma));
   await survives('garbage', rejections('malformed'), /does not speak/, () => send(alpha, 'garbage'.repeat(10_000), gamma));
   await survives('a length of 4 GiB', rejections('too_large'), /4294967295 bytes/, () => send(alpha, Buffer.from('ffffffff01', 'hex'), gamma));
   await survives('a node with a wrong CA', rejections('tls'), /unknown ca/,

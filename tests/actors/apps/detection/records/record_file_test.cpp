@@ -91,10 +91,12 @@ TEST(record_file, each_spelling_of_a_connection_gives_the_same_record) {
 TEST(record_file, a_line_that_is_not_utf8_is_counted_and_the_others_are_read) {
   std::string row(conn_line);
   row.insert(row.find("ssl"), "\xe4");
-  const std::string good = zeek_json(R"("ts":1,"service":"ä")");
+  const auto event = [](std::string_view time, std::string_view service) {
+    return zeek_json(concat({R"("conn_state":"S1","ts":)", time, R"(,"service":")", service, "\""}));
+  };
   for (const std::string& text :
-       {concat({conn_header, row, "\n", conn_line, "\n", conn_line}),
-        concat({good, "\n", zeek_json("\"ts\":1,\"service\":\"\xe4\""), "\n", good})}) {
+       {concat({conn_header, row, "\n", conn_line, "\n1700000009", conn_line.substr(10)}),
+        concat({event("1", "ä"), "\n", event("5", "\xe4"), "\n", event("9", "ä")})}) {
     const file_content content = content_of(text, 1);
     EXPECT_EQ(content.flows.size(), 2U);
     EXPECT_EQ(content.unused,
