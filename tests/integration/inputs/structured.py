@@ -126,7 +126,8 @@ class Json(Inputs):
         text = json.dumps(entries(lambda data, time, _: {"hex": data.hex(), "ts": time}), indent=1)
         self.assertEqual(self.complains(self.keep("cut", text[:-12]), "breaks off"), HEXES)
         self.complains(self.keep("typo", text.replace('"ts": 1750000030', "ts: 1750000030")), "line 44: this is no JSON")
-        self.complains(self.keep("comma", text.replace("},", "}", 1)), "line 6: this is no JSON, since a comma or ]")
+        without_comma = self.keep("comma", text.replace("},", "}", 1))
+        self.assertEqual(self.complains(without_comma, "line 6: this is no JSON, since a comma or ]"), [])
         self.complains(self.keep("wide", text.encode("utf-16")), "iconv")
         self.complains(self.keep("prose", text.replace('"hex": "', '"msg": "we got ')), "no key of this JSON")
 

@@ -246,9 +246,14 @@ std::unique_ptr<capture_file> open_sampled(byte_reader& reader, std::string_view
   logs::parser_ptr parser = logs::make_parser(sample, options);
   if (!parser) return nullptr;
   logs::log_output& output = parser->output();
-  if (!json.doubt.empty() && output.evidence == logs::data_evidence::shape &&
-      output.form.find("pulse") == std::string::npos)
-    output.warn(0, json.doubt);
+  if (output.evidence == logs::data_evidence::shape && !output.form.contains("pulse")) {
+    // As lines of text, its messages would lose their times and senders.
+    if (!json.damage.empty()) {
+      excess = json.damage;
+      return nullptr;
+    }
+    if (!json.doubt.empty()) output.warn(0, json.doubt);
+  }
   return std::make_unique<log_file>(reader, std::move(parser),
                                     sample.size() + (is_complete ? 1 : 0), options.keeps_lines,
                                     stated);

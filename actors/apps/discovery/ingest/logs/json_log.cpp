@@ -367,8 +367,8 @@ json_document_choice without_parser(const json_entries& scanner, bool has_layout
         "no key of this JSON has nothing but bytes, so it was read as lines of text; name the key "
         "with --data-key";
   } else if (has_layout) {
-    choice.doubt = concat({"line ", std::to_string(error->line), ": this is no JSON, since ",
-                           error->reason, "; so the file was read as lines of text"});
+    choice.damage = concat({"line ", std::to_string(error->line), ": this is no JSON, since ",
+                            error->reason, "; mend that line"});
   }
   return choice;
 }

@@ -23,6 +23,7 @@ struct json_document_choice {
   bool needs_more_text = false;  // It is JSON so far, but no key had bytes yet.
   std::string doubt = {};        // what to tell the user if this JSON is then read as a log
   std::string excess = {};       // the limit that it exceeds, if any
+  std::string damage = {};       // the error of syntax in JSON that has messages, if any
 };
 
 /// The parser must be given all text, including that of the sample.
