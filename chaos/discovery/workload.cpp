@@ -12,10 +12,13 @@ namespace troupe::chaos {
 namespace {
 
 std::map<std::string, std::string> retired_of_discovery() {
-  const std::string use_mixed = "use `workload: mixed`, whose nodes form a cluster";
-  std::map<std::string, std::string> steps{{"load.forwarded", "remove it, or " + use_mixed},
-                                           {"case forwarded", "remove it"},
-                                           {"fault partition", use_mixed}};
+  const std::string use_mixed =
+      "start from the scenario `partition_halves`, whose workload `mixed` has a cluster";
+  std::map<std::string, std::string> steps{
+      {"load.forwarded", "remove it; for calls between nodes, " + use_mixed},
+      {"case forwarded", "remove it"},
+      {"fault partition", use_mixed},
+      {"kind link", use_mixed}};
   for (const std::string name :
        {"breaker_history", "breaker_window", "breakers",      "budgets",     "bulkhead",
         "cache",           "cache_counts",   "cache_history", "callers",     "costs",

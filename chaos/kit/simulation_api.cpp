@@ -2,11 +2,13 @@
 
 #include <troupe/simulation.hpp>
 
+#include <algorithm>
 #include <ostream>
 #include <stdexcept>
 #include <utility>
 
 #include "chaos/engine/scenario/scenario_reader.hpp"
+#include "chaos/kit/rule_verdicts.hpp"
 #include "chaos/kit/service_world.hpp"
 
 namespace troupe {
@@ -103,6 +105,14 @@ std::ostream& operator<<(std::ostream& out, const simulation_report& report) {
       << std::chrono::duration<double>(report.time).count() << " s, " << report.requests
       << " requests, " << report.restarts << " restarts\n";
   for (const auto& violation : report.violations) out << "  violated: " << violation << '\n';
+  for (const std::string_view rule : chaos::general_rule_names) {
+    const auto is_of_rule = [&](const std::string& text) {
+      return text.starts_with(std::string(rule) + ": ");
+    };
+    if (std::ranges::none_of(report.violations, is_of_rule)) continue;
+    out << "  `" << rule << "` is a general rule; if the test breaks it on purpose, call "
+        << "require_general_rules(world, {.without = {\"" << rule << "\"}})\n";
+  }
   for (const auto& work : report.pending) out << "  pending at the end: " << work << '\n';
   for (const auto& [fault, times] : report.faults) {
     out << "  fault " << fault << ": " << times << " times\n";

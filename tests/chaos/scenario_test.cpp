@@ -116,14 +116,19 @@ const std::string retired_names =
 
 TEST(a_scenario, that_names_what_its_workload_has_retired_is_rejected_with_the_step_to_take) {
   const std::string steps =
-      "s.yaml:1: the workload 'discovery' has no load.forwarded: remove it, or use `workload: "
-      "mixed`, whose nodes form a cluster\n"
-      "s.yaml:2: the workload 'discovery' has no fault partition: use `workload: mixed`, whose "
-      "nodes form a cluster\n"
+      "s.yaml:1: the workload 'discovery' has no load.forwarded: remove it; for calls between nodes, "
+      "start from the scenario `partition_halves`, whose workload `mixed` has a cluster\n"
+      "s.yaml:2: the workload 'discovery' has no fault partition: start from the scenario "
+      "`partition_halves`, whose workload `mixed` has a cluster\n"
       "s.yaml:3: the workload 'discovery' has no drill cache: remove it from `drills`\n"
       "s.yaml:4: the workload 'discovery' has no case forwarded: remove it";
   EXPECT_EQ(error_of(retired_names), steps);
   EXPECT_EQ(error_of(retired_names + "replay: {version: 4}\n"), steps);
+}
+
+TEST(a_scenario, of_discovery_has_no_links_for_its_faults) {
+  EXPECT_TRUE(error_of("about: x\nnodes: 2\nfaults: [{fault: loss, kind: link}]\n")
+                  .contains("s.yaml:3: the workload 'discovery' has no kind link"));
 }
 
 TEST(a_stored_replay, is_read_without_what_its_workload_has_retired) {

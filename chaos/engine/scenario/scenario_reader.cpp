@@ -214,6 +214,7 @@ void read_fault(const YAML::Node& node, scenario& scenario, problems& problems) 
   fields.text("target", plan.targets.path);
   std::string kind;
   fields.word("kind", kind, kind_names());
+  if (report_if_retired("kind " + kind, node, scenario, problems)) return;
   plan.targets.kind = kind_named(kind);
   fields.fraction("of_targets", plan.targets.fraction);
   fields.time("from", plan.from);

@@ -96,6 +96,7 @@ TEST_F(a_simulation_without_the_rules, only_notes_a_stuck_send) {
 TEST_F(a_ruled_simulation, checks_progress_by_default) {
   start_key(key_recovery::store, send_to_nobody);
   EXPECT_TRUE(broken_rules(1s).contains("progress")) << report;
+  EXPECT_TRUE(testing::PrintToString(report).contains(R"({.without = {"progress"}})")) << report;
 }
 
 TEST_F(a_ruled_simulation, checks_recovery_by_default) {
