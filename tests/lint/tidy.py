@@ -17,6 +17,9 @@ HIDING = re.compile(r"^(/.+?\.cpp):\d+:\d+: note: .*(?:is hidden by|previous def
 SOURCE_IN_NOTE = re.compile(r"^(/.+?\.cpp):\d+:\d+: note: ", re.MULTILINE)
 # Each file gets its own name for these. Otherwise each program would need a batch of its own.
 ENTRY_POINTS = ("main", "LLVMFuzzerTestOneInput")
+# A file is read with those of its first folder here. Tests have other settings, and the helpers of these folders have
+# equal names, which would make clang-tidy read a batch twice.
+BATCH_FOLDERS = ("tests/actors/apps/discovery/pipeline/", "tests/actors/", "tests/fuzz/", "tests/chaos/", "tests/", "")
 # Functions that use JSON or maps spend any budget of nodes. `./dev check tidy` has the deep analysis.
 SHALLOW_ANALYSIS = ["-Xclang", "-analyzer-config", "-Xclang", "mode=shallow,max-nodes=5000"]
 
@@ -33,10 +36,9 @@ def flags_of(database: Path) -> list[str]:
 
 
 def batches_of(files: list[str]) -> list[list[str]]:
-    """The tests are a batch of their own, because they have other settings."""
-    batches: dict[bool, list[str]] = {}
+    batches: dict[str, list[str]] = {}
     for file in files:
-        batches.setdefault(file.startswith("tests/"), []).append(file)
+        batches.setdefault(next(filter(file.startswith, BATCH_FOLDERS)), []).append(file)
     return sorted(batches.values(), key=len, reverse=True)
 
 

@@ -92,7 +92,8 @@ TEST(record_file, a_line_that_is_not_utf8_is_counted_and_the_others_are_read) {
   std::string row(conn_line);
   row.insert(row.find("ssl"), "\xe4");
   const auto event = [](std::string_view time, std::string_view service) {
-    return zeek_json(concat({R"("conn_state":"S1","ts":)", time, R"(,"service":")", service, "\""}));
+    return zeek_json(
+        concat({R"("conn_state":"S1","ts":)", time, R"(,"service":")", service, "\""}));
   };
   for (const std::string& text :
        {concat({conn_header, row, "\n", conn_line, "\n1700000009", conn_line.substr(10)}),
