@@ -55,6 +55,21 @@ std::optional<std::uint16_t> escaped_code(std::string_view text) {
   return parse_number<std::uint16_t>(text.substr(2, 4), 16);
 }
 
+// Returns how much of `text` it has taken. Half of a pair of surrogates becomes the replacement character.
+std::size_t append_escape(std::string_view text, std::uint16_t code, std::string& valid) {
+  const bool is_pair =
+      code >> 10U == 0x36 && escaped_code(text.substr(6)).value_or(0) >> 10U == 0x37;
+  const std::size_t size = is_pair ? 12 : 6;
+  valid += !is_pair && code >> 11U == 0x1b ? "\\ufffd" : text.substr(0, size);
+  return size;
+}
+
+// A long string comes at once, since it is parsed from its beginning each time.
+std::size_t next_window_size(std::string_view pending, std::string_view input) {
+  if (pending.size() <= window_bytes) return window_bytes;
+  return window_bytes + end_of_string(input, end_of_string(pending, 1) > pending.size() ? 1 : 0);
+}
+
 // With a backslash that begins no escape, as in "C:\new\data" or "\xb4\n", the whole string stands for itself.
 std::string as_valid_string(std::string_view text, bool has_escapes = true) {
   std::string valid;
@@ -64,11 +79,7 @@ std::string as_valid_string(std::string_view text, bool has_escapes = true) {
     if (byte < ' ' || (!has_escapes && (byte == '\\' || byte == '"'))) {
       valid += std::format("\\u{:04x}", byte);
     } else if (const std::optional<std::uint16_t> code = escaped_code(rest)) {
-      const bool is_pair =
-          *code >> 10U == 0x36 && escaped_code(rest.substr(6)).value_or(0) >> 10U == 0x37;
-      size = is_pair ? 12 : 6;
-      const bool lacks_half = !is_pair && *code >> 11U == 0x1b;
-      valid += lacks_half ? "\\ufffd" : rest.substr(0, size);
+      size = append_escape(rest, *code, valid);
     } else {
       size = byte == '\\' ? 2 : 1;
       if (size == 2 && !R"("\/bfnrt)"sv.contains(rest[1])) return as_valid_string(text, false);
@@ -181,10 +192,7 @@ const json_token* json_reader::parse_more() {
     if (error_) return nullptr;
     if (!mend()) {
       if (error_ || input_.empty()) return nullptr;
-      // A long string comes at once, since it is parsed from its beginning each time.
-      std::size_t size = window_bytes;
-      if (pending_.size() > window_bytes)
-        size += end_of_string(input_, end_of_string(pending_, 1) > pending_.size() ? 1 : 0);
+      const std::size_t size = next_window_size(pending_, input_);
       pending_ += input_.substr(0, size);
       input_.remove_prefix(std::min(size, input_.size()));
     }

@@ -170,11 +170,12 @@ bool text_decoder::append(std::string_view characters, std::string& text) {
     characters.remove_prefix(is_mark ? utf8_mark.size() : 1);
     const bool ends_crlf = std::exchange(is_behind_cr_, first == '\r') && first == '\n';
     has_zero_ |= first == 0;
-    if (first == '\x1a') ++held_ctrl_z_;
+    held_ctrl_z_ += static_cast<std::size_t>(first == '\x1a');
     if (end_padding.contains(first)) continue;
     if (has_zero_) return false;
     text.append(std::exchange(held_ctrl_z_, 0), '\x1a');
-    if (!is_mark && !ends_crlf) text += is_behind_cr_ ? '\n' : first;
+    const char written = is_behind_cr_ ? '\n' : first;
+    if (!is_mark && !ends_crlf) text += written;
     if (!is_behind_cr_) text += take_unchanged(characters);
   }
   return true;

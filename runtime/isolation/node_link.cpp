@@ -206,7 +206,7 @@ void node_link::accept_credit(const frame& arrived,
   const auto found = credits_.find(arrived.id);
   if (found == credits_.end()) return;
   found->second.chunks += read_body<credit_message>(arrived).chunks;
-  if (found->second.waiter) notices.push_back(std::exchange(found->second.waiter, {}));
+  if (found->second.waiter) notices.emplace_back(std::exchange(found->second.waiter, {}));
 }
 
 void node_link::accept_request(const frame& arrived) {

@@ -238,6 +238,17 @@ error rollouts_module::give_order(const order_note& note,
   return {};
 }
 
+namespace {
+
+// No order may promote what the judge is about to fail.
+void add_objections(step_tally& tally, const node_reports& nodes, const std::string& service,
+                    const plan& target) {
+  if (tally.alarm.empty() && target.latest.splits())
+    tally.alarm = readiness_of(nodes, service, target.latest).failure;
+}
+
+}  // namespace
+
 // What needs no waiting happens in the same transaction, so an activation of a loaded version is one step.
 error rollouts_module::change_plan(const std::string& service, const order_note& note,
                                    const plan_order& order) {
@@ -253,9 +264,7 @@ error rollouts_module::change_plan(const std::string& service, const order_note&
     if (target.primary.empty()) return unknown_service(service, nodes);
     step_tally tally = read_other_tallies(connection, service, target.latest, id);
     tally.add(versions_->own_tallies()[service]);
-    // No order may promote what the judge is about to fail.
-    if (tally.alarm.empty() && target.latest.splits())
-      tally.alarm = readiness_of(nodes, service, target.latest).failure;
+    add_objections(tally, nodes, service, target);
     const order_moment moment{read_head(connection).now, random()};
     const std::uint64_t before = target.latest.id;
     const result<change> ordered = order(target, tally, moment);

@@ -51,11 +51,9 @@ result<flow_log::line_kind> flow_lines::read(std::string_view line, const sensed
   others_.clear();
   // The reader of logs has the message for a line that is too long.
   const bool is_line = line.size() <= flow_log::max_line_bytes;
-  if (is_line) {
-    const result<std::string_view> checked = tables::utf8_line(line);
-    if (!checked) return checked.error();
-    line = *checked;
-  }
+  const result<std::string_view> checked = is_line ? tables::utf8_line(line) : line;
+  if (!checked) return checked.error();
+  line = *checked;
   const std::string_view content = line.substr(0, line.find_last_not_of("\r ") + 1);
   if (content.starts_with("#fields")) {
     table_ = {};

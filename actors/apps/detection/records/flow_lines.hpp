@@ -13,8 +13,7 @@ std::string_view take_flow_line(std::string_view& text);
 class flow_lines {
  public:
   flow_lines() = default;
-  explicit flow_lines(time_zone zone, tables::notation_options notation = {})
-      : zone_(std::move(zone)) {
+  explicit flow_lines(time_zone zone, tables::notation_options notation = {}) : zone_(zone) {
     log_.values() = logged_values(notation);
   }
 

@@ -38,7 +38,7 @@ class log_follower {
   };
 
   log_follower(std::filesystem::path path, log_position position, time_zone zone = {})
-      : path_(std::move(path)), position_(position), zone_(std::move(zone)) {}
+      : path_(std::move(path)), position_(position), zone_(zone) {}
 
   /// Reads the whole lines of one block.
   [[nodiscard]] progress read(const sensed_sink& sink);

@@ -16,7 +16,7 @@ class record_file {
   /// For a part of a recording. The caller finishes that.
   explicit record_file(record_order& recording, time_zone zone = {},
                        tables::notation_options notation = {})
-      : order_(recording), lines_(std::move(zone), notation) {}
+      : order_(recording), lines_(zone, notation) {}
   /// For a file by itself, whose flows are passed on as they come.
   explicit record_file(const record_sink& sink)
       : own_order_(std::make_unique<record_order>(sink, input_order::arrival)),

@@ -45,11 +45,7 @@ void record_lines::read_whole_lines(std::size_t size, bool is_last) {
   while (!lines.empty()) {
     if (depth_ == 0) lines.remove_prefix(lines.find_first_not_of(filler));
     const std::string_view line = first_line_of(lines);
-    std::size_t used = depth_ == 0 && begins_value(tables::without_mark(line))
-                           ? read_value(lines, line.size() + 1)
-                           : 0;
-    // The first line comes alone, since most values end in it.
-    if (depth_ > 0 && !reader_.error()) used = read_value(lines, lines.size());
+    std::size_t used = begin_or_continue_value(lines, line);
     if (used == 0) {
       if (depth_ > 0 && !reader_.error() && !is_last) break;
       if (depth_ > 0 || reader_.error()) report_broken(lines);
@@ -59,6 +55,13 @@ void record_lines::read_whole_lines(std::size_t size, bool is_last) {
     lines.remove_prefix(used);
   }
   buffer_.erase(0, buffer_.find_first_not_of(filler, size - lines.size()));
+}
+
+// The first line comes alone, since most values end in it.
+std::size_t record_lines::begin_or_continue_value(std::string_view lines, std::string_view line) {
+  const bool begins = depth_ == 0 && begins_value(tables::without_mark(line));
+  const std::size_t used = begins ? read_value(lines, line.size() + 1) : 0;
+  return depth_ > 0 && !reader_.error() ? read_value(lines, lines.size()) : used;
 }
 
 // Passes on a row of Zeek, in which brackets mean nothing and the empty cells at the end count.

@@ -37,6 +37,7 @@ class record_lines {
 
  private:
   void read_whole_lines(std::size_t size, bool is_last);
+  [[nodiscard]] std::size_t begin_or_continue_value(std::string_view lines, std::string_view line);
   [[nodiscard]] bool begins_value(std::string_view line);
   [[nodiscard]] std::size_t read_value(std::string_view lines, std::size_t end);
   void report_broken(std::string_view lines);

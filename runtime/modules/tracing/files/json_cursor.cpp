@@ -66,6 +66,15 @@ std::string_view json_cursor::text() {
   return token.type == json_token::kind::null ? "" : text_of(token);
 }
 
+namespace {
+
+std::string spelling_of(json_token::kind type, std::string_view text) {
+  if (type == json_token::kind::key) return concat({"\"", text, "\":"});
+  return type == json_token::kind::string ? concat({"\"", text, "\""}) : std::string(text);
+}
+
+}  // namespace
+
 void json_cursor::skip(std::string* copy) {
   using enum json_token::kind;
   std::size_t depth = 0;
@@ -75,9 +84,8 @@ void json_cursor::skip(std::string* copy) {
     if (token.opens()) ++depth;
     if (token.closes()) --depth;
     if (copy == nullptr || copy->size() >= max_text_bytes) continue;
-    const std::string_view quote = token.type == key || token.type == string ? "\"" : "";
-    *copy += concat({follows_value && !token.closes() ? "," : "", quote, text_of(token), quote,
-                     token.type == key ? ":" : ""});
+    if (follows_value && !token.closes()) *copy += ',';
+    *copy += spelling_of(token.type, text_of(token));
     follows_value = !token.opens() && token.type != key;
   } while (depth > 0);
 }
