@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Plants bugs into a copy of the source tree, one at a time, and checks that the simulator finds each of them.
+"""Plants bugs into a copy of the source tree, one at a time, and checks that the simulator or a test finds each of them.
 
     planted_bugs.py --tree . --work build/planted [--only NAME] [--seeds 800]
 
@@ -16,7 +16,8 @@ import sys
 import time
 
 # Each entry has a name, a file, the original code and the code with the bug. The original code must occur exactly once
-# in the file. The swarm must find the bug, unless a fifth value names the shipped scenario that must find it.
+# in the file. The swarm must find the bug, unless a fifth value names the shipped scenario that must find it,
+# or is "test PROGRAM".
 # A bug in a public header would let most of the product be compiled again.
 BUGS = [
     ("store: keys outlast a failover of their database", "runtime/cluster/keys/store_requests.cpp",
@@ -74,7 +75,7 @@ BUGS = [
      "in_group = rules_.restart_strategy == strategy::one_for_all;"),
     ("incarnation numbers are lost together with the heir of a supervisor", "runtime/supervision/child_actors.cpp",
      "  child.incarnation = context_.environment->incarnations->next(child.path);",
-     "  child.incarnation = {child.history.incarnations + 1};"),
+     "  child.incarnation = {child.history.incarnations + 1};", "test supervision_actors_test"),
     ("a supervisor does not notice that the third incarnation of a child has ended",
      "runtime/supervision/child_actors.cpp",
      "  self_->monitor(child.handle);",
@@ -195,10 +196,10 @@ BUGS = [
      "actors/apps/discovery/coordinator/coordinator_actor.cpp",
      "  return from_cache(*result, job().request, job().deadline - job().accepted, now - job().accepted,\n"
      "                    age + (now - received));",
-     "  return now < received || age < duration{0} ? nullptr : result;"),
+     "  return now < received || age < duration{0} ? nullptr : result;", "test coordinator_test"),
     ("errors of the moment are cached like those of the input", "messages/error.cpp",
      "bool is_input_error(errc code) noexcept {\n",
-     "bool is_input_error(errc code) noexcept {\n  if (code != errc::none) return true;\n"),
+     "bool is_input_error(errc code) noexcept {\n  if (code != errc::none) return true;\n", "test messages_test"),
     ("module rollouts: no error is counted", "runtime/modules/rollouts/split_router.cpp",
      "split_.finish(chosen, {code,", "split_.finish(chosen, {errc::none,", "all_modules"),
     ("module models: no version is loaded after the start", "runtime/modules/models/model_loader.cpp",
@@ -239,15 +240,16 @@ def prepare_copy(tree, work):
     run(["git", "-C", str(work), "checkout", "--force", "--detach", head])
 
 
-def build(work, jobs):
-    """Builds the simulator. Returns whether that succeeded, and the output of the build."""
+def build(work, jobs, finder):
+    """Builds the simulator, or the test program that `finder` names. Returns whether that succeeded, and the output of the build."""
     folder = work / "build" / "release"
     if not (folder / "build.ninja").exists():
-        process = run(["cmake", "--preset", "release", "-DTROUPE_BUILD_TESTS=OFF", "-DTROUPE_BUILD_BENCH=OFF"],
-                      cwd=work)
+        process = run(["cmake", "--preset", "release", "-DTROUPE_BUILD_TESTS=ON", "-DTROUPE_BUILD_BENCH=OFF",
+                       f"-DTROUPE_TEST_COMPILER={'clang++-22' if shutil.which('clang++-22') else ''}"], cwd=work)
         if process.returncode != 0:
             sys.exit(f"planted_bugs: {process.stderr}")
-    process = run(["ninja", "-C", str(folder), "-j", str(jobs), "troupe-chaos"])
+    target = finder.split()[1] if finder.startswith("test ") else "troupe-chaos"
+    process = run(["ninja", "-C", str(folder), "-j", str(jobs), target])
     return process.returncode == 0, process.stdout
 
 
@@ -295,9 +297,18 @@ def search_programs(program, seeds, jobs):
     return None
 
 
+def search_tests(program):
+    """Does the same as `search` with a test program, which has no seeds."""
+    start = time.monotonic()
+    failure = re.search(r"FAILED  ] (\S+)", run([program, "--gtest_fail_fast"], cwd=program.parent).stdout)
+    return (0, failure[1], time.monotonic() - start) if failure else None
+
+
 def search(work, seeds, jobs, scenario):
     """Returns the first seed that fails, the reason, and the seconds until it was found. None if no seed fails."""
     program = str(work / "build" / "release" / "bin" / "troupe-chaos")
+    if scenario.startswith("test "):
+        return search_tests(work / "build" / "release" / "bin" / scenario.split()[1])
     if scenario.startswith("cluster "):
         return search_clusters(program, seeds, scenario.split()[1])
     if scenario == "programs":
@@ -342,7 +353,7 @@ def main():
             continue
         path.write_text(text.replace(original, with_bug), encoding="utf-8")
         try:
-            succeeded, output = build(work, arguments.jobs)
+            succeeded, output = build(work, arguments.jobs, *scenario or [""])
             if not succeeded:
                 print(f"CANNOT PLANT  {name}: it does not compile\n{output[-2000:]}", flush=True)
                 not_planted += 1

@@ -38,6 +38,7 @@ struct http_case {
   std::vector<int> statuses;
   bool closes = false;     // The server ends the connection after the last response.
   bool discovers = false;  // Faults may cause another status.
+  bool uses_shared_cache = false;  // Its faults may cause status 503.
 };
 
 /// The cases, with new random inputs, for a node with the default limits.

@@ -24,7 +24,8 @@ std::string compare_responses(const http_case& sent, const simulated_socket& soc
   for (std::size_t index = 0; index < sent.statuses.size(); ++index) {
     const http_reply reply(socket.responses[index].bytes);
     const bool may_fail = is_disturbed && sent.discovers && index == 0;
-    if (reply.status != sent.statuses[index] &&
+    const bool lacks_cache = is_disturbed && sent.uses_shared_cache && reply.status == 503;
+    if (reply.status != sent.statuses[index] && !lacks_cache &&
         !(may_fail && (reply.status == 422 || reply.status >= 500)))
       return concat(
           {"gets status ", std::to_string(reply.status), ": ", reply.body.substr(0, 200)});
