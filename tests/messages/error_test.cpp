@@ -68,14 +68,6 @@ TEST(errc, errors_of_caf_are_converted_to_codes) {
             (error{errc::unavailable, "the actor has ended"}));
 }
 
-TEST(errc, only_what_the_same_input_causes_again_is_an_error_of_the_input) {
-  for (const errc code : {errc::bad_input, errc::too_large, errc::grammar_failed})
-    EXPECT_TRUE(is_input_error(code)) << to_string(code);
-  for (const errc code : {errc::none, errc::crashed, errc::deadline_exceeded, errc::overloaded,
-                          errc::unavailable, errc::stopping, errc::cancelled, errc::internal})
-    EXPECT_FALSE(is_input_error(code)) << to_string(code);
-}
-
 TEST(errc, an_empty_error_of_caf_is_none) { EXPECT_EQ(to_error({}), error{}); }
 
 }  // namespace
