@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <set>
 
 #include "actors/apps/detection/records/record_file.hpp"
