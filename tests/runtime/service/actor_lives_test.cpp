@@ -847,5 +847,19 @@ TEST(actors_on_threads, leave_nothing_behind_when_they_fail_end_and_are_stopped_
   EXPECT_EQ(std::ranges::count(cells, false, &std::weak_ptr<detail::service_client>::expired), 0);
 }
 
+struct owning : strict<failure_action::restart> {
+  owning(diary* events, std::string name, const std::shared_ptr<int>& /*argument*/ = {})
+      : strict(events, std::move(name)) {}
+};
+
+TEST_F(an_actor, that_restarts_frees_its_arguments_at_its_end_although_a_handle_is_left) {
+  const auto argument = std::make_shared<int>();
+  const actor_ref<owning> actor = add<owning>("owners").spawn(&events_, std::string("a"), argument);
+  settle();
+  EXPECT_GT(argument.use_count(), 1);
+  run(actor, erasure());
+  EXPECT_EQ(argument.use_count(), 1);
+}
+
 }  // namespace
 }  // namespace troupe::test::lives
