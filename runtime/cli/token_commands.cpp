@@ -1,5 +1,7 @@
 // `troupe token` and `troupe open`.
 
+#include <troupe/support/http_get.hpp>
+
 #include <spawn.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -99,6 +101,7 @@ error open_page(invocation& call, console& io) {
                                        : token_for(url, token_file, io);
   if (!token)
     return {errc::bad_config, token.error().text + "; the first `troupe node` creates a token"};
+  if (error problem = token->empty() ? error{} : http::check_way_of_token(url)) return problem;
   auto address = percent_encoded(url, ":/[].-_~%");
   if (!token->empty()) address += "#token=" + percent_encoded(*token);
   call.facts() = {{"url", call.has("--print") ? address : url}};

@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import contextlib
+import ipaddress
 import math
 import select
 import socket
@@ -31,6 +32,7 @@ class Client:
     """Keeps its connections open, and may be used by several threads. It never sends a request twice.
 
     `url` is that of a node, and `token` is needed if the node does not listen on loopback.
+    A token travels only by https, or to loopback.
     """
 
     def __init__(self, url: str = "http://127.0.0.1:8080", *, token: str | None = None) -> None:
@@ -40,6 +42,9 @@ class Client:
         token = (token or "").strip()
         if not (token.isascii() and token.isprintable()):
             raise ValueError("the token must be one line of ASCII")
+        if token and parts.scheme == "http" and not _is_loopback(parts.hostname):
+            raise ValueError("a token travels only by https, or to loopback; give the node http.certificate_file and "
+                             "http.key_file, and name a CA of your own in the variable SSL_CERT_FILE")
         self._url = parts
         self._headers = {"Authorization": f"Bearer {token}"} if token else {}
         self._headers["Accept"] = f"{_EVENTS}, */*"
@@ -128,6 +133,13 @@ class Client:
         if connection.sock is not None:
             connection.sock.settimeout(timeout)
         return connection
+
+
+def _is_loopback(host: str) -> bool:
+    try:
+        return ipaddress.ip_address(host).is_loopback
+    except ValueError:
+        return host == "localhost"
 
 
 def _is_readable(connection: socket.socket) -> bool:

@@ -2,10 +2,14 @@
 import gzip
 import http.server
 import json
+import os
 import pathlib
 import re
+import ssl
+import subprocess
 import threading
 import unittest
+import unittest.mock
 
 from capped import CHAOS, WithNode, capped, write
 from harness import TROUPE
@@ -127,7 +131,7 @@ class Requests(WithNode):
 
 
 class Commands(WithNode):
-    def start_stranger(self, page):
+    def start_stranger(self, page, tls=None):
         """Starts a server that is no node. Returns its URL, and the list of the tokens that it gets."""
         tokens = []
 
@@ -142,6 +146,8 @@ class Commands(WithNode):
                 pass
 
         server = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), Handler))
+        if tls:
+            server.socket = tls.wrap_socket(server.socket, server_side=True)
         threading.Thread(target=server.serve_forever, args=[0.01]).start()
         self.addCleanup(server.shutdown)
         return f"http://127.0.0.1:{server.server_port}", tokens
@@ -159,6 +165,33 @@ class Commands(WithNode):
         self.assertEqual(tokens, [None] * 3)
         capped(TROUPE, "sla", "report", stranger, "--token-file", "troupe/token")
         self.assertEqual(tokens[-1], "Bearer " + token)
+
+    def test_a_token_goes_to_another_host_only_by_tls(self):
+        # libcurl itself resolves this name to loopback. To Troupe it is the name of any other host.
+        host, token = "node.localhost", "t" * 32
+        self.enterContext(unittest.mock.patch.dict(os.environ, no_proxy="*"))
+        write("token", token)
+        plain, tokens = self.start_stranger("{}")
+        plain = plain.replace("127.0.0.1", host)
+        for command in [["sla", "report"], ["cluster", "status", "--node"], ["cache", "save", "--to", "saved"],
+                        ["open", "--print"]]:
+            code, text = capped(TROUPE, *command, plain, "--token-file", "token")
+            self.assertNotEqual(code, 0)
+            self.assertIn("only by https", text)
+        self.assertEqual(tokens, [])
+        capped(TROUPE, "sla", "report", plain)
+        self.assertEqual(tokens, [None])
+
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=node", "-addext",
+                        f"subjectAltName=DNS:{host}", "-keyout", "key", "-out", "ca"], check=True, capture_output=True)
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain("ca", "key")
+        secure, tokens = self.start_stranger("{}", tls)
+        command = [TROUPE, "sla", "report", secure.replace("http://127.0.0.1", f"https://{host}"), "--token-file", "token"]
+        self.assertIn("certificate", capped(*command)[1])
+        with unittest.mock.patch.dict(os.environ, SSL_CERT_FILE="ca"):
+            capped(*command)
+        self.assertEqual(tokens, ["Bearer " + token])
 
     def test_no_command_prints_the_escape_characters_of_its_input(self):
         self.start_node()

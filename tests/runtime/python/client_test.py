@@ -143,6 +143,14 @@ class Client(TestCase):
         self.requests[0].connection.shutdown(socket.SHUT_RDWR)
         self.assertEqual(self.client.call("echo", 2), 2)
 
+    def test_a_token_travels_only_by_tls_or_to_loopback(self):
+        for host in "192.0.2.7", "[2001:db8::7]", "node.example", "localhost.example", "127.0.0.1.example":
+            self.assertRaisesRegex(ValueError, "only by https", troupe.Client, f"http://{host}:8080", token="secret")
+            troupe.Client(f"https://{host}:8080", token="secret").close()
+            troupe.Client(f"http://{host}:8080").close()
+        for host in "127.0.0.2", "[::1]", "LOCALHOST":
+            troupe.Client(f"http://{host}:8080", token="secret").close()
+
     def test_bad_settings_are_rejected_without_their_secrets(self):
         for url, token in ("localhost:1", None), ("http://me:secret@localhost:1", None), ("http://localhost:1", "secret\nx"):
             with self.assertRaises(ValueError) as caught:

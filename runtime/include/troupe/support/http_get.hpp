@@ -18,7 +18,8 @@ struct http_get_limits {
 /// Sends a GET request to a node and returns the body of the response. Blocks for at most
 /// `limits.timeout`. `token` is sent as a bearer token unless it is empty. Every status but 200 is
 /// an error. The error names the URL and what happened. A URL that contains a user or password is
-/// rejected, and the error does not repeat it.
+/// rejected, and the error does not repeat it. So is a token that would leave this machine without TLS.
+/// If the variable SSL_CERT_FILE names a file, its CAs take the place of the system's.
 [[nodiscard]] result<std::string> http_get(const std::string& url, const std::string& token,
                                            const http_get_limits& limits = {});
 
@@ -34,6 +35,9 @@ struct http_answer {
 [[nodiscard]] result<http_answer> http_send(const char* method, const std::string& url,
                                             const std::string& token, std::string_view body,
                                             const http_get_limits& limits);
+
+/// Returns `bad_config` if a token for this URL would leave the machine without TLS.
+[[nodiscard]] error check_way_of_token(const std::string& url);
 
 /// The host of a URL, with brackets if it is an IPv6 address. Empty if the text is no URL.
 [[nodiscard]] std::string host_in_url(const std::string& url);
