@@ -1,12 +1,15 @@
 #include "runtime/telemetry/log.hpp"
 
+#include <fcntl.h>
 #include <spdlog/async.h>
 #include <spdlog/pattern_formatter.h>
 #include <spdlog/sinks/basic_file_sink.h>
 #include <spdlog/sinks/dist_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
+#include <unistd.h>
 
 #include <atomic>
+#include <filesystem>
 
 #include "runtime/telemetry/log_line.hpp"
 
@@ -38,9 +41,19 @@ spdlog::level::level_enum level_of(const std::string& name) {
   return spdlog::level::off;
 }
 
+// A log has addresses and the texts of exceptions, so it is not for every local user. A file that exists keeps
+// its permissions. If this fails, so does the sink, which says why.
+void create_for_owner_and_group(const std::filesystem::path& file) {
+  std::error_code shown_by_sink;
+  std::filesystem::create_directories(file.parent_path(), shown_by_sink);
+  const int descriptor = ::open(file.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0640);
+  if (descriptor >= 0) ::close(descriptor);
+}
+
 spdlog::sink_ptr open_sink(const std::string& file) {
   if (file == "stderr") return std::make_shared<spdlog::sinks::stderr_sink_mt>();
   if (file == "stdout") return std::make_shared<spdlog::sinks::stdout_sink_mt>();
+  create_for_owner_and_group(file);
   return std::make_shared<spdlog::sinks::basic_file_sink_mt>(file);
 }
 

@@ -1,6 +1,7 @@
 #include "runtime/telemetry/log.hpp"
 
 #include <gtest/gtest.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -46,8 +47,7 @@ class log_file : public testing::Test {
 std::string after_time(const std::string& line) {
   constexpr std::string_view shape = "dddd-dd-ddTdd:dd:dd.ddddddZ ";
   std::string found = line.substr(0, shape.size());
-  std::ranges::replace_if(
-      found, [](char c) { return c >= '0' && c <= '9'; }, 'd');
+  std::ranges::replace_if(found, [](char c) { return c >= '0' && c <= '9'; }, 'd');
   EXPECT_EQ(found, shape);
   return line.substr(std::min(line.size(), shape.size()));
 }
@@ -132,6 +132,19 @@ TEST_F(log_file, every_line_of_a_flood_is_written_or_counted_as_lost) {
   });
   EXPECT_EQ(lines.size() + lost, sent);
   EXPECT_NE(lines.back().find("number=19999"), std::string::npos) << "the newest is kept";
+}
+
+TEST_F(log_file, is_closed_to_other_users_when_it_is_new_and_keeps_its_permissions_otherwise) {
+  using std::filesystem::perms;
+  const auto permissions = [this] {
+    lines_of([](log_service&) {});
+    return std::filesystem::status(section_.file).permissions();
+  };
+  const mode_t usual_mask = ::umask(0);
+  EXPECT_EQ(permissions(), perms{0640});
+  ::umask(usual_mask);
+  std::filesystem::permissions(section_.file, perms{0644});
+  EXPECT_EQ(permissions(), perms{0644});
 }
 
 TEST(log_service, a_file_that_cannot_be_opened_is_named) {
