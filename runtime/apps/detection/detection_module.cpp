@@ -242,13 +242,6 @@ void threats_module::add_input(const std::string& name, const std::string& descr
   services.every(std::chrono::seconds(5), "detection_forests", [this] { forests_.save(); });
   if (checkpoints_) checkpoints_->add_tasks(services);
   add_stream_metrics(*parts_.node_metrics, board());
-  const http_section& server = parts_.settings.http;
-  if (server.enabled && server.trust_loopback && http::is_loopback(server.address)) {
-    parts_.log.warn(
-        "personal_data_readable",
-        {{"data", "threats and their alerts, with addresses"},
-         {"advice", "each local user can read them; set http.trust_loopback to false"}});
-  }
 }
 
 error threats_module::start() {
@@ -348,6 +341,7 @@ std::vector<component_health> threats_module::health_report() const {
 
 // The other modules still take the alerts of the last flows. A simulation cannot wait here, and drains with its node.
 void threats_module::prepare_stop(time_point until) {
+  drain_end_ = until;
   stop_.request_stop();
   if (!parts_.is_simulated) drain_inputs(pipelines_, until);
 }

@@ -33,7 +33,7 @@ class threats_module final : public node_module,
   void prepare_stop(time_point until) override;
   void save(bool /*was_ready*/) override {
     forests_.save();
-    if (checkpoints_) checkpoints_->save();
+    if (checkpoints_) checkpoints_->save(drain_end_);
   }
   void release() override { services_.reset(); }
 
@@ -89,6 +89,7 @@ class threats_module final : public node_module,
   error start_problem_;
   std::atomic<bool> has_started_ = false;
   std::stop_source stop_;
+  time_point drain_end_;
   published<silence_list> silences_;
   followed_classifier classifier_;  // null without `models.use_registry`
   std::shared_ptr<live_rules> rules_;

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include "runtime/apps/detection/followed_logs.hpp"
+#include "runtime/shared/last_write.hpp"
 
 namespace troupe::detection {
 
@@ -42,8 +43,10 @@ void input_checkpoints::tick() {
   next_checkpoint_ = end + std::min<duration>(20 * (end - start), std::chrono::minutes(1));
 }
 
-void input_checkpoints::save() {
-  if (reports_->store() && reports_->problem())
+void input_checkpoints::save(time_point drain_end) {
+  const error problem = troupe::detail::write_within_drain(*node_.actors.clock(), drain_end,
+                                                           [this] { return reports_->store(); });
+  if (problem && reports_->problem())
     node_.parts.log.warn("threats_not_stored", {{"reason", reports_->problem().text}});
   past_->save();
 }

@@ -16,8 +16,9 @@ class input_checkpoints {
                     stream_parts& streams);
 
   void add_tasks(group& services);
-  /// Stores all that there is, however long that takes. Failures are logged.
-  void save();
+  /// Stores all that there is, however long that takes. Findings and alerts wait until `drain_end` for a store
+  /// that is away. Failures are logged.
+  void save(time_point drain_end);
   /// Calls `erase_streams`, and sees to it that nothing writes or reads the subject back. Blocks.
   [[nodiscard]] error erase(const data_subject& subject,
                             const std::function<error()>& erase_streams);

@@ -8,6 +8,7 @@
 #include "runtime/modules/alerts/node_rules.hpp"
 #include "runtime/modules/alerts/rule_settings.hpp"
 #include "runtime/shared/confinement.hpp"
+#include "runtime/shared/last_write.hpp"
 
 namespace troupe::alerts {
 
@@ -170,13 +171,30 @@ void alerts_module::save(bool /*was_ready*/) {
   if (!has_keeper_ || !parts_.has_store()) return;
   // `troupe node` allows 5 s beyond its drain and `node.stop_time`. A write that has begun goes on during the latter.
   constexpr duration max_wait = std::chrono::seconds(3);
-  const result<success> stored = keeper_.call(ledger_order::store_last_alerts, max_wait);
+  result<success> stored = success{};
+  // Only an event is work that was accepted. The outage itself makes other rules fire, which must not delay the stop.
+  static_cast<void>(detail::write_within_drain(*parts_.node.actors.clock(), drain_end_, [&] {
+    stored = keeper_.call(ledger_order::store_last_alerts, max_wait);
+    if (stored) return error{};
+    const bool may_have_event =
+        stored.error().code == errc::deadline_exceeded || has_unstored_event();
+    return may_have_event ? stored.error() : error{};
+  }));
   if (stored) return;
   const auto latest = parts_.view.get();
   std::set<std::string> rules;
   for (const auto& [key, fired] : latest->unreported) rules.insert(fired.rule);
   parts_.node.parts.log.error("last_alerts_not_stored",
                               {{"rules", join(rules, ", ")}, {"reason", stored.error().text}});
+}
+
+bool alerts_module::has_unstored_event() const {
+  const auto latest = parts_.view.get();
+  const auto rules = parts_.rules.get();
+  return std::ranges::any_of(latest->unreported, [&](const auto& entry) {
+    const auto found = std::ranges::find(*rules, entry.second.rule, &rule::name);
+    return found != rules->end() && found->source == rule_source::event;
+  });
 }
 
 error alerts_module::raise(alert_event event) {

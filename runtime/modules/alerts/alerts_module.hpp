@@ -16,7 +16,10 @@ class alerts_module final : public node_module, public alerts_handle, public per
   void add_services(group& services) override;
   void reload(const options& settings) override;
   [[nodiscard]] std::vector<component_health> health_report() const override;
-  void prepare_stop(time_point /*until*/) override { parts_.is_stopping = true; }
+  void prepare_stop(time_point until) override {
+    parts_.is_stopping = true;
+    drain_end_ = until;
+  }
   void close(time_point until) override;
   void save(bool was_ready) override;
   [[nodiscard]] error raise(alert_event event) override;
@@ -33,10 +36,12 @@ class alerts_module final : public node_module, public alerts_handle, public per
  private:
   void start_sender(group& services, channel_line& line);
   [[nodiscard]] error await_keeper() const;
+  [[nodiscard]] bool has_unstored_event() const;
 
   alerts_parts parts_;
   keeper<ledger_order> keeper_;
   std::atomic<bool> has_keeper_ = false;
+  time_point drain_end_;
 };
 
 [[nodiscard]] std::vector<http_route> alert_routes(alerts_parts& parts);

@@ -6,6 +6,7 @@
 #include "runtime/modules/learning/changes.hpp"
 #include "runtime/modules/learning/learning_metrics.hpp"
 #include "runtime/modules/learning/schema.hpp"
+#include "runtime/shared/last_write.hpp"
 
 namespace troupe::learning {
 
@@ -188,13 +189,6 @@ void learning_module::add_services(group& services) {
 void learning_module::activate() {
   if (is_active_.exchange(true)) return;
   define_learning_metrics(node_, backlog_, status_);
-  const http_section& server = node_.parts.settings.http;
-  if (server.enabled && server.trust_loopback && http::is_loopback(server.address)) {
-    node_.parts.log.warn(
-        "personal_data_readable",
-        {{"data", "findings with addresses, and feedback with names and comments"},
-         {"advice", "each local user can read them; set http.trust_loopback to false"}});
-  }
 }
 
 result<upkeep_status> learning_module::refresh_status() {
@@ -221,8 +215,9 @@ learning_health learning_module::check_health() {
 }
 
 void learning_module::save(bool /*was_ready*/) {
-  if (const error problem = flush())
-    node_.parts.log.error("findings_lost", {{"reason", problem.text}});
+  const error problem =
+      detail::write_within_drain(*node_.actors.clock(), drain_end_, [this] { return flush(); });
+  if (problem) node_.parts.log.error("findings_lost", {{"reason", problem.text}});
 }
 
 bool learning_module::is_open(learning_part part, std::string_view project) const {

@@ -20,6 +20,7 @@ class learning_module final : public node_module,
   [[nodiscard]] std::vector<http_route> routes() override;
   void add_services(group& services) override;
   [[nodiscard]] std::vector<component_health> health_report() const override;
+  void prepare_stop(time_point until) override { drain_end_ = until; }
   void save(bool was_ready) override;
 
   [[nodiscard]] bool is_enabled() const noexcept override { return team_.settings.enabled; }
@@ -52,6 +53,7 @@ class learning_module final : public node_module,
   published<upkeep_status> status_;
   published<std::string> store_problem_;
   keeper<store_change> upkeep_;
+  time_point drain_end_;
 };
 
 }  // namespace troupe::learning

@@ -102,6 +102,13 @@ TEST_F(alerts_at_a_stop, events_of_each_step_of_the_stop_and_a_counter_that_rose
   expect_history(1min, {"prepare_stop", "close", "save", "refunds"}, "firing sent");
 }
 
+TEST_F(alerts_at_a_stop, an_event_waits_for_a_store_that_returns_within_the_drain_time) {
+  restart_single_node("30s");
+  world_.inject("store_stall", "from: 13s, lasts: 20s");
+  raise_fraud(14s);
+  expect_history(2min, {"fraud", "save"}, "firing sent");
+}
+
 TEST_F(alerts_at_a_stop, the_state_of_a_node_that_stops_is_no_alert) {
   restart_single_node();
   expect_history(1min, {"closed", "unhealthy"}, "");
@@ -204,6 +211,7 @@ TEST_F(alerts_of_a_short_run, are_named_in_the_log_if_postgresql_is_down) {
   store::real_postgresql server;
   use(server);
   server.crash();
+  settings_.node.drain_time = 500ms;
   start().stop();
   EXPECT_FALSE(contains(log(), "last_alerts_not_stored"));
   ASSERT_FALSE(start().find_module<alerts_handle>().raise({"fraud"}));

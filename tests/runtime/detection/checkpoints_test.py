@@ -5,6 +5,7 @@ import http.server
 import json
 import os
 import random
+import subprocess
 import threading
 import time
 
@@ -110,6 +111,22 @@ def test_a_failing_store_holds_the_position_back_and_pauses_a_log_that_is_later_
         node.wait_for('log_rotated_away')
         assert node.stop() == 0
     assert findings(folder) == dict.fromkeys(hosts + others, 1)
+
+
+def test_a_stop_waits_for_the_store_to_take_its_threats(folder):
+    prepare(folder)
+    command(folder, 'store', 'migrate', key={})
+    with Node(folder, SETTINGS) as node:
+        with failing_writes(folder, 'learning_findings'):
+            append(folder, contacts(['10.5.0.1']))
+            eventually(lambda: 'positions wait for the store' in node.health())
+            node.process.terminate()
+            node.wait_for('node_stopping')
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                node.process.wait(2)
+        assert node.process.wait(60) == 0
+    assert findings(folder) == {'10.5.0.1': 1}
+    assert positions(folder) == [(folder / 'conn.log').stat().st_size]
 
 
 def test_lines_that_are_read_again_after_a_restore_bring_back_all_but_the_erased(folder):

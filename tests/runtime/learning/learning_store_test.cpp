@@ -1,5 +1,6 @@
 #include <sys/wait.h>
 #include <troupe/module.hpp>
+#include <troupe/simulation.hpp>
 
 #include <csignal>
 #include <random>
@@ -304,6 +305,23 @@ TEST(findings_of_a_program, are_kept_only_once_that_is_enabled_and_outlive_the_n
   EXPECT_TRUE(handle.queue("default", 5)->empty());
   EXPECT_FALSE(handle.retract_feedback(1, "u"));
   EXPECT_EQ(handle.queue("default", 5)->size(), 1U);
+}
+
+TEST(findings_of_a_program, wait_in_a_stop_for_a_store_that_returns_within_the_drain_time) {
+  using namespace std::chrono_literals;
+  simulation_options options;
+  options.settings.of<learning_settings>().enabled = true;
+  simulation world(options);
+  world.node("n1", {troupe::learning_module(), troupe::jobs_module(), troupe::store_module()});
+  world.inject("store_stall", "from: 13s, lasts: 20s");
+  world.inject("node_crash", "how: stop, target: 'n1/*', from: 15s, down: 30s");
+  const auto handle = [&]() -> learning_handle& {
+    return world.find_module<learning_handle>("n1");
+  };
+  world.at(14s, [&] { EXPECT_FALSE(handle().report({.rule = "late"})); });
+  world.at(90s, [&] { EXPECT_EQ(handle().queue("default", 5)->size(), 1U); });
+  const simulation_report report = world.run(91s);
+  EXPECT_TRUE(report.passed()) << report;
 }
 
 }  // namespace
