@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/cluster/version_contents.hpp"
+
 namespace troupe::cluster {
 namespace {
 
@@ -111,10 +113,12 @@ std::optional<wire::Reply> incoming_calls::check(const wire::Call& call) {
          concat({"the service '", call.service(), "' on ", self.name(), " has the types ",
                  offer->signature(), ", and its caller ", call.signature().substr(0, 500)})});
   }
+  if (may_have_contents(*offer) && is_message(call) &&
+      is_overruled(parts_.directory, self, call.service(), call.version()))
+    return misrouted(concat({self.name(), " has other files than count under that version"}));
   if (call.key().size() > max_key_bytes)
     return rejected({errc::too_large, "a key has at most 512 bytes"});
-  if (!call.handovers().empty() && !is_keyed(*offer))
-    return misrouted("the service has no keys");
+  if (!call.handovers().empty() && !is_keyed(*offer)) return misrouted("the service has no keys");
   if (!call.extra_attempt()) {
     budget_.first_attempt(parts_.context.now);
   } else if (!budget_.try_take(call_retry_budget::extra::retry, call.caller(),

@@ -54,6 +54,10 @@ result<std::vector<provider>> member_choice::candidates_for(const open_call& ope
       return no_route(open, errc::bad_input, "needs a key: call it through for_key");
     if (members_.self().record.state() == wire::Member::JOINING)
       return no_route(open, errc::unavailable, "has no known owners before this node has joined");
+    if (members_.is_unsure())
+      return no_route(open, errc::unavailable,
+                      "has no known owners before this node has heard of its former members; see "
+                      "`troupe cluster status`");
     const auto* owner = owner_of(call.key(), placement->owners);
     if (owner == nullptr)
       return no_route(open, errc::unavailable,
@@ -62,9 +66,18 @@ result<std::vector<provider>> member_choice::candidates_for(const open_call& ope
       return no_route(open, errc::unavailable,
                       "has moved the key to a member that cannot recognize a retry");
     candidates = {*owner};
-  } else if (const wire::Offer* own = directory_.own_offer(call.service())) {
+  } else if (std::ranges::any_of(candidates, [](const provider& candidate) {
+               return may_have_contents(*candidate.offer);
+             })) {
+    const auto may_not_answer = [&](const member& node) {
+      return is_overruled(directory_, node, call.service(), call.version());
+    };
+    const wire::Offer* own =
+        may_not_answer(members_.self()) ? nullptr : directory_.own_offer(call.service());
     std::erase_if(candidates, [&](const provider& candidate) {
-      return has_other_content(*own, *candidate.offer, call.version());
+      const wire::Offer& offer = *candidate.offer;
+      return may_not_answer(*candidate.node) ||
+             (own != nullptr && has_other_content(*own, offer, call.version()));
     });
   }
   return candidates;
@@ -103,6 +116,14 @@ result<member_choice::route> member_choice::choose(const open_call& open) {
            std::ranges::count(open.rejected_by, candidate.node->name()) > 0;
   });
   if (candidates.empty()) return no_route(open, errc::unavailable, lack_of_candidates(open));
+  // During an upgrade, only some members may say that the service is idempotent.
+  std::erase_if(candidates, [&](const provider& candidate) {
+    return open.possible_runs() > 0 && !is_repeatable(*candidate.offer, is_item(call));
+  });
+  if (candidates.empty()) {
+    return no_route(open, errc::unavailable,
+                    "may have executed the request, and is not idempotent on the other members");
+  }
   prefer(candidates, [](const provider& candidate) { return candidate.node->is_reachable(); });
   prefer(candidates, [](const provider& candidate) { return !candidate.node->record.draining(); });
   prefer(candidates, [](const provider& candidate) { return !candidate.node->record.leaving(); });

@@ -22,7 +22,14 @@ exit_code handle_parse_error(CLI::App& program, const CLI::ParseError& error, co
   }
   std::string command = program.get_name();
   for (const auto* subcommand : program.get_subcommands()) command += " " + subcommand->get_name();
-  print_error(io, std::string(error.what()) + " (" + command + " --help shows what is allowed)");
+  const std::string text = error.what();
+  if (command.ends_with(" serve") && (text + ' ').contains(" --inherit ")) {
+    print_error(io,
+                "--inherit was removed, so delete it. What a version lacks always comes from the "
+                "active one");
+    return exit_code::usage;
+  }
+  print_error(io, text + " (" + command + " --help shows what is allowed)");
   return exit_code::usage;
 }
 
@@ -128,8 +135,7 @@ void add_parameter(CLI::App& target, const command_parameter& declared, name_lis
   const auto keep = [&texts](const std::string& text) { texts = {text}; };
   CLI::Option* added = nullptr;
   if (declared.form == flag) {
-    added = target.add_flag_callback(
-        declared.name, [keep] { keep("true"); }, declared.description);
+    added = target.add_flag_callback(declared.name, [keep] { keep("true"); }, declared.description);
   } else if (declared.form == repeated) {
     added = target.add_option(declared.name, texts, declared.description)
                 ->allow_extra_args(!declared.name.starts_with('-'));

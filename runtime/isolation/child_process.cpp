@@ -20,6 +20,8 @@
 #include <system_error>
 #include <vector>
 
+#include "runtime/telemetry/control_group.hpp"
+
 namespace troupe::isolation {
 namespace {
 
@@ -232,11 +234,7 @@ std::string child_process::stack() const {
   return text.substr(0, text.find('\0'));
 }
 
-std::uint64_t child_process::resident_bytes() const {
-  std::uint64_t pages = 0;
-  std::ifstream(process_file(pid_, "statm")) >> pages >> pages;  // its second number
-  return pages * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
-}
+std::uint64_t child_process::resident_bytes() const { return telemetry::unbacked_bytes_of(pid_); }
 
 // The process stays a zombie, so that no other gets the id of its group before that is killed.
 std::optional<std::string> child_process::end_reason() const {

@@ -14,9 +14,11 @@ bool membarrier(int command) noexcept {
   return ::syscall(SYS_membarrier, command, 0, 0) == 0;
 }
 
-// Before `main`, because it takes milliseconds in a process that has threads.
-// NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): it is a property of the process
-std::atomic<bool> has_barriers = membarrier(MEMBARRIER_CMD_REGISTER_PRIVATE_EXPEDITED);
+// It registers at its first use, so that a seccomp filter which the program installs in `main` is in force by then.
+std::atomic<bool>& has_barriers() noexcept {
+  static std::atomic<bool> is_registered = membarrier(MEMBARRIER_CMD_REGISTER_PRIVATE_EXPEDITED);
+  return is_registered;
+}
 
 void fence_all_threads() noexcept {
   if (membarrier(MEMBARRIER_CMD_PRIVATE_EXPEDITED)) return;
@@ -25,7 +27,7 @@ void fence_all_threads() noexcept {
       membarrier(MEMBARRIER_CMD_PRIVATE_EXPEDITED))
     return;
   // A filter has forbidden it since. Each processor that runs a thread has an interrupt in this time, with the same effect.
-  has_barriers = false;
+  has_barriers() = false;
   std::this_thread::sleep_for(std::chrono::seconds(1));
 }
 
@@ -50,9 +52,12 @@ class biased_lock::mark_keeper {
   const std::shared_ptr<thread_mark> mark_ = std::make_shared<thread_mark>();
 };
 
-biased_lock::biased_lock() noexcept : streak_of_owner_(usual_streak()) {}
+// To register takes milliseconds, which must not delay a call.
+biased_lock::biased_lock() noexcept : streak_of_owner_(usual_streak()) {
+  static_cast<void>(has_barriers());
+}
 
-bool biased_lock::may_have_owners() noexcept { return has_barriers; }
+bool biased_lock::may_have_owners() noexcept { return has_barriers(); }
 
 // The owner is a guest too while it holds another lock as its owner.
 [[gnu::noinline]] void biased_lock::lock_as_guest() noexcept {
@@ -68,7 +73,7 @@ bool biased_lock::may_have_owners() noexcept { return has_barriers; }
 }
 
 [[gnu::noinline]] void biased_lock::become_owner() noexcept {
-  if (!has_barriers) return;
+  if (!has_barriers()) return;
   static thread_local const mark_keeper keeper;
   if (mark_of_thread == nullptr) return;  // The thread is ending.
   kept_mark_ = keeper.mark();

@@ -149,11 +149,16 @@ std::map<int, std::uint64_t> control_group::bytes_by_process_group() const {
   std::map<int, std::uint64_t> sizes;
   if (memory_folders_.empty()) return sizes;
   std::ifstream members(concat({memory_folders_.front(), "cgroup.procs"}));
-  for (pid_t member = 0; members >> member;) {
-    const std::string status = concat({root_, "/proc/", std::to_string(member), "/status"});
-    sizes[::getpgid(member)] += sum_of_kernel_keys(status, {"RssAnon:", "RssShmem:"}) * 1024;
-  }
+  for (pid_t member = 0; members >> member;)
+    sizes[::getpgid(member)] += unbacked_bytes_of(member, root_);
   return sizes;
+}
+
+// A sandbox such as gVisor may report only the sum.
+std::uint64_t unbacked_bytes_of(int process, const std::string& root) {
+  const std::string status = concat({root, "/proc/", std::to_string(process), "/status"});
+  const std::uint64_t kibibytes = sum_of_kernel_keys(status, {"RssAnon:", "RssShmem:"});
+  return (kibibytes > 0 ? kibibytes : sum_of_kernel_keys(status, {"VmRSS:"})) * 1024;
 }
 
 std::uint32_t usable_cores() {

@@ -37,6 +37,10 @@ class control_group {
   std::vector<std::string> memory_folders_;
 };
 
+/// The resident memory of a process that no file backs; 0 once it has ended. The pages of mapped files do not count,
+/// because the kernel reclaims them. `root` is the folder that has `proc`.
+[[nodiscard]] std::uint64_t unbacked_bytes_of(int process, const std::string& root = {});
+
 /// The cores that the affinity and the quota of this process allow, at least 1. It reads them once.
 [[nodiscard]] std::uint32_t usable_cores();
 

@@ -95,6 +95,18 @@ error trust::admit(const manifest& described) const {
   return bad_signature;
 }
 
+error trust::admit_new(const manifest& described) const {
+  if (error problem = admit(described)) return problem;
+  for (const manifest::file& file : described.files) {
+    if (!file.signature.empty() || !requires_new_signatures()) continue;
+    return {errc::bad_input,
+            concat({file.name,
+                    " has no signature, which new versions need since a key is trusted; add it "
+                    "with --key, or see `models sign`"})};
+  }
+  return {};
+}
+
 result<model_files> trust::verify(const manifest& described,
                                   std::vector<std::string> contents) const {
   if (auto problem = admit(described)) return problem;

@@ -26,6 +26,12 @@ struct trust {
 
   /// Checks all that needs no file: size, version, keys, and what the signatures say.
   [[nodiscard]] error admit(const manifest& described) const;
+  /// The same for a version that is being added. One without a signature that is stored already still loads.
+  [[nodiscard]] error admit_new(const manifest& described) const;
+  /// The first key makes it so. To revoke that key does not undo it.
+  [[nodiscard]] bool requires_new_signatures() const {
+    return requires_signatures || !keys.empty();
+  }
   /// Checks everything. No parser may get bytes that have not come from here.
   [[nodiscard]] result<model_files> verify(const manifest& described,
                                            std::vector<std::string> contents) const;

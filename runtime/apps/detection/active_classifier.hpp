@@ -8,7 +8,7 @@
 
 namespace troupe::detection {
 
-/// The version of the classifier that names the flows of a node with `models.use_registry`.
+/// The version of the classifier that names the flows of a node with the registry.
 struct active_classifier {
   classifier_ptr model = {};  // null if the configured one is missing
   std::string version = {};

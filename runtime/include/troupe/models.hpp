@@ -38,11 +38,11 @@ struct model_version {
 
 /// What the registry adds to the section `models` of the configuration: `settings.of<model_settings>()`.
 struct model_settings {
+  // New versions need a signature once a key is trusted. With this, all versions do, and always.
   bool require_signatures = false;
   std::vector<std::string> trusted_keys = {};
   std::vector<std::string> revoked_keys = {};
   std::uint64_t max_bytes = 48U << 20U;
-  bool use_registry = false;  // for commands, and for the names of flows in detection
   // For the versions of served models that the database does not hold. Empty: `store.file` with ".models" added.
   std::string folder = {};
   std::uint64_t max_folder_bytes = 64ULL << 30U;  // of one such version
@@ -55,7 +55,7 @@ using active_model = result<std::optional<model_version>>;
 struct model_listing {
   std::vector<std::string> versions = {};
   std::vector<std::string> removed = {};  // Their names are never given to other files.
-  bool requires_signatures = false;
+  bool requires_signatures = false;       // of new versions
 };
 
 namespace detail {
@@ -69,6 +69,8 @@ struct loaded_model {
   service_definition workers;  // Its name and its options are not used.
   model_size size = {};
   std::string warning = {};  // for the person who adds it
+  // Of a trial: runs once the version has passed all checks, and before any node can load it. It may be empty.
+  std::function<error()> before_storing = {};
 };
 
 /// The verified files of a version.

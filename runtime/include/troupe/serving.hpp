@@ -31,8 +31,7 @@ class handler_traits;
 struct serving_settings {
   std::string python = "python3";
   std::map<std::string, std::string> services = {};  // by "NAME.FIELD", such as "scorer.code"
-  std::size_t max_json_values = 0;                   // of a request by HTTP; 0 means any number
-  bool hide_exceptions = false;                      // Only the log gets their texts.
+  std::size_t max_json_values = 1U << 20U;           // of a request by HTTP; 0 means any number
 };
 
 struct tensor_description {

@@ -182,7 +182,7 @@ version_loader models_module::loader_of(const kind_ptr& kind) const {
 result<model_listing> models_module::list(const std::string& name) const {
   const result<catalogue> stored = read();
   if (!stored) return stored.error();
-  model_listing out{.requires_signatures = stored->rules.requires_signatures};
+  model_listing out{.requires_signatures = stored->rules.requires_new_signatures()};
   for (const version_row& row : stored->versions) {
     if (row.name == name) (row.is_removed ? out.removed : out.versions).push_back(row.version);
   }
@@ -229,14 +229,13 @@ result<models_module::kind_ptr> models_module::admit_new(const model_version& mo
   if (!kind) return kind.error();
   const result<catalogue> before = read();
   if (!before) return before.error();
+  if (auto problem = before->rules.admit_new(*described)) return problem;
   std::vector<std::string> contents;
   for (const model_file& file : model.files) contents.push_back(file.bytes);
   const result<model_files> verified = before->rules.verify(*described, std::move(contents));
   if (!verified) return verified.error();
-  // It spares an upload that the transaction would reject.
-  if (auto problem =
-          file_sets::is_listing(model.files) ? check_history(*before, *described) : error{})
-    return problem;
+  // It spares an upload and a trial that the transaction would reject.
+  if (auto problem = check_history(*before, *described)) return problem;
   return kind;
 }
 
@@ -263,10 +262,11 @@ result<std::string> models_module::try_and_store(const model_version& model,
       load_version(**kind, {.version = model.version, .files = &model.files, .is_trial = true});
   if (!loaded) return rejection({"this is no model for ", model.name, ": ", loaded.error().text});
   if (auto misfit = rollouts_.check_version(model.name, model.version, *loaded)) return misfit;
+  if (auto problem = loaded->before_storing ? loaded->before_storing() : error{}) return problem;
   const error failure =
       change(model.name, note,
              [&](sql_connection& connection, const catalogue& stored) -> result<version_change> {
-               if (auto problem = stored.rules.admit(*described)) return problem;
+               if (auto problem = stored.rules.admit_new(*described)) return problem;
                if (auto problem = check_history(stored, *described)) return problem;
                write_version(connection, *described, model.files);
                return version_change{

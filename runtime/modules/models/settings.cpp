@@ -8,7 +8,7 @@ std::vector<troupe::config_key> troupe::detail::models_keys() {
   return keys_of_module(
       "models",
       {flag("models.require_signatures", &model_settings::require_signatures,
-            "whether each file in the registry needs the signature of a trusted key")
+            "whether stored versions need a signature too; new ones do once a key is trusted")
            .reloadable(),
        text("models.trusted_keys", &model_settings::trusted_keys,
             "public keys of minisign (RW...); if there are any, those of `models trust` do not "
@@ -24,7 +24,5 @@ std::vector<troupe::config_key> troupe::detail::models_keys() {
             "for the data of served models beyond max_bytes; empty is store.file with .models "
             "added"),
        size("models.max_folder_bytes", &model_settings::max_folder_bytes, kib, mib * mib,
-            "all files of one version in that folder"),
-       flag("models.use_registry", &model_settings::use_registry,
-            "whether commands, and the names of flows in detection, use the active versions")});
+            "all files of one version in that folder")});
 }

@@ -125,6 +125,16 @@ std::uint64_t code_folders::stamp_of(const code_entry& entry) const try {
   return 0;
 }
 
+result<std::string> code_folders::sha256_of(const code_entry& entry) const try {
+  file_sets::file_paths files = files_of(entry);
+  if (const auto seal = files.find(file_sets::listing_name); seal != files.end())
+    return file_sets::file_listing::read(seal->second).sha256();
+  static_cast<void>(take_litter(files, {}));
+  return file_sets::file_listing::of(files).sha256();
+} catch (const std::runtime_error& problem) {
+  return error{errc::bad_input, problem.what()};
+}
+
 result<std::shared_ptr<const fixed_code>> code_folders::fix(const code_entry& entry) const try {
   using file_sets::file_listing;
   file_sets::file_paths files = files_of(entry);

@@ -38,6 +38,8 @@ class code_folders {
   /// Changes with any file of the entry, without reading one. It is 0 if the entry cannot be read.
   [[nodiscard]] std::uint64_t stamp_of(const code_entry& entry) const;
   [[nodiscard]] result<std::shared_ptr<const fixed_code>> fix(const code_entry& entry) const;
+  /// Of a folder: what `fix` would give, without a copy.
+  [[nodiscard]] result<std::string> sha256_of(const code_entry& entry) const;
 
  private:
   [[nodiscard]] std::filesystem::path resolve(const std::filesystem::path& path) const;

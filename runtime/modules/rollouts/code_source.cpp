@@ -58,6 +58,11 @@ result<service_definition> define_executable(const hosted_service& service,
   return workers;
 }
 
+// It has the SHA-256 of the folder's listing. The number is that of the format.
+std::string deployed_setting(const std::string& service, const std::string& version) {
+  return concat({"troupe.rollouts.deployed1.", service, ".", version});
+}
+
 }  // namespace
 
 struct code_source::follower {
@@ -109,6 +114,35 @@ void code_source::announce(const std::string& service) {
   for (const auto& [version, entry] : entries_of(*hosted))
     found[version].rejection = entry.rejection;
   versions_.set_code(service, std::move(found));
+}
+
+error code_source::record_deployed(const std::string& service,
+                                   const std::vector<std::string>& versions) const {
+  if (!node_.cluster() || !versions_.hosted(service)) return {};
+  const plan current = versions_.view().services[service].current;
+  std::map<std::string, code_entry> entries = folders_.list(service);
+  for (const std::string& version : versions) {
+    if (!entries[version].is_folder || role_of(current, version) != "standby") continue;
+    const result<std::string> sha256 = folders_.sha256_of(entries[version]);
+    if (!sha256) return sha256.error();
+    if (error problem = node_.find<durable_store>().set_setting(deployed_setting(service, version),
+                                                                *sha256, "program"))
+      return problem;
+  }
+  return {};
+}
+
+// Code also loads while the store is down. The members then still compare their files with each other.
+error code_source::check_is_deployed(const std::string& service, const std::string& version,
+                                     const fixed_code& folder) const {
+  if (!node_.cluster()) return {};
+  const result<stored_value> deployed =
+      node_.find<durable_store>().setting(deployed_setting(service, version));
+  if (!deployed || !deployed->value || *deployed->value == folder.sha256) return {};
+  return {errc::bad_input,
+          concat({"it has other files than were deployed as ", version, " (SHA-256 ",
+                  folder.sha256.substr(0, 12), ", and not ", deployed->value->substr(0, 12),
+                  "); copy those here, or give these another name"})};
 }
 
 void code_source::load_active(const std::string& service) {
@@ -178,6 +212,9 @@ std::optional<result<loaded_model>> code_source::load(const hosted_service& serv
                  concat({entry.path.native(), " is not the code that this node has run as ",
                          version, "; give it another name"})};
   }
+  if (const error stale =
+          entry.is_folder ? check_is_deployed(service.name(), version, **code) : error{})
+    return error{stale.code, concat({entry.path.native(), ": ", stale.text})};
   result<service_definition> workers =
       entry.is_folder
           ? loaders_.get()->at(service.name())(version, *code)

@@ -23,6 +23,10 @@ class code_source {
   void start(group& services);
   /// Reads the folders of the service, so that an order finds a file that has just come.
   void announce(const std::string& service);
+  /// Before an order that starts these versions in a cluster. Their folders on this node then count as deployed,
+  /// and no member loads other files under their names. A version that is in use keeps what it has.
+  [[nodiscard]] error record_deployed(const std::string& service,
+                                      const std::vector<std::string>& versions) const;
   /// See `version_source_handle` for these two.
   void load_active(const std::string& service);
   void take_folders(const std::string& service, const file_sets::served_versions::loader& load);
@@ -40,6 +44,8 @@ class code_source {
   };
 
   [[nodiscard]] std::map<std::string, code_entry> entries_of(const hosted_service& service) const;
+  [[nodiscard]] error check_is_deployed(const std::string& service, const std::string& version,
+                                        const fixed_code& folder) const;
   void load_wanted(const hosted_service& service);
   void watch_loaded(const hosted_service& service);
   [[nodiscard]] std::optional<result<loaded_model>> load(const hosted_service& service,

@@ -152,6 +152,7 @@ void rollouts_module::add_services(group& services) {
       .store = store_,
       .versions = *versions_,
       .gates = gates_,
+      .gate_file = is_real_node ? node_file(parts_.settings, store_.settings().file, "gates") : "",
       .random = [this] { return random(); },
       .settings = current_settings,
       .on_change = std::bind_front(&rollouts_module::report_change, this),
@@ -286,6 +287,13 @@ error rollouts_module::change_plan(const std::string& service, const order_note&
   return {};
 }
 
+error rollouts_module::record_deployed(const std::string& service,
+                                       const std::vector<std::string>& versions) {
+  if (!code_) return {};
+  if (follower_->revision() < 0) follower_->catch_up();
+  return code_->record_deployed(service, versions);
+}
+
 // A new version would inherit from the one that this node has left, and be compared with it.
 // A local rollback that has failed has left nothing, and must not keep out the repair.
 error rollouts_module::replace_version(const std::string& service,
@@ -309,6 +317,7 @@ error rollouts_module::start(const std::string& service, const std::vector<std::
   if (auto problem = check_versions(versions)) return problem;
   if (auto problem = check_bindings(node_, options)) return problem;
   return replace_version(service, [&] {
+    if (error problem = record_deployed(service, versions)) return problem;
     return change_plan(service, note, [&](plan& target, const step_tally&, order_moment moment) {
       return rollouts::start(target, versions, options, moment);
     });
@@ -319,6 +328,7 @@ error rollouts_module::activate(const std::string& service, const std::string& v
                                 const order_note& note) {
   if (auto problem = check_versions({version})) return problem;
   return replace_version(service, [&] {
+    if (error problem = record_deployed(service, {version})) return problem;
     return change_plan(service, note, [&](plan& target, const step_tally&, order_moment moment) {
       return rollouts::activate(target, version, moment);
     });

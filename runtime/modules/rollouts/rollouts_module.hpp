@@ -67,6 +67,8 @@ class rollouts_module final : public node_module,
       const std::string& service, const std::string& version) const override;
   void describe_version(const std::string& service, const std::string& version,
                         const file_sets::version_contents& contents) override;
+  void note_files(const std::string& service, const std::string& version,
+                  const detail::version_files& files) override;
   void watch_contents(const std::string& service, const detail::content_watcher& watcher) override;
   void note_data_origin(const std::string& service, const std::string& version,
                         const std::string& origin) override;
@@ -101,6 +103,8 @@ class rollouts_module final : public node_module,
   [[nodiscard]] node_view view_with_workers() const;
 
  private:
+  [[nodiscard]] error record_deployed(const std::string& service,
+                                      const std::vector<std::string>& versions);
   using plan_order = std::function<result<change>(plan&, const step_tally&, order_moment)>;
 
   [[nodiscard]] error change_plan(const std::string& service, const order_note& note,

@@ -37,6 +37,18 @@ std::vector<slot_ptr> lasting_slots(const version_routes& routes, const plan& cu
   return out;
 }
 
+// A version that "best" may choose gets traffic too. A shadow's responses reach no caller.
+std::vector<slot_ptr> slots_for_guests(const version_routes& routes, const plan& current,
+                                       const std::vector<std::string>& public_versions) {
+  std::vector<slot_ptr> out = routes.choices;
+  if (current.latest.splits() && current.latest.options.kind != rollout_kind::shadow)
+    out.insert(out.end(), routes.candidates.begin(), routes.candidates.end());
+  for (const auto& [version, slot] : routes.ready) {
+    if (std::ranges::contains(public_versions, version)) out.push_back(slot);
+  }
+  return out;
+}
+
 }  // namespace
 
 slot_ptr versioned_service::with_series(version_slot slot) const {
@@ -77,7 +89,10 @@ void versioned_service::announce_contents(const version_routes& routes) {
     const slot_ptr& slot = each.main.slot;
     const bool takes_calls =
         slot && (slot == routes.primary || std::ranges::count(routes.candidates, slot) > 0);
-    contents.push_back({version, std::move(id), takes_calls});
+    contents.push_back({.version = version,
+                        .id = std::move(id),
+                        .takes_calls = takes_calls,
+                        .files = each.main.failure.empty() ? each.files : detail::version_files{}});
   }
   if (std::exchange(announced_, contents) != contents) content_watcher_(contents);
 }
@@ -120,6 +135,9 @@ version_routes versioned_service::routes_for(const plan& current) {
     routes.candidates.clear();
   routes.choices = choices_for_best(routes, current);
   routes.lasting = lasting_slots(routes, current);
+  routes.open_to_guests = slots_for_guests(
+      routes, current,
+      deps_.service ? deps_.service->options().public_versions : std::vector<std::string>());
   return routes;
 }
 

@@ -124,6 +124,12 @@ void rollouts_module::describe_version(const std::string& service, const std::st
                        [&](versioned_service& target) { target.describe(version, contents); });
 }
 
+void rollouts_module::note_files(const std::string& service, const std::string& version,
+                                 const detail::version_files& files) {
+  versions_->if_in_use(service,
+                       [&](versioned_service& target) { target.note_files(version, files); });
+}
+
 void rollouts_module::watch_contents(const std::string& service,
                                      const detail::content_watcher& watcher) {
   versions_->if_in_use(service, [&](versioned_service& target) { target.watch_contents(watcher); });

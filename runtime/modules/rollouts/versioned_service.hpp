@@ -78,6 +78,9 @@ class versioned_service {
   void describe(const std::string& version, const std::map<std::string, std::string>& contents) {
     if (versions_.contains(version)) versions_.at(version).contents = contents;
   }
+  void note_files(const std::string& version, const detail::version_files& files) {
+    if (versions_.contains(version)) versions_.at(version).files = files;
+  }
   void watch_contents(const detail::content_watcher& watcher) { content_watcher_ = watcher; }
   void note_data_origin(const std::string& version, const std::string& origin) {
     if (versions_.contains(version)) versions_.at(version).data_origin = origin;
@@ -126,8 +129,9 @@ class versioned_service {
     bool is_offered = false;  // to the other nodes of a cluster
     time_point called_until = {};
     std::map<std::string, std::string> contents = {};  // as in `version_report`
-    std::string data_origin = {};                      // the version that has brought its data
-    std::optional<time_point> last_busy = {};          // until its breaker was reset
+    detail::version_files files = {};
+    std::string data_origin = {};              // the version that has brought its data
+    std::optional<time_point> last_busy = {};  // until its breaker was reset
   };
   struct deferred_first {
     slot_ptr stand_ins;

@@ -192,7 +192,6 @@ void set_field(declaration& entry, const std::string& field, const std::string& 
       {"version", set_version},
       {"warm_up", set_warm_up},
       {"shadow", set_shadow},
-      {"inherit", [](declaration& into, text truth) { into.inherits = truth_in(truth); }},
       {"reload", [](declaration& into, text truth) { into.reloads = truth_in(truth); }},
       {"run_in", set_run_in},
       {"trees", set_trees},
@@ -212,6 +211,9 @@ void set_field(declaration& entry, const std::string& field, const std::string& 
     entry.handler.environment[variable_in(field)] = value;
     return;
   }
+  require_field(field != "inherit",
+                "this field was removed, so delete it. What a version lacks always comes from the "
+                "active one");
   constexpr std::string_view prefix = "argument.";
   require_field(field.starts_with(prefix),
                 concat({"there is no such field, but argument.KEY, env.KEY, worker_env.KEY, ",
@@ -230,8 +232,7 @@ void choose_platform(declaration& entry) {
       "it needs `code` in Python, a `model` of LightGBM or XGBoost, or else `remote: true`");
   require_field(has_code || (entry.arguments.empty() && entry.python.empty()),
                 "`python` and arguments need `code`");
-  require_field(has_code || (!entry.inherits && !entry.reloads),
-                "`inherit` and `reload` need `code`");
+  require_field(has_code || !entry.reloads, "`reload` needs `code`");
   require_field(has_code || entry.run_in.empty(), "`run_in` needs `code`");
   require_field(!has_code || entry.trees.empty(), "`trees` is for a model without `code`");
   if (entry.model.platform.empty()) entry.model.platform = has_code ? "python" : "trees";
@@ -243,11 +244,11 @@ void set_defaults(declaration& entry, const options& settings) {
   own.deadline = 10s;
   // Callers choose the content and the deadline, so one of them could open it for all.
   own.breaker.enabled = false;
+  own.idempotent = true;  // A prediction has no effect.
   if (entry.model.platform == "python") {
     if (entry.python.empty()) entry.python = settings.of<serving_settings>().python;
     own.isolated = true;
     own.concurrent = entry.concurrency;
-    own.stated.concurrent = true;
     own.start_time = 60s;
     own.isolation.spares = 0;  // Each would hold a model in its memory.
   } else {
@@ -274,7 +275,7 @@ void add_handler_traits(declaration& entry, const serving_settings& settings) {
       entry.model.platform != "trees" || (own.upload_types.empty() && own.headers.empty()),
       "trees take no uploads and read no headers");
   own.max_json_values = settings.max_json_values;
-  own.hides_exceptions = settings.hide_exceptions;
+  own.shows_exceptions = entry.reloads;
   entry.model.handler = std::make_shared<handler_traits>(
       own, entry.options.version.value_or(std::string(default_version)));
 }

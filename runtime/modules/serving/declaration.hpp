@@ -17,12 +17,11 @@ struct declaration {
   std::string data = {};    // a file or a folder
   std::string python = {};
   std::string run_in =
-      {};  // Later versions get folders in it. If it is empty, they run in that of the node.
+      {};  // Later versions get their folders in it. If it is empty, the node chooses.
   std::string trees = {};  // "all" or "best"; empty if the entry does not say
   std::map<std::string, std::string> arguments = {};
   handler_options handler = {};
   std::uint32_t concurrency = 16;  // the open requests of a worker in Python
-  bool inherits = false;           // What a new version lacks comes from the active one.
   bool reloads = false;            // An edit of the first version replaces its workers.
 
   [[nodiscard]] bool is_code_a_file() const { return code.ends_with(".py"); }

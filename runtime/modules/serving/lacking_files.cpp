@@ -115,7 +115,7 @@ std::string list_of(const std::set<fs::path>& lacking) {
 
 class lacking_names {
  public:
-  /// Without a folder of its own, a version reads the other files of the node.
+  /// `loses_others` says whether the replaced version had such a file if it is no module.
   void add(const fs::path& name, bool loses_others) {
     if (name.extension() == ".py") {
       modules_.insert(name);
@@ -143,17 +143,15 @@ class lacking_names {
 file_sets::version_contents lacking_files(const declaration& declared, const code_part& code,
                                           const predecessor& earlier,
                                           const std::vector<fs::path>& own_of_node) {
-  if (!code.run && !code.source) return {};  // It runs like the first version.
   const auto is_there = [&](const fs::path& name) {
     std::error_code missing;
-    return fs::exists((code.run ? code.run->path() : code.root) / name, missing);
+    return fs::exists(code.run->path() / name, missing);
   };
   lacking_names lacking;
   const project_files project(declared, own_of_node);
   for (const fs::path& file : project.files()) {
     const std::vector<fs::path> names = project.names_of(file);
-    if (std::ranges::none_of(names, is_there))
-      lacking.add(names.front(), earlier.is_first && code.run);
+    if (std::ranges::none_of(names, is_there)) lacking.add(names.front(), earlier.is_first);
   }
   for (const auto& [name, file] : earlier.code_files.files) {
     if (!is_there(name) && !code.listing.files.contains(name)) lacking.add(name, true);

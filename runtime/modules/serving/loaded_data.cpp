@@ -13,8 +13,7 @@
 namespace troupe::serving {
 namespace {
 
-constexpr off_t byte_of_copy = 1;
-constexpr off_t first_byte_of_changes = 2;
+constexpr off_t first_byte_of_changes = 1;
 
 // A length of 0 means all further bytes.
 std::optional<off_t> any_locked_byte(int file, off_t start, off_t length = 0) {
@@ -52,11 +51,6 @@ std::string loaded_data::disagreement() const {
 
 std::string loaded_data::warning() const {
   if (std::string reason = disagreement(); !reason.empty()) return reason;
-  if (any_locked_byte(locks_, byte_of_copy, 1)) {
-    return concat({path_,
-                   " has changed, so workers read a copy of the old data until the node restarts; "
-                   "it is read-only, and `serve --run-in` makes no such copy"});
-  }
   if (is_listed_ && any_locked_byte(locks_, first_byte_of_changes))
     return concat({path_, " has changed, so the workers have newer data than the id says"});
   return {};

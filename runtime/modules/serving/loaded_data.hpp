@@ -10,7 +10,6 @@ namespace troupe::serving {
 /// (see first_data.py), and the system releases it when the process ends. Thread-safe, and never blocks.
 ///
 ///   byte 0   the data as it was at the node's start
-///   byte 1   the node's copy of that
 ///   others   a hash of any other state
 class loaded_data {
  public:

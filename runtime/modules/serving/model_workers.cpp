@@ -37,6 +37,11 @@ file_sets::file_listing listing_of_trees(const std::string& path, std::string_vi
 
 std::string id_of_trees(const file_sets::file_listing& file) { return file.sha256().substr(0, 12); }
 
+// The name of the file changes no answer.
+std::string hash_of_trees(const file_sets::file_listing& file) {
+  return file.files.begin()->second.sha256.substr(0, 12);
+}
+
 std::string bytes_of_trees(const std::string& path) {
   require_file(path);
   if (!std::filesystem::is_regular_file(path)) throw std::runtime_error(path + " is no file");
@@ -71,9 +76,13 @@ detail::service_definition model_workers::first_version() const {
                       : define_stand_ins(declared_, "a simulation runs no Python");
 }
 
-std::string model_workers::first_content_id() const {
-  if (python_) return python_->first_content_id();
-  return first_trees_ ? id_of_trees(first_file_) : "";
+detail::loaded_content model_workers::first_content() const {
+  if (python_) return python_->first_content();
+  if (!first_trees_) return {};
+  return {.version = declared_.first_version(),
+          .id = id_of_trees(first_file_),
+          .takes_calls = true,
+          .files = {hash_of_trees(first_file_)}};
 }
 
 void model_workers::describe_first() const {
@@ -116,8 +125,13 @@ detail::service_definition model_workers::from_folder(
 
 void model_workers::describe_trees(const std::string& version,
                                    const file_sets::file_listing& file) const {
-  node_.find<file_sets::served_versions>().describe_version(
-      declared_.model.name, version, {{"id", id_of_trees(file)}, {"data", file.summary()}});
+  using enum detail::content_source;
+  auto& rollouts = node_.find<file_sets::served_versions>();
+  const std::string& name = declared_.model.name;
+  rollouts.describe_version(name, version, {{"id", id_of_trees(file)}, {"data", file.summary()}});
+  rollouts.note_files(
+      name, version,
+      {hash_of_trees(file), version == declared_.first_version() ? start_of_node : deployed});
 }
 
 tree_scorer model_workers::read_trees(const std::string& name, std::string_view bytes) const {

@@ -16,8 +16,8 @@ class model_workers {
   [[nodiscard]] detail::loaded_model from_registry(const detail::model_content& content) const;
   [[nodiscard]] detail::service_definition from_folder(
       const std::string& version, const file_sets::fixed_code_ptr& folder) const;
-  /// Empty in a simulation of Python.
-  [[nodiscard]] std::string first_content_id() const;
+  /// Its id is empty in a simulation of Python.
+  [[nodiscard]] detail::loaded_content first_content() const;
   /// Call it once the service has versions.
   void describe_first() const;
 

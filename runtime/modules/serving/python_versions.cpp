@@ -9,8 +9,9 @@
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
-#include <ranges>
+#include <functional>
 #include <stdexcept>
+#include <utility>
 
 #include "runtime/modules/serving/lacking_files.hpp"
 #include "runtime/shared/file_sets/content_folder.hpp"
@@ -44,13 +45,13 @@ std::filesystem::path store_file_of(const module_context& node) {
   return node.find<durable_store>().settings().file;
 }
 
-// Versions from folders inherit the first data, and are often made by changing it in place.
-bool keeps_first_data(const module_context& node, const declaration& declared) {
-  return declared.run_in.empty() && !node.settings<rollout_settings>().code_folders.empty();
+// The store lies in the state folder unless the user has named a place for it, and no other project has this one.
+declaration with_place_for_runs(declaration declared, const module_context& node) {
+  if (declared.run_in.empty()) declared.run_in = store_file_of(node).native() + ".runs";
+  return declared;
 }
 
-// For a version without data. In a folder of its own its other files are in place, so only one that looks like
-// data is doubtful.
+// For a version without data. Of its other files, one that looks like data is doubtful.
 std::string misnamed_data_warning(const declaration& declared, const code_part& code,
                                   const data_part& first_data) {
   const std::filesystem::path data = namesake_of(declared.data);
@@ -62,10 +63,6 @@ std::string misnamed_data_warning(const declaration& declared, const code_part& 
   };
   for (const std::string& other : code.other_files()) {
     const std::filesystem::path name = other;
-    if (declared.run_in.empty()) {
-      return concat({"it has no ", data.native(), ", so `model` ignores its other files, such as ",
-                     name.native()});
-    }
     const bool looks_like_data =
         is_folder ? has_such_file(name) : name.extension() == data.extension();
     if (looks_like_data && code.file_of_node(name).empty()) {
@@ -103,14 +100,21 @@ python_versions::origins python_versions::origins::of(const code_part& code,
 
 python_versions::python_versions(const module_context& node, declaration declared)
     : node_(node),
-      declared_(std::move(declared)),
+      declared_(with_place_for_runs(std::move(declared), node)),
       rollouts_(node.find<file_sets::served_versions>()),
       package_(std::make_shared<const python_package>(store_file_of(node).parent_path())),
       first_code_(code_of_first(declared_, *package_)),
-      first_data_(data_of_first(declared_, *package_, keeps_first_data(node, declared_))) {
+      first_data_(data_of_first(declared_, *package_)) {
   const std::string& first = first_code_.origin;
   loaded_.update(
       [&](auto& by_version) { by_version[first] = origins::of(first_code_, first_data_); });
+}
+
+detail::loaded_content python_versions::first_content() const {
+  return {.version = first_code_.origin,
+          .id = file_sets::content_id_of(contents_of(first_code_, first_data_)),
+          .takes_calls = true,
+          .files = {files_hash_of(first_code_, first_data_)}};
 }
 
 void python_versions::describe_first() const {
@@ -125,38 +129,44 @@ void python_versions::describe_first() const {
                         *stored->value, "; to get that version back, restore them and restart"});
     }
   }
-  if (has_other_namesake()) {
+  const namesake hidden = find_namesake();
+  if (hidden == namesake::other_files) {
     warning = concat({warning, warning.empty() ? "" : "; ", "the files of this start answer as ",
                       first_code_.origin, " in place of the other files that were deployed as ",
                       first_code_.origin, "; to serve those, start with another --version"});
   }
   describe(first_code_.origin, contents, clean_text(warning));
+  using enum detail::content_source;
+  rollouts_.note_files(declared_.model.name, first_code_.origin,
+                       {files_hash_of(first_code_, first_data_),
+                        hidden == namesake::same_files ? copy_of_deployed : start_of_node});
   watch_first_data(first_data_);
   // A local rollback needs this record when the store is down.
   const result<rollout_status> status = node_.find<rollouts_handle>().status(declared_.model.name);
   if (status && !status->previous.empty()) static_cast<void>(recall_inheritance(status->previous));
 }
 
-// The first version hides a folder or a model of its name.
-bool python_versions::has_other_namesake() const {
+python_versions::namesake python_versions::find_namesake() const {
+  using enum namesake;
   const std::string& name = declared_.model.name;
   const std::string& version = first_code_.origin;
   const result<file_sets::fixed_code_ptr> folder = rollouts_.open_version(name, version);
-  if (folder && !is_copy_of_first(declared_, **folder)) return true;
-  if (!node_.find<version_source_handle>().uses_store()) return false;
+  if (folder && !is_copy_of_first(declared_, **folder)) return other_files;
+  if (!node_.find<version_source_handle>().uses_store()) return folder ? same_files : none;
   if (!folder) {
     const model_registry& registry = node_.find<model_registry>();
     const result<model_listing> listed = registry.list(name);
-    if (!listed || std::ranges::count(listed->versions, version) == 0) return false;
+    if (!listed || std::ranges::count(listed->versions, version) == 0) return none;
     const result<model_version> stored = registry.fetch(name, version);
     if (!stored || !std::ranges::all_of(stored->files, [this](const model_file& file) {
           return has_file_like(first_data_.listing, file);
         }))
-      return true;
+      return other_files;
   }
   const result<std::optional<inheritance>> record = read_inheritance(version);
-  return record && *record && !first_code_.has_sha256((*record)->sha256) &&
-         !first_data_.has_sha256((*record)->sha256);
+  const bool has_other_part = record && *record && !first_code_.has_sha256((*record)->sha256) &&
+                              !first_data_.has_sha256((*record)->sha256);
+  return has_other_part ? other_files : same_files;
 }
 
 void python_versions::report_lost_folders() const {
@@ -219,25 +229,28 @@ void python_versions::describe(const std::string& version, file_sets::version_co
 
 code_part python_versions::reload_first(const std::string& version) const {
   code_part code = code_of_first(declared_, *package_);
-  const data_part data = data_of_first(declared_, *package_, keeps_first_data(node_, declared_));
+  const data_part data = data_of_first(declared_, *package_);
   service_definition workers = define(code, data);
   workers.options.version = version;
   rollouts_.replace_first_version(workers);
   rollouts_.describe_version(declared_.model.name, code.origin, contents_of(code, data));
+  rollouts_.note_files(declared_.model.name, code.origin, {files_hash_of(code, data)});
   watch_first_data(data);
   return code;
 }
 
 loaded_model python_versions::from_registry(const detail::model_content& content) {
-  composition parts{
-      .version = content.version, .inherits = declared_.inherits, .is_trial = content.is_trial};
+  // A version is added again to sign or to repair it, and then keeps its parts.
+  composition parts{.version = content.version,
+                    .is_trial = content.is_trial,
+                    .may_inherit = content.is_trial && !is_in_registry(content.version)};
   parts.data = data_in_registry(declared_, *package_, content);
   return finish(parts);
 }
 
 service_definition python_versions::from_folder(const std::string& version,
                                                 const file_sets::fixed_code_ptr& folder) {
-  composition parts{.version = version, .inherits = declared_.inherits || folder->is_sealed};
+  composition parts{.version = version, .may_inherit = !is_active_or_previous(version)};
   parts.data = data_in_folder(declared_, version, folder);
   const bool is_only_data = parts.data && namesake_of(declared_.data) != "." &&
                             std::ranges::all_of(folder->listing.files, [&](const auto& file) {
@@ -247,8 +260,7 @@ service_definition python_versions::from_folder(const std::string& version,
                                      is_journal_of(folder->path / name, parts.data->path) ||
                                      file_sets::lies_in(folder->path / name, parts.data->path);
                             });
-  if (!is_only_data || !parts.inherits)
-    parts.code = code_in_folder(declared_, *package_, version, folder);
+  if (!is_only_data) parts.code = code_in_folder(declared_, *package_, version, folder);
   if (!parts.data && !declared_.data.empty()) {
     std::string warning = misnamed_data_warning(declared_, *parts.code, first_data_);
     if (!warning.empty()) parts.warnings.push_back(std::move(warning));
@@ -258,55 +270,68 @@ service_definition python_versions::from_folder(const std::string& version,
 
 loaded_model python_versions::finish(composition& parts) {
   if (!parts.code || !parts.data) complete(parts);
-  if (!declared_.run_in.empty())
-    move_to_run_folder(declared_, parts.version, *parts.code, *parts.data);
+  move_to_run_folder(declared_, parts.version, *parts.code, *parts.data);
   warn_of_older_parts(parts);
-  std::ranges::copy(parts.code->path_warnings(), std::back_inserter(parts.warnings));
+  if (const std::string& warning = parts.code->run->warning(); !warning.empty())
+    parts.warnings.push_back(warning);
   record_first_id(parts);
   const code_part& code = *parts.code;
   const data_part& data = *parts.data;
-  loaded_model loaded{define(code, data, parts.is_trial),
-                      {data.listing.total_bytes()},
-                      clean_text(join(parts.warnings, "; "))};
+  loaded_model loaded{.workers = define(code, data, parts.is_trial),
+                      .size = {data.listing.total_bytes()},
+                      .warning = clean_text(join(parts.warnings, "; ")),
+                      .before_storing = parts.record};
   if (parts.is_trial) return loaded;
   watched_run run{code.run, contents_of(code, data)};
   run.contents.merge(lacking_files_of(parts));
   describe(parts.version, run.contents, loaded.warning);
   rollouts_.note_data_origin(declared_.model.name, parts.version, data.origin);
-  if (code.run) watched_runs_.update([&](auto& by_version) { by_version[parts.version] = run; });
+  rollouts_.note_files(declared_.model.name, parts.version,
+                       {files_hash_of(code, data), detail::content_source::deployed});
+  watched_runs_.update([&](auto& by_version) { by_version[parts.version] = run; });
   loaded_.update([&](auto& by_version) { by_version[parts.version] = origins::of(code, data); });
   return loaded;
 }
 
 void python_versions::complete(composition& parts) const {
-  const std::string own = (parts.code ? parts.code->listing : parts.data->listing).sha256();
-  const result<std::optional<inheritance>> stored = recall_inheritance(parts.version);
-  // A version that does not inherit also loads while the store is down.
-  if (!stored && (parts.inherits || stored.error().code != errc::unavailable))
-    throw std::runtime_error(stored.error().text);
-  if (stored && *stored && keeps_inheritance(parts, **stored)) {
-    const inheritance& record = **stored;
-    if (take_missing_part(parts, record.origin).has_sha256(record.sha256)) return;
+  const std::optional<inheritance> stored = value_for_version(recall_inheritance(parts.version));
+  // A record for a name that is being added is left from a failed attempt, or from a removed version.
+  if (stored && !(parts.is_trial && parts.may_inherit) && keeps_inheritance(parts, *stored)) {
+    if (take_missing_part(parts, stored->origin).has_sha256(stored->sha256)) return;
     const std::string reason =
-        concat({"what it has inherited from ", record.origin, " has changed since"});
+        concat({"what it has inherited from ", stored->origin, " has changed since"});
     // The files of the first version may be others at each start.
-    if (record.origin != first_code_.origin) throw std::runtime_error(reason);
+    if (stored->origin != first_code_.origin) throw std::runtime_error(reason);
     return parts.warnings.push_back(reason);
   }
+  const std::string own = (parts.code ? parts.code->listing : parts.data->listing).sha256();
   const std::optional<std::string> origin = origin_to_inherit(parts);
   const version_part& part = take_missing_part(parts, origin.value_or(first_code_.origin));
-  if (!origin || parts.is_trial) return;
+  if (!origin) return;
+  parts.record = std::bind_front(&python_versions::write_inheritance, this, parts.version,
+                                 inheritance{own, *origin, part.listing.sha256()});
+  if (parts.is_trial) return;
+  if (const error problem = std::exchange(parts.record, {})())
+    throw std::runtime_error(problem.text);
+}
+
+error python_versions::write_inheritance(const std::string& version,
+                                         const inheritance& record) const {
   // An empty origin stands for the first version, whatever its name is later.
-  const nlohmann::json record{{"format", 1},
-                              {"own_sha256", own},
-                              {"origin", *origin == first_code_.origin ? "" : *origin},
-                              {"sha256", part.listing.sha256()}};
-  if (const error problem = node_.find<durable_store>().set_setting(record_name(parts.version),
-                                                                    record.dump(), "program"))
-    throw std::runtime_error("the store cannot record what it inherits: " + problem.text);
-  known_records_.update([&](auto& by_version) {
-    by_version[parts.version] = inheritance{own, *origin, part.listing.sha256()};
-  });
+  const nlohmann::json tree{{"format", 1},
+                            {"own_sha256", record.own_sha256},
+                            {"origin", record.origin == first_code_.origin ? "" : record.origin},
+                            {"sha256", record.sha256}};
+  if (const error problem =
+          node_.find<durable_store>().set_setting(record_name(version), tree.dump(), "program"))
+    return {problem.code, "the store cannot record what it inherits: " + problem.text};
+  known_records_.update([&](auto& by_version) { by_version[version] = record; });
+  return {};
+}
+
+bool python_versions::is_in_registry(const std::string& version) const {
+  return std::ranges::contains(
+      value_for_version(node_.find<model_registry>().list(declared_.model.name)).versions, version);
 }
 
 bool python_versions::is_active_or_previous(const std::string& version) const {
@@ -321,15 +346,12 @@ bool python_versions::keeps_inheritance(composition& parts, const inheritance& r
                  : parts.data->has_sha256(record.own_sha256))
     return true;
   if (record.origin == first_code_.origin || !is_active_or_previous(parts.version)) return false;
-  parts.warnings.push_back(
-      concat({"its own files have changed since it inherited from ", record.origin,
-              parts.inherits ? "" : ", so it now has that part of the first version"}));
-  return parts.inherits;
+  parts.warnings.push_back("its own files have changed since it inherited from " + record.origin);
+  return true;
 }
 
-// A version that has served without a record has had the parts of the first one.
 std::optional<std::string> python_versions::origin_to_inherit(const composition& parts) const {
-  if (!parts.inherits || is_active_or_previous(parts.version)) return std::nullopt;
+  if (!parts.may_inherit) return std::nullopt;
   const rollout_status status =
       value_for_version(node_.find<rollouts_handle>().status(declared_.model.name));
   const auto loaded = loaded_.get();
@@ -338,9 +360,14 @@ std::optional<std::string> python_versions::origin_to_inherit(const composition&
   if (parts.code && declared_.data.empty() &&
       value_for_version(node_.find<model_registry>().list(declared_.model.name)).versions.empty())
     return std::nullopt;  // No version has data.
-  throw std::runtime_error(
-      concat({"it lacks ", parts.code ? "data" : "code",
-              ", and this node has not loaded the active version ", status.active}));
+  // New data may be the repair of active data that does not load.
+  if (!parts.code && is_in_registry(status.active)) {
+    const std::optional<inheritance> record = value_for_version(read_inheritance(status.active));
+    return record ? record->origin : first_code_.origin;
+  }
+  throw std::runtime_error(concat({"it lacks ", parts.code ? "data" : "code",
+                                   ", and this node has not loaded the active version ",
+                                   status.active, "; first activate one that it runs"}));
 }
 
 const version_part& python_versions::take_missing_part(composition& parts,
@@ -435,8 +462,7 @@ file_sets::version_contents python_versions::lacking_files_of(const composition&
                                                  settings.log.file, declared_.run_in};
   std::ranges::copy(node_.settings<rollout_settings>().code_folders,
                     std::back_inserter(own_of_node));
-  return parts.code ? lacking_files(declared_, *parts.code, earlier, own_of_node)
-                    : file_sets::version_contents();
+  return lacking_files(declared_, parts.code.value(), earlier, own_of_node);
 }
 
 void python_versions::warn_of_older_parts(composition& parts) const {
@@ -445,28 +471,15 @@ void python_versions::warn_of_older_parts(composition& parts) const {
   const auto loaded = loaded_.get();
   if (!loaded->contains(status.active) || parts.version == status.previous) return;
   const origins& active = loaded->at(status.active);
-  const char* advice =
-      parts.inherits ? "; give it another name" : "; see `serve --inherit` and `deploy`";
   const auto compare = [&](const char* kind, const std::string& own, const std::string& newer) {
     if (own == parts.version || own == newer) return;
     parts.warnings.push_back(concat({parts.version, " brings back the older ", kind, " of ", own,
-                                     " in place of that of ", newer, advice}));
+                                     " in place of that of ", newer, "; give it another name"}));
   };
   if (parts.code->listing.files != active.code_files.files)
     compare("code", parts.code->origin, active.code);
   if (parts.data->listing.sha256() != active.data_sha256)
     compare("data", parts.data->origin, active.data);
-  std::vector<std::string> lacking;
-  const auto is_lacking = [&](const std::string& name) {
-    return !parts.code->listing.files.contains(name) && !parts.code->file_of_node(name).empty();
-  };
-  std::ranges::copy_if(std::views::keys(active.code_files.files), std::back_inserter(lacking),
-                       is_lacking);
-  if (!lacking.empty() && active.code != first_code_.origin) {
-    lacking.resize(std::min<std::size_t>(lacking.size(), 5));
-    parts.warnings.push_back(concat({"it lacks files of ", active.code, ", such as ",
-                                     join(lacking, ", "), ", and may read those of the node"}));
-  }
   if (!parts.code->has_own_python && parts.code->python.program != active.python) {
     parts.warnings.push_back(concat({"it runs in the node's Python, and ", status.active, " in ",
                                      active.python, "; see `deploy --python`"}));

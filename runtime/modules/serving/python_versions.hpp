@@ -7,8 +7,8 @@
 
 namespace troupe::serving {
 
-/// Puts the versions of one model in Python together from code and data. What a version lacks comes from the
-/// first one, or by inheritance from the one that is active when it is first loaded. The store then keeps that
+/// Puts the versions of one model in Python together from code and data. What a version lacks comes from the one
+/// that is active when it is added to the registry, or when its folder is first loaded. The store then keeps that
 /// choice for all nodes and restarts. All functions may block, are thread-safe, and throw std::exception.
 class python_versions {
  public:
@@ -17,9 +17,7 @@ class python_versions {
   [[nodiscard]] service_definition first_version() const {
     return define(first_code_, first_data_);
   }
-  [[nodiscard]] std::string first_content_id() const {
-    return file_sets::content_id_of(contents_of(first_code_, first_data_));
-  }
+  [[nodiscard]] detail::loaded_content first_content() const;
   /// Call it once the service has versions.
   void describe_first() const;
   [[nodiscard]] loaded_model from_registry(const detail::model_content& content);
@@ -44,8 +42,10 @@ class python_versions {
     std::optional<code_part> code = {};
     std::optional<data_part> data = {};
     std::vector<std::string> warnings = {};
-    bool inherits = false;
     bool is_trial = false;
+    bool may_inherit =
+        true;  // Without a record, it is new. Otherwise it has had the parts of the first version.
+    std::function<error()> record = {};  // of a trial: stores what it inherits
   };
   /// Of a version that this node has loaded.
   struct origins {
@@ -68,6 +68,9 @@ class python_versions {
   };
 
   void complete(composition& parts) const;
+  [[nodiscard]] error write_inheritance(const std::string& version,
+                                        const inheritance& record) const;
+  [[nodiscard]] bool is_in_registry(const std::string& version) const;
   [[nodiscard]] bool is_active_or_previous(const std::string& version) const;
   [[nodiscard]] bool keeps_inheritance(composition& parts, const inheritance& record) const;
   [[nodiscard]] std::optional<std::string> origin_to_inherit(const composition& parts) const;
@@ -83,7 +86,9 @@ class python_versions {
   [[nodiscard]] file_sets::version_contents lacking_files_of(const composition& parts) const;
   void warn_of_older_parts(composition& parts) const;
   [[nodiscard]] bool is_first_active() const;
-  [[nodiscard]] bool has_other_namesake() const;
+  /// The first version hides a folder or a model of its name, if there is one.
+  enum class namesake : std::uint8_t { none, same_files, other_files };
+  [[nodiscard]] namesake find_namesake() const;
   [[nodiscard]] std::string first_id_setting() const;
   void watch_first_data(const data_part& data) const;
   void record_first_id(composition& successor) const;

@@ -89,6 +89,22 @@ void fill_run(const fs::path& folder, const run_folder::contents& files) try {
   throw;
 }
 
+// The project may have moved since the folder was made. What the workers have put in a link's place stays.
+// Returns whether there are more links now.
+bool renew_shared_links(const fs::path& folder, const file_sets::file_paths& shared) {
+  bool has_added = false;
+  for (const auto& [name, target] : shared) {
+    const fs::path link = folder / name;
+    const bool is_new = !fs::exists(fs::symlink_status(link));
+    const bool has_moved = fs::is_symlink(link) && fs::read_symlink(link) != target;
+    if (!has_moved && !(is_new && fs::is_directory(link.parent_path()))) continue;
+    fs::remove(link);
+    fs::create_symlink(target, link);
+    has_added |= is_new;
+  }
+  return has_added;
+}
+
 std::string changes_in_run(const fs::path& folder, const file_sets::file_listing& listing) {
   for (const auto& [name, listed] : listing.files) {
     const fs::path file = folder / name;
@@ -134,9 +150,11 @@ run_folder::run_folder(const fs::path& parent, const std::string& version, const
   if (!fs::exists(path_)) {
     fill_run(staged, files);
     fs::rename(staged, path_);
-  } else if (!is_unwritten(path_)) {
-    warning_ = changes_in_run(path_, files.listing);
   }
+  const bool is_written = !is_unwritten(path_);
+  if (is_written) warning_ = changes_in_run(path_, files.listing);
+  if (renew_shared_links(path_, files.shared) && !is_written)
+    file_sets::write_file(path_ / stamp_name, stamp_of_run(path_));
   if (const std::string earlier = writes_in_earlier_run(path_); !earlier.empty())
     warning_ = concat({warning_, warning_.empty() ? "" : "; ", earlier});
   lock_ = lock_on(path_ / stamp_name, LOCK_SH);  // Without a stamp, nobody removes the folder.

@@ -15,6 +15,8 @@ class run_folder {
     file_sets::file_listing listing;
     file_sets::file_paths sources;  // of the listed files
     file_sets::file_paths links;    // to data that has no listing
+    file_sets::file_paths shared =
+        {};  // links that may come and change, and leave the folder the same
     // A file that has joined the sources since they were listed. With one, no new folder is made.
     std::filesystem::path late_file = {};
   };

@@ -66,7 +66,7 @@ class model_server final : public node_module, public serving_handle {
     std::set<std::string> begun;
     for (const served_model& model : models_) add_model(services, model.name, begun);
     for (const auto& [name, workers] : workers_) {
-      if (workers->python() != nullptr && !workers->declared().run_in.empty()) {
+      if (workers->python() != nullptr) {
         watchers_["folders-" + name].start(
             node_, root, "folders-" + name, {.period = std::chrono::seconds(1)},
             [watcher = folder_watcher{workers}](worker_context&) { return watcher; });
@@ -133,8 +133,8 @@ class model_server final : public node_module, public serving_handle {
                      const std::shared_ptr<const model_workers>& workers) {
     project_guard(node_, workers->declared()).check_start();
     // Other members may send calls as soon as the service is there.
-    if (const std::string id = workers->first_content_id(); !id.empty())
-      publisher_of_contents(node_, model.name)({{workers->declared().first_version(), id, true}});
+    if (const detail::loaded_content first = workers->first_content(); !first.id.empty())
+      publisher_of_contents(node_, model.name)({first});
     if (!defers_first_version(*workers)) {
       model.calls = service<payload, payload>(services.add_service(workers->first_version()));
       return add_sources(workers);
@@ -144,6 +144,7 @@ class model_server final : public node_module, public serving_handle {
     stand_ins.options.isolated = false;
     stand_ins.options.blocking = true;  // `start_time` needs one of the two.
     stand_ins.options.warm_up = {};
+    stand_ins.inherits_options = true;  // They are those of the real workers.
     model.calls = service<payload, payload>(services.add_service(std::move(stand_ins)));
     const error problem = node_.find<file_sets::served_versions>().defer_first_version(
         workers->first_version(), [&] { add_sources(workers); });
@@ -222,18 +223,14 @@ class model_server final : public node_module, public serving_handle {
 troupe::module_definition troupe::serving_module() {
   return define_module<serving::model_server>("serving")
       .built_in()
-      .settings(
-          {keys::text("serving.python", &serving_settings::python,
-                      "the Python that runs served code: a path, or a name in PATH"),
-           keys::text("serving.services", &serving_settings::services,
-                      "the served models by name, with the fields of `troupe help serving`"),
-           keys::flag(
-               "serving.hide_exceptions", &serving_settings::hide_exceptions,
-               "whether only the log, and no caller, gets the text of an exception in Python"),
-           keys::number("serving.max_json_values", &serving_settings::max_json_values, 0,
-                        1ULL << 32U,
-                        "the values that a request in JSON to a served model may have; 0 limits "
-                        "only its bytes")})
+      .settings({keys::text("serving.python", &serving_settings::python,
+                            "the Python that runs served code: a path, or a name in PATH"),
+                 keys::text("serving.services", &serving_settings::services,
+                            "the served models by name, with the fields of `troupe help serving`"),
+                 keys::number(
+                     "serving.max_json_values", &serving_settings::max_json_values, 0, 1ULL << 32U,
+                     "the values that a request in JSON to a served model may have; 0 limits "
+                     "only its bytes")})
       .needs("models")
       .needs("rollouts")
       .uses("cluster");

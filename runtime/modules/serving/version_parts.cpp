@@ -12,12 +12,12 @@
 
 #include <algorithm>
 #include <array>
-#include <fstream>
-#include <set>
+#include <ranges>
 #include <stdexcept>
 
 #include "actors/modules/serving/model_data.hpp"
 #include "runtime/modules/serving/data_sample.hpp"
+#include "runtime/modules/serving/first_files.hpp"
 
 namespace troupe::serving {
 namespace {
@@ -82,7 +82,6 @@ void locate_code(code_part& code, const declaration& declared) {
     }
     code.path = code.root / name;
   } else if (!folder.is_sealed) {
-    code.directory = code.root;
     code.places.clear();
   }
   // Python would otherwise find an installed module, and run it under a new number.
@@ -92,18 +91,6 @@ void locate_code(code_part& code, const declaration& declared) {
         concat({"it has no ", name.native(), ", as the first version names its code",
                 declared.data.empty() ? "" : "; for new data alone, deploy only ",
                 namesake_of(declared.data).native()}));
-}
-
-// For own_files.py.
-nlohmann::json places_of(const declaration& declared, const code_part& code,
-                         const data_part& data) {
-  using nlohmann::json;
-  json places = json::array();
-  if ((code.source || data.source) && !declared.data.empty() && data.path != declared.data)
-    places.push_back(json::array({declared.data, data.path}));
-  for (const fs::path& place : code.places)
-    places.push_back(json::array({place.native(), code.root.native()}));
-  return places;
 }
 
 void choose_python(code_part& code, const declaration& declared, const python_package& package) {
@@ -132,23 +119,15 @@ error check_file_is_data(const fs::path& folder, const fs::path& name, std::size
   return problem;
 }
 
-void list_first_data(data_part& data, const python_package& package, bool keeps_copy) {
+void list_first_data(data_part& data) {
   const bool is_folder = fs::is_directory(data.path);
   const fs::path name = namesake_of(fs::path(data.path).lexically_normal());
   data.root = is_folder ? fs::path(data.path) : fs::path(data.path).parent_path();
-  file_paths files =
+  const file_paths files =
       is_folder ? file_sets::find_files(data.root, {file_sets::is_tooling, follow_any_link})
                 : file_paths{{name, data.path}};
   const std::uint64_t bytes = file_sets::total_bytes_of(files);
   if (bytes > file_sets::max_copied_bytes) throw std::runtime_error("it has more than 256 MiB");
-  if (keeps_copy) {
-    data.scratch = std::make_shared<const private_folder>(package.state_folder(), bytes);
-    const fs::path copy = data.scratch->path() / "data" / name;
-    files = file_sets::copy_files(files, is_folder ? copy : copy.parent_path());
-    for (const auto& [listed, file] : files)  // A write to it must fail, since it would not stay.
-      fs::permissions(file, fs::perms::owner_read | fs::perms::owner_exec);
-    data.copy = copy;
-  }
   data.listing = file_listing::of(files);
   data.checks = checks_for(data);
 }
@@ -261,49 +240,6 @@ void add_code_to_run(run_folder::contents& files, const code_part& code, const f
   }
 }
 
-// All that stands between quotes and slashes, and so each part of a path in a string.
-std::set<std::string> quoted_words_of(const code_part& code) {
-  std::set<std::string> words;
-  for (const auto& [name, listed] : code.listing.files) {
-    std::ifstream source(code.copies() / code.root.relative_path() / name);
-    std::string word;
-    for (char letter = 0; source.get(letter);) {
-      if (letter == '"' || letter == '\'' || letter == '/') {
-        words.insert(std::exchange(word, {}));
-      } else {
-        word += letter;
-      }
-    }
-  }
-  return words;
-}
-
-// Of the first version, a run folder has only the modules. Returns other files that they seem to use.
-std::set<std::string> files_left_behind(const code_part& code) {
-  std::set<std::string> names;
-  const fs::path folder = fs::current_path();
-  const fs::path code_name = name_within(code.root, folder);
-  for (const std::string& word : quoted_words_of(code)) {
-    std::error_code no_name;
-    if ((fs::exists(folder / word, no_name) && !fs::exists(code.run->path() / word, no_name)) ||
-        (fs::exists(code.root / word, no_name) &&
-         !fs::exists(code.run->path() / code_name / word, no_name)))
-      names.insert(word);
-  }
-  return names;
-}
-
-std::vector<std::string> warnings_of_run(const code_part& code) {
-  std::vector<std::string> out;
-  if (!code.run->warning().empty()) out.push_back(code.run->warning());
-  if (code.source) return out;
-  if (const std::set<std::string> names = files_left_behind(code); !names.empty()) {
-    out.push_back(concat({"it has only the modules of ", code.origin, ", and lacks ",
-                          join(names, ", "), ", which they name; deploy the whole folder"}));
-  }
-  return out;
-}
-
 }  // namespace
 
 bool version_part::has_sha256(const std::string& sha256) const {
@@ -357,15 +293,14 @@ code_part code_of_first(const declaration& declared, const python_package& packa
   return code;
 }
 
-data_part data_of_first(const declaration& declared, const python_package& package,
-                        bool keeps_copy) {
+data_part data_of_first(const declaration& declared, const python_package& package) {
   data_part data{{declared.first_version(), declared.data}};
   if (data.path.empty()) return data;
   require_file(data.path);
   try {
     data_part listed = data;
-    list_first_data(listed, package, keeps_copy);
-    if (!declared.run_in.empty()) listed.hidden = hidden_files_of(listed);
+    list_first_data(listed);
+    listed.hidden = hidden_files_of(listed);
     data = std::move(listed);
   } catch (const std::exception& failure) {
     data.problem = failure.what();
@@ -383,13 +318,11 @@ code_part code_in_folder(const declaration& declared, const python_package& pack
   code.litter = folder->litter;
   code.source = folder;
   locate_code(code, declared);
-  code.scratch = std::make_shared<const private_folder>(package.state_folder());
   if (const fs::path data = name_of_data(declared, *folder); !data.empty()) {
     const auto is_data = [&](const auto& file) { return file_sets::lies_in(file.first, data); };
     std::erase_if(code.listing.files, is_data);
     std::erase_if(code.litter, is_data);
   }
-  if (!folder->copy) code.checks = checks_for(code);
   choose_python(code, declared, package);
   return code;
 }
@@ -398,25 +331,6 @@ fs::path code_part::file_of_node(const fs::path& name) const {
   for (const fs::path& place : places) {
     fs::path file = place / name;
     if (::access(file.c_str(), R_OK) == 0 && fs::is_regular_file(file)) return file;
-  }
-  return {};
-}
-
-std::vector<std::string> code_part::path_warnings() const {
-  if (run) return warnings_of_run(*this);
-  if (!directory.empty())
-    return {
-        "it runs in a temporary copy, so what it writes by relative paths is lost; use `serve "
-        "--run-in FOLDER`"};
-  for (const std::string& name : other_files()) {
-    const fs::path other = file_of_node(name);
-    if (other.empty() || name.starts_with('.')) continue;
-    const file_listing::file& own = listing.files.at(name);
-    if (fs::file_size(other) == own.bytes &&
-        file_listing::of({{name, other}}).files.at(name) == own)
-      continue;
-    return {concat({"by a relative path, Python's open reads its own files, such as ", name,
-                    ", but native libraries read those of the node; use `serve --run-in FOLDER`"})};
   }
   return {};
 }
@@ -451,7 +365,6 @@ std::optional<data_part> data_in_folder(const declaration& declared, const std::
     if (is_journal_of(listed, name) && fs::is_regular_file(data.path))
       data.hidden.files[listed.filename()] = file;
   }
-  if (!folder->copy) data.checks = checks_for(data);
   return data;
 }
 
@@ -467,7 +380,6 @@ data_part data_in_registry(const declaration& declared, const python_package& pa
     }
   } else {
     data.listing = file_listing::parse(content.files->front().bytes);
-    data.checks = checks_for(data);
   }
   for (const auto& [name, file] : data.listing.files) {
     if (const error problem = check_file_is_data(data.root, name, file.bytes))
@@ -501,7 +413,10 @@ void move_to_run_folder(const declaration& declared, const std::string& version,
   if (is_linked && data_name != ".") files.links[data_name] = data.path;
   const fs::path code_name = code.source ? fs::path() : name_within(code.root, fs::current_path());
   add_code_to_run(files, code, code_name, fs::is_regular_file(data.path) ? data_name : "");
-
+  if (!code.source) files.shared = files_named_by_first(declared, code, code_name, files);
+  code.shared = std::views::keys(files.shared) |
+                std::views::transform([](const fs::path& name) { return name.string(); }) |
+                std::ranges::to<std::vector>();
   try {
     code.run = std::make_shared<const run_folder>(fs::path(declared.run_in) / declared.model.name,
                                                   version, files);
@@ -510,12 +425,10 @@ void move_to_run_folder(const declaration& declared, const std::string& version,
     throw std::runtime_error(concat(
         {failure.what(), "; if the first data has changed since the start, deploy the data too"}));
   }
-  code.directory = code.run->path();
   if (declared.is_code_a_file())
     code.path =
         (code.run->path() / code_name / name_within(code.path, code.root)).lexically_normal();
   code.places.clear();
-  code.checks = "{}";
   if (data.path.empty() || is_linked) return;
   data = {{.origin = data.origin, .path = code.run->path() / data_name, .listing = data.listing}};
 }
@@ -524,23 +437,20 @@ void move_to_run_folder(const declaration& declared, const std::string& version,
 process_command command_for(const declaration& declared, const python_package& package,
                             const code_part& code, const data_part& data,
                             const fs::path& pins_file) {
-  const nlohmann::json pins{{"root", code.root.native()},
-                            {"copies", code.copies().native()},
-                            {"places", places_of(declared, code, data)},
-                            {"node_folder", code.run ? fs::current_path().string() : ""},
-                            {"is_folder", code.source != nullptr},
-                            {"is_sealed", code.source && code.source->is_sealed},
-                            {"code", nlohmann::json::parse(code.checks)},
-                            {"data", nlohmann::json::parse(data.checks)},
-                            {"data_copy", data.copy},
-                            {"data_locks", data.loaded ? data.loaded->file().string() : ""},
-                            {"environment", code.python.installed},
-                            {"requires_environment", code.has_own_python}};
+  nlohmann::json pins{{"environment", code.python.installed},
+                      {"requires_environment", code.has_own_python}};
+  if (code.run) {
+    pins["node_folder"] = fs::current_path().native();
+  } else {
+    pins["root"] = code.root.native();
+    pins["copies"] = code.copies().native();
+    pins["data"] = nlohmann::json::parse(data.checks);
+    pins["data_locks"] = data.loaded ? data.loaded->file().string() : "";
+  }
   file_sets::write_file(pins_file,
                         pins.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
   process_command command = package.command(code.python.program, pins_file);
-  command.directory = code.directory;
-  if (code.run) command.environment["PWD"] = code.directory;
+  if (code.run) command.environment["PWD"] = command.directory = code.run->path();
   command.arguments.push_back(concat({code.path, ":", declared.symbol}));
   for (const auto& [key, value] : declared.arguments)
     command.arguments.push_back(concat({key, "=", value}));
@@ -560,11 +470,9 @@ file_sets::version_contents contents_of(const code_part& code, const data_part& 
       {"python", clean_text(concat({code.python.program, ", ", installed.front(), " with ",
                                     std::to_string(installed.size() - 1), " packages, SHA-256 ",
                                     environment.substr(0, 12)}))}};
-  if (code.run) {
-    contents["folder"] = clean_text(code.directory);
-  } else if (code.source ? code.directory.empty() : data.origin != code.origin) {
-    contents["folder"] =
-        "that of the node, whose files native code reads; use `serve --run-in FOLDER`";
+  if (code.run) contents["folder"] = clean_text(code.run->path().native());
+  if (!code.shared.empty()) {
+    contents["shares"] = clean_text(concat({join(code.shared, ", "), " with ", code.origin}));
   }
   if (data.path.empty()) return contents;
   const std::string files =
@@ -574,6 +482,11 @@ file_sets::version_contents contents_of(const code_part& code, const data_part& 
   contents["data"] = concat({files, ", from ", data.origin});
   if (!data.sample.empty()) contents["sample"] = data.sample;
   return contents;
+}
+
+std::string files_hash_of(const code_part& code, const data_part& data) {
+  return http::sha256_hex(concat({code.listing.sha256(), data.listing.sha256(), data.sample}))
+      .substr(0, 12);
 }
 
 }  // namespace troupe::serving

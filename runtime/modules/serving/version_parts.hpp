@@ -16,7 +16,6 @@ struct version_part {
   std::string path = {};            // what the worker gets; for code it may be the name of a module
   std::filesystem::path root = {};  // The names in `listing` count from it.
   file_sets::file_listing listing = {};
-  std::string checks = "{}";  // JSON for pins.py, about the files that are used in place
   file_sets::fixed_code_ptr source = {};
   std::shared_ptr<const file_sets::private_folder> scratch = {};
   file_sets::file_paths litter = {};  // that of `source` which lies among these files
@@ -26,11 +25,12 @@ struct version_part {
 };
 
 struct code_part : version_part {
-  std::string directory = {};                      // of the workers; empty for that of the node
   std::vector<std::filesystem::path> places = {};  // the folders of the node that `root` stands for
   python_environment python = {};
   bool has_own_python = false;
-  std::shared_ptr<const run_folder> run = {};  // With it, Python is not patched.
+  std::shared_ptr<const run_folder> run =
+      {};                                // The workers run there. Only the first version has none.
+  std::vector<std::string> shared = {};  // the files that it shares with the first version
 
   /// Below it, each source that the workers use has a copy under its absolute path.
   [[nodiscard]] std::filesystem::path copies() const { return scratch->path() / "sources"; }
@@ -38,12 +38,10 @@ struct code_part : version_part {
   [[nodiscard]] std::vector<std::string> other_files() const;
   /// The readable file of that name in one of `places`; empty if there is none.
   [[nodiscard]] std::filesystem::path file_of_node(const std::filesystem::path& name) const;
-  /// Where a relative path may not do what the code expects.
-  [[nodiscard]] std::vector<std::string> path_warnings() const;
 };
 
 struct data_part : version_part {
-  std::string copy = {};                           // for workers that find `path` changed
+  std::string checks = "{}";                       // JSON for pins.py, about the first data
   std::string problem = {};                        // why it has no listing
   std::string sample = {};                         // then its `sample_hash_of`
   std::shared_ptr<const loaded_data> loaded = {};  // only for the user's own `model`
@@ -61,8 +59,7 @@ void require_file(const std::string& path);
 /// The modules and packages beside the code of the first version, or only its file if they are too many.
 [[nodiscard]] file_sets::file_paths sources_of(const declaration& declared);
 [[nodiscard]] code_part code_of_first(const declaration& declared, const python_package& package);
-[[nodiscard]] data_part data_of_first(const declaration& declared, const python_package& package,
-                                      bool keeps_copy);
+[[nodiscard]] data_part data_of_first(const declaration& declared, const python_package& package);
 
 [[nodiscard]] code_part code_in_folder(const declaration& declared, const python_package& package,
                                        const std::string& version,
@@ -77,7 +74,7 @@ void require_file(const std::string& path);
 [[nodiscard]] bool is_copy_of_first(const declaration& declared,
                                     const file_sets::fixed_code& folder);
 
-/// Gives both parts their paths in one `run_folder`.
+/// Gives both parts their paths in one `run_folder` below `declared.run_in`.
 void move_to_run_folder(const declaration& declared, const std::string& version, code_part& code,
                         data_part& data);
 
@@ -87,5 +84,7 @@ void move_to_run_folder(const declaration& declared, const std::string& version,
                                           const data_part& data,
                                           const std::filesystem::path& pins_file);
 [[nodiscard]] file_sets::version_contents contents_of(const code_part& code, const data_part& data);
+/// See `detail::version_files`.
+[[nodiscard]] std::string files_hash_of(const code_part& code, const data_part& data);
 
 }  // namespace troupe::serving

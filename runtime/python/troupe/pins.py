@@ -1,8 +1,9 @@
 """Gives all workers of a version the same code, data and packages, whenever they start.
 
-The node describes the version in a file of JSON. One that has its own folder is only checked. In any other, modules keep
-their `__file__`, but their text comes from the node's copy. The first process that imports a module which the node has not
-copied adds it for all others. The user's own `model` may change; first_data.py has its rules.
+The node describes the version in a file of JSON. A later version runs in a folder of its own, and only absolute paths into
+the project need to be led there. The modules of the first version keep their `__file__`, but their text comes from the
+node's copy. The first process that imports a module which the node has not copied adds it for all others. The user's own
+`model` may change; first_data.py reports that.
 """
 from __future__ import annotations
 
@@ -15,16 +16,24 @@ import linecache
 import os
 import sys
 from importlib.machinery import ModuleSpec, PathFinder
-from typing import Any, Callable, Sequence
+from typing import Any, Sequence
 
-from .first_data import FirstData
-from .own_files import OwnFiles, lies_in, log_once
+from .first_data import report_first_data
 
 _METADATA = (".dist-info", ".egg-info")
 # The modules of the finders that most environments have. None of them leads into a project.
 _USUAL_FINDERS = ("_frozen_importlib", "_frozen_importlib_external", "_distutils_hack", "_virtualenv")
 _LOADERS: list[Any] = [(importlib.machinery.ExtensionFileLoader, importlib.machinery.EXTENSION_SUFFIXES),
                        (importlib.machinery.SourceFileLoader, importlib.machinery.SOURCE_SUFFIXES)]
+
+
+def _lies_in(path: str, folder: str) -> bool:
+    return os.path.join(path, "").startswith(os.path.join(folder, ""))
+
+
+@functools.lru_cache(maxsize=100)
+def _log_once(line: str) -> None:
+    print(line, file=sys.stderr)
 
 
 def _names_in(folder: str) -> list[str]:
@@ -88,41 +97,6 @@ def _pinned_source(path: str, copy: str, max_change_time: float) -> bytes:
     return _read(copy)
 
 
-def _check_origin(name: str, path: str, folder: str, version: dict[str, Any]) -> None:
-    """A module from the node's folder would change under the id of a later version."""
-    top = os.path.join(folder, name.partition(".")[0])
-    if not lies_in(os.path.splitext(path)[0], top) or lies_in(path, version["root"]):
-        return
-    missing = os.path.relpath(path, folder)
-    if version["is_sealed"]:
-        raise ImportError(f"the version lacks {missing}; deploy a folder that has all its modules, by these paths")
-    if version["is_folder"]:
-        log_once(f"the version lacks {missing}, and imports that of the node, which is no part of its id")
-
-
-def _prefer_own_modules(root: str, files: OwnFiles) -> None:
-    """The node's folder stays as the last entry, for modules that the handler writes and for `_check_origin`."""
-    import pkgutil  # It costs memory, and only deployed versions need it.
-    folder = os.getcwd()
-    last_entry = os.path.join(folder, ".", ".")  # No code spells it so.
-
-    def own_entry(entry: str) -> str | None:
-        path = os.path.abspath(entry)
-        if entry == last_entry or lies_in(path, root) or not _is_own(path, (folder,)):
-            return None
-        return root if path == folder else files.find(path)
-
-    def finder_of(entry: str) -> Any:  # for entries that the code adds
-        own = own_entry(entry)
-        if own is None:
-            raise ImportError("no folder of the version")
-        return pkgutil.get_importer(own)
-
-    sys.path[:] = [*(own_entry(entry) or entry for entry in sys.path), last_entry]
-    sys.path_hooks.insert(0, finder_of)
-    sys.path_importer_cache.clear()
-
-
 def _leave_folder(node_folder: str) -> None:
     """PYTHONPATH and editable installs name the project by absolute paths, which would give a version the node's modules."""
     def own_entry(entry: str) -> str:
@@ -131,8 +105,8 @@ def _leave_folder(node_folder: str) -> None:
         own = os.path.abspath(os.path.relpath(os.path.realpath(entry), node_folder))
         if os.path.exists(own):
             return own
-        if os.path.exists(entry) and not lies_in(__file__, entry):
-            log_once(f"the version lacks {entry}, and may import the node's modules there, which are no part of its id")
+        if os.path.exists(entry) and not _lies_in(__file__, entry):
+            _log_once(f"the version lacks {entry}, and may import the node's modules there, which are no part of its id")
         return entry
 
     moved = [own_entry(entry) for entry in sys.path if own_entry(entry) != entry]
@@ -143,7 +117,6 @@ def _leave_folder(node_folder: str) -> None:
 
 
 def _find_in_folders(name: str, folders: Sequence[str]) -> ModuleSpec | None:
-    """Unlike PathFinder, it passes by the hook of `_prefer_own_modules`."""
     specs = (importlib.machinery.FileFinder(folder, *_LOADERS).find_spec(name) for folder in folders)
     return next(filter(None, specs), None)
 
@@ -151,14 +124,13 @@ def _find_in_folders(name: str, folders: Sequence[str]) -> ModuleSpec | None:
 class _EditableModules:
     """Leads the finders of editable installs, which know the project by absolute paths, to the modules of the version.
 
-    `locate` gives what the version has in place of a path in the node's folder, or `None`. A package is searched in the
-    version and then in the node's folder, so that a module which the version lacks can still be imported.
+    A package is searched in the version and then in the node's folder, so that a module which the version lacks can still
+    be imported.
     """
 
-    def __init__(self, node_folder: str, own_folder: str, locate: Callable[[str], str | None]) -> None:
+    def __init__(self, node_folder: str, own_folder: str) -> None:
         self._node_folder = node_folder
         self._own_folder = os.path.realpath(own_folder)  # It may lie in that of the node.
-        self._locate = locate
         self._finders = [finder for finder in sys.meta_path if hasattr(finder, "find_spec")
                          and getattr(finder, "__module__", "") not in _USUAL_FINDERS]
         self._node_paths: dict[str, list[str]] = {}  # for each package that has been led to the version
@@ -218,7 +190,7 @@ class _EditableModules:
     def _own_module(self, name: str, file: str) -> ModuleSpec | None:
         """The version may have a package where the node has a module, or the reverse."""
         folder, stem = os.path.realpath(os.path.dirname(file)), os.path.basename(file).partition(".")[0]
-        if lies_in(folder, self._own_folder) or not _is_own(folder, (self._node_folder,)):
+        if _lies_in(folder, self._own_folder) or not _is_own(folder, (self._node_folder,)):
             return None
         base = folder if stem == "__init__" else os.path.join(folder, stem)
         suffixes = [suffix for _, endings in _LOADERS for suffix in endings]
@@ -226,21 +198,13 @@ class _EditableModules:
             own = self._own_path(candidate)
             if own is not None:
                 return importlib.util.spec_from_file_location(name, own)
-        log_once(f"the version lacks {file}, and imports that of the node, which is no part of its id")
+        _log_once(f"the version lacks {file}, and imports that of the node, which is no part of its id")
         return None
 
     def _own_path(self, path: str) -> str | None:
         path = os.path.join(os.path.realpath(os.path.dirname(path)), os.path.basename(path))
-        return self._locate(path) if lies_in(path, self._node_folder) else None
-
-
-def _redirect_finders(node_folder: str, run_folder: str) -> bool:
-    """For a process of a version that has its own folder. Returns whether there was a finder to redirect."""
-    def locate(path: str) -> str | None:
-        own = os.path.normpath(os.path.join(run_folder, os.path.relpath(path, node_folder)))
-        return own if os.path.exists(own) else None
-
-    return _EditableModules(node_folder, run_folder, locate).install()
+        own = os.path.normpath(os.path.join(self._own_folder, os.path.relpath(path, self._node_folder)))
+        return own if _lies_in(path, self._node_folder) and os.path.exists(own) else None
 
 
 def _names_a_source(source: bytes) -> bool:
@@ -254,37 +218,62 @@ def _names_a_source(source: bytes) -> bool:
     return any(value[-3:] in (".py", b".py") for value in values if isinstance(value, (str, bytes)))
 
 
-def _pin_sources(version: dict[str, Any], files: OwnFiles, folder: str, max_change_time: float = float("inf")) -> None:
+class _WrittenModules:
+    """Marks the modules that a handler writes. The marks are on the disk, so that all workers read the present text."""
+
+    def __init__(self, roots: tuple[str, ...], copies: str) -> None:
+        self._roots = roots
+        self._copies = copies
+        self._is_watching = False
+
+    def __contains__(self, path: str) -> bool:
+        return os.path.exists(self._mark_of(path))
+
+    def watch(self) -> None:
+        """A hook costs time, so only code that may generate modules gets one."""
+        if not self._is_watching:
+            self._is_watching = True
+            sys.addaudithook(self._audit)
+
+    def _mark_of(self, path: str) -> str:
+        return f"{self._copies}{path}.written"
+
+    def _audit(self, event: str, arguments: tuple[Any, ...]) -> None:
+        if event == "open" and arguments[2] & (os.O_WRONLY | os.O_RDWR):
+            self._note_write(arguments[0])
+        elif event == "os.rename":
+            self._note_write(arguments[1])
+
+    def _note_write(self, file: Any) -> None:
+        if not isinstance(file, (str, bytes, os.PathLike)):
+            return
+        path = os.path.abspath(os.fsdecode(file))
+        if path.endswith(".py") and _is_own(os.path.dirname(path), self._roots):
+            os.makedirs(self._mark_of(path), exist_ok=True)
+
+
+def _pin_sources(roots: tuple[str, ...], copies: str, max_change_time: float = float("inf")) -> None:
     usual = importlib.machinery.SourceFileLoader.get_code
     loaded: set[tuple[str, str]] = set()
-
-    def mark_of(path: str) -> str:
-        return f"{version['copies']}{path}.written"
-
-    def note_write(path: str) -> None:
-        if path.endswith(".py") and _is_own(os.path.dirname(path), (version["root"], folder)):
-            os.makedirs(mark_of(path), exist_ok=True)
+    written = _WrittenModules(roots, copies)
 
     def get_code(loader: Any, name: str) -> Any:
         path = os.path.abspath(loader.path)
-        if not _is_own(os.path.dirname(path), (version["root"], folder)):
+        if not _is_own(os.path.dirname(path), roots):
             return usual(loader, name)
-        if (name, path) in loaded or os.path.exists(mark_of(path)):  # The handler asks for the present text.
+        if (name, path) in loaded or path in written:  # The handler asks for the present text.
             source = _read(path)
         else:
-            _check_origin(loader.name, path, folder, version)
-            source = _pinned_source(path, version["copies"] + path, max_change_time)
+            source = _pinned_source(path, copies + path, max_change_time)
             loaded.add((name, path))
         code = loader.source_to_code(source, loader.path)
-        if _names_a_source(source):  # It may generate modules.
-            files.watch_writes(note_write)
+        if _names_a_source(source):
+            written.watch()
         # For tracebacks, and for compilers that call inspect.getsource.
         lines = [line + "\n" for line in importlib.util.decode_source(source).split("\n")]
         linecache.cache[loader.path] = (len(source), None, lines, loader.path)
         return code
 
-    if version["places"]:
-        files.watch_writes(note_write)
     setattr(importlib.machinery.SourceFileLoader, "get_code", get_code)
 
 
@@ -296,15 +285,14 @@ def _pass_to_children(variable: str, values: list[Any]) -> None:
 
 
 def redirect_child(text: str) -> None:
-    _redirect_finders(*json.loads(text))
+    _EditableModules(*json.loads(text)).install()
 
 
 def pin_child(text: str) -> None:
     """It copies no module that is newer than the version, since the handler may write one for each child."""
     root, copies, folder, started = json.loads(text)
     if os.path.isdir(os.path.dirname(copies)):  # A child may outlive its version.
-        version = {"root": root, "copies": copies, "places": [], "is_sealed": False, "is_folder": False}
-        _pin_sources(version, OwnFiles([]), folder, started)
+        _pin_sources((root, folder), copies, started)
 
 
 def _is_intact(path: str, size: int, changed_ns: int, sha256: str) -> bool:
@@ -322,31 +310,8 @@ def _is_intact(path: str, size: int, changed_ns: int, sha256: str) -> bool:
         return False
 
 
-def _first_changed(files: dict[str, Any]) -> str | None:
-    return next((path for path, facts in files.items() if not _is_intact(path, *facts)), None)
-
-
-def _link_neighbours(path: str, copy: str) -> None:
-    """A handler may look beside its data."""
-    folder = os.path.dirname(os.path.normpath(path))
-    for name in _names_in(folder):
-        with contextlib.suppress(FileExistsError):
-            os.symlink(os.path.join(folder, name), os.path.join(os.path.dirname(copy), name))
-
-
-def _path_of_first_data(path: str, version: dict[str, Any], files: OwnFiles) -> str:
-    data = FirstData(path, version["data_copy"], version["data_locks"])
-    if version["data_copy"]:
-        files.watch_writes(data.note_write)
-        data.watch_databases()
-    chosen = data.choose_path(list(version["data"]), has_changed=bool(_first_changed(version["data"])))
-    if chosen != path:
-        _link_neighbours(path, chosen)
-    return chosen
-
-
 def pin(file: str, arguments: Sequence[str]) -> list[str]:
-    """Returns the arguments for the worker, whose last may be `model`. Ends the process if it could not be this version."""
+    """Returns `arguments`, whose last may be `model`. Ends the process if it could not be this version."""
     version = json.loads(_read(file))
     lost = ", ".join(sorted(set(version["environment"]) - set(_environment()))[:5])
     if lost:
@@ -354,22 +319,14 @@ def pin(file: str, arguments: Sequence[str]) -> list[str]:
         if version["requires_environment"]:
             sys.exit(reason)
         print(reason, file=sys.stderr)
-    if version["node_folder"]:  # This process runs in another one.
+    if "node_folder" in version:  # This process runs in another one.
         _leave_folder(version["node_folder"])
-        if _redirect_finders(version["node_folder"], os.getcwd()):
+        if _EditableModules(version["node_folder"], os.getcwd()).install():
             _pass_to_children("TROUPE_FOLDERS", [version["node_folder"], os.getcwd()])
         return list(arguments)
-    has_first_data = bool(version["data_locks"])
-    changed = _first_changed(version["code"] if has_first_data else {**version["code"], **version["data"]})
-    if changed:
-        sys.exit(f"{changed} has changed or is gone; restore it, or roll out another version")
-    files = OwnFiles(version["places"])
-    if version["is_sealed"]:
-        _prefer_own_modules(version["root"], files)
-    if version["is_folder"] and version["places"]:
-        _EditableModules(os.getcwd(), version["root"], files.find).install()
-    _pin_sources(version, files, os.getcwd())
+    _pin_sources((version["root"], os.getcwd()), version["copies"])
     _pass_to_children("TROUPE_PINS", [version["root"], version["copies"], os.getcwd(), os.path.getmtime(file)])
-    if has_first_data:
-        return [*arguments[:-1], "model=" + _path_of_first_data(arguments[-1].partition("=")[2], version, files)]
+    if version["data_locks"]:
+        has_changed = not all(_is_intact(path, *facts) for path, facts in version["data"].items())
+        report_first_data(arguments[-1].partition("=")[2], list(version["data"]), has_changed, version["data_locks"])
     return list(arguments)

@@ -16,7 +16,7 @@ namespace {
 constexpr std::size_t max_family_size = 256;
 
 struct kernel_figures {
-  std::uint64_t resident_bytes = 0;  // 0 once it has ended
+  std::uint64_t resident_bytes = 0;  // see `unbacked_bytes_of`
   std::uint64_t cpu_ticks = 0;       // with the children that it has waited for
 };
 
@@ -24,17 +24,13 @@ struct kernel_figures {
 kernel_figures own_figures_of(pid_t process) {
   constexpr int first_time_field = 14;
   constexpr int last_time_field = 17;
-  constexpr int resident_pages_field = 24;
   std::string line;
   std::getline(std::ifstream(concat({"/proc/", std::to_string(process), "/stat"})), line, '\0');
   std::istringstream fields(line.substr(line.rfind(')') + 1));
-  kernel_figures out;
+  kernel_figures out{.resident_bytes = telemetry::unbacked_bytes_of(process)};
   std::string field;
-  for (int number = 3; number <= resident_pages_field && fields >> field; ++number) {
-    const std::uint64_t value = std::strtoull(field.c_str(), nullptr, 10);
-    if (number >= first_time_field && number <= last_time_field) out.cpu_ticks += value;
-    if (number == resident_pages_field)
-      out.resident_bytes = value * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+  for (int number = 3; number <= last_time_field && fields >> field; ++number) {
+    if (number >= first_time_field) out.cpu_ticks += std::strtoull(field.c_str(), nullptr, 10);
   }
   return out;
 }

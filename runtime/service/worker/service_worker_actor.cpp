@@ -115,7 +115,8 @@ inline void service_worker_state::exchange() {
 [[gnu::noinline]] void service_worker_state::end_pause() {
   const time_point start = runner_.screen().end_pause();
   if (host_->now() - start > max_short_run) queue_->pace.record_run(false);
-  if (calls_ && runner_.open_requests() > 0) calls_->record_later_work(*queue_, start, host_->now());
+  if (calls_ && runner_.open_requests() > 0)
+    calls_->record_later_work(*queue_, start, host_->now());
   queue_->is_free = true;
 }
 
@@ -179,8 +180,11 @@ inline bool service_worker_state::serve(source next, int& budget, bool is_direct
 }
 
 // The three sources of work take turns, also across pauses. Nobody needs to wake the worker until it has none left.
-[[gnu::hot, gnu::flatten, gnu::noinline]] bool service_worker_state::take_turn_with_keys(bool is_direct) {
-  queue_->is_woken.store(true, std::memory_order_relaxed);
+[[gnu::hot, gnu::flatten, gnu::noinline]] bool service_worker_state::take_turn_with_keys(
+    bool is_direct) {
+  // A plain store would end the release sequence by which `ask_for_turn` sees the work of those who have set the flag.
+  if (!queue_->is_woken.load(std::memory_order_relaxed))
+    queue_->is_woken.exchange(true, std::memory_order_relaxed);
   int budget = queue_->shares_thread ? worker_lane::turn_budget : 1;
   if (runner_.screen().is_pausing()) {  // It only ends the turn in which that work began.
     end_pause();

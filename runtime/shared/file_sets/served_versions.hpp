@@ -47,6 +47,8 @@ class served_versions : public interface {
                                                             const std::string& version) const = 0;
   virtual void describe_version(const std::string& service, const std::string& version,
                                 const version_contents& contents) = 0;
+  virtual void note_files(const std::string& service, const std::string& version,
+                          const detail::version_files& files) = 0;
   /// `watcher` learns of each change, with the `content_id_of` each version. It must not block or throw.
   virtual void watch_contents(const std::string& service,
                               const detail::content_watcher& watcher) = 0;

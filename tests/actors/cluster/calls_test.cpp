@@ -160,6 +160,18 @@ class contents : public calls {
     });
     wait(1s);
   }
+  void set_files(std::size_t host, const std::string& files,
+                 wire::Offer::Content::Source source = wire::Offer::Content::START_OF_NODE,
+                 const std::string& active = "1.0") {
+    load(host, files, active);
+    on(host, [&](cluster_state& state) {
+      state.directory().update_own_offer("echo", [&](wire::Offer& offer) {
+        offer.mutable_contents(0)->set_files(files);
+        offer.mutable_contents(0)->set_source(source);
+      });
+    });
+    wait(1s);
+  }
   std::set<std::string> members_for(const std::string& version) {
     std::set<std::string> served;
     auto request = request_for("echo");
@@ -185,6 +197,36 @@ TEST_F(contents, no_call_goes_to_another_content_and_a_member_without_one_counts
   load(1, "old", "1.0");
   EXPECT_EQ(members_for(""), all);
   EXPECT_TRUE(differences().empty());
+}
+
+TEST_F(contents, of_two_sets_of_files_the_deployed_one_answers_or_else_that_of_the_oldest_member) {
+  set_files(1, "new");
+  set_files(2, "new");
+  set_files(0, "old");
+  EXPECT_EQ(members_for(""), std::set<std::string>{"node-0"});
+  EXPECT_TRUE(contains(differences().at(0), "it is not served by node-1, node-2"));
+  set_files(2, "new", wire::Offer::Content::DEPLOYED);
+  const std::set<std::string> with_new_files{"node-1", "node-2"};
+  EXPECT_EQ(members_for(""), with_new_files);
+  EXPECT_EQ(members_for("1.0"), with_new_files);
+  EXPECT_TRUE(contains(differences().at(0), "it is not served by node-0;"));
+}
+
+TEST_F(contents,
+       files_that_are_overruled_and_take_no_calls_keep_away_only_those_that_may_pin_them) {
+  set_files(0, "old", wire::Offer::Content::START_OF_NODE, "2.0");
+  set_files(1, "new", wire::Offer::Content::DEPLOYED, "2.0");
+  EXPECT_EQ(members_for(""), all);
+  EXPECT_EQ(members_for("2.0"), all);
+  EXPECT_FALSE(members_for("1.0").contains("node-0"));
+  EXPECT_FALSE(members_for("best").contains("node-0"));
+}
+
+TEST_F(contents, a_first_version_with_the_deployed_files_is_not_overruled_by_them) {
+  set_files(0, "folder", wire::Offer::Content::DEPLOYED);
+  set_files(1, "modules", wire::Offer::Content::COPY_OF_DEPLOYED);
+  set_files(2, "other");
+  EXPECT_TRUE(contains(differences().at(0), "it is not served by node-2;"));
 }
 
 TEST_F(contents, a_stale_copy_that_takes_no_calls_keeps_away_only_those_that_may_pin_it) {

@@ -118,7 +118,7 @@ class Serve(unittest.TestCase):
             self.activate(url, "2.0")
             self.assertEqual(call(url), (b"30", "2.0"))
             self.activate(url, "3.0")
-            self.assertEqual(call(url), (b"1003", "3.0"))
+            self.assertEqual(call(url), (b"1030", "3.0"))
         self.assertEqual(list((self.folder / "tmp").iterdir()), [])
 
     def test_a_node_serves_what_it_declares_and_calls_the_models_of_its_cluster(self):
@@ -169,6 +169,43 @@ class Serve(unittest.TestCase):
                 self.wait_for(lambda: urllib.request.urlopen(f"{url}/health", timeout=30).read(),
                               lambda page: b"different contents of scorer 1.0" in page)
                 self.assertEqual(len(answers_to_a_burst(url)), 1)
+
+    @contextlib.contextmanager
+    def member(self, name, factor, *arguments):
+        """Yields the URL and the address of a member that has its own weights and its own folder of code."""
+        (self.folder / name / "code").mkdir(parents=True, exist_ok=True)
+        (self.folder / name / "weights").write_text(factor)
+        with self.node("serve", "model.py:Scorer", "--name", "scorer", "--model", f"{name}/weights", "--versions",
+                       f"{name}/code", "--set", f"node.name={name}", "--set", "store.timeout=30s",
+                       "--cluster", "127.0.0.1:0", *arguments) as (process, url):
+            yield url, next(line for line in process.stdout if "--join" in line).split()[-1]
+
+    def wait_for_health(self, url, text):
+        self.wait_for(lambda: urllib.request.urlopen(f"{url}/health", timeout=30).read(), lambda page: text in page)
+
+    def test_a_member_with_other_files_passes_its_calls_on_until_the_older_one_has_left(self):
+        with contextlib.ExitStack() as older:
+            _, address = older.enter_context(self.member("a", "1", "--set", "store.file=a.sqlite"))
+            with self.member("b", "2", "--set", "store.file=b.sqlite", "--join", address) as (url, _):
+                self.wait_for_health(url, b"it is not served by b")
+                self.assertEqual(answers_to_a_burst(url), {(b"3", "1.0")})
+                older.close()
+                self.wait_for(lambda: call(url), lambda answer: answer == (b"6", "1.0"))
+
+    def test_a_member_with_a_stale_copy_of_a_deployed_folder_does_not_serve_it(self):
+        for folder, factor in ("next", "10"), ("b/code/scorer/2.0", "7"):
+            (self.folder / folder).mkdir(parents=True)
+            (self.folder / folder / "weights").write_text(factor)
+        store = "--set", "store.file=store.sqlite"
+        with self.member("a", "1", *store) as (first, address):
+            run = self.troupe("deploy", "scorer", "next", "--version", "2.0", "--skip-analysis", "--node", first)
+            self.assertEqual(run.returncode, 0, run.stderr)
+            with self.member("b", "1", *store, "--join", address) as (url, _):
+                self.wait_for_health(url, b"other files than were deployed as 2.0")
+                self.assertNotIn((b"21", "2.0"), answers_to_a_burst(url))
+            with self.member("c", "7", *store, "--version", "2.0", "--join", address) as (url, _):
+                self.wait_for_health(url, b"it is not served by c")
+                self.assertEqual(answers_to_a_burst(url), {(b"30", "2.0")})
 
     def test_what_cannot_start_is_named(self):
         (self.folder / "broken.py").write_text("import no_such_module\n")

@@ -136,24 +136,9 @@ class Versions(unittest.TestCase):
     def read(self, *names):
         return self.call(f"[pathlib.Path(name).read_text() for name in {names}]")
 
-    def test_a_version_reads_its_own_files_and_what_it_writes_stays(self):
-        own = {"model.py": CODE, "weights": "2", "prompt.md": "new", "count": "0", "journal": "a", "table": "new"}
-        self.write({f"code/model/2.0/{name}": text for name, text in own.items()} | {"prompt.md": "old", "table": "old"})
-        self.serve()
-        self.assertIn("table, but native libraries", self.order("rollout activate model 2.0"))
-        self.write({"late": "late"})
-        self.assertEqual(self.read("prompt.md", "weights", "count", f"../{self.home.name}/late"), ["new", "2", "0", "late"])
-        self.call("[open(name, 'a').write('1') for name in ('fresh', 'staged', 'journal', __file__ + '.out')]")
-        self.call("os.replace('staged', 'count')")
-        self.wait_until(lambda: "will not stay" in (self.home / "log").read_text())
-        self.deploy("code/model/2.0", "3.0")
-        self.call("open('fresh', 'a').write('2')")
-        self.assertEqual(self.read("prompt.md", "count", "journal"), ["new", "1", "a1"])
-        self.assertEqual((self.home / "fresh").read_text(), "12")
-
     def test_a_version_with_a_folder_of_its_own_has_one_set_of_files_and_keeps_its_writes(self):
         self.write({"next/model.py": CODE, "next/weights": "2", "next/table": "new", "table": "old", "third": "3"})
-        self.serve("--run-in", "runs", "--inherit")
+        self.serve()
         self.assertNotIn("warning", self.deploy("next", "2.0"))
         facts = "[self.data, open('weights').read(), os.popen('/bin/cat weights table').read(), type(open) is type(len)]"
         self.assertEqual(self.call(facts), ["2", "2", "2new", True])
@@ -162,14 +147,15 @@ class Versions(unittest.TestCase):
         self.order("rollout activate model 3.0")
         self.assertEqual(self.call(facts), ["3", "3", "3new", True])
         self.deploy("next", "4.0")
-        self.serve("--run-in", "runs", "--set", "rollouts.keep_previous=0s")
-        self.assertEqual(sorted(path.name[:3] for path in self.home.glob("runs/model/[0-9]*")), ["2.0", "4.0"])
+        self.serve("--set", "rollouts.keep_previous=0s")
+        folders = self.content.parent.glob("store.sqlite.runs/model/[0-9]*")
+        self.assertEqual(sorted(path.name[:3] for path in folders), ["2.0", "4.0"])
         self.assertIn("table has changed since", self.order("rollout activate model 2.0"))
         self.assertEqual(self.read("table"), ["kept\n"])
 
     def test_a_folder_of_its_own_has_what_the_version_takes_from_the_first_one(self):
         self.write({"app/main.py": CODE, "app/data/deep/weights": "1", "next/main.py": CODE, "new/data/deep/weights": "2"})
-        self.serve("--run-in", "runs", code="app/main.py", data="app/data")
+        self.serve(code="app/main.py", data="app/data")
         self.deploy("new", "2.0")
         self.assertEqual((self.call(), self.read("app/data/deep/weights")), ("NAME 2", ["2"]))
         self.order("rollout rollback model")
@@ -181,27 +167,46 @@ class Versions(unittest.TestCase):
     def test_a_restart_with_other_first_data_links_that_and_names_the_earlier_writes(self):
         self.write({"next/model.py": CODE, "data/deep/weights": "1"} | {f"data/{index}": "" for index in range(1001)})
         outside = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.serve("--run-in", "runs")
+        self.serve()
         self.deploy("next", "2.0")
         self.call("os.mkdir('state')")
         for name in "a", "b":
             shutil.copytree(self.home / "data", outside / name / "data")
             (outside / name / "data/deep/weights").write_text(name)
-            self.serve("--run-in", "runs", data=outside / name / "data")
+            self.serve(data=outside / name / "data")
             self.assertEqual((self.call(), self.read("data/deep/weights")), (f"NAME {name}", [name]))
         self.assertIn("what it wrote then is in", self.order("rollout status"))
 
-    def test_new_data_warns_of_the_files_that_it_lacks_and_a_whole_project_leaves_out_the_store(self):
-        self.write({"model.py": "TABLE = './table'" + CODE, "table": "", "new/weights": "2", "typo/weight": "2"})
-        self.serve("--run-in", "runs", "--set", f"store.file={self.home}/own.db", "--set", "log.file=.log")
-        self.assertRegex(self.deploy("new", "2.0"), r"table,\s+which\s+they\s+name")
+    def test_new_data_shares_the_files_that_the_first_code_names_also_after_the_project_has_moved(self):
+        code = "import tools.units\nTABLE = './texts/table'" + CODE
+        for release in "1", "2":
+            self.write({f"releases/{release}/{name}": text for name, text in {
+                "model.py": code, "weights": "1", "texts/table": release, "labels": "cat", "unnamed": "",
+                "tools/units.py": "", "code/.keep": ""}.items()})
+        self.write({"second": "2"})
+        self.context["cwd"] = self.home / "releases/1"
+        arguments = "--env", "LABELS=labels", "--set", f"log.file={self.home}/log"
+        self.serve(*arguments)
+        self.order(f"models add model {self.home}/second --version 2.0")
+        self.assertIn("shares: labels, texts, tools with 1.0", self.order("rollout activate model 2.0"))
+        self.assertEqual(self.read("texts/table", "labels", "weights"), ["1", "cat", "2"])
+        self.assertFalse(self.call("os.path.exists('unnamed')"))
+        self.call("os.mkdir('state')")
+        self.context["cwd"] = self.home / "releases/2"
+        self.serve(*arguments)
+        self.assertEqual((self.read("texts/table"), self.call("os.path.isdir('state')")), (["2"], True))
+
+    def test_a_whole_project_leaves_out_the_store_and_the_folders_of_its_versions(self):
+        self.write({"new/weights": "2", "typo/weight": "2"})
+        self.serve("--set", f"store.file={self.home}/own.db", "--set", "log.file=.log")
+        self.deploy("new", "2.0")
         self.assertIn("deploy only weights", self.rejection("deploy model typo --version 3.0"))
         self.assertIn(f"leaves out {self.home}/own.db", self.deploy(".", "4.0"))
         self.assertEqual(list(self.home.glob("code/model/4.0/own.db*")), [])
 
     def test_deploy_names_the_files_and_modules_that_a_version_loses_although_no_code_names_them(self):
         self.write({"weights.threshold": "", "deep/table": "", "tools/util.py": "", "README.md": "", "beside.py": ""})
-        self.serve("--run-in", "runs", "--set", f"store.file={self.home}/own.db", "--set", "log.file=.log")
+        self.serve("--set", f"store.file={self.home}/own.db", "--set", "log.file=.log")
         later = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (later / "weights").write_text("2")
         self.assertRegex(self.deploy(later, "2.0"),
@@ -227,7 +232,7 @@ class Versions(unittest.TestCase):
     def test_rows_in_the_log_of_the_first_database_are_a_change_of_the_data(self):
         for data, name in ("i.db", "i.db"), ("data", "data/i.db"):
             self.create_database(name)
-            self.serve("--run-in", "runs", "--workers", "1", data=data)
+            self.serve("--workers", "1", data=data)
             self.call("a")
             self.assertIn("i.db-wal has writes", self.rejection(f"deploy model next --version {data} --skip-analysis"))
             self.assertEqual(self.call(), ["a"])
@@ -236,20 +241,20 @@ class Versions(unittest.TestCase):
         self.create_database("data/i.db")
         with contextlib.closing(sqlite3.connect(self.home / "data/i.db")) as reader:
             reader.execute("SELECT * FROM entries").fetchall()
-            self.serve("--run-in", "runs", "--workers", "1", data="data")
+            self.serve("--workers", "1", data="data")
             self.call()
             self.deploy("next", "2.0")
             self.call("b")
             self.stop()
         self.node = None
-        self.serve("--run-in", "runs", "--workers", "1", data="data")
+        self.serve("--workers", "1", data="data")
         self.assertEqual(self.call(), ["b"])
 
     def test_the_log_of_a_deployed_database_goes_with_the_data_and_not_with_the_code(self):
         for name in "i.db", "all/i.db", "empty/i.db":
             self.create_database(name)
         self.write({"all/model.py": ROWS})
-        self.serve("--run-in", "runs", "--workers", "1", data="i.db")
+        self.serve("--workers", "1", data="i.db")
         with contextlib.closing(sqlite3.connect(self.home / "all/i.db", isolation_level=None)) as writer:
             writer.execute("INSERT INTO entries VALUES ('a')")
             self.deploy("all", "2.0")
@@ -261,15 +266,13 @@ class Versions(unittest.TestCase):
 
     def test_the_start_says_what_its_options_hide_of_a_deployed_version(self):
         self.write({"next/model.py": CODE, "next/weights": "2"})
-        self.serve("--run-in", "runs")
+        self.serve()
         self.deploy("next", "2.0")
         self.serve("--version", "2.0")
         self.assertIn("in place of the other files that were deployed as 2.0", self.greeting())
         self.assertIn("that were deployed as 2.0", (self.home / "log").read_text())
         self.serve("--version", "2.0", code="next/model.py", data="next/weights")
         self.assertNotIn("other files", self.greeting())
-        self.serve()
-        self.assertIn("without --run-in", self.greeting())
         self.serve(versions=())
         self.assertIn("--versions FOLDER", self.greeting())
 
@@ -282,7 +285,7 @@ class Versions(unittest.TestCase):
 
     def test_a_node_that_has_rolled_back_alone_starts_no_rollout(self):
         self.write({"data/weights": "2", "next/model.py": CODE})
-        self.serve("--run-in", "runs")
+        self.serve()
         self.deploy("data", "2.0")
         self.order("rollout rollback model --local")
         for line in "deploy model next --version 3.0", "rollout activate model 3.0":
@@ -304,7 +307,7 @@ class Versions(unittest.TestCase):
 
     def test_in_a_folder_of_its_own_only_a_file_that_looks_like_data_is_doubtful(self):
         self.write({"data/deep/weights": "1", "next/model.py": CODE, "next/app/tool.sh": "", "next/config.json": ""})
-        self.serve("--run-in", "runs", data="data")
+        self.serve(data="data")
         self.assertNotIn("warning", self.deploy("next", "2.0"))
         self.write({"next/date/deep/weights": "2"})
         self.assertIn("if date/deep/weights is new data", self.deploy("next", "3.0"))
@@ -317,9 +320,11 @@ class Versions(unittest.TestCase):
         self.assertEqual(list(self.home.glob("code/model/*")), [])
         self.assertIn("serve --shadow", self.rejection("deploy model next --shadow"))
         self.assertIn("model.py is no folder", self.troupe("serve model.py:Model --port 0 --run-in model.py", fails=True))
+        for words in "--inherit", "--set serving.services.model.inherit=true":
+            self.assertIn("was removed, so delete it", self.troupe(f"serve model.py:Model --port 0 {words}", fails=True))
 
     def test_a_canary_fails_by_the_status_of_its_replies(self):
-        self.serve("--run-in", "runs")
+        self.serve()
         self.expect_rollback("return troupe.Reply('no', status=404)")
         self.expect_rollback("yield troupe.Reply('no', status=404)")
         self.expect_rollback("yield troupe.Reply(status=404, content_type='text/plain'); yield from 'abc'")
@@ -360,17 +365,10 @@ class Versions(unittest.TestCase):
     def test_an_absolute_search_path_into_the_project_leads_into_the_folder_of_the_version(self):
         self.write({"src/rules.py": "print(N := 1)", "next/src/rules.py": "print(N := 2)", "next/model.py": CODE,
                     "gone.py": ""})
-        self.serve("--run-in", "runs", "--env", f"PYTHONPATH={self.home}:{self.home}/src")
+        self.serve("--env", f"PYTHONPATH={self.home}:{self.home}/src")
         self.deploy("next", "2.0")
         self.assertEqual(self.call("[__import__('rules').N, os.popen(sys.executable + ' -m rules').read()]"), [2, "2\n"])
         self.assertIsNone(self.call("importlib.util.find_spec('gone')"))
-
-    def test_without_a_folder_pathlib_reads_the_file_of_the_version_until_it_replaces_that(self):
-        self.write({"next/model.py": CODE, "next/table": "new", "table": "old", "staged": "written"})
-        self.serve()
-        self.deploy("next", "2.0")
-        self.assertEqual(self.call("pathlib.Path('table').read_text()"), "new")
-        self.assertEqual(self.call("pathlib.Path('staged').replace('table').read_text()"), "written")
 
     def test_plain_serve_replaces_no_open_and_its_children_get_the_same_sources(self):
         self.write({"late.py": "print(1)", "extra/sitecustomize.py": "print('own')",
@@ -393,7 +391,14 @@ class Versions(unittest.TestCase):
         for name in (*left_out, "empty"):
             self.assertIn(f"leaves out {self.home}/next/{name.partition('/')[0]}", output)
         self.assertIn("secret, which git ignores", output)
-        self.assertIn("--run-in", output)
+
+    def test_by_default_a_request_in_json_has_at_most_a_mebi_of_values(self):
+        self.write({"model.py": "def Model(request, model): return len(request)"})
+        self.serve()
+        self.assertEqual(self.call([0] * (2 ** 20 - 1)), 2 ** 20 - 1)
+        with self.assertRaises(urllib.error.HTTPError) as failure:
+            self.call([0] * 2 ** 20)
+        self.assertEqual(failure.exception.code, 413)
 
     def test_the_start_names_the_version_that_answers_and_litter_changes_nothing(self):
         self.write({"next/model.py": CODE, "next/weights": "2"})
@@ -515,7 +520,7 @@ class Versions(unittest.TestCase):
         data = {".DS_Store": "", "deep/weights": "2"}
         self.write({f"code/model/2.0/weights/{name}": text for name, text in data.items()})
         self.write({f"code/model/3.0/{name}": text for name, text in heir.items()})
-        self.serve("--inherit")
+        self.serve()
         for version in "2.0", "3.0":
             self.order(f"rollout activate model {version}")
         record = {"format": 1, "own_sha256": sha256_of(heir), "origin": "2.0", "sha256": sha256_of(data)}
@@ -525,10 +530,9 @@ class Versions(unittest.TestCase):
         self.assertEqual(self.call(), "new 2")
         self.assertNotIn("changed since", self.order("rollout status"))
         self.write({"code/model/3.0/model.py": CODE})
-        for arguments, response in (["--inherit"], "NAME 2"), ([], "NAME 1"):
-            self.serve(*arguments)
-            self.assertEqual(self.call(), response)
-            self.assertIn("changed since it inherited from 2.0", self.order("rollout status"))
+        self.serve()
+        self.assertEqual(self.call(), "NAME 2")
+        self.assertIn("changed since it inherited from 2.0", self.order("rollout status"))
 
     def is_ready(self):
         with contextlib.suppress(urllib.error.HTTPError), urllib.request.urlopen(f"{self.url}/health/ready", timeout=90):
@@ -544,7 +548,7 @@ class Versions(unittest.TestCase):
 
     def test_a_folder_of_its_own_has_the_hidden_files_of_the_first_data(self):
         self.write({"next/model.py": CODE, "data/deep/weights": "1", "data/deep/.zarray": "{}", "data/.git/HEAD": ""})
-        self.serve("--run-in", "runs", data="data")
+        self.serve(data="data")
         self.deploy("next", "2.0")
         self.assertEqual((self.read("data/deep/.zarray"), self.call("os.listdir('data')")), (["{}"], ["deep"]))
 
@@ -553,12 +557,12 @@ class Versions(unittest.TestCase):
             self.write({f"{tree}/app/main.py": "from app.util import VALUE" + CODE, f"{tree}/app/__init__.py": "",
                         f"{tree}/app/util.py": f"VALUE = {value}", f"{tree}/app/weights": value, f"{tree}/prompt.md": value})
         self.serve(code="app/main.py", data="app/weights")
-        self.assertIn("lacks app/__init__.py", self.rejection("deploy model next/app --skip-analysis"))
+        self.assertIn("No module named 'app'", self.rejection("deploy model next/app --skip-analysis"))
         self.deploy("next", "2.0")
-        facts = "[VALUE, self.data, open('prompt.md').read(), os.getcwd()]"
-        self.assertEqual(self.call(facts), [2, "2", "2", str(self.home)])
+        facts = "[VALUE, self.data, open('prompt.md').read()]"
+        self.assertEqual(self.call(facts), [2, "2", "2"])
         self.serve("--set", "rollouts.keep_previous=0s", code="app.main", data="app/weights")
-        self.assertEqual(self.call(facts), [2, "2", "2", str(self.home)])
+        self.assertEqual(self.call(facts), [2, "2", "2"])
         self.assertEqual(self.call("sys.path.append('app') or __import__('util').VALUE"), 2)
 
     def test_a_partial_deploy_gets_no_older_file_in_silence(self):
@@ -567,9 +571,9 @@ class Versions(unittest.TestCase):
         self.serve()
         self.deploy("next", "2.0")
         (self.home / "next/prompt.md").unlink()
-        self.assertIn("lacks files of 2.0, such as prompt.md", self.deploy("next", "3.0"))
+        self.assertIn("loses: prompt.md", self.deploy("next", "3.0"))
         (self.home / "next/util.py").unlink()
-        self.assertIn("lacks util.py", self.rejection("deploy model next --skip-analysis"))
+        self.assertIn("No module named 'util'", self.rejection("deploy model next --skip-analysis"))
         self.write({"data/weights": "4", "data/README.md": ""})
         self.deploy("data", "4.0")
         self.assertEqual((self.call(), self.read("weights")), ("NAME 4", ["4"]))
@@ -590,9 +594,12 @@ class Versions(unittest.TestCase):
         self.wait_until(lambda: "changed since it was replaced" in (self.home / "log").read_text())
 
     def test_a_module_that_the_handler_writes_or_reloads_has_its_present_text(self):
-        self.write({"generated.py": "VALUE = 1", "rules.py": "VALUE = 1", "model.py": "TARGET = 'generated.py'" + CODE})
+        self.write({"generated.py": "VALUE = 1", "rules.py": "VALUE = 1", "moved.py": "VALUE = 1",
+                    "model.py": "TARGET = 'generated.py'" + CODE})
         self.serve(versions=())
         self.call("open(TARGET, 'w').write('VALUE = 2')")
+        self.call("os.replace(pathlib.Path('staged').write_text('VALUE = 4') and 'staged', 'moved.py')")
+        self.assertEqual(self.call("[__import__('moved').VALUE, type(open) is type(len)]"), [4, True])
         self.assertEqual(self.call("[__import__('generated').VALUE, __import__('rules').VALUE]"), [2, 1])
         self.write({"rules.py": "VALUE = 3"})
         self.assertEqual(self.call("importlib.reload(sys.modules['rules']).VALUE"), 3)
@@ -601,7 +608,7 @@ class Versions(unittest.TestCase):
         self.write({"late.py": "VALUE = 1", "loose/part.py": "VALUE = 1"})
         self.serve()
         self.assertEqual(self.call("__import__('loose.part').part.VALUE"), 1)
-        self.write({"model.py": "broken(", "weights": "2", "late.py": "VALUE = 22", "loose/part.py": "VALUE = 22"})
+        self.write({"model.py": "broken(", "late.py": "VALUE = 22", "loose/part.py": "VALUE = 22"})
         self.kill_worker()
         self.assertEqual(self.call(), "old 1")
         self.assertEqual(self.call("[__import__('late').VALUE, __import__('loose.part').part.VALUE, __file__]"),
@@ -618,35 +625,13 @@ class Versions(unittest.TestCase):
                 self.assertEqual(self.call(), 3)
                 self.assertEqual(index.execute("SELECT COUNT(*) FROM entries").fetchall(), [(3,)])
 
-    def test_a_restarted_worker_that_only_reads_its_database_gets_the_old_one_until_a_handler_writes(self):
-        self.write({"model.py": INDEX.replace("model, isolation_level=None", "f'file:{model}?mode=ro', uri=True")})
-        count = "self.index.execute('SELECT COUNT(*) FROM entries').fetchone()[0]"
-        with contextlib.closing(sqlite3.connect(self.home / "index.db", isolation_level=None)) as index:
-            index.execute("CREATE TABLE entries (x)")
-            self.serve(data="index.db")
-            index.execute("INSERT INTO entries VALUES (1)")
-        self.kill_worker()
-        self.assertEqual(self.call(count), 0)
-        self.call("sqlite3.connect('index.db', isolation_level=None).execute('INSERT INTO entries VALUES (2)').lastrowid")
-        self.kill_worker()
-        self.assertEqual(self.call(count), 2)
-
-    def test_a_restarted_reader_of_a_database_with_a_log_gets_no_copy_which_would_lack_rows(self):
-        self.write({"model.py": INDEX.replace("model, isolation_level=None", "f'file:{model}?mode=ro', uri=True")})
-        with contextlib.closing(sqlite3.connect(self.home / "index.db", isolation_level=None)) as index:
-            index.executescript("PRAGMA journal_mode=wal; CREATE TABLE entries (x)")
-            self.serve(data="index.db")
-            index.execute("INSERT INTO entries VALUES (1)")
-        self.kill_worker()
-        self.assertEqual(self.call("self.index.execute('SELECT COUNT(*) FROM entries').fetchone()[0]"), 1)
-
     def test_a_version_loads_from_its_folder_although_the_first_data_can_no_longer_be_listed(self):
         self.write({"data/deep/weights": "1", "next/model.py": CODE.replace("NAME", "new"), "last/model.py": CODE})
-        self.serve("--run-in", "runs", "--set", "rollouts.keep_previous=0s", data="data")
+        self.serve("--set", "rollouts.keep_previous=0s", data="data")
         self.deploy("next", "2.0")
         self.call("pathlib.Path('own').write_text('keeps the folder')")
         self.deploy("last", "3.0")
-        self.serve("--run-in", "runs", "--set", "rollouts.keep_previous=0s", data="data")
+        self.serve("--set", "rollouts.keep_previous=0s", data="data")
         self.write({f"data/cache/{number}": "x" for number in range(1001)})
         self.order("rollout rollback model")
         self.assertEqual(self.call(), "new 1")
@@ -657,19 +642,6 @@ class Versions(unittest.TestCase):
         self.call("pathlib.Path('data/deep/weights').write_text('22')")
         self.kill_worker()
         self.assertEqual(self.call(), "old 22")
-
-    def test_a_write_to_the_copy_of_the_data_fails_and_the_next_worker_gets_the_path_of_the_user(self):
-        self.write({"model.py": CODE.replace("path = ", "path = self.path = ")})
-        self.serve()
-        self.write({"weights": "22"})
-        self.kill_worker()
-        self.assertEqual(self.call(), "NAME 1")
-        self.assertIn("a copy of the old data", self.order("rollout status"))
-        with self.assertRaises(urllib.error.HTTPError) as failure:
-            self.call("self.path.write_text('3')")
-        self.assertIn(b"temporary copy", failure.exception.read())
-        self.kill_worker()
-        self.assertEqual(self.call(), "NAME 22")
 
     def health(self):
         with urllib.request.urlopen(f"{self.url}/health", timeout=90) as response:
@@ -715,14 +687,59 @@ class Versions(unittest.TestCase):
             self.wait_until(lambda: self.call() == response)
         self.wait_until(lambda: not os.path.exists(f"/proc/{pid}"))
 
-    def test_older_parts_come_back_with_a_warning_unless_versions_inherit(self):
-        self.write({"code/model/2.0/model.py": CODE.replace("NAME", "new"), "third": "3",
-                    "code/model/4.0/model.py": CODE.replace("NAME", "newest"), "code/model/2.0/weights.v2": "2"})
+    def test_data_keeps_the_code_that_was_active_when_it_was_added(self):
+        self.write({f"code/model/{version}/model.py": CODE.replace("NAME", name)
+                    for version, name in (("2.0", "mended"), ("5.0", "later"))} | {"third": "3", "fourth": "4"})
         self.serve()
-        self.assertIn("weights.v2", self.order("rollout activate model 2.0"))
+        self.order("rollout activate model 2.0")
+        self.assertNotIn("warning", self.order("models add model third --version 3.0"))
+        self.order("models add model fourth --version 4.0")
+        # Earlier releases have stored no record, and have given such a version the first code.
+        self.assertEqual(self.execute("DELETE FROM troupe_settings WHERE name LIKE '%inherits.model.4.0'"), 1)
+        self.order("rollout activate model 5.0")
+        self.assertIn("brings back the older code of 2.0", self.order("models add model third --version 3.0"))
+        self.assertIn("choose another", self.rejection("models add model third --version 5.0"))
+        self.serve()
+        for version, response in ("3.0", "mended 3"), ("4.0", "old 4"), ("5.0", "later 1"):
+            self.order(f"rollout activate model {version}")
+            self.assertEqual(self.call(), response)
+
+    def test_the_first_trusted_key_makes_new_versions_need_a_signature_and_the_others_still_load(self):
+        self.write({"second": "2", "third": "3", "big/deep/weights": "4"})
+        self.serve()
+        self.order("models add model second --version 2.0")
+        self.troupe("models keygen")
+        self.order("models trust models.pub")
+        for data in "third", "big":
+            self.assertIn("has no signature", self.rejection(f"models add model {data} --version 3.0"))
+        self.order("models add model third --version 3.0 --key models.key")
+        self.serve()
+        self.order("rollout activate model 2.0")
+        self.assertEqual(self.call(), "old 2")
+
+    def test_a_request_that_has_ended_its_worker_runs_again_unless_the_handler_is_not_idempotent(self):
+        self.write({"next/model.py": CODE})
+        crash = "print(file=open(os.environ['HOME'] + '/runs', 'a'), flush=True) or os._exit(1)"
+
+        def runs_of_a_crash():
+            self.write({"runs": ""})
+            with self.assertRaises(urllib.error.HTTPError):
+                self.call(crash)
+            return len((self.home / "runs").read_text())
+        for arguments, runs in ((), 2), (("--not-idempotent",), 1):
+            self.serve(*arguments)
+            self.assertEqual(runs_of_a_crash(), runs)
+            self.deploy("next", f"2.{runs}")
+            self.assertEqual(runs_of_a_crash(), runs)
+            self.order("rollout activate model 1.0")
+
+    def test_what_a_version_lacks_comes_from_the_active_one(self):
+        self.write({"code/model/2.0/model.py": CODE.replace("NAME", "new"), "third": "3",
+                    "code/model/4.0/model.py": CODE.replace("NAME", "newest")})
+        self.serve()
+        self.order("rollout activate model 2.0")
         self.assertEqual(self.loads(), ["old", "new"])
-        self.assertIn("brings back the older code of 1.0", self.order("models add model third --version 3.0"))
-        self.serve("--inherit")
+        self.order("models add model third --version 3.0")
         for version, response in ("3.0", "new 3"), ("4.0", "newest 3"):
             self.order(f"rollout activate model {version}")
             self.assertEqual(self.call(), response)
@@ -745,8 +762,8 @@ class Versions(unittest.TestCase):
         self.assertIn("absent/python", self.rejection("deploy model next --python absent/python"))
         self.assertIn("with 1 packages", self.order("deploy model next --version 2.0 --python env/bin/python"))
         self.order("rollout promote model")
-        self.assertEqual(self.call("[open('texts/own').read(), open('texts/common').read(), sys.prefix]"),
-                         ["new", "old", str(self.home / "env")])
+        self.assertEqual(self.call("[open('texts/own').read(), os.listdir('texts'), sys.prefix]"),
+                         ["new", ["own"], str(self.home / "env")])
         self.assertIn("has another version 2.0", self.rejection("deploy model next --version 2.0"))
         (self.home / "next/link").symlink_to(self.home / "weights")
         self.assertIn("leads out of the folder", self.rejection("deploy model next"))
@@ -792,7 +809,7 @@ class Versions(unittest.TestCase):
 
         self.write({stored / "deep/weights": "7"})
         self.kill_worker()
-        self.wait_until(lambda: "deep/weights has changed" in (self.home / "log").read_text())
+        self.assertEqual(self.call(), "old 2")
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""With models.use_registry, commands and the names of flows use the active versions."""
+"""Commands and the names of flows use the active versions."""
 
 import contextlib
 import pathlib
@@ -9,7 +9,7 @@ from made_up_devices import flood, meter
 from running_node import Node, eventually, main, run
 
 MODELS = pathlib.Path(__file__).resolve().parents[3] / 'config/models'
-USE = '--set=models.use_registry=true'
+NO_STORE = '--set=store.file=absent.sqlite'
 
 
 def succeed(folder, *words):
@@ -19,7 +19,7 @@ def succeed(folder, *words):
 
 
 def rejection(folder, *words):
-    result = run(folder, *words, USE)
+    result = run(folder, *words)
     assert result.returncode == 2 and result.stdout == '', result
     return result.stderr
 
@@ -44,21 +44,21 @@ def test_a_promotion_a_rollback_and_a_revocation_reach_detection_and_the_command
         (folder / f'meter{device}').write_bytes(meter(device))
     (folder / 'rules.yaml').write_text('version: 1\nrules:\n  - name: meter_seen\n    when: protocol in meter\n')
     succeed(folder, 'train', 'classifier', '--add', 'Meter=meter1', '--add', 'Meter=meter2', '--names', 'own.model')
-    settings = {'models.use_registry': 'true', 'detection.rules': 'rules.yaml', 'store.timeout': '30s'}
+    settings = {'detection.rules': 'rules.yaml', 'store.timeout': '30s'}
     with Node(folder, settings) as node:
         key = trust_a_new_key(folder, node)
         assert not node_knows_meters()
-        assert 'active models: classifier=configured\n' in succeed(folder, 'classify', 'meter3', USE).stderr
+        assert 'active models' not in succeed(folder, 'classify', 'meter3').stderr
         activate(folder, node, 'classifier', MODELS / 'classifier.model', 'own.model')
         eventually(node_knows_meters)
         for *words, name in [('classify', 'Meter'), ('discover', '--mode=fast', 'Meter'),
                              ('detect', '--set=detection.rules=rules.yaml', '--format=jsonl', 'meter_seen')]:
-            active = succeed(folder, *words, 'meter3', USE)
+            active = succeed(folder, *words, 'meter3')
             assert name in active.stdout and 'classifier=2' in active.stderr, active
-            assert name not in succeed(folder, *words, 'meter3').stdout
+            assert name not in succeed(folder, *words, 'meter3', NO_STORE).stdout
         succeed(folder, 'rollout', 'rollback', 'classifier', '--node', node.url)
         eventually(lambda: not node_knows_meters())
-        assert 'Meter' not in succeed(folder, 'classify', 'meter3', USE).stdout
+        assert 'Meter' not in succeed(folder, 'classify', 'meter3').stdout
         succeed(folder, 'models', 'activate', 'classifier', '2', '--node', node.url)
         eventually(node_knows_meters)
     with Node(folder, settings) as node:
@@ -76,16 +76,17 @@ def test_a_command_uses_the_active_model_of_an_engine_or_says_why_it_cannot(fold
             store.execute(statement)
 
     (folder / 'flood').write_bytes(flood(1))
-    assert 'there is no store at' in rejection(folder, 'detect', 'flood') and not (folder / 'troupe/store.sqlite').exists()
-    assert 'models.use_registry' in rejection(folder, 'detect', 'flood', f'--set=store.postgresql=host={folder}')
+    assert 'active models' not in succeed(folder, 'detect', 'flood').stderr and not list(folder.rglob('*.sqlite*'))
+    assert 'cannot use the active models' in rejection(folder, 'detect', 'flood', f'--set=store.postgresql=host={folder}')
     with Node(folder, {'detection.enabled': 'true', 'store.timeout': '30s'}) as node:
         trust_a_new_key(folder, node)
         activate(folder, node, 'ddos', MODELS / 'ddos.model')
         assert node.stop() == 0
     words = 'detect', 'flood', '--format=jsonl'
-    active = succeed(folder, *words, '--set=detection.ddos_model=', USE)
+    active = succeed(folder, *words, '--set=detection.ddos_model=')
     assert 'ddos=2, malware=configured' in active.stderr
-    assert active.stdout == succeed(folder, *words).stdout != succeed(folder, *words, '--set=detection.ddos_model=').stdout
+    assert active.stdout == succeed(folder, *words, NO_STORE).stdout
+    assert active.stdout != succeed(folder, *words, '--set=detection.ddos_model=', NO_STORE).stdout
     execute("UPDATE model_files SET bytes = replace(bytes, '1', '2')")
     assert 'SHA-256' in rejection(folder, *words)
     execute('DELETE FROM model_versions')

@@ -64,8 +64,8 @@ class EditableInstalls(TestCase):
     def run_pinned(self, code, folder, **pins):
         """Returns what the code prints as JSON, and the log."""
         self.write(self.home / "pins.json", json.dumps({
-            "root": str(self.version), "copies": str(self.home / "copies"), "places": [], "node_folder": "", "code": {},
-            "data": {}, "data_locks": "", "is_folder": True, "is_sealed": True, "environment": [], **pins}))
+            "root": str(self.version), "copies": str(self.home / "copies"), "data_locks": "", "environment": [],
+            **pins}))
         start = "import sys; sys.path.insert(0, sys.argv[1]); from troupe.pins import pin; pin(sys.argv[2], []); "
         command = [self.home / "venv/bin/python", "-B", "-c", start + code, self.home / "package", self.home / "pins.json"]
         process = subprocess.run(command, cwd=folder, env={}, capture_output=True, text=True, timeout=60)
@@ -73,12 +73,10 @@ class EditableInstalls(TestCase):
         return json.loads(process.stdout), process.stderr
 
     def test_a_version_gets_the_modules_that_it_has_and_the_log_names_those_of_the_node(self):
-        for folder, pins in ((self.version, {"node_folder": str(self.project)}),
-                             (self.project, {"places": [[str(self.project), str(self.version)]]})):
-            owners, log = self.run_pinned(REPORT, folder, **pins)
-            self.assertEqual(owners, EXPECTED)
-            self.assertEqual([line.partition(",")[0] for line in log.splitlines()],
-                             [f"the version lacks {self.project}/libs/{name}" for name in OF_NODE.values()])
+        owners, log = self.run_pinned(REPORT, self.version, node_folder=str(self.project))
+        self.assertEqual(owners, EXPECTED)
+        self.assertEqual([line.partition(",")[0] for line in log.splitlines()],
+                         [f"the version lacks {self.project}/libs/{name}" for name in OF_NODE.values()])
 
     def test_a_child_process_in_the_folder_of_a_version_gets_the_same_modules(self):
         code = f"import subprocess; subprocess.run([sys.executable, '-B', '-c', {REPORT!r}], cwd='/', check=True)"
@@ -96,8 +94,7 @@ sys.meta_path.insert(0, Watcher())""")
 
     def test_the_first_version_keeps_the_modules_of_the_node(self):
         code = "import features; print(f'\"{features.OWNER}\"')"
-        pins = {"root": str(self.project), "is_folder": False, "is_sealed": False}
-        self.assertEqual(self.run_pinned(code, self.project, **pins), ("node", ""))
+        self.assertEqual(self.run_pinned(code, self.project, root=str(self.project)), ("node", ""))
 
 
 if __name__ == "__main__":

@@ -4,6 +4,8 @@ import os
 import signal
 import struct
 import sys
+import tempfile
+import time
 
 
 def text(value):
@@ -47,6 +49,11 @@ def misbehave(order, number):
         leaked = []
         while True:
             leaked.append(b"x" * (1 << 20))
+    elif order == b"leak shared":
+        leaked = []
+        while True:
+            leaked.append(mmap.mmap(-1, 1 << 20))
+            leaked[-1].write(b"x" * (1 << 20))
     elif order == b"calls":
         while True:
             os.write(3, call_to_nobody() * 1000)
@@ -72,6 +79,13 @@ def main(mode="", marker=""):
             continue
         struct.pack_into("<QQ", page, 0, number, number)
         order = payload_of(body)
+        if order == b"map":
+            # TMPDIR may be in memory. The node looks at a busy process every 20 ms.
+            with tempfile.TemporaryFile(dir="/var/tmp") as file:
+                file.truncate(96 << 20)
+                with mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ) as table:
+                    table.find(b"x")
+                    time.sleep(0.2)
         if order == b"print":
             print("a line for the log", flush=True)
             sys.stdout.buffer.write(b"y" * (20 << 20))

@@ -178,10 +178,12 @@ TEST_F(worker_process, each_bad_child_costs_one_worker_and_the_cause_is_named) {
                                      {"close", "closed its socket"},
                                      {"fork and exit", "exited with status 3"},
                                      {"calls", "does not read the answers to its calls"},
+                                     {"leak shared", "isolation.max_memory_bytes is 50331648"},
                                      {"leak", "isolation.max_memory_bytes is 50331648"}}) {
     EXPECT_TRUE(has_part(shown(bad.call(order, 1min)), cause));
     EXPECT_EQ(shown(bad.call("tea", 1min)), "tea");
   }
+  EXPECT_EQ(shown(bad.call("map", 1min)), "map");  // The pages of a file do not count.
   EXPECT_EQ(shown(bad.call("print", 1min)), "print");
   EXPECT_TRUE(log_->gets("line=a line for the log"));
   node_.remove("bad");
@@ -201,7 +203,6 @@ TEST_F(worker_process, add_throws_with_the_reason_if_a_process_does_not_start) {
   EXPECT_TRUE(has_part(start_failure(bad_child("mute"), {.start_time = 200ms}), "did not start"));
   EXPECT_TRUE(has_part(start_failure({"/no/such/file"}), "/no/such/file: No such file"));
   EXPECT_TRUE(has_part(start_failure<std::vector<int>>(bad_child()), "must be Protobuf messages"));
-  EXPECT_TRUE(has_part(start_failure(bad_child(), {.direct = true}), "not with direct"));
   EXPECT_EQ(probe_process({shop_program()}, "inner/patient", 1min)->request_type, "bytes");
   EXPECT_TRUE(
       has_part(probe_process(bad_child("import"), "bad", 1min).error().text, "no_such_module"));

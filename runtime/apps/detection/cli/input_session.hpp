@@ -15,7 +15,7 @@ class input_session {
   /// `request` and `io` must outlive the session.
   input_session(const detect_request& request, cli::console& io) : request_(request), io_(io) {}
 
-  /// Loads the configuration and the classifier. Call it first. `has_engines`: with `models.use_registry`, the
+  /// Loads the configuration and the classifier. Call it first. With `has_engines`, the
   /// settings also get the active versions of their models.
   [[nodiscard]] error load(bool has_engines = false);
   [[nodiscard]] const options& settings() const { return settings_; }

@@ -27,13 +27,9 @@ result<detail::active_versions> read_active_versions(const options& settings,
     const std::string name = module.declaration ? module.declaration->name : "";
     return name != "models" && name != "rollouts" && name != "store";
   });
-  if (modules.size() < 3)
-    return error{errc::bad_config, "this program lacks the modules models, rollouts and store"};
-  // A store that is looked for in the wrong place must not pass for an empty one.
-  if (const durable_store source(settings.store); !source.exists()) {
-    return error{errc::bad_config, concat({"there is no store at ", source.settings().file,
-                                           "; give the configuration of the nodes"})};
-  }
+  // Without the registry or its store there is no active version, and no node is needed to learn that.
+  if (modules.size() < 3 || !durable_store(settings.store).exists())
+    return detail::active_versions();
   troupe::node host(registry_settings(settings), modules);
   detail::active_versions out;
   for (const std::string& name : names) {
@@ -50,10 +46,14 @@ result<detail::active_versions> read_active_versions(const options& settings,
 }  // namespace
 
 error use_active_versions(options& settings, console& io, const std::vector<std::string>& names) {
-  if (!std::as_const(settings).of<model_settings>().use_registry) return {};
+  if (names.empty()) return {};
   result<detail::active_versions> versions = read_active_versions(settings, io.modules, names);
-  if (!versions)
-    return {versions.error().code, concat({"models.use_registry: ", versions.error().text})};
+  if (!versions) {
+    return {versions.error().code,
+            concat({"cannot use the active models: ", versions.error().text,
+                    "; for the configured files, name another store with --set store.file=FILE"})};
+  }
+  if (versions->by_name.empty()) return {};
   settings.of<detail::active_versions>() = *std::move(versions);
   const auto with_version = [&](const std::string& name) {
     const model_version* active = detail::active_version(settings, name);

@@ -56,8 +56,8 @@ void require_input(const invocation& call);
 /// Uses the own names in the default file, if it exists and the settings name no other.
 void use_default_names(loaded_options& settings, const console& io);
 
-/// With `models.use_registry`, reads the active versions of these models into the settings, and prints which
-/// they are. It takes the registry from the program's list of modules, and does not link it.
+/// Reads the active versions of these models into the settings, and prints which they are if there are any. It
+/// takes the registry from the program's list of modules, and does not link it. It creates no store.
 [[nodiscard]] error use_active_versions(options& settings, console& io,
                                         const std::vector<std::string>& names);
 

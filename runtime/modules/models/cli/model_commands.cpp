@@ -199,7 +199,8 @@ void troupe::models_commands(cli::command_table& program) {
   const parameter name = argument("name", "", "the model, such as classifier or grammar");
   const parameter version = argument("version", "", "its version");
   const parameter reason = reason_option();
-  add("trust", "Accept the signatures of a key", "  troupe models trust release.pub",
+  add("trust", "Accept the signatures of a key; new versions then need one",
+      "  troupe models trust release.pub",
       {argument("key", "FILE|KEY", "a .pub file, or the key itself"), reason}, trust);
   add("add", "Verify a version and put it into the registry",
       "  troupe models add classifier new.model --version 2.0 --key release.key\n"

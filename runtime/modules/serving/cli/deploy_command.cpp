@@ -29,10 +29,9 @@ fs::path code_folder_for(const invocation& call) {
   if (folder.empty()) {
     const nlohmann::json folders = call.ask("GET", "/v1/rollouts/folders").at("code_folders");
     if (folders.empty())
-      throw_if(
-          {errc::bad_config,
-           "the node takes no new code; start it with --versions FOLDER --run-in FOLDER, or set "
-           "rollouts.code_folders"});
+      throw_if({errc::bad_config,
+                "the node takes no new code; start it with --versions FOLDER, or set "
+                "rollouts.code_folders"});
     folder = folders.at(0).get<std::string>();
   }
   if (!fs::is_directory(folder))
@@ -85,7 +84,8 @@ std::vector<std::string> files_of_stores(const file_sets::file_paths& files) {
     const std::string& name = file.first.native();
     const auto owns_it = [&name](const std::string& store) {
       return name == store || name == store + "-wal" || name == store + "-shm" ||
-             name.starts_with(store + ".running-") || name.starts_with(store + ".models/");
+             name.starts_with(store + ".running-") || name.starts_with(store + ".models/") ||
+             name.starts_with(store + ".runs/");
     };
     if (std::ranges::any_of(stores, owns_it)) out.push_back(name);
   }

@@ -42,7 +42,7 @@ bool names_code(const std::string& target) {
 
 void add_handler_fields(const invocation& call, const std::string& name,
                         std::map<std::string, std::string>& fields) {
-  for (const char* field : {"typed", "decompress", "inherit", "reload"}) {
+  for (const char* field : {"typed", "decompress", "reload"}) {
     if (call.has(concat({"--", field}))) fields[concat({name, ".", field})] = "true";
   }
   for (const auto& [flag, field] :
@@ -84,6 +84,8 @@ served_arguments served_arguments_of(const invocation& call) {
                                              {"--deadline", "deadline"}}) {
     if (call.has(flag)) out.options.push_back({name, key, call.value(flag), flag});
   }
+  if (call.has("--not-idempotent"))
+    out.options.push_back({name, "idempotent", "false", "--not-idempotent"});
   return out;
 }
 
@@ -113,12 +115,6 @@ std::string doubts_of_start(const node& running, const options& settings, const 
   if (!service->second.versions.contains(active) &&
       settings.of<rollout_settings>().code_folders.empty())
     text += concat({"  if ", active, " was deployed, start with its --versions FOLDER\n"});
-  if (serving != service->second.first_version && contents.contains("python") &&
-      !settings.of<serving_settings>().services.contains(name + ".run_in")) {
-    text += concat({"  without --run-in FOLDER, ", serving,
-                    " has no folder of its own: it may read the files of this start, and lacks "
-                    "what it wrote in such a folder\n"});
-  }
   if (contents.contains("warning"))
     text += concat({"  warning for ", serving, ": ", contents.at("warning"), "\n"});
   return text;
@@ -181,10 +177,11 @@ parameter_list serve_parameters() {
             return name_list{
                 concat({"rollouts.code_folders=[", nlohmann::json(folder).dump(), "]"})};
           }),
-      option("--run-in", "FOLDER", "Each further version runs in a folder of its own in there"),
-      flag("--inherit", "What a new version lacks, code or data, comes from the active one"),
+      option("--run-in", "FOLDER",
+             "Where further versions get their folders; by default beside the store"),
       flag("--reload", "Replace the workers after each edit, for development"),
       option("--warm-up", "JSON", "A request that each new version must answer first"),
+      flag("--not-idempotent", "A request has effects, so none is repeated once it has run"),
       flag("--shadow", "A second version may also run a request, since that changes nothing"),
       option("--trees", "", "All of them, or those up to the best iteration")
           .among({"all", "best"}),

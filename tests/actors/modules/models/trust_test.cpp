@@ -76,6 +76,19 @@ TEST_F(a_signed_model, is_rejected_with_a_foreign_a_forged_a_revoked_or_no_signa
   EXPECT_EQ(problem(), "weights is signed by the key 0000000000000001, which is revoked");
 }
 
+TEST_F(a_signed_model, needs_all_its_signatures_to_be_added_once_a_key_has_been_trusted) {
+  rules_.requires_signatures = false;
+  EXPECT_FALSE(rules_.admit_new(*manifest::of(model_)));
+  model_.files[1].signature.clear();
+  EXPECT_TRUE(contains(rules_.admit_new(*manifest::of(model_)).text, "names has no signature"));
+  EXPECT_EQ(problem(), "");
+  model_.files[0].signature.clear();
+  rules_.revoked.insert("0000000000000001");
+  EXPECT_TRUE(rules_.admit_new(*manifest::of(model_)));
+  rules_.keys.clear();
+  EXPECT_FALSE(rules_.admit_new(*manifest::of(model_)));
+}
+
 TEST_F(a_signed_model, cannot_pass_as_another_version_or_lose_a_file) {
   model_.version = "9.0";
   EXPECT_TRUE(contains(problem(), "was signed as 'troupe-model shop/scorer 2.0 1/2'"));

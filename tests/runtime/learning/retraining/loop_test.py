@@ -135,7 +135,7 @@ def test_the_whole_loop_on_postgresql_with_required_signatures(folder):
     try:
         site = Site(folder, {'store.postgresql': f'user=troupe dbname=postgres host={folder}'})
         site.call('models', 'keygen')
-        with site.start({'models.require_signatures': 'true', 'retraining.key_file': 'models.key'}):
+        with site.start({'retraining.key_file': 'models.key'}):
             site.order('models', 'trust', 'models.pub')
             whole_loop(site)
             site.order('models', 'verify')
