@@ -12,8 +12,10 @@
 #include <future>
 #include <map>
 #include <thread>
+#include <utility>
 
 #include "runtime/http/http_rules.hpp"
+#include "runtime/http/secret_rule.hpp"
 #include "runtime/store/server_choice.hpp"
 #include "runtime/store/server_list.hpp"
 
@@ -37,16 +39,38 @@ void visit_rows(const PGresult* response, const row_visitor& visit) {
   }
 }
 
+std::string_view field_of(const PGresult* response, int field) {
+  const char* const text = PQresultErrorField(response, field);
+  return text != nullptr ? text : "";
+}
+
 // Classes of SQLSTATE (PostgreSQL's manual, appendix A): unsupported feature, cardinality, data, constraint,
 // dependent objects, schema, syntax or access rule, program limit, PL/pgSQL. The whole codes stand for a wrong
 // number of parameters, a statement that no transaction may contain, and one after a rejected one.
 bool rejects_statement(const PGresult* response) {
-  const char* field = PQresultErrorField(response, PG_DIAG_SQLSTATE);
-  const std::string_view state = field != nullptr ? field : "";
+  const std::string_view state = field_of(response, PG_DIAG_SQLSTATE);
   return std::ranges::any_of(
       std::array{"0A", "21", "22", "23", "2B", "3F", "42", "54", "P0", "08P01", "25001", "25P02"},
       [&](const char* prefix) { return state.starts_with(prefix); });
 }
+
+// The server then reports success. Its warning has no code of its own, and its text may be translated.
+bool ends_wait_for_standby(const PGresult* notice) {
+  return field_of(notice, PG_DIAG_SOURCE_FUNCTION) == "SyncRepWaitForLSN" &&
+         field_of(notice, PG_DIAG_SEVERITY_NONLOCALIZED) == "WARNING";
+}
+
+// From version 18 on, a full replica identity must not have an unpublished generated column, such as `tag`.
+// The other common error with this code, that of ON CONFLICT, has no detail.
+std::string_view advice_for(const PGresult* failure) {
+  if (field_of(failure, PG_DIAG_SQLSTATE) != "42P10" ||
+      field_of(failure, PG_DIAG_MESSAGE_DETAIL).empty())
+    return {};
+  return "; if the table has REPLICA IDENTITY FULL, set publish_generated_columns = stored for its "
+         "publications";
+}
+
+bool is_one_of_several(const server_address& server) { return !server.port.empty(); }
 
 bool changes_rows(PGresult* response) {
   const std::string_view tag = PQcmdStatus(response);
@@ -95,46 +119,54 @@ void cancel_and_close(connection_handle connection) {
 class postgresql_connection final : public sql_connection {
  public:
   postgresql_connection(const store_section& settings, const std::string& password,
-                        const char* session, const server_address& server) {
+                        const server_address& server, bool is_probe) {
     const auto seconds =
         std::to_string(std::chrono::ceil<std::chrono::seconds>(settings.timeout).count());
-    // What follows `dbname` overrides the connection string, unless it is empty.
-    const bool is_probe = !server.port.empty();
     const std::string probe_seconds = is_probe ? std::to_string(probe_time.count()) : "";
-    const std::array<const char*, 10> keys{"connect_timeout",
+    // What follows `dbname` overrides the connection string, unless it is empty. libpq would choose a server by its
+    // greeting, which a pooler keeps from before a failover (pgbouncer/pgbouncer#859), so the server itself is asked.
+    const std::array<const char*, 11> keys{"connect_timeout",
                                            "fallback_application_name",
-                                           "target_session_attrs",
                                            "password",
                                            "dbname",
+                                           "target_session_attrs",
                                            "host",
                                            "hostaddr",
                                            "port",
+                                           "sslmode",
                                            "connect_timeout",
                                            nullptr};
-    const std::array<const char*, 10> values{seconds.c_str(),
+    const std::array<const char*, 11> values{seconds.c_str(),
                                              "troupe",
-                                             session,
                                              password.c_str(),
                                              settings.postgresql.c_str(),
+                                             "any",
                                              server.host.c_str(),
                                              server.hostaddr.c_str(),
                                              server.port.c_str(),
+                                             server.sslmode.c_str(),
                                              probe_seconds.c_str(),
                                              nullptr};
     handle_.reset(PQconnectdbParams(keys.data(), values.data(), 1));
-    if (PQstatus(handle_.get()) != CONNECTION_OK || PQsetnonblocking(handle_.get(), 1) != 0) fail();
+    if (PQstatus(handle_.get()) != CONNECTION_OK || PQsetnonblocking(handle_.get(), 1) != 0)
+      fail(false, server.sslmode.empty() ? "" : concat({" (", http::secret_rule, ")"}));
     // The default prints them.
-    PQsetNoticeProcessor(
-        handle_.get(), [](void*, const char*) {}, nullptr);
+    PQsetNoticeReceiver(
+        handle_.get(),
+        [](void* self, const PGresult* notice) {
+          if (ends_wait_for_standby(notice))
+            static_cast<postgresql_connection*>(self)->is_unconfirmed_ = true;
+        },
+        this);
     deadline_ = std::chrono::steady_clock::now() + (is_probe ? probe_time : settings.timeout);
     // A client that is paused must not keep its locks.
     const auto set_all = [&](std::string_view set) {
       return concat({set, " statement_timeout = '", seconds, "s'; ", set,
                      " idle_in_transaction_session_timeout = '", seconds, "s'; ", set,
-                     " bytea_output = hex; "});
+                     " bytea_output = hex; ", set, " client_min_messages = warning; "});
     };
     const std::string process = identify_server();
-    if (is_probe || servers().has_several) history_ = read_history();
+    if (accepts_writes_ && is_one_of_several(server)) history_ = read_history();
     // A pooler such as PgBouncer may give each transaction another session, which other clients use too.
     // It cannot name the server's process at the start of a connection, and makes up a number.
     if (process != std::to_string(PQbackendPID(handle_.get()))) {
@@ -146,7 +178,9 @@ class postgresql_connection final : public sql_connection {
   }
 
   ~postgresql_connection() override {
-    if (is_abandoned_) cancel_and_close(std::move(handle_));
+    if (!is_abandoned_) return;
+    PQsetNoticeReceiver(handle_.get(), [](void*, const PGresult*) {}, nullptr);
+    cancel_and_close(std::move(handle_));
   }
   postgresql_connection(const postgresql_connection&) = delete;
   postgresql_connection& operator=(const postgresql_connection&) = delete;
@@ -166,7 +200,7 @@ class postgresql_connection final : public sql_connection {
   [[nodiscard]] server_run run() const noexcept { return run_; }
   [[nodiscard]] bool has_written() const noexcept { return has_written_; }
 
-  [[nodiscard]] server_list servers() const { return servers_of(handle_.get()); }
+  [[nodiscard]] bool accepts_writes() const noexcept { return accepts_writes_; }
   [[nodiscard]] const server_history& history() const noexcept { return history_; }
 
   // The check travels with the start of each transaction. Its code is that of a lost connection.
@@ -205,8 +239,9 @@ class postgresql_connection final : public sql_connection {
   // Returns the id of its process.
   [[nodiscard]] std::string identify_server() {
     const auto ask = [this] {
-      return execute(concat({"SELECT pg_backend_pid(), ", run_terms_.name, ", ",
-                             run_terms_.recovered_ms}))
+      return execute(
+                 concat({"SELECT pg_backend_pid(), ", run_terms_.name, ", ",
+                         run_terms_.recovered_ms, ", current_setting('transaction_read_only')"}))
           .at(0);
     };
     std::vector<std::string> row;
@@ -217,20 +252,22 @@ class postgresql_connection final : public sql_connection {
       run_terms_ = terms_without_recovery;
       row = ask();
     }
+    accepts_writes_ = row.at(3) == "off";
     run_name_ = row.at(1);
     run_ = {std::stoull(http::sha256_hex(run_name_).substr(0, 16), nullptr, 16) | 1U,
             std::stoll(row.at(2))};
     return row.at(0);
   }
 
-  // The name of a file of the log starts with its timeline. Amazon Aurora rejects these functions.
+  // The name of a file of the log starts with its timeline. Amazon Aurora rejects these functions, with
+  // codes that depend on its settings.
   [[nodiscard]] server_history read_history() try {
     const sql_rows rows =
         execute(R"(SELECT system_identifier, left(pg_walfile_name(pg_current_wal_lsn()), 8)
         FROM pg_control_system() WHERE NOT pg_is_in_recovery())");
     return rows.empty() ? server_history{} : server_history{rows[0].at(0), rows[0].at(1)};
-  } catch (const sql_error& failure) {
-    if (!failure.is_rejection) throw;
+  } catch (const sql_error&) {
+    if (is_abandoned_ || PQstatus(handle_.get()) != CONNECTION_OK) throw;
     return {};
   }
 
@@ -273,11 +310,12 @@ class postgresql_connection final : public sql_connection {
     read_results({});
   }
 
-  [[noreturn]] void fail(bool is_rejection = false) const {
+  [[noreturn]] void fail(bool is_rejection = false, std::string_view advice = {}) const {
     const std::string_view text = PQerrorMessage(handle_.get());
     if (text.find(fenced_message) != std::string_view::npos)
       throw sql_error(errc::fenced, std::string(fenced_message));
-    throw sql_error(errc::unavailable, concat({"PostgreSQL: ", text.substr(0, text.find('\n'))}),
+    throw sql_error(errc::unavailable,
+                    concat({"PostgreSQL: ", text.substr(0, text.find('\n')), advice}),
                     is_rejection);
   }
 
@@ -305,7 +343,12 @@ class postgresql_connection final : public sql_connection {
     }
     const auto status = PQresultStatus(last.get());
     if (status != PGRES_COMMAND_OK && status != PGRES_TUPLES_OK)
-      fail(rejects_statement(last.get()));
+      fail(rejects_statement(last.get()), advice_for(last.get()));
+    if (std::exchange(is_unconfirmed_, false)) {
+      throw sql_error(errc::unavailable,
+                      "PostgreSQL: the wait for the synchronous standby was cancelled, so a "
+                      "failover may undo this commit");
+    }
   }
 
   connection_handle handle_{nullptr, PQfinish};
@@ -316,28 +359,65 @@ class postgresql_connection final : public sql_connection {
   server_history history_;
   std::string run_name_;  // digits, spaces and a slash
   std::string run_check_;
+  bool accepts_writes_ = false;
   bool has_written_ = false;
-  bool is_abandoned_ = false;  // The server may still work on a statement.
+  bool is_unconfirmed_ = false;  // The statement that runs has committed without its standby.
+  bool is_abandoned_ = false;    // The server may still work on a statement.
 };
 
-std::unique_ptr<postgresql_connection> open_session(const store_section& settings,
-                                                    const char* session,
-                                                    const server_address& server = {}) {
+std::string read_password(const store_section& settings) {
   const auto password = settings.password_file.empty()
                             ? std::string()
                             : http::read_small_file(settings.password_file, "store.password_file");
   if (!password)
     throw sql_error(errc::unavailable, concat({unreadable_password, password.error().text}));
-  return std::make_unique<postgresql_connection>(settings, std::string(trimmed(*password)), session,
-                                                 server);
+  return std::string(trimmed(*password));
 }
 
-// Returns null if that server is down or a standby.
-std::unique_ptr<postgresql_connection> probe(const store_section& settings,
-                                             const server_address& server) try {
-  return open_session(settings, "read-write", server);
-} catch (const sql_error&) {
-  return nullptr;
+struct found_servers {
+  std::unique_ptr<postgresql_connection> primary;  // of several, the one that was promoted last
+  std::size_t index_of_primary = 0;
+  std::unique_ptr<postgresql_connection> standby;
+  std::string first_failure;
+
+  void add(std::unique_ptr<postgresql_connection> server, std::size_t index) {
+    if (!server->accepts_writes()) {
+      if (!standby) standby = std::move(server);
+    } else if (!primary || server->history().is_ahead_of(primary->history())) {
+      primary = std::move(server);
+      index_of_primary = index;
+    }
+  }
+};
+
+// It goes on after any failure, since a pooler accepts connections for a server that is down.
+found_servers search(const store_section& settings, const server_choice& choice) {
+  const std::string password = read_password(settings);
+  const std::vector<server_address> servers = servers_in(settings.postgresql, !password.empty());
+  const std::size_t first = choice.first_to_try();
+  found_servers found;
+  for (std::size_t step = 0; step < servers.size(); ++step) {
+    const std::size_t index = (first + step) % servers.size();
+    try {
+      found.add(std::make_unique<postgresql_connection>(settings, password, servers[index],
+                                                        found.primary != nullptr),
+                index);
+    } catch (const sql_error& failure) {
+      if (found.first_failure.empty()) found.first_failure = failure.what();
+    }
+    if (found.primary && (found.primary->history().system.empty() ||
+                          choice.has_taken(found.primary->run().generation)))
+      break;
+  }
+  return found;
+}
+
+// The search may have used up its time.
+std::unique_ptr<sql_connection> with_new_deadline(std::unique_ptr<sql_connection> connection,
+                                                  duration timeout) {
+  if (!connection->begin_use(std::chrono::steady_clock::now() + timeout))
+    throw sql_error(errc::unavailable, "PostgreSQL: the server has closed the connection");
+  return connection;
 }
 
 // All pools and single connections of a process must agree on their server.
@@ -386,30 +466,30 @@ error check_connection_string(const std::string& text) {
 }
 
 std::unique_ptr<sql_connection> open_postgresql(const store_section& settings) {
-  auto newest = open_session(settings, "read-write");
-  if (newest->history().system.empty()) return newest;
   server_choice& choice = choice_for(settings.postgresql);
-  if (choice.has_taken(newest->run().generation)) return newest;
-  const server_list servers = newest->servers();
-  for (const server_address& server : servers.untried) {
-    auto other = probe(settings, server);
-    if (other && other->history().is_ahead_of(newest->history())) newest = std::move(other);
+  found_servers found = search(settings, choice);
+  if (!found.primary) {
+    throw sql_error(errc::unavailable,
+                    found.first_failure.empty()
+                        ? "PostgreSQL: each server in store.postgresql is read-only"
+                        : found.first_failure);
   }
-  const time_point now = std::chrono::steady_clock::now();
-  if (!choice.take(newest->run().generation, newest->history(), now))
+  const postgresql_connection& primary = *found.primary;
+  if (!primary.history().system.empty() &&
+      !choice.take(primary.run().generation, primary.history(), std::chrono::steady_clock::now()))
     throw sql_error(
         errc::unavailable,
         "PostgreSQL: only a former primary accepts writes; stop it, or it is used in 30 s");
-  if (!newest->begin_use(now + settings.timeout))
-    throw sql_error(errc::unavailable, "PostgreSQL: the server has closed the connection");
-  return newest;
+  choice.try_first(found.index_of_primary);
+  return with_new_deadline(std::move(found.primary), settings.timeout);
 }
 
 // Among several hosts, a replica may be behind.
-std::unique_ptr<sql_connection> open_postgresql_to_read(const store_section& settings) try {
-  return open_postgresql(settings);
-} catch (const sql_error&) {
-  return open_session(settings, "any");
+std::unique_ptr<sql_connection> open_postgresql_to_read(const store_section& settings) {
+  found_servers found = search(settings, choice_for(settings.postgresql));
+  if (!found.primary && !found.standby) throw sql_error(errc::unavailable, found.first_failure);
+  return with_new_deadline(std::move(found.primary ? found.primary : found.standby),
+                           settings.timeout);
 }
 
 }  // namespace troupe::store

@@ -2,6 +2,8 @@
 
 #include <troupe/ids.hpp>
 
+#include <atomic>
+#include <cstddef>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -28,6 +30,9 @@ class server_choice {
     const std::lock_guard hold(lock_);
     return generation == generation_;
   }
+  /// The place in the list of the server to try first, so that a new connection does not wait for one that is down.
+  [[nodiscard]] std::size_t first_to_try() const { return first_to_try_; }
+  void try_first(std::size_t index) { first_to_try_ = index; }
   /// It refuses a server that is behind the one taken, until no better one was offered for `time_of_doubt`.
   [[nodiscard]] bool take(std::uint64_t generation, const server_history& history, time_point now) {
     const std::lock_guard hold(lock_);
@@ -43,6 +48,7 @@ class server_choice {
   }
 
  private:
+  std::atomic<std::size_t> first_to_try_ = 0;
   mutable std::mutex lock_;
   std::uint64_t generation_ = 0;
   server_history history_;

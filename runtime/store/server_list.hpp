@@ -1,7 +1,5 @@
 #pragma once
 
-#include <libpq-fe.h>
-
 #include <string>
 #include <vector>
 
@@ -12,13 +10,12 @@ struct server_address {
   std::string host = {};
   std::string hostaddr = {};
   std::string port = {};
+  std::string sslmode = {};
 };
 
-struct server_list {
-  bool has_several = false;
-  std::vector<server_address> untried;  // libpq takes the first one that suits.
-};
-
-[[nodiscard]] server_list servers_of(PGconn* connection);
+/// The servers that a connection string names, or else its service file or the environment, in their order. If libpq has
+/// a password for a server beyond loopback, the address demands TLS. Throws `bad_config` if the string forbids that.
+[[nodiscard]] std::vector<server_address> servers_in(const std::string& connection_string,
+                                                     bool has_password);
 
 }  // namespace troupe::store

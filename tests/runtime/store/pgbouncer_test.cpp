@@ -19,6 +19,9 @@ class behind_pgbouncer : public store_fixture {
       GTEST_SKIP() << "pgbouncer is absent (Debian package pgbouncer)";
     ASSERT_TRUE(sql("ALTER ROLE troupe SET bytea_output = escape"));
     ASSERT_TRUE(sql("ALTER ROLE troupe SET default_transaction_isolation = serializable"));
+    start_pooler();
+  }
+  void start_pooler() {
     const std::string own = sockets_ / "";
     const bool is_root = ::geteuid() == 0;
     ASSERT_TRUE(!is_root || ::chown(own.c_str(), 65534, 65534) == 0);
@@ -83,6 +86,33 @@ TEST_F(behind_pgbouncer, a_bound_connection_writes_nothing_after_its_server_has_
   EXPECT_THROW(second->execute_script("INSERT INTO notes VALUES ('after') -- a remark"), sql_error);
   second.reset();
   EXPECT_EQ(connect(1min)->execute("SELECT text FROM notes"), sql_rows{{"before"}});
+}
+
+TEST_F(behind_pgbouncer, a_promoted_server_is_taken_although_the_pooler_greets_as_a_standby) {
+  TearDown();
+  server->restart_as_standby();
+  start_pooler();
+  EXPECT_THROW(connect(1min), sql_error);
+  EXPECT_EQ(open_postgresql_to_read(settings)->execute("SELECT pg_is_in_recovery()"),
+            sql_rows{{"t"}});
+  server->promote();
+  EXPECT_FALSE(store.set_setting("name", "value", "user"));
+}
+
+TEST_F(behind_pgbouncer,
+       a_server_that_is_down_or_demoted_is_passed_over_although_its_pooler_greets) {
+  ASSERT_FALSE(store.set_setting("name", "value", "user"));
+  server->crash();
+  server->keep_copy();
+  static_cast<void>(server->promote_copy_beside());
+  const std::string other = server->address().substr(server->address().find("host=") + 5);
+  const std::string both = concat({settings.postgresql, ",", other, " port=6432,5433"});
+  settings.postgresql = both;
+  EXPECT_EQ(connect(2s)->execute("SHOW port"), sql_rows{{"5433"}});
+  server->start();
+  server->restart_as_standby();
+  settings.postgresql = both + " application_name=without_memory";
+  EXPECT_EQ(connect(1min)->execute("SHOW port"), sql_rows{{"5433"}});
 }
 
 TEST_F(behind_pgbouncer, leases_and_values_work_also_after_a_fenced_write) {

@@ -1,7 +1,10 @@
 // What the store owes to the other users of its server.
 
+#include <future>
+
 #include "runtime/store/postgresql.hpp"
 #include "runtime/store/server_choice.hpp"
+#include "runtime/store/server_list.hpp"
 #include "tests/runtime/store/store_fixture.hpp"
 
 namespace troupe::store {
@@ -100,6 +103,64 @@ TEST_F(a_client_of_postgresql, works_without_the_functions_about_recovery) {
   ASSERT_TRUE(sql("REVOKE ALL ON FUNCTION pg_last_wal_replay_lsn FROM PUBLIC"));
   settings.postgresql += " user=plain";
   EXPECT_NE(run_of(*open_postgresql(settings)).generation, 0U);
+}
+
+TEST_F(a_client_of_postgresql, takes_one_of_several_servers_whose_history_it_cannot_read) {
+  open_postgresql(settings)->execute_script(R"(
+      SET allow_system_table_mods = on; ALTER FUNCTION pg_current_wal_lsn RENAME TO hidden;
+      CREATE FUNCTION pg_catalog.pg_current_wal_lsn() RETURNS pg_lsn LANGUAGE plpgsql
+        AS $$ BEGIN RAISE 'as in Aurora' USING ERRCODE = '55000'; END $$)");
+  settings.postgresql += "," + folder / "missing";
+  EXPECT_FALSE(durable_store(settings).set_setting("a", "1", "ann"));
+}
+
+TEST_F(a_client_of_postgresql, confirms_no_commit_whose_wait_for_the_standby_was_cancelled) {
+  ASSERT_TRUE(sql("ALTER ROLE troupe SET client_min_messages = error"));
+  ASSERT_TRUE(sql("ALTER SYSTEM SET synchronous_standby_names = 'away'"));
+  server->crash();
+  server->start();
+  auto written = std::async(std::launch::async,
+                            [this] { return durable_store(settings).acquire("a", "ann", 1s); });
+  wait_until(
+      "SELECT count(pg_cancel_backend(pid)) = 1 FROM pg_stat_activity WHERE wait_event = "
+      "'SyncRep'");
+  const result<lease> outcome = written.get();
+  ASSERT_FALSE(outcome);
+  EXPECT_EQ(outcome.error().code, errc::unavailable);
+  EXPECT_PRED2(contains, outcome.error().text, "a failover may undo");
+  EXPECT_TRUE(sql("COMMIT")) << "another warning is no error";
+}
+
+TEST_F(a_client_of_postgresql, names_the_remedy_for_an_unpublished_generated_column) {
+  const std::string as_in_version_18 =
+      R"(DO $$ BEGIN RAISE 'cannot update table "troupe_values"' USING ERRCODE = '42P10',
+      DETAIL = 'Replica identity must not contain unpublished generated columns.'; END $$)";
+  EXPECT_PRED2(contains, sql(as_in_version_18).error().text, "publish_generated_columns = stored");
+  EXPECT_FALSE(
+      contains(sql("INSERT INTO troupe_settings VALUES ('a', '') ON CONFLICT (value) DO NOTHING")
+                   .error()
+                   .text,
+               "publish"));
+}
+
+TEST(a_list_of_servers, demands_tls_wherever_a_password_would_leave_the_machine) {
+  const auto modes = [](const std::string& text, bool has_password) {
+    return join(servers_in(text, has_password), ",",
+                [](const server_address& server) { return server.sslmode; });
+  };
+  EXPECT_EQ(modes("host=db.invalid,127.0.0.1,/run/postgresql,localhost,::1", true), "require,,,,");
+  EXPECT_EQ(modes("postgresql://db.invalid/troupe?sslmode=allow", true), "require");
+  EXPECT_EQ(modes("host=db.invalid sslmode=verify-full", true), "");
+  EXPECT_EQ(modes("host=db.invalid hostaddr=127.0.0.1 sslmode=disable", true), "");
+  EXPECT_EQ(modes("host=db.invalid sslmode=disable", false), "");
+  EXPECT_THROW(modes("host=db.invalid sslmode=disable", true), sql_error);
+
+  const test::temporary_folder folder;
+  std::ofstream(folder / "passwords") << "second.invalid:*:*:*:sesame\n";
+  std::filesystem::permissions(folder / "passwords", std::filesystem::perms::owner_read);
+  EXPECT_EQ(
+      modes("host=first.invalid,second.invalid user=ann passfile=" + folder / "passwords", false),
+      ",require");
 }
 
 TEST_F(a_client_of_postgresql, names_a_missing_password_file_only_in_its_status) {

@@ -58,6 +58,12 @@ class real_postgresql {
     start();
     run("pg_ctl -D data promote");
   }
+  void restart_as_standby() {
+    crash();
+    shell("touch data/standby.signal");
+    start();
+  }
+  void promote() const { run("pg_ctl -D data promote"); }
   void crash_copy() {
     run("pg_ctl -D copy -m immediate stop");
     has_second_ = false;
