@@ -88,7 +88,8 @@ error outbox::flush(const std::function<error(const audited_write&)>& apply) {
     const auto remove = [&](sql_connection& connection) {
       connection.execute("DELETE FROM outbox WHERE id = $1", {(*first)->id});
       // The log of the file would keep the names in the write.
-      if (size_ == 1) connection.execute("PRAGMA wal_checkpoint(TRUNCATE)");
+      // If another process is in the way, its own last write empties the log.
+      if (size_ == 1) static_cast<void>(empty_log(connection, timeout_));
     };
     if (auto problem = queue_.run(remove)) return problem;
   }

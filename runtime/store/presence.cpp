@@ -11,6 +11,7 @@
 #include "runtime/store/catalog.hpp"
 #include "runtime/store/migrations.hpp"
 #include "runtime/store/postgresql.hpp"
+#include "runtime/store/sqlite.hpp"
 
 namespace troupe::store {
 namespace {
@@ -45,12 +46,8 @@ void require_no_sessions(sql_connection& connection) {
                   concat({"the database is in use by ", join(clients, ", "), stop_advice}));
 }
 
-// Each connection to a file with a write-ahead log holds a shared lock on it until it is closed.
-void begin_alone_in_file(sql_connection& connection) try {
-  connection.execute_script(
-      "PRAGMA busy_timeout = 1000; PRAGMA locking_mode = EXCLUSIVE; BEGIN EXCLUSIVE");
-} catch (const sql_error& failure) {
-  if (!std::string_view(failure.what()).ends_with("database is locked")) throw;
+void begin_alone_in_file(sql_connection& connection) {
+  if (begin_as_only_connection(connection, std::chrono::seconds(1))) return;
   throw sql_error(errc::fenced, concat({"the database is in use by another process", stop_advice}));
 }
 

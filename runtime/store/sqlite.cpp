@@ -12,6 +12,7 @@
 #include <array>
 #include <filesystem>
 #include <map>
+#include <tuple>
 
 namespace troupe::store {
 namespace {
@@ -58,6 +59,17 @@ class sqlite_connection final : public sql_connection {
     database_.exec("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL");
     // The second overwrites what is deleted, which would otherwise stay readable in the file.
     database_.exec("PRAGMA foreign_keys = ON; PRAGMA secure_delete = ON");
+    // This replaces SQLite's own checkpoints, at the same size of the log.
+    sqlite3_wal_hook(
+        database_.getHandle(),
+        [](void* self, sqlite3*, const char*, int pages) {
+          constexpr int max_pages = 1000;
+          // The commit has succeeded. After a checkpoint that fails or must wait, the next commit tries again.
+          if (pages >= max_pages)
+            std::ignore = static_cast<sqlite_connection*>(self)->checkpoint(0);
+          return SQLITE_OK;
+        },
+        this);
     database_.createFunction("troupe_text_of_real", 1, true, nullptr, text_of_real);
     database_.createFunction("troupe_real_of_text", 1, true, nullptr, real_of_text);
     database_.createFunction(
@@ -117,7 +129,46 @@ class sqlite_connection final : public sql_connection {
       throw sql_error(errc::unavailable, "SQLite cannot enforce foreign keys");
   }
 
+  // SQLite's own way to empty the log goes on without the lock of the writers if it has waited for that in vain.
+  // Instead, a commit after a complete checkpoint begins the log anew, and cuts it behind its one page.
+  [[nodiscard]] bool empty_log(duration time) {
+    if (!checkpoint(whole_milliseconds(time))) return false;
+    exclusive_transaction([&] {
+      const std::string version = execute("PRAGMA user_version").at(0).at(0);
+      execute_script("PRAGMA journal_size_limit = 0; PRAGMA user_version = " + version);
+    });
+    std::error_code unreadable;
+    const std::uintmax_t size = std::filesystem::file_size(
+        sqlite3_filename_wal(sqlite3_db_filename(database_.getHandle(), "main")), unreadable);
+    execute_script("PRAGMA journal_size_limit = -1");
+    constexpr std::uintmax_t header_bytes = 32 + 24;  // of the log and of a page in it
+    return size <= header_bytes + std::stoull(execute("PRAGMA page_size").at(0).at(0));
+  }
+
  private:
+  // Up to SQLite 3.51.2, a checkpoint can lose the commits of a connection that writes at the same moment (wal.html, "The
+  // WAL-Reset Bug"). So a second connection holds the file's write lock meanwhile, which each writer of any process takes.
+  // Returns whether the file has the whole log now.
+  [[nodiscard]] bool checkpoint(int wait_ms) noexcept {
+    if (!lock_holder_) {
+      sqlite3* opened = nullptr;
+      const int outcome = sqlite3_open_v2(database_.getFilename().c_str(), &opened,
+                                          SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, nullptr);
+      lock_holder_.reset(opened);
+      if (outcome != SQLITE_OK) return lock_holder_.reset(), false;
+    }
+    sqlite3_busy_timeout(lock_holder_.get(), wait_ms);
+    if (sqlite3_exec(lock_holder_.get(), "BEGIN IMMEDIATE", nullptr, nullptr, nullptr) != SQLITE_OK)
+      return false;
+    int logged_pages = 0;
+    int copied_pages = 0;
+    const int outcome = sqlite3_wal_checkpoint_v2(
+        database_.getHandle(), "main", SQLITE_CHECKPOINT_PASSIVE, &logged_pages, &copied_pages);
+    if (sqlite3_exec(lock_holder_.get(), "ROLLBACK", nullptr, nullptr, nullptr) != SQLITE_OK)
+      lock_holder_.reset();
+    return outcome == SQLITE_OK && copied_pages == logged_pages;
+  }
+
   SQLite::Statement& compiled(const std::string& text) {
     if (const auto found = statements_.find(text); found != statements_.end()) return found->second;
     auto numbered = text;
@@ -140,12 +191,28 @@ class sqlite_connection final : public sql_connection {
   std::function<std::int64_t()> clock_ms_;
   SQLite::Database database_;
   std::map<std::string, SQLite::Statement> statements_;
+  // It is closed first, so that `database_` makes the last checkpoint, for which SQLite needs to be alone in the file.
+  std::unique_ptr<sqlite3, decltype(&sqlite3_close)> lock_holder_{nullptr, sqlite3_close};
 };
 
 }  // namespace
 
 void enforce_foreign_keys(sql_connection& connection) {
   dynamic_cast<sqlite_connection&>(connection).enforce_foreign_keys();
+}
+
+bool empty_log(sql_connection& connection, duration time) {
+  return dynamic_cast<sqlite_connection&>(connection).empty_log(time);
+}
+
+// Each connection to a file with a write-ahead log holds a shared lock on it until it is closed.
+bool begin_as_only_connection(sql_connection& connection, std::chrono::milliseconds time) try {
+  connection.execute_script(concat({"PRAGMA busy_timeout = ", std::to_string(time.count()),
+                                    "; PRAGMA locking_mode = EXCLUSIVE; BEGIN EXCLUSIVE"}));
+  return true;
+} catch (const sql_error& failure) {
+  if (!std::string_view(failure.what()).ends_with("database is locked")) throw;
+  return false;
 }
 
 void copy_sqlite(const std::string& source, const std::string& target) try {

@@ -15,6 +15,15 @@ namespace troupe::store {
 /// Turns foreign keys on within a transaction, where the PRAGMA does nothing. The connection must be of SQLite.
 void enforce_foreign_keys(sql_connection& connection);
 
+/// Removes all earlier content from the write-ahead log, in which deleted rows would stay readable. Returns false if
+/// readers or writers were in the way for `time`. Unlike `PRAGMA wal_checkpoint`, it is safe beside other writers.
+[[nodiscard]] bool empty_log(sql_connection& connection, duration time);
+
+/// Begins a transaction, and keeps all other connections out of the file until this one is closed. Returns false if
+/// another stays open for `time`; this one must be closed then too.
+[[nodiscard]] bool begin_as_only_connection(sql_connection& connection,
+                                            std::chrono::milliseconds time);
+
 /// Gives the file `target` the content of `source`, also while both are open. For simulations.
 void copy_sqlite(const std::string& source, const std::string& target);
 

@@ -7,6 +7,8 @@
 #include <fmt/format.h>
 
 #include "runtime/modules/privacy/cells.hpp"
+#include "runtime/store/shared_state.hpp"
+#include "runtime/store/sqlite.hpp"
 
 namespace troupe::privacy {
 namespace {
@@ -178,7 +180,7 @@ changed_rows expire_rows(const durable_store& database, const catalog& data,
   return change_rows(database, data, clock, select, expire);
 }
 
-// A checkpoint that waits for a reader holds up the writers, so each attempt is short.
+// Each attempt holds up the writers, so it is short.
 error scrub_files(const durable_store& database, const thread_clock& clock) {
   constexpr std::chrono::milliseconds attempt_time(250);
   if (!database.settings().postgresql.empty()) return {};
@@ -186,9 +188,12 @@ error scrub_files(const durable_store& database, const thread_clock& clock) {
   constexpr int max_attempts = 40;
   const durable_store hasty = database.with_timeout(attempt_time);
   for (int attempt = 1; attempt <= max_attempts; ++attempt) {
-    const result<store::sql_rows> rows = hasty.query("PRAGMA wal_checkpoint(TRUNCATE)");
-    if (rows && rows->at(0).at(0) == "0") return {};
-    if (!rows && attempt == max_attempts) return rows.error();
+    const result<bool> is_empty =
+        hasty.implementation()->pool.query([&](store::sql_connection& connection) {
+          return store::empty_log(connection, attempt_time);
+        });
+    if (is_empty && *is_empty) return {};
+    if (!is_empty && attempt == max_attempts) return is_empty.error();
     pause_for(clock, attempt_time);
   }
   return {errc::overloaded, "a long read, such as a backup, keeps the old pages in use"};
