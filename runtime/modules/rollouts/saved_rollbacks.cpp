@@ -2,10 +2,9 @@
 
 #include <nlohmann/json.hpp>
 
-#include <cerrno>
 #include <fstream>
 
-#include "runtime/shared/sync_to_disk.hpp"
+#include "runtime/modules/rollouts/private_file.hpp"
 
 namespace troupe::rollouts {
 namespace {
@@ -61,21 +60,10 @@ void saved_rollbacks::set(const std::string& service,
 }
 
 std::error_code saved_rollbacks::write() const {
-  std::error_code failure;
-  if (by_service_.empty()) {
-    std::filesystem::remove(file_, failure);
-    return failure;
-  }
+  if (by_service_.empty()) return replace_private_file(file_, "");
   nlohmann::json tree{{"format", file_format}};
   for (const auto& [service, rollback] : by_service_) tree["services"][service] = json_of(rollback);
-  const std::filesystem::path draft = file_.native() + ".part";
-  std::ofstream out(draft);
-  out << tree << '\n';
-  out.close();
-  if (!out) return {errno, std::generic_category()};
-  failure = sync_to_disk(draft);
-  if (!failure) std::filesystem::rename(draft, file_, failure);
-  return failure ? failure : sync_to_disk(file_.parent_path() / ".");
+  return replace_private_file(file_, tree.dump());
 }
 
 }  // namespace troupe::rollouts

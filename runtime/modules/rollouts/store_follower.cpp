@@ -43,7 +43,11 @@ store_follower::store_follower(dependencies deps)
     : deps_(std::move(deps)),
       candidate_(deps_.store, "rollouts:judge",
                  concat({deps_.versions.node().name, "#", deps_.versions.node().id}),
-                 rollout_keeper::lease_time) {}
+                 rollout_keeper::lease_time) {
+  // A store that was deleted has no gates.
+  if (deps_.store.exists())
+    deps_.gates.set_stored(std::make_shared<const gate_map>(saved_gates_.rules()));
+}
 
 void store_follower::start(group& services) {
   keeper_.start(deps_.node, services, "rollouts", {.period = period},
@@ -89,6 +93,7 @@ error store_follower::read() {
   state_.update([&](known_state& current) {
     if (next.moment() < current.moment() && current.moment() != base->moment()) return;
     take_over(current, next);
+    if (next.gates != current.gates) saved_gates_.set(*next.gates);
     current = next;
   });
   return {};
@@ -131,7 +136,7 @@ std::string store_follower::problem() const {
   const published<std::string>::version reason = problem_.get();
   if (reason->empty()) return {};
   return concat({revision() < 0
-                     ? "this node runs its first versions and the defaults of its gates: "
+                     ? "this node runs its first versions, with the gates that it has last seen: "
                      : "this node keeps its last split and gates: ",
                  *reason});
 }

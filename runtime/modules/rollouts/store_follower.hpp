@@ -8,6 +8,7 @@
 
 #include "runtime/modules/rollouts/gate_table.hpp"
 #include "runtime/modules/rollouts/rollout_tables.hpp"
+#include "runtime/modules/rollouts/saved_gates.hpp"
 #include "runtime/modules/rollouts/version_table.hpp"
 
 namespace troupe::rollouts {
@@ -32,6 +33,7 @@ class store_follower {
     durable_store store;
     version_table& versions;
     gate_table& gates;
+    std::string gate_file;  // see `saved_gates`
     std::function<std::uint64_t()> random;
     std::function<rollout_settings()> settings;
     // These announce what this node has decided, and what it has read of a failure.
@@ -74,7 +76,9 @@ class store_follower {
   std::atomic<bool> has_reported_ = false;
   std::atomic<bool> has_left_ = false;
   published<known_state> state_;
-  published<std::string> problem_;  // of the keeper's last tick
+  saved_gates saved_gates_{deps_.gate_file,
+                           deps_.node.parts.log};  // used within updates of `state_`
+  published<std::string> problem_;                 // of the keeper's last tick
   keeper<keeper_message> keeper_;
 };
 

@@ -13,19 +13,19 @@ struct byte_count {
 };
 
 struct shop_on_postgresql {
-  shop_on_postgresql(const store::real_postgresql& server, const std::string& outbox)
-      : running(settings_for(server, outbox), rollout_modules()) {
+  shop_on_postgresql(const store::real_postgresql& server, const std::string& file)
+      : running(settings_for(server, file), rollout_modules()) {
     running.find_module<model_registry>().serve("pricing", [](const model_files& files) {
       return byte_count{static_cast<int>(files.at(0).bytes.size())};
     });
   }
 
-  static options settings_for(const store::real_postgresql& server, const std::string& outbox) {
+  static options settings_for(const store::real_postgresql& server, const std::string& file) {
     options settings;
     settings.log.level = "off";
     settings.store = {.postgresql = server.address(),
                       .password_file = server.password_file(),
-                      .outbox_file = outbox,
+                      .file = file,
                       .timeout = 30s};
     return settings;
   }
@@ -38,6 +38,32 @@ struct shop_on_postgresql {
 template <class Condition>
 void wait_until(const Condition& condition) {
   while (!condition()) ::poll(nullptr, 0, 10);
+}
+
+TEST(nodes_on_postgresql, keep_their_last_gates_over_a_restart_while_it_is_down) {
+  store::real_postgresql server;
+  const temporary_folder folder;
+  const auto start = [&] { return std::make_unique<shop_on_postgresql>(server, folder / "store"); };
+  auto shop = start();
+  static_cast<void>(shop->rollouts.gate("checkout", true));
+  ASSERT_FALSE(shop->rollouts.change_gate("checkout", {.kind = gate_order::action::off}));
+  ASSERT_FALSE(shop->rollouts.change_gate("search", {.tenants = {"ann"}}));
+  shop.reset();
+  for (const auto& file : std::filesystem::directory_iterator(folder / ""))
+    EXPECT_EQ(static_cast<unsigned>(file.status().permissions()), 0600U) << file;
+  server.crash();
+  shop = start();
+  EXPECT_FALSE(shop->rollouts.gate("checkout", true)->is_open());
+  EXPECT_TRUE(shop->rollouts.gate("search")->is_open("ann"));
+  EXPECT_FALSE(shop->rollouts.gate("search")->is_open("ben"));
+
+  server.start();
+  wait_until([&] {
+    return !shop->rollouts.change_gate("checkout", {.kind = gate_order::action::remove});
+  });
+  shop.reset();
+  server.crash();
+  EXPECT_TRUE(start()->rollouts.gate("checkout", true)->is_open());
 }
 
 TEST(nodes_on_postgresql, share_models_rewards_verdicts_and_gates_and_outlast_its_crash) {
