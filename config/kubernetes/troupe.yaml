@@ -1,4 +1,4 @@
-# A cluster of three to nine nodes in the namespace "troupe". docs/guides/kubernetes.md says which image and secrets it needs.
+# A cluster of five to nine nodes in the namespace "troupe". docs/guides/kubernetes.md says which image and secrets it needs.
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: troupe, namespace: troupe}
@@ -30,7 +30,7 @@ metadata: {name: troupe, namespace: troupe}
 spec:
   selector: {app: troupe}
   ports:
-    - {name: http, port: 8080, targetPort: http}
+    - {name: http, port: 8080, targetPort: http, appProtocol: https}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -64,7 +64,8 @@ spec:
         - name: troupe
           image: troupe:0.8.0
           # Links `token`, and `token.hashes` if the secret has it, to where the node and its commands look for them.
-          command: [sh, -c, 'ln -sf /run/troupe/secrets/token* /var/lib/troupe && exec troupe "$@"', sh]
+          # Handlers keep the CAs of the system.
+          command: [sh, -c, 'ln -sf /run/troupe/secrets/token* /var/lib/troupe && unset SSL_CERT_FILE && exec troupe "$@"', sh]
           args:
             - node
             - --environment=production
@@ -73,23 +74,28 @@ spec:
             - --set=cluster.advertise=$(POD_NAME).troupe-peers.troupe.svc:7000
             - --set=cluster.certificate_file=/run/troupe/certificates/$(POD_NAME).pem
             - --set=cluster.key_file=/run/troupe/certificates/$(POD_NAME).key
+            - --set=http.certificate_file=/run/troupe/certificates/$(POD_NAME).pem
+            - --set=http.key_file=/run/troupe/certificates/$(POD_NAME).key
           env:  # These outrank the ConfigMap, and commands in `kubectl exec` see them too.
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: TROUPE__HTTP__ADDRESS, value: "::"}
             - {name: TROUPE__HTTP__ALLOWED_HOSTS, value: "*"}
-            - {name: TROUPE__STORE__POSTGRESQL, value: "postgresql://troupe@postgresql.troupe.svc/troupe?sslmode=require"}
+            - {name: TROUPE_NODE, value: "https://localhost:8080"}
+            - {name: SSL_CERT_FILE, value: /run/troupe/certificates/ca.pem}
+            - name: TROUPE__STORE__POSTGRESQL
+              value: "postgresql://troupe@postgresql.troupe.svc/troupe?sslmode=verify-full&sslrootcert=/run/troupe/secrets/database-ca.pem"
             - {name: TROUPE__STORE__PASSWORD_FILE, value: /run/troupe/secrets/database-password}
           ports:
             - {name: http, containerPort: 8080}
             - {name: cluster, containerPort: 7000}
           startupProbe:  # With large models, the start may take five minutes.
-            httpGet: {path: /health/live, port: http}
+            httpGet: {path: /health/live, port: http, scheme: HTTPS}
             periodSeconds: 2
             failureThreshold: 150
           livenessProbe:
-            httpGet: {path: /health/live, port: http}
+            httpGet: {path: /health/live, port: http, scheme: HTTPS}
           readinessProbe:
-            httpGet: {path: /health/ready, port: http}
+            httpGet: {path: /health/ready, port: http, scheme: HTTPS}
             periodSeconds: 2
           lifecycle:
             preStop:  # The service and proxies stop sending requests before the node stops accepting them.
@@ -134,7 +140,7 @@ kind: HorizontalPodAutoscaler
 metadata: {name: troupe, namespace: troupe}
 spec:
   scaleTargetRef: {apiVersion: apps/v1, kind: StatefulSet, name: troupe}
-  minReplicas: 3
+  minReplicas: 5  # An update does not wait for an unready pod with a lower number, so two can be away at once.
   maxReplicas: 9
   metrics:
     - type: Resource

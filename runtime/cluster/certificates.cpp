@@ -86,11 +86,16 @@ result<key_pair> make_authority() {
 }
 
 result<key_pair> issue_certificate(const key_pair& authority, const std::string& name,
-                                   std::chrono::seconds lifetime) {
-  if (!is_member_name(name))
-    return error{
-        errc::bad_input,
-        concat({"'", name, "' cannot be the name of a node: use letters, digits and -_.:"})};
+                                   std::chrono::seconds lifetime,
+                                   std::vector<std::string> other_names) {
+  other_names.insert(other_names.begin(), name);
+  for (std::string& each : other_names) {
+    if (!is_member_name(each))
+      return error{
+          errc::bad_input,
+          concat({"'", each, "' cannot be the name of a node: use letters, digits and -_.:"})};
+    each.insert(0, http::kind_of_address(each) != http::address_kind::invalid ? "IP:" : "DNS:");
+  }
   const auto issuer =
       owned(PEM_read_bio_X509(reader_of(authority.certificate).get(), nullptr, nullptr, nullptr),
             X509_free);
@@ -101,14 +106,13 @@ result<key_pair> issue_certificate(const key_pair& authority, const std::string&
     return error{errc::bad_input,
                  "the certificate and the key of the authority are no pair in PEM format"};
   }
-  const bool is_address = http::kind_of_address(name) != http::address_kind::invalid;
   return sign({.common_name = name.substr(0, ub_common_name),
                .lifetime = lifetime,
                .extensions = {{NID_basic_constraints, "critical,CA:FALSE"},
                               {NID_key_usage, "critical,digitalSignature"},
                               {NID_ext_key_usage, "serverAuth,clientAuth"},
                               {NID_authority_key_identifier, "keyid"},
-                              {NID_subject_alt_name, concat({is_address ? "IP:" : "DNS:", name})}},
+                              {NID_subject_alt_name, join(other_names, ",")}},
                .issuer = issuer.get(),
                .issuer_key = key.get()});
 }

@@ -6,6 +6,7 @@ import pathlib
 import re
 import shutil
 import signal
+import ssl
 import subprocess
 import tempfile
 import urllib.request
@@ -101,8 +102,11 @@ class Container:
     def passes(self, probe):
         target = self.spec[probe]["httpGet"]
         [port] = [port["containerPort"] for port in self.spec["ports"] if port["name"] == target["port"]]
+        url = f"{target['scheme'].lower()}://{self.host.address}:{port}{target['path']}"
+        unverified = ssl.create_default_context()  # as a kubelet's probes are
+        unverified.check_hostname, unverified.verify_mode = False, ssl.CERT_NONE
         try:
-            with urllib.request.urlopen(f"http://{self.host.address}:{port}{target['path']}", timeout=5):
+            with urllib.request.urlopen(url, timeout=5, context=unverified):
                 return True
         except OSError:
             return False

@@ -13,7 +13,7 @@ import grpc
 
 from container import SOURCE
 from control_plane import eventually, start
-from pods import SERVICE_ADDRESS
+from pods import SERVICE_ADDRESS, SERVICE_NAME
 from testbed import run
 
 # nginx never learns of the pods, so only the node can end the connections that it keeps to one that stops.
@@ -21,15 +21,17 @@ NGINX = """
 daemon off; pid nginx.pid; events {}
 http {
   access_log off; keepalive_requests 100000000;
+  proxy_ssl_verify on; proxy_ssl_name NAME; proxy_ssl_trusted_certificate certificates/ca.pem;
+  grpc_ssl_verify on; grpc_ssl_name NAME; grpc_ssl_trusted_certificate certificates/ca.pem;
   upstream rest { server ADDRESS:8080; keepalive 16; keepalive_requests 100000000; }
   upstream rpc { server ADDRESS:8080; keepalive 16; keepalive_requests 100000000; }
   server {
     listen 127.0.0.1:8001;
-    location / { proxy_pass http://rest; proxy_http_version 1.1; proxy_set_header Connection ""; }
+    location / { proxy_pass https://rest; proxy_http_version 1.1; proxy_set_header Connection ""; }
   }
-  server { listen 127.0.0.1:8002 http2; location / { grpc_pass grpc://rpc; } }
+  server { listen 127.0.0.1:8002 http2; location / { grpc_pass grpcs://rpc; } }
 }
-""".replace("ADDRESS", SERVICE_ADDRESS)
+""".replace("ADDRESS", SERVICE_ADDRESS).replace("NAME", SERVICE_NAME)
 
 
 def post(connection, token, request):

@@ -8,6 +8,7 @@ import pathlib
 import secrets
 import shutil
 import signal
+import ssl
 import sys
 import tempfile
 import time
@@ -16,7 +17,7 @@ import traceback
 from container import SOURCE, make_image
 from control_plane import PODS, ControlPlane, eventually, kubectl, servers
 from load import post, under_load
-from pods import Pods
+from pods import SERVICE_NAME, Pods
 from testbed import DATABASE_ADDRESS, Database, enter_own_namespaces, run
 
 MANIFEST = pathlib.Path("local/share/troupe/config/kubernetes/troupe.yaml")
@@ -25,13 +26,14 @@ SERVING = """
 serving: {services: {model: {code: "/run/troupe/config/model.py:handle"}}}
 services: {model: {workers: 2, deadline: 2m, retries.attempts: 1}}
 """
+NAMES = [f"troupe-{number}" for number in range(5)]
 
 
 def prepare_network():
     run("ip", "-batch", "-", input="link set lo up\nlink add switch address 02:00:00:00:00:01 up type bridge\n"
         f"address add {DATABASE_ADDRESS}/24 dev switch\n")
     run(*"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=check "
-         "-addext subjectAltName=IP:127.0.0.1 -keyout server.key -out server.pem".split())
+         "-addext subjectAltName=IP:127.0.0.1,DNS:postgresql.troupe.svc -keyout server.key -out server.pem".split())
     database = Database(pathlib.Path("database").resolve())
     for source, target in ("server.key", "server.key"), ("server.pem", "server.crt"):
         shutil.chown(shutil.copy(source, database.folder / target), "nobody")
@@ -42,14 +44,15 @@ def prepare_network():
 
 
 def issue_certificates(folder):
-    run("local/bin/troupe", "cluster", "certs", "troupe-0", "troupe-1", "troupe-2", "--to", folder)
+    run("local/bin/troupe", "cluster", "certs", *NAMES, "--also", SERVICE_NAME, "--also", "localhost", "--to", folder)
     kubectl("delete", "secret", "troupe-certificates", "--ignore-not-found")
     kubectl("create", "secret", "generic", "troupe-certificates", f"--from-file={folder}")
 
 
 def deploy(plane):
     issue_certificates("certificates")
-    plane.create("namespaces/troupe/secrets", "troupe", {}, stringData={"token": TOKEN, "database-password": "unused"})
+    plane.create("namespaces/troupe/secrets", "troupe", {}, stringData={
+        "token": TOKEN, "database-password": "unused", "database-ca.pem": pathlib.Path("server.pem").read_text()})
     kubectl("apply", "--validate=strict", "--warnings-as-errors", "-f", MANIFEST)
     plane.request("/api/v1/namespaces/troupe/configmaps/troupe", "PATCH", {"data": {
         "troupe.yaml": plane.read("configmaps", "troupe")["data"]["troupe.yaml"] + SERVING,
@@ -57,15 +60,18 @@ def deploy(plane):
 
 
 def call(container, request, token=TOKEN):
-    with contextlib.closing(http.client.HTTPConnection(container.host.address, 8080, timeout=150)) as connection:
+    tls = ssl.create_default_context(cafile="certificates/ca.pem")
+    tls.check_hostname = False  # No certificate lists the address of a pod.
+    connection = http.client.HTTPSConnection(container.host.address, 8080, timeout=150, context=tls)
+    with contextlib.closing(connection):
         return post(connection, token, request)
 
 
 def commands_in_a_pod_find_the_token_and_the_store(pods):
     pod = pods.containers["troupe-0"]
-    pod.execute("curl", "-fsS", "http://[::1]:8080/health/live")
+    pod.execute("curl", "-fsS", "https://localhost:8080/health/live")
     members = json.loads(pod.execute("troupe", "cluster", "status", "--format", "json"))["members"]
-    assert [member["state"] for member in members] == ["up"] * 3, members
+    assert [member["state"] for member in members] == ["up"] * len(NAMES), members
     pod.execute("troupe", "store", "check")
     assert "store.sqlite" not in pod.execute("ls", "/var/lib/troupe").split()
     token = pod.execute("troupe", "token", "viewer", "anna").strip()
@@ -77,10 +83,10 @@ def commands_in_a_pod_find_the_token_and_the_store(pods):
 def a_rolling_restart_fails_no_call(pods):
     with under_load(TOKEN) as outcomes:
         kubectl("rollout", "restart", "statefulset/troupe")
-        kubectl("rollout", "status", "statefulset/troupe", "--timeout=5m")
+        kubectl("rollout", "status", "statefulset/troupe", "--timeout=8m")
     for route, counts in outcomes.items():
         print(f"  {route}: {dict(counts)}")
-    assert pods.exit_codes == [0] * 3, pods.exit_codes
+    assert pods.exit_codes == [0] * len(NAMES), pods.exit_codes
     assert all(set(counts) == {"ok"} and counts["ok"] > 100 for counts in outcomes.values())
 
 
@@ -113,11 +119,11 @@ def an_update_with_another_ca_stops_at_its_first_pod(pods):
     before = dict(pods.containers)
     issue_certificates("other-certificates")
     kubectl("rollout", "restart", "statefulset/troupe")
-    eventually(lambda: pods.containers != before and pods.containers["troupe-2"].passes("livenessProbe"), "a new pod lives")
+    eventually(lambda: pods.containers != before and pods.containers[NAMES[-1]].passes("livenessProbe"), "a new pod lives")
     for _ in range(3 * pods.plane.stateful_set()["spec"]["minReadySeconds"]):
-        assert not pods.containers["troupe-2"].passes("readinessProbe")
+        assert not pods.containers[NAMES[-1]].passes("readinessProbe")
         time.sleep(1)
-    assert set(pods.plane.endpoints("troupe")) == {before[name].host.address for name in ("troupe-0", "troupe-1")}
+    assert set(pods.plane.endpoints("troupe")) == {before[name].host.address for name in NAMES[:-1]}
 
 
 def sigabrt_ends_the_container(pods):
@@ -126,20 +132,20 @@ def sigabrt_ends_the_container(pods):
     assert pod.process.wait(20) == 128 + signal.SIGABRT
 
 
-def five_pods_are_placed_and_outlast_another_apply(pods):
+def seven_pods_are_placed_and_outlast_another_apply(pods):
     pods.close()
-    pathlib.Path("sized.yaml").write_text(MANIFEST.read_text().replace("  serviceName:", "  replicas: 5\n  serviceName:"))
+    pathlib.Path("sized.yaml").write_text(MANIFEST.read_text().replace("  serviceName:", "  replicas: 7\n  serviceName:"))
     kubectl("apply", "-f", "sized.yaml")
-    eventually(lambda: sum("nodeName" in pod["spec"] for pod in pods.plane.request(PODS)["items"]) == 5, "all are placed")
+    eventually(lambda: sum("nodeName" in pod["spec"] for pod in pods.plane.request(PODS)["items"]) == 7, "all are placed")
     kubectl("apply", "set-last-applied", "-f", MANIFEST)
     kubectl("apply", "-f", MANIFEST)
-    assert pods.plane.stateful_set()["spec"]["replicas"] == 5
+    assert pods.plane.stateful_set()["spec"]["replicas"] == 7
 
 
 TRIALS = (commands_in_a_pod_find_the_token_and_the_store, a_rolling_restart_fails_no_call,
           callers_get_no_text_of_an_exception, a_crashed_worker_leaves_no_zombie,
           a_leak_replaces_a_worker_but_the_page_cache_does_not, an_update_with_another_ca_stops_at_its_first_pod,
-          sigabrt_ends_the_container, five_pods_are_placed_and_outlast_another_apply)
+          sigabrt_ends_the_container, seven_pods_are_placed_and_outlast_another_apply)
 
 
 def passes(trial, pods):
@@ -171,7 +177,7 @@ def main():
         plane = ControlPlane()
         deploy(plane)
         pods = cleanup.enter_context(contextlib.closing(Pods(plane)))
-        eventually(lambda: plane.stateful_set()["status"].get("availableReplicas") == 3, "three pods are available")
+        eventually(lambda: plane.stateful_set()["status"].get("availableReplicas") == 5, "five pods are available")
         if not all([passes(trial, pods) for trial in TRIALS]):
             sys.exit(1)
     shutil.rmtree(folder)

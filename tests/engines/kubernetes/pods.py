@@ -11,7 +11,7 @@ from container import Container
 from control_plane import PODS
 from testbed import DATABASE_ADDRESS, run
 
-SERVICE_ADDRESS = "10.77.0.250"
+SERVICE_ADDRESS, SERVICE_NAME = "10.77.0.250", "troupe.troupe.svc"
 
 
 def replace_file(name, text):
@@ -26,7 +26,9 @@ def publish(peers, ready):
     tls = {"stores": {"default": {"defaultCertificate": {"certFile": "server.pem", "keyFile": "server.key"}}}}
     replace_file("traefik/routes.yaml", json.dumps({"tls": tls, "http": {
         "routers": {"all": {"rule": "PathPrefix(`/`)", "service": "pods"}},
-        "services": {"pods": {"loadBalancer": {"servers": [{"url": f"h2c://{address}:8080"} for address in ready]}}}}}))
+        "serversTransports": {"pods": {"serverName": SERVICE_NAME, "rootCAs": ["certificates/ca.pem"]}},
+        "services": {"pods": {"loadBalancer": {
+            "serversTransport": "pods", "servers": [{"url": f"https://{address}:8080"} for address in ready]}}}}}))
     targets = ", ".join(f"{index}: {address}" for index, address in enumerate(ready))
     action = f"dnat to numgen inc mod {len(ready)} map {{ {targets} }}" if ready else "drop"
     run("nft", "flush chain ip service output; "
