@@ -9,6 +9,7 @@
 
 #include "runtime/cli/node_access.hpp"
 #include "runtime/http/tokens.hpp"
+#include "runtime/shared/program_identity.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -47,8 +48,9 @@ name_list configured_files(const settings_request& request, const console& io) {
   const std::string& token = settings->http.token_file;
   options usual;
   make_server(usual, io);
-  return {settings->store.file, token, http::hashes_file_of(token),
-          std::filesystem::path(usual.http.token_file).replace_filename("store.sqlite")};
+  const auto folder = std::filesystem::path(usual.http.token_file).parent_path();
+  return {settings->store.file, token, http::hashes_file_of(token), shared_store_file(folder),
+          program_identity::of_this_process().store_file(folder)};
 }
 
 // The reader of a pipe may leave early, as `head` does. Any other loss of output is a failure.
@@ -250,9 +252,13 @@ const options& invocation::settings() const {
 
 std::string invocation::node_url(const std::string& position) const {
   if (!position.empty() && has(position)) return value(position);
-  const std::string url = entry_.declared.asks_node ? value("--node") : "";
-  if (url.empty() && !(entry_.owner.empty() && has("--node")))
-    return entry_.owner.empty() ? usual_node_url : local_url(settings().http);
+  std::string url = entry_.declared.asks_node ? value("--node") : "";
+  if (url.empty() && !(entry_.owner.empty() && has("--node"))) {
+    const auto named = io_.environment.find("TROUPE_NODE");
+    if (named == io_.environment.end() || named->second.empty())
+      return entry_.owner.empty() ? usual_node_url : local_url(settings().http);
+    url = named->second;
+  }
   return url.substr(0, url.find_last_not_of('/') + 1);
 }
 

@@ -9,20 +9,19 @@
 #include "runtime/cli/own_node.hpp"
 #include "runtime/http/access_policy.hpp"
 #include "runtime/http/http_rules.hpp"
+#include "runtime/shared/state_folder.hpp"
 
 namespace troupe::cli {
 namespace {
 
-// The XDG Base Directory Specification gives the folder. Empty if the process has no home.
+// Empty if the process has no home.
 std::string default_token_file(const console& io) {
-  for (const auto& [variable, below] :
-       {std::pair{"XDG_STATE_HOME", ""}, {"HOME", "/.local/state"}}) {
+  const auto value_of = [&](const char* variable) -> std::string_view {
     const auto found = io.environment.find(variable);
-    if (found != io.environment.end() && found->second.starts_with('/')) {
-      return found->second + below + "/troupe/token";
-    }
-  }
-  return {};
+    return found != io.environment.end() ? std::string_view(found->second) : "";
+  };
+  const std::filesystem::path folder = state_folder(value_of("XDG_STATE_HOME"), value_of("HOME"));
+  return folder.empty() ? folder : folder / "token";
 }
 
 }  // namespace

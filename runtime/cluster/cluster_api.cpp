@@ -11,6 +11,7 @@
 #include "runtime/service/keys/key_client.hpp"
 #include "runtime/service/process/process_service.hpp"
 #include "runtime/service/service_module.hpp"
+#include "runtime/store/shared_state.hpp"
 
 namespace troupe {
 namespace {
@@ -159,7 +160,9 @@ void cluster_handle::add_keyed_service(const std::string& name, const keyed_opti
   const std::uint32_t max_timers =
       declares_requests && settings.max_timers == 0 ? default_max_timers : settings.max_timers;
   const auto shared = std::make_shared<cluster::clustered_keys>(hub.settings, codecs.request,
-      settings.give_up_after);
+                                                                settings.give_up_after);
+  if (settings.recovery == key_recovery::store)
+    hub.store.implementation()->require_own(store::data_kind::lease, name);
   // About as many as may wait for a key from other nodes, and some more, which take no slots.
   const std::size_t max_ahead = std::size_t{hub.settings.max_calls} * 15 / 32;
   auto added = add_runners(
@@ -223,6 +226,7 @@ void cluster_handle::add_singleton_service(const std::string& name, service_opti
                                            detail::singleton_factory make) {
   if (is_worker_process()) return;
   auto& hub = *running_hub(module_);
+  hub.store.implementation()->require_own(store::data_kind::lease, name);
   const auto slot = make_slot(name, hub);
   const auto make_runner = [make = std::move(make), slot](worker_context&) {
     return cluster::make_singleton_runner(make, slot);
@@ -249,6 +253,7 @@ void cluster_handle::every_in_cluster(time_limit interval, const std::string& na
   if (is_worker_process()) return;
   const duration period = interval.value;
   auto& hub = *running_hub(module_);
+  hub.store.implementation()->require_own(store::data_kind::lease, name);
   const auto slot = make_slot(name, hub);
   // Each run takes a second lease that lasts for the period, so the database decides when the next is due.
   // An attempt whose response was lost is repeated under the same owner, which the database allows.

@@ -53,8 +53,9 @@ error require_store(const durable_store& source) {
   if (*version > 0) return {};
   return {errc::unavailable,
           fmt::format("there is no store in {}: nothing was kept yet, or the nodes use another one "
-                      "(see --config)",
-                      settings.postgresql.empty() ? settings.file : settings.postgresql)};
+                      "(see --config){}",
+                      settings.postgresql.empty() ? settings.file : settings.postgresql,
+                      settings.postgresql.empty() ? hint_at_other_stores(settings.file) : "")};
 }
 
 }  // namespace troupe::store
@@ -75,6 +76,7 @@ durable_store durable_store::with_timeout(time_limit time) const {
   // The default outbox is shared by several databases, and must be recognised as such.
   if (settings.outbox_file == concat({settings.file, ".outbox"})) settings.outbox_file.clear();
   durable_store out(settings);
+  out.state_->unnamed = state_->unnamed;
   out.state_->simulated = state_->simulated;
   out.state_->modules = state_->modules;
   out.state_->check_writing = [state = state_] { return state->check_writing(); };

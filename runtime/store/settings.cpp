@@ -13,7 +13,7 @@ std::vector<config_key> store_keys() {
       text("store.password_file", slot_of<&o::store, &store_section::password_file>,
            "file with the password for PostgreSQL"),
       text("store.file", slot_of<&o::store, &store_section::file>,
-           "SQLite database; empty means store.sqlite in ~/.local/state/troupe"),
+           "SQLite database; empty means the program's own file in ~/.local/state/troupe"),
       text("store.outbox_file", slot_of<&o::store, &store_section::outbox_file>,
            "file for writes that wait until the database is back; empty means beside store.file"),
       number("store.connections", slot_of<&o::store, &store_section::connections>, 1, 256,

@@ -5,6 +5,7 @@
 
 #include "runtime/shared/optional_store.hpp"
 #include "runtime/store/crash_note.hpp"
+#include "runtime/store/default_store.hpp"
 #include "runtime/store/heartbeat_worker.hpp"
 #include "runtime/store/watch_worker.hpp"
 
@@ -47,6 +48,8 @@ class store_module final : public node_module,
   void release() override;
 
  private:
+  store_module(const module_context& node, std::shared_ptr<default_store> unnamed);
+
   [[nodiscard]] error check_tables() const;
   void start_watching();
   void start_heartbeat();

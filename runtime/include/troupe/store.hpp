@@ -117,6 +117,7 @@ struct store_maintenance {
 /// same store. Thread-safe.
 class durable_store {
  public:
+  /// If the settings name no database, it is the program's own default file.
   /// Throws std::runtime_error if `store.postgresql` is no connection string or contains a password.
   explicit durable_store(const store_section& settings, logger log = {});
 

@@ -29,9 +29,11 @@ error check_tables(const durable_store& source) {
   if (!version) return version.error();
   if (*version >= store::latest_schema) return {};
   const auto& settings = source.implementation()->settings;
-  return {errc::unavailable, (settings.postgresql.empty() ? settings.file : settings.postgresql) +
-                                 " has no audit log: nothing was recorded yet, it was deleted, or "
-                                 "the nodes use another store (see --config)"};
+  return {errc::unavailable,
+          (settings.postgresql.empty() ? settings.file : settings.postgresql) +
+              " has no audit log: nothing was recorded yet, it was deleted, or "
+              "the nodes use another store (see --config)" +
+              (settings.postgresql.empty() ? store::hint_at_other_stores(settings.file) : "")};
 }
 
 result<exit_code> verify_log(const durable_store& source, invocation& call, console& /*io*/) {
