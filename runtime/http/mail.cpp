@@ -1,4 +1,5 @@
 #include <troupe/support/clean_text.hpp>
+#include <troupe/support/http_get.hpp>
 #include <troupe/support/mail.hpp>
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
@@ -14,6 +15,7 @@
 #include <thread>
 #include <utility>
 
+#include "runtime/http/secret_rule.hpp"
 #include "runtime/http/transfer.hpp"
 
 namespace troupe {
@@ -150,7 +152,11 @@ int on_dialogue(CURL* /*request*/, curl_infotype kind, char* data, std::size_t s
 text_list prepare_mail(CURL* request, const mail_request& mail, transfer_state& state) {
   text_list recipients = list_of(mail.to);
   curl_easy_setopt(request, CURLOPT_PROTOCOLS_STR, "smtp,smtps");
-  if (mail.requires_tls) curl_easy_setopt(request, CURLOPT_USE_SSL, long{CURLUSESSL_ALL});
+  const bool has_scheme = mail.url.contains("://");
+  const std::string host = http::host_in_url(has_scheme ? mail.url : "smtp://" + mail.url);
+  const bool has_login = !mail.user.empty() || http::has_credentials(mail.url);
+  if (mail.requires_tls || (has_login && !http::may_send_secret(host, false)))
+    curl_easy_setopt(request, CURLOPT_USE_SSL, long{CURLUSESSL_ALL});
   if (!mail.user.empty()) {
     curl_easy_setopt(request, CURLOPT_USERNAME, mail.user.c_str());
     curl_easy_setopt(request, CURLOPT_PASSWORD, mail.password.c_str());
@@ -181,8 +187,7 @@ mail_outcome send_mail(const mail_request& mail) {
                    .timeout = mail.timeout,
                    .cuts_response = true,
                    .ca_file = mail.ca_file,
-                   .should_stop = [&] { return mail.stop.stop_requested(); },
-                   .keeps_system_cas = mail.keeps_system_cas});
+                   .should_stop = [&] { return mail.stop.stop_requested(); }});
   recipients = prepare_mail(request.handle(), mail, state);
   curl_easy_setopt(request.handle(), CURLOPT_SOCKOPTFUNCTION, &connection_cutter::on_socket);
   curl_easy_setopt(request.handle(), CURLOPT_SOCKOPTDATA, &cutter);

@@ -33,7 +33,7 @@ void transfer::prepare(transfer_request request, socket_set& sockets) {
                                      {CURLOPT_SSLKEY, &request_.key_file}}) {
     if (!file->empty()) curl_easy_setopt(handle_, option, file->c_str());
   }
-  if (!request_.ca_file.empty() && !request_.keeps_system_cas) {
+  if (!request_.ca_file.empty()) {
     // Debian's libcurl has /etc/ssl/certs built in, beside the bundle that CURLOPT_CAINFO replaces.
     curl_easy_setopt(handle_, CURLOPT_CAPATH, static_cast<const char*>(nullptr));
     // Without such a folder it would keep the file's content for a day, and miss a new CA.

@@ -2,6 +2,7 @@
 
 #include <hiredis/hiredis.h>
 #include <hiredis/sds.h>
+#include <openssl/ssl.h>
 #include <poll.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
@@ -10,7 +11,6 @@
 #include <algorithm>
 #include <array>
 #include <atomic>
-#include <csignal>
 #include <deque>
 #include <mutex>
 #include <new>
@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "runtime/redis/redis_client.hpp"
+#include "runtime/redis/redis_security.hpp"
 
 namespace troupe::cache {
 
@@ -46,6 +47,14 @@ redis_reply to_reply(const redisReply& raw) {
     default: return {.type = kind::error, .text = "it is no Redis"};  // RESP3 was not asked for.
   }
 }
+
+struct tls_session {
+  explicit tls_session(const net::tls_context& files) : stream(files, true) {}
+
+  net::tls_stream stream;
+  bool is_open = false;
+  std::string unsent;
+};
 
 class redis_io final : public store_io {
  public:
@@ -88,11 +97,7 @@ class redis_io final : public store_io {
   }
 
   void run() {
-    // If the peer has closed the connection, write() must fail instead of ending this process.
-    sigset_t pipe;
-    sigemptyset(&pipe);
-    sigaddset(&pipe, SIGPIPE);
-    pthread_sigmask(SIG_BLOCK, &pipe, nullptr);
+    net::block_sigpipe();
     while (!stop_) {
       client_.tick(clock::now());
       execute_actions();
@@ -122,8 +127,15 @@ class redis_io final : public store_io {
     if (context_ == nullptr) return fail("no memory for a connection");
     if (context_->err != 0) return fail(context_->errstr);
     connecting_ = true;
+    if (!options_.tls.enabled) return;
+    const result<net::tls_context> files = read_tls_files(options_.tls);
+    if (!files) return fail(files.error().text);
+    net::tls_stream& stream = tls_.emplace(*files).stream;
+    stream.use_socket(context_->fd);
+    if (const error problem = stream.expect_peer(options_.address)) fail(problem.text);
   }
   void execute(redis_client::close_socket) {
+    tls_.reset();
     if (auto* old = std::exchange(context_, nullptr)) redisFree(old);
     connecting_ = has_unsent_ = false;
   }
@@ -136,7 +148,13 @@ class redis_io final : public store_io {
       sizes.push_back(word.size());
     }
     const auto count = static_cast<int>(words.size());
-    if (redisAppendCommandArgv(context_, count, texts.data(), sizes.data()) != REDIS_OK) {
+    if (tls_) {
+      char* formatted = nullptr;
+      const auto size = redisFormatCommandArgv(&formatted, count, texts.data(), sizes.data());
+      if (size < 0) throw std::bad_alloc();
+      const std::unique_ptr<char, decltype(&redisFreeCommand)> owner(formatted, redisFreeCommand);
+      tls_->unsent.append(formatted, static_cast<std::size_t>(size));
+    } else if (redisAppendCommandArgv(context_, count, texts.data(), sizes.data()) != REDIS_OK) {
       throw std::bad_alloc();  // the only possible cause
     }
     has_unsent_ = true;
@@ -152,7 +170,8 @@ class redis_io final : public store_io {
   void wait() {
     std::array<pollfd, 2> files{pollfd{wake_descriptor_, POLLIN, 0}, pollfd{-1, 0, 0}};
     if (context_ != nullptr) {
-      const int events = POLLIN | (has_unsent_ || connecting_ ? POLLOUT : 0);
+      const bool writes = tls_ && !tls_->is_open ? SSL_want_write(tls_->stream.get()) : has_unsent_;
+      const int events = POLLIN | (writes || connecting_ ? POLLOUT : 0);
       files[1] = {context_->fd, static_cast<short>(events), 0};
     }
     int timeout_ms = -1;
@@ -177,6 +196,10 @@ class redis_io final : public store_io {
       getsockopt(context_->fd, SOL_SOCKET, SO_ERROR, &socket_error, &size);
       if (socket_error != 0) return fail(std::generic_category().message(socket_error));
     }
+    if (tls_) {
+      if (const error problem = exchange_by_tls(*tls_)) return fail(problem.text);
+      return take_replies();
+    }
     if (has_unsent_ && (events & POLLOUT) != 0) {
       int all_written = 0;
       if (redisBufferWrite(context_, &all_written) != REDIS_OK) return fail(context_->errstr);
@@ -185,6 +208,32 @@ class redis_io final : public store_io {
     if ((events & (POLLIN | POLLERR | POLLHUP)) == 0) return;
     if (redisBufferRead(context_) != REDIS_OK) return fail(context_->errstr);
     take_replies();
+  }
+
+  // Debian's hiredis has no TLS of its own.
+  [[nodiscard]] error exchange_by_tls(tls_session& session) {
+    if (!session.is_open) {
+      const result<bool> is_complete = session.stream.shake_hands();
+      if (!is_complete || !*is_complete) return is_complete ? error{} : is_complete.error();
+      session.is_open = true;
+    }
+    // It reads first, because a server that rejects the client's certificate says so before it closes.
+    std::array<char, std::size_t{16} << 10U>
+        record{};  // None is longer, so none stays hidden from `poll`.
+    const result<std::size_t> received = session.stream.read(record);
+    if (!received) return received.error();
+    if (*received > 0 && redisReaderFeed(context_->reader, record.data(), *received) != REDIS_OK)
+      return {errc::unavailable, context_->reader->errstr};
+    std::string_view unsent = session.unsent;
+    while (!unsent.empty()) {
+      const result<std::size_t> sent = session.stream.write(unsent);
+      if (!sent) return sent.error();
+      if (*sent == 0) break;
+      unsent.remove_prefix(*sent);
+    }
+    has_unsent_ = !unsent.empty();
+    session.unsent.erase(0, session.unsent.size() - unsent.size());
+    return {};
   }
 
   // Only the reader of hiredis is used, because its event loop ends the process when a reply
@@ -215,6 +264,7 @@ class redis_io final : public store_io {
   // Only `thread_` uses the members below.
   redis_client client_{options_};
   redisContext* context_ = nullptr;
+  std::optional<tls_session> tls_;
   bool connecting_ = false;
   bool has_unsent_ = false;
 };
@@ -222,6 +272,7 @@ class redis_io final : public store_io {
 }  // namespace
 
 std::unique_ptr<store_io> make_redis_io(redis_options options) {
+  require_safe_way(options);
   return std::make_unique<redis_io>(std::move(options));
 }
 

@@ -8,6 +8,7 @@
 #include <stdexcept>
 #include <utility>
 
+#include "runtime/redis/redis_security.hpp"
 #include "runtime/shared/confinement.hpp"
 
 namespace troupe {
@@ -42,6 +43,15 @@ cache::redis_options cache::redis_options_of(const cache_section& settings,
     auto read = http::read_token(settings.redis_password_file, "cache.redis_password_file");
     if (!read) throw std::runtime_error(read.error().text);
     connection.password = *std::move(read);
+  }
+  connection.tls = {.enabled = login.tls,
+                    .ca_file = login.ca_file,
+                    .certificate_file = login.certificate_file,
+                    .key_file = login.key_file};
+  require_safe_way(connection);
+  if (login.tls) {
+    if (const auto files = read_tls_files(connection.tls); !files)
+      throw std::runtime_error(files.error().text);
   }
   return connection;
 }

@@ -12,6 +12,7 @@
 #include <fstream>
 
 #include "messages/codecs/percent.hpp"
+#include "runtime/http/secret_rule.hpp"
 
 namespace troupe::assessment {
 namespace {
@@ -102,7 +103,8 @@ result<chat_server> chat_server_of(const llm_settings& settings) {
   server.url.erase(server.url.find_last_not_of('/') + 1);
   if (server.url.ends_with(completions_path))
     server.url.resize(server.url.size() - completions_path.size());
-  if (is_plain && !http::is_loopback(host) && (settings.send_payload || !settings.key_file.empty()))
+  if (!http::may_send_secret(host, !is_plain) &&
+      (settings.send_payload || !settings.key_file.empty()))
     return error{errc::bad_config,
                  "llm.url: a key or payload leaves this machine only over https://"};
   if (settings.key_file.empty()) return server;

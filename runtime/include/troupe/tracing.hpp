@@ -29,8 +29,6 @@ struct tracing_settings {
   std::string endpoint = {};      // of OTLP over HTTP, without /v1/traces
   std::string protocol = "auto";  // http/protobuf or http/json
   std::string service_name = {};
-  // Whether OTLP over HTTP trusts them in addition to the file in OTEL_EXPORTER_OTLP_CERTIFICATE.
-  bool keep_system_cas = true;
   duration baseline_every = std::chrono::minutes(2);  // 0: the node keeps no baseline
   duration accept_after = std::chrono::hours(24);     // A slowdown of this age becomes normal.
 };

@@ -1,6 +1,5 @@
 #include "runtime/modules/alerts/channel.hpp"
 
-#include <troupe/support/blocking_http.hpp>
 #include <troupe/support/enum_named.hpp>
 #include <troupe/support/http_get.hpp>
 #include <troupe/support/text.hpp>
@@ -11,6 +10,7 @@
 #include <fstream>
 
 #include "messages/codecs/base64.hpp"
+#include "runtime/http/secret_rule.hpp"
 #include "runtime/modules/alerts/fields.hpp"
 
 namespace troupe::alerts {
@@ -131,7 +131,7 @@ std::string defect_of_address(const channel& target, const channel_access& acces
     return concat({"the address has a user or a password in it; use secret_file",
                    has_login ? " and user" : ""});
   }
-  if (!is_plain || access.is_loopback) return {};
+  if (http::may_send_secret(http::host_in_url(access.url), !is_plain)) return {};
   return defect_without_tls(target);
 }
 
@@ -149,7 +149,6 @@ result<channel_access> read_access(const channel& target) {
     if (!url) return problem("url_file", url.error().text);
     access.url = *std::move(url);
   }
-  access.is_loopback = http::is_loopback(http::host_in_url(access.url));
   if (const std::string defect = defect_of_address(target, access); !defect.empty())
     return problem(target.url.empty() ? "url_file" : "url", defect);
   std::error_code unreadable;

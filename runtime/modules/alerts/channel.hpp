@@ -29,7 +29,6 @@ struct channel {
 struct channel_access {
   std::string url = {};
   std::string secret = {};
-  bool is_loopback = false;
 };
 
 /// Returns `bad_config` with the key of the first problem, also for one in the files of a channel. In a

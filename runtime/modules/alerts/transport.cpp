@@ -36,8 +36,7 @@ attempt mail_to(const channel& target, const channel_access& access, const paylo
                                        .ca_file = target.ca_file,
                                        .timeout = target.timeout,
                                        .stop = context.stop,
-                                       .waits_for_deferred = context.waits_for_deferred,
-                                       .keeps_system_cas = false});
+                                       .waits_for_deferred = context.waits_for_deferred});
   const std::string missed = missed_recipients(sent.recipient_replies);
   if (sent.problem.empty()) {
     if (missed.empty()) return {};
@@ -61,8 +60,7 @@ http::transfer_request request_of(const channel& target, std::string url, const 
           .max_response_bytes = max_kept_bytes,
           .cuts_response = true,
           .ca_file = target.ca_file,
-          .should_stop = [stop] { return stop.stop_requested(); },
-          .keeps_system_cas = false};
+          .should_stop = [stop] { return stop.stop_requested(); }};
 }
 
 // A response may repeat the address or the key, so only a word like Slack's "no_service" is shown.

@@ -1,8 +1,11 @@
 #include "runtime/modules/kafka/client.hpp"
 
 #include <fmt/core.h>
+#include <netdb.h>
+#include <sys/socket.h>
 #include <troupe/support/clean_text.hpp>
 #include <troupe/support/number_text.hpp>
+#include <troupe/support/text.hpp>
 #include <troupe/support/trace_state.hpp>
 #include <troupe/tables/saved_text.hpp>
 
@@ -10,7 +13,10 @@
 #include <array>
 #include <fstream>
 #include <future>
+#include <sstream>
 #include <thread>
+
+#include "runtime/http/secret_rule.hpp"
 
 namespace troupe::kafka {
 namespace {
@@ -62,17 +68,43 @@ std::optional<std::int64_t> number_after(std::string_view label, std::string_vie
   return parse_number<std::int64_t>(line.substr(0, line.find_first_not_of("0123456789")));
 }
 
+std::string property_of(const rd_kafka_conf_t* configuration, const char* name) {
+  std::array<char, 64> value{};
+  std::size_t size = value.size();
+  rd_kafka_conf_get(configuration, name, value.data(), &size);
+  return value.data();
+}
+
+// A broker is [PROTOCOL://]HOST[:PORT].
+void require_brokers_on_loopback(std::string list) {
+  std::ranges::replace(list, ',', ' ');
+  std::istringstream brokers(list);
+  for (std::string broker; brokers >> broker;) {
+    const std::size_t scheme_end = broker.find("://");
+    if (http::may_send_secret(
+            scheme_end == std::string::npos ? broker : broker.substr(scheme_end + 3), false))
+      continue;
+    throw std::invalid_argument(
+        fmt::format("kafka.security: {}, so {} needs sasl_ssl", http::secret_rule, broker));
+  }
+}
+
+// A broker on loopback may announce others that are not. It returns a value of `errno`.
+int connect_for_plain_login(int socket, const sockaddr* address, int size, const char* /*broker*/,
+                            void* /*client*/) {
+  const auto length = static_cast<socklen_t>(size);
+  std::array<char, NI_MAXHOST> host{};
+  if (::getnameinfo(address, length, host.data(), host.size(), nullptr, 0, NI_NUMERICHOST) != 0 ||
+      !http::may_send_secret(host.data(), false))
+    return EACCES;
+  return ::connect(socket, address, length) == 0 || errno == EINPROGRESS ? 0 : errno;
+}
+
 std::string login_advice_for(const rd_kafka_conf_t* configuration) {
   constexpr int version_with_one_nonce = 0x02060100;
-  const auto value_of = [&](const char* name) {
-    std::array<char, 64> value{};
-    std::size_t size = value.size();
-    rd_kafka_conf_get(configuration, name, value.data(), &size);
-    return std::string(value.data());
-  };
   if (rd_kafka_version() >= version_with_one_nonce ||
-      !value_of("security.protocol").starts_with("sasl") ||
-      !value_of("sasl.mechanisms").starts_with("SCRAM"))
+      !property_of(configuration, "security.protocol").starts_with("sasl") ||
+      !property_of(configuration, "sasl.mechanisms").starts_with("SCRAM"))
     return {};
   return fmt::format(
       "librdkafka {} sends its nonce twice in SCRAM, so Kafka 4 rejects even the right password: "
@@ -106,6 +138,8 @@ properties properties_of(const kafka_settings& settings) {
     check_property(name);
     out[name] = value;
   }
+  if (equal_ignoring_case(out["security.protocol"], "sasl_plaintext"))
+    require_brokers_on_loopback(out["bootstrap.servers"]);
   // Only a warning in the log tells that records have expired.
   if (out.contains("log_level") && parse_number<int>(out["log_level"]).value_or(4) < 4)
     out["log_level"] = "4";
@@ -158,6 +192,8 @@ client::client(rd_kafka_type_t type, const std::vector<properties>& layers, logg
     }
   }
   rd_kafka_conf_set(configuration.get(), "log.queue", "true", nullptr, 0);
+  if (property_of(configuration.get(), "security.protocol") == "sasl_plaintext")
+    rd_kafka_conf_set_connect_cb(configuration.get(), connect_for_plain_login);
   login_advice_ = login_advice_for(configuration.get());
   set_callbacks(configuration.get());
   handle_ = rd_kafka_new(type, configuration.get(), reason.data(), reason.size());

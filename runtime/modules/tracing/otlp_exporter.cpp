@@ -140,8 +140,7 @@ otlp_exporter::outcome otlp_exporter::send(std::span<const span> batch) {
                         .certificate_file = setup_.client_certificate_file,
                         .key_file = setup_.client_key_file,
                         .should_stop = should_stop_,
-                        .accepts_compression = true,
-                        .keeps_system_cas = setup_.keeps_system_cas});
+                        .accepts_compression = true});
   if (!sent) return {{}, concat({"the collector is not reached: ", sent.error().text})};
   const http_response& response = *sent;
   outcome out{{.status = response.status}, {}};

@@ -2,6 +2,7 @@
 
 #include "runtime/modules/tracing/tracing_setup.hpp"
 
+#include <troupe/support/http_get.hpp>
 #include <troupe/support/number_text.hpp>
 #include <troupe/support/text.hpp>
 
@@ -13,6 +14,7 @@
 #include <sstream>
 
 #include "messages/codecs/percent.hpp"
+#include "runtime/http/secret_rule.hpp"
 
 namespace troupe::tracing {
 namespace {
@@ -74,6 +76,12 @@ class setup_reader {
       return report("the protocol grpc",
                     "needs a program that lists tracing_module_with_grpc(); nothing is exported");
     if (!headers) return;
+    // Nothing says which header is a key.
+    if ((!headers->empty() || http::has_credentials(url)) &&
+        !http::may_send_secret(http::host_in_url(url), url.starts_with("https://"))) {
+      return report("the endpoint", concat({"needs https:// for headers or a password, since ",
+                                            http::secret_rule, "; nothing is exported"}));
+    }
     const std::string compression = word(exporter_name("COMPRESSION"));
     if (!compression.empty() && compression != "gzip" && compression != "none")
       report(exporter_name("COMPRESSION"), "must be gzip or none");
@@ -92,8 +100,7 @@ class setup_reader {
                 .client_key_file = variable_(exporter_name("CLIENT_KEY")),
                 .batches = {.max_batch = static_cast<std::size_t>(
                                 number("OTEL_BSP_MAX_EXPORT_BATCH_SIZE", 1, 10'000).value_or(512)),
-                            .delay = time("OTEL_BSP_SCHEDULE_DELAY", 5000)},
-                .keeps_system_cas = settings.keep_system_cas};
+                            .delay = time("OTEL_BSP_SCHEDULE_DELAY", 5000)}};
   }
 
   /// Call it last.

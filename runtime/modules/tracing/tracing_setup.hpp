@@ -23,7 +23,6 @@ struct exporter_setup {
   std::string client_certificate_file = {};
   std::string client_key_file = {};
   export_queue::rules batches = {};
-  bool keeps_system_cas = true;  // beside `certificate_file`; by gRPC they are never kept
 };
 
 struct tracing_setup {

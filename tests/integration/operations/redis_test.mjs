@@ -1,11 +1,13 @@
 // A node with real Redis servers that are not what it needs: a replica, a cluster, and one with users.
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';
 import net from 'node:net';
 import test from 'node:test';
+import { newCertificate } from '../../runtime/http_client/peers.mjs';
 import { freePort } from '../../support/free_port.mjs';
-import { eventually, run, startNode, startProcess, temporaryFolder } from './running_node.mjs';
+import { eventually, program, run, startNode, startProcess, temporaryFolder } from './running_node.mjs';
 
 async function startRedis(context, ...args) {
   const port = await freePort();
@@ -62,6 +64,37 @@ test('a Redis Cluster is named as the reason, and discovery goes on without it',
   assert.match(response.text, /part of a Redis Cluster/);
   await node.logs(/shared_cache_down.*MOVED[^]*shared_cache_down.*CROSSSLOT/);
   assert.equal(node.log().match(/shared_cache_up/g).length, 1);
+});
+
+function fileWith(text) {
+  const file = `${temporaryFolder()}/file`;
+  fs.writeFileSync(file, text, { mode: 0o600 });
+  return file;
+}
+
+test('with TLS a node stores its answers, and trusts only the CA that it names', async context => {
+  const [server, other] = ['server', 'other'].map(newCertificate);
+  const [port, key] = [await freePort(), fileWith(server.key)];
+  const redis = await startRedis(context, '--tls-port', port, '--tls-cert-file', server.file, '--tls-key-file', key, '--tls-ca-cert-file', server.file);
+  const tls = { redis_port: port, redis_tls: true, redis_ca_file: server.file, redis_certificate_file: server.file, redis_key_file: key };
+  for (const [change, reason] of [[{ redis_ca_file: other.file }, /not valid for 127.0.0.1/], [{ redis_address: 'localhost' }, /not valid for localhost/],
+    [{ redis_certificate_file: '', redis_key_file: '' }, /TLS has failed/]]) {
+    const rejected = await startCachingNode(context, redis, { ...tls, ...change });
+    await rejected.logs(reason);
+    assert.doesNotMatch(rejected.log(), /shared_cache_up/);
+  }
+  const node = await startCachingNode(context, redis, tls);
+  await node.storesAnAnswer();
+  assert.equal((await node.invalidate()).status, 200);
+  assert.equal(redis.command('DBSIZE'), '0');
+});
+
+test('a node does not start if its password would leave the machine without TLS', () => {
+  const keys = ['http.port=0', 'cache.tier=redis', 'cache.redis_address=redis.invalid', `cache.redis_password_file=${fileWith('a-password-of-the-test')}`];
+  const ended = spawnSync(program, ['node', ...keys.map(key => `--set=${key}`)],
+    { encoding: 'utf8', timeout: 60_000, env: { ...process.env, XDG_STATE_HOME: temporaryFolder() } });
+  assert.match(ended.stderr, /only by TLS, or to loopback; set cache.redis_tls for redis.invalid/);
+  assert.equal(ended.status, 2);
 });
 
 test('a user with the documented rights can do all, and one with a wrong password nothing', async context => {

@@ -47,8 +47,7 @@ void run_caller(const std::string& kind, const std::string& url, const std::stri
                                   .url = url + request.path,
                                   .body = request.body,
                                   .timeout = call_timeout,
-                                  .ca_file = ca_file,
-                                  .keeps_system_cas = false}));
+                                  .ca_file = ca_file}));
     });
   } else {
     execute_lines([&](const http_request& request) {
@@ -57,8 +56,7 @@ void run_caller(const std::string& kind, const std::string& url, const std::stri
                               .to = {"b@example.org"},
                               .message = request.body,
                               .ca_file = ca_file,
-                              .timeout = call_timeout,
-                              .keeps_system_cas = false};
+                              .timeout = call_timeout};
       return send_mail(mail).problem;
     });
   }

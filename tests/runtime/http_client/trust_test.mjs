@@ -53,11 +53,10 @@ test('the ca_file of a channel replaces the CAs of the system', async context =>
   assert.equal(await trusts(context, system, node), false);
 });
 
-test('the exporter of traces keeps the CAs of the system unless its key says otherwise', async context => {
+test('the certificate of the exporter of traces replaces the CAs of the system', async context => {
   const executable = isolated(program, `OTEL_BSP_SCHEDULE_DELAY=1 OTEL_EXPORTER_OTLP_CERTIFICATE='${own.file}'`);
-  const node = keys => async endpoint =>
-    (await startNode(context, JSON.stringify({ tracing: { endpoint, sampler: 'all', ...keys } }), executable)).discover();
-  assert.equal(await trusts(context, system, node({})), true);
-  assert.equal(await trusts(context, own, node({ keep_system_cas: false })), true);
-  assert.equal(await trusts(context, system, node({ keep_system_cas: false })), false);
+  const node = async endpoint =>
+    (await startNode(context, JSON.stringify({ tracing: { endpoint, sampler: 'all' } }), executable)).discover();
+  assert.equal(await trusts(context, own, node), true);
+  assert.equal(await trusts(context, system, node), false);
 });

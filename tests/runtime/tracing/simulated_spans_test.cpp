@@ -9,6 +9,7 @@
 #include "runtime/modules/tracing/tracing_setup.hpp"
 #include "tests/actors/modules/tracing/span_maker.hpp"
 #include "tests/runtime/tracing/drawn_system.hpp"
+#include "tests/support/bare_function.hpp"
 #include "tests/support/contains.hpp"
 
 namespace troupe::tracing {
@@ -136,7 +137,8 @@ TEST_F(recorded_spans, show_rejections_and_open_breakers) {
 
 TEST_F(recorded_spans, show_hedges) {
   const auto stock = shop.add<timed_work>(
-      "stock", {.workers = 2, .blocking = true, .retries = {.hedge_ratio = 0.5}});
+      "stock",
+      {.workers = 2, .blocking = true, .idempotent = true, .retries = {.hedge_ratio = 0.5}});
   for (int count = 0; count <= 200; ++count) ASSERT_TRUE(stock.call(count < 200 ? 5 : 500, 2s));
   expect_shown("  hedge");
 }
@@ -156,7 +158,7 @@ struct parallel_work {
 };
 
 TEST_F(recorded_spans, of_parallel_coroutines_keep_their_own_children) {
-  const auto stock = shop.add<timed_work>("stock", {.direct = true});
+  const auto stock = add_bare_function(shop, "stock", timed_work());
   ASSERT_TRUE(shop.add_function("cart", parallel_work{stock}).call(1, 1s));
   std::string outline;
   for (const trace_tree tree = traces().at(0); const tree_span& each : tree.spans)
@@ -260,6 +262,20 @@ TEST(otel_variables, choose_the_sampler) {
             std::tuple(sampler_kind::random, 0.25, false));
   EXPECT_EQ(setup_from({{"SDK_DISABLED", "TRUE"}}).sampling.kind, sampler_kind::none);
   EXPECT_EQ(setup_from({{"TRACES_SAMPLER", "xray"}}).problems.size(), 1U);
+}
+
+TEST(otel_variables, headers_and_passwords_travel_only_by_tls_or_to_loopback) {
+  const auto exports = [](const char* headers, const char* endpoint) {
+    const tracing_setup setup =
+        setup_from({{"EXPORTER_OTLP_HEADERS", headers}}, {.endpoint = endpoint});
+    EXPECT_EQ(setup.exporter.url.empty(), contains(join(setup.problems, " "), "only by TLS"));
+    return !setup.exporter.url.empty();
+  };
+  EXPECT_FALSE(exports("api-key=sesame", "http://collector.invalid:4318"));
+  EXPECT_FALSE(exports("", "http://ann:sesame@collector.invalid"));
+  EXPECT_TRUE(exports("", "http://collector.invalid:4318"));
+  EXPECT_TRUE(exports("api-key=sesame", "https://collector.invalid"));
+  EXPECT_TRUE(exports("api-key=sesame", "http://[::1]:4318"));
 }
 
 TEST(otel_variables, a_wrong_one_stops_the_export_and_is_named_without_its_value) {

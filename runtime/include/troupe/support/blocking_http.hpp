@@ -22,12 +22,11 @@ struct transfer_request {
   duration timeout{0};         // 0: none
   std::uint64_t max_response_bytes = 1U << 20U;
   bool cuts_response = false;  // Otherwise a longer one is `too_large`.
-  std::string ca_file = {};    // in PEM
+  std::string ca_file = {};    // in PEM; it takes the place of the system's CAs
   std::string certificate_file = {};
   std::string key_file = {};
   std::function<bool()> should_stop = {};  // is asked about once a second
   bool accepts_compression = false;
-  bool keeps_system_cas = true;  // With false, a `ca_file` is all that is trusted.
 };
 
 class transfer;

@@ -20,13 +20,12 @@ struct mail_request {
   std::string_view message;  // as in RFC 5322, with its headers
   std::string user = {};     // empty: no login
   std::string password = {};
-  bool requires_tls = true;
-  std::string ca_file = {};  // in PEM
+  bool requires_tls = true;  // A login beyond loopback requires it in any case.
+  std::string ca_file = {};  // in PEM; it takes the place of the system's CAs
   duration timeout = std::chrono::seconds(10);
   std::stop_token stop = {};
   // The mail goes to nobody while the server says "later" (4xx) to one of the recipients.
   bool waits_for_deferred = false;
-  bool keeps_system_cas = true;  // With false, a `ca_file` is all that is trusted.
 };
 
 struct mail_outcome {
