@@ -177,6 +177,7 @@ void flow::discard_waiting(const std::function<bool(std::uint32_t item)>& is_unw
     sift(stage.ready, true);
     sift(stage.suspects, true);
   }
+  sift(held_, true);
   for (auto rest = std::exchange(pauses_, {}); !rest.empty(); rest.pop()) {
     if (!discards(rest.top().piece, true)) pauses_.push(rest.top());
   }
@@ -206,6 +207,7 @@ flow_report flow::take_report() {
                     .stuck = stage.counts.stuck,
                     .stuck_on = stage.counts.stuck_on};
   }
+  for (std::uint32_t index = held_.first; index != none; index = pieces_[index].next) ++report.held;
   if (std::exchange(stall_balance_, {}) > duration{0} && under_way_ > 0) {
     const auto slowest = std::ranges::max_element(report.stages, {}, &stage_counts::held_seconds);
     report.bottleneck = static_cast<std::size_t>(slowest - report.stages.begin());

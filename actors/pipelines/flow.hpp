@@ -70,6 +70,7 @@ struct flow_report {
   std::vector<stage_counts> stages = {};
   // The stage that has held the most, if for more than half of the time the source had no credit or pieces waited.
   std::optional<std::size_t> bottleneck = {};
+  std::uint64_t held = 0;  // see `flow::hold`
 };
 
 /// Decides what happens to the items of one pipeline: credit, the order of each key, further attempts, dead letters
@@ -141,11 +142,15 @@ class flow {
   void fail_in_group(std::uint64_t ticket, const error& reason);
   /// Makes a dead letter, whatever the error is.
   void reject(std::uint64_t ticket, const error& reason);
+  /// Nothing can keep this dead letter. Its item is never finished, and blocks its key, unless it is discarded.
+  void hold(std::uint64_t ticket);
   /// Nobody waits for the piece.
   void discard(std::uint64_t ticket);
   /// The same for all pieces that are not open, of the items for which the function returns true.
   void discard_waiting(const std::function<bool(std::uint32_t item)>& is_unwanted);
 
+  /// Whether all items are held or wait behind such ones. It is valid once `next_call` has no further call.
+  [[nodiscard]] bool is_held_up() const;
   [[nodiscard]] bool has_finished() const noexcept { return !finished_.empty(); }
   /// The items to acknowledge. Their credit comes back with this call.
   [[nodiscard]] std::vector<std::uint32_t> take_finished();
@@ -268,6 +273,8 @@ class flow {
   void expire(std::uint32_t index);
   void give_up(std::uint32_t index, const error& reason);
   void pause(std::uint32_t index, duration min_pause);
+  /// Ends the call of a piece that has to wait, and blocks its key.
+  void set_aside(piece& member);
 
   std::uint32_t max_items_;
   std::uint32_t max_parked_;
@@ -283,6 +290,7 @@ class flow {
   std::vector<std::uint32_t> finished_;
   std::vector<piece> pieces_;
   piece_queue free_pieces_;
+  piece_queue held_;
   std::unordered_map<std::string, key_state> keys_;
   std::priority_queue<pause_end, std::vector<pause_end>, std::greater<>> pauses_;
   std::uint64_t pause_count_ = 0;

@@ -67,6 +67,19 @@ void flow::reject(std::uint64_t ticket, const error& reason) {
   give_up(piece_of(ticket), reason);
 }
 
+void flow::hold(std::uint64_t ticket) {
+  set_aside(pieces_[piece_of(ticket)]);
+  push(held_, piece_of(ticket));
+}
+
+bool flow::is_held_up() const {
+  const auto may_go_on = [](const stage_state& stage) {
+    return stage.counts.open > 0 || stage.suspects.first != none;
+  };
+  return held_.first != none && pauses_.empty() && finished_.empty() &&
+         std::ranges::none_of(stages_, may_go_on);
+}
+
 bool flow::renew(std::uint64_t ticket, std::uint32_t max_renewals) {
   history& past = pieces_[piece_of(ticket)].past;
   if (past.renewals >= max_renewals) return false;
@@ -178,7 +191,6 @@ void flow::pause(std::uint32_t index, duration min_pause) {
   piece& failed = pieces_[index];
   stage_state& stage = stages_[failed.stage];
   duration& length = failed.past.pause;
-  failed.ticket = 0;
   length = std::min(std::max(2 * length, stage.rules.pause), stage.rules.max_pause);
   // Parked items must not multiply the calls that a failing service gets.
   if (length == stage.rules.max_pause && under_way_ > max_items_) {
@@ -189,11 +201,16 @@ void flow::pause(std::uint32_t index, duration min_pause) {
       now_ + std::max(length, std::min<duration>(min_pause, std::chrono::minutes(1)));
   pauses_.push(
       {failed.failure ? end : std::min(end, items_[failed.item].deadline), ++pause_count_, index});
-  --stage.counts.open;
-  ++stage.counts.waiting;
   ++stage.counts.retries;
+  set_aside(failed);
+}
+
+void flow::set_aside(piece& member) {
+  member.ticket = 0;
+  --stages_[member.stage].counts.open;
+  ++stages_[member.stage].counts.waiting;
   calling_stages_ = stages_.size();
-  auto* const key = items_[failed.item].key;
+  auto* const key = items_[member.item].key;
   if (key != nullptr && !std::exchange(key->second.is_blocked, true))
     parked_ += key->second.items - 1;
 }

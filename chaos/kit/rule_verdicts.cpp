@@ -47,8 +47,12 @@ class rule_check {
     for (const std::string& work : evidence_.stuck) add("progress", "still pending: " + work);
     for (const auto& [defect, count] : evidence_.stray_actors)
       add("lifetime", fmt::format("{} spawned actors {}", count, defect));
+    for (const auto& [service, repeated] : evidence_.repetitions) {
+      add("at_most_once",
+          fmt::format("{} is not idempotent, and has begun {} requests again, such as request {}",
+                      service, repeated.count, repeated.example.value));
+    }
     check_items(items);
-    check_deletions();
     check_loads();
     check_cost();
     check_health_at_rest();
@@ -78,14 +82,6 @@ class rule_check {
     for (const auto& [fate, names] : by_fate)
       add("conservation",
           fmt::format("{} items {}, such as {}", names.size(), fate, names.front()));
-  }
-
-  void check_deletions() {
-    const auto logged = evidence_.warnings.find("pipeline_dead_letter");
-    if (logged == evidence_.warnings.end()) return;
-    add("conservation",
-        fmt::format("accepted work was deleted, and cannot be replayed: {} times {} in the log",
-                    logged->second, logged->first));
   }
 
   [[nodiscard]] call_phase phase_of(const rule_evidence::call& ended) const {

@@ -7,7 +7,6 @@
 #include "runtime/cli/exit_deadline.hpp"
 #include "runtime/cli/node_access.hpp"
 #include "runtime/cli/service_manager.hpp"
-#include "runtime/node/call_drain.hpp"
 #include "runtime/node/node_core.hpp"
 
 namespace troupe::cli {
@@ -66,12 +65,6 @@ std::optional<result<std::string>> reason_to_stop(const node& running,
   return std::nullopt;
 }
 
-// Returns how long the stop may wait for running calls.
-duration max_drain_time(const node_section& settings) {
-  return detail::call_drain::is_extended(settings) ? detail::call_drain::max_extended_time
-                                                   : settings.drain_time;
-}
-
 exit_code serve(const extension_list& extensions, invocation& call, console& io) {
   call.fail_with(exit_code::usage);
   const settings_request request = call.requested_settings();
@@ -95,11 +88,11 @@ exit_code serve(const extension_list& extensions, invocation& call, console& io)
   }
   manager.report_stop();
   const auto reason = signal ? result<std::string>(*signal) : reason_to_stop(running, extensions);
-  deadline.emplace(max_drain_time(settings->values.node) + settings->values.node.stop_time +
-                       std::chrono::seconds(5),
-                   io.program_name +
-                       ": a handler has not ended within node.drain_time and node.stop_time; the "
-                       "node exits without it\n");
+  deadline.emplace(
+      settings->values.node.drain_time + settings->values.node.stop_time + std::chrono::seconds(5),
+      io.program_name +
+          ": a handler has not ended within node.drain_time and node.stop_time; the "
+          "node exits without it\n");
   if (!reason) return report_node_failure(name, io);
   if (!*reason) throw std::runtime_error(reason->error().text);
   io.out << "stopping on " << **reason << '\n' << std::flush;

@@ -8,15 +8,18 @@
 #include "runtime/cluster/cluster_client.hpp"
 #include "runtime/cluster/cluster_metrics.hpp"
 #include "runtime/cluster/cluster_routes.hpp"
+#include "runtime/cluster/cluster_secret.hpp"
 #include "runtime/cluster/cluster_thread.hpp"
 #include "runtime/cluster/keys/pending_privacy.hpp"
+#include "runtime/cluster/member_file.hpp"
 #include "runtime/cluster/simulated_actor.hpp"
 #include "runtime/cluster/store_monitor.hpp"
-#include "runtime/node/call_drain.hpp"
+#include "runtime/service/calls/await_none.hpp"
 #include "runtime/service/calls/batch_job.hpp"
 #include "runtime/service/keys/key_client.hpp"
 #include "runtime/service/process/process_service.hpp"
 #include "runtime/service/service_module.hpp"
+#include "runtime/shared/state_folder.hpp"
 #include "runtime/store/store_module.hpp"
 
 namespace troupe::cluster {
@@ -41,15 +44,31 @@ void throw_if(const error& problem) {
   if (problem) throw std::runtime_error(problem.text);
 }
 
+// For a node that listens.
+void read_state_folder(cluster_hub& hub, const options& settings) {
+  if (settings.cluster.certificate_file.empty()) {
+    result<std::string> secret = load_secret(settings.cluster, state_folder(), hub.log);
+    if (!secret) throw std::runtime_error(secret.error().text);
+    hub.secret = *std::move(secret);
+  }
+  if (!must_remember_members(settings)) return;
+  hub.members = std::make_shared<member_file>(state_folder(), settings.cluster.name,
+                                              hub.identity.address, hub.log);
+  if (!hub.members->get().addresses.empty()) hub.ability = serving_ability::awaiting_members;
+}
+
+// Nodes with certificates may be on different hosts, which do not share the default file.
+bool may_share_store(const options& settings) {
+  return !settings.store.postgresql.empty() || settings.cluster.certificate_file.empty();
+}
+
 // "services/shop/pricing" is known as "shop/pricing".
 std::string service_name_of(const std::string& path) { return path.substr(path.find('/') + 1); }
 
-// A call that cannot be repeated would be lost with the other node. A hit in a cache needs no worker, and a batch
-// takes the calls that wait. A rate limit counts on each node by itself.
+// A hit in a cache needs no worker, and a batch takes the calls that wait. A rate limit counts on each node by itself.
 bool gains_by_spilling(const service_options& options) {
-  return options.retries.attempts > 1 && options.cache.time_to_live == duration{0} &&
-         options.batch.max_size == 1 && options.rate_limit.total == 0 &&
-         options.rate_limit.per_caller == 0;
+  return options.cache.time_to_live == duration{0} && options.batch.max_size == 1 &&
+         options.rate_limit.total == 0 && options.rate_limit.per_caller == 0;
 }
 
 // Other members can watch its actors even if they cannot send to them.
@@ -69,15 +88,15 @@ void add_service(const std::shared_ptr<cluster_hub>& hub, const detail::service_
       .offer = {},
       .codecs = definition.codecs,
       .client = std::move(client),
-      .concurrency = std::uint64_t{options.workers} * detail::requests_per_worker(options)};
+      .concurrency = std::uint64_t{options.worker_count()} * detail::requests_per_worker(options)};
   for (const detail::service_roster::branch& listed : roster->branches()) {
     if (listed.client.lock() == added.client) added.calls = listed.calls.lock();
   }
   if (gains_by_spilling(options))
     added.spill_threshold = std::make_shared<std::atomic<double>>(local_service::never_spills);
   added.offer.set_service(service_name_of(path));
-  added.offer.set_repeatable(options.retries.attempts > 1);
-  added.offer.set_attempts(options.retries.attempts);
+  added.offer.set_repeatable(options.max_attempts() > 1);
+  added.offer.set_attempts(options.max_attempts_of_items());
   added.offer.set_deadline_ms(
       std::chrono::duration_cast<std::chrono::milliseconds>(options.deadline).count());
   if (definition.codecs.is_serializable()) added.offer.set_signature(definition.codecs.signature());
@@ -111,26 +130,27 @@ std::shared_ptr<detail::service_client> client_of(const std::shared_ptr<cluster_
           .hub = hub, .service = name, .codecs = codecs, .calls = {.member = member}}));
 }
 
-// Waits for as long as keys leave the node.
-void await_handovers(const cluster_hub& hub, time_point until) {
-  constexpr duration max_standstill = 2s;
-  const auto is_done = [](const cluster_view& view) { return view.drained || view.keys == 0; };
-  while (hub.host->now() < until) {
-    const std::uint64_t keys = hub.view->get()->keys;
-    if (hub.wait_for_view(std::min(until, hub.host->now() + max_standstill), is_done) ||
-        hub.view->get()->keys >= keys)
-      return;
-  }
+// Keys outwait a member that does not respond, since the majority goes on without it. What else keeps a node from
+// leaving, such as a lease or an outbox, is in the store.
+bool may_finish_drain(const cluster_hub& hub) {
+  const auto view = hub.view->get();
+  if (view->partitioned || !view->problem.empty() || !hub.post({[](cluster_state&) {}}))
+    return false;
+  return view->keys > 0 ||
+         (hub.store.status().problem.empty() &&
+          std::ranges::count(view->members, member_state::suspect, &cluster_member::state) == 0);
 }
 
-// Waits for as long as the number of open sends changes. It was `earlier` when the drain began.
-void await_sends(const cluster_hub& hub, std::size_t earlier, time_point until) {
-  constexpr duration max_standstill = 2s;
-  const auto is_done = [&](const cluster_view& /*view*/) { return hub.messages.sends() == 0; };
-  while (hub.host->now() < until) {
-    const std::size_t sends = hub.messages.sends();
-    if (sends == 0 || std::exchange(earlier, sends) == sends) return;
-    hub.wait_for_view(std::min(until, hub.host->now() + max_standstill), is_done);
+bool has_left(const cluster_view& view) { return view.state == member_state::left; }
+
+// Waits for as long as keys leave the node, or that may still happen.
+void await_leaving(const cluster_hub& hub, time_point until) {
+  for (time_point now = hub.host->now(); now < until;) {
+    const std::uint64_t keys = hub.view->get()->keys;
+    if (hub.wait_for_view(std::min(until, now + 1s), has_left)) return;
+    const time_point before = std::exchange(now, hub.host->now());
+    if (now == before) return;  // A simulated node that crashes does not wait.
+    if (hub.view->get()->keys >= keys && !may_finish_drain(hub)) return;
   }
 }
 
@@ -219,6 +239,8 @@ cluster_module::cluster_module(const module_context& node)
     hub_->identity.address = simulated->address();
   }
   if (socket_) throw_if(read_certificate(*hub_, *parts_.readable_metrics));
+  if (socket_) read_state_folder(*hub_, parts_.settings);
+  hub_->may_share_store = may_share_store(parts_.settings);
   const bool joins = simulated || !addresses->seeds.empty();
   if (joins) hub_->ability = serving_ability::never_joined;
   const auto state = joins ? member_state::joining : member_state::up;
@@ -248,11 +270,13 @@ group& cluster_module::services() const {
 detail::content_watcher cluster_module::publisher_for(const std::string& service) const {
   return [weak = std::weak_ptr(hub_), service](const std::vector<detail::loaded_content>& loaded) {
     std::vector<wire::Offer::Content> contents;
-    for (const auto& [version, id, takes_calls] : loaded) {
+    for (const auto& [version, id, takes_calls, files] : loaded) {
       wire::Offer::Content& content = contents.emplace_back();
       content.set_version(version);
       content.set_id(id);
       content.set_takes_calls(takes_calls);
+      content.set_files(files.hash);
+      content.set_source(static_cast<wire::Offer::Content::Source>(files.source));
     }
     if (const std::shared_ptr<cluster_hub> hub = weak.lock())
       hub->change_desired([&](desired_state& desired) { desired.contents[service] = contents; });
@@ -322,7 +346,7 @@ void cluster_module::add_services(group& root) {
     hub->log.info("cluster_listening",
                   {{"name", hub->identity.name},
                    {"address", hub->identity.address},
-                   {"open_to", hub->settings.ca_file.empty() ? "every local process"
+                   {"open_to", hub->settings.ca_file.empty() ? "holders of its secret"
                                                              : "certificates of its CA"}});
 }
 
@@ -340,6 +364,10 @@ error cluster_module::check_readiness() const {
   switch (hub_->ability.load()) {
     case serving_ability::never_joined:
       return {errc::unavailable, "the node has not joined its cluster yet"};
+    case serving_ability::awaiting_members:
+      return {errc::unavailable,
+              "the node waits for its former members; `troupe cluster status` lists them, and "
+              "`troupe cluster remove NAME` gives one up"};
     case serving_ability::awaiting_keys:
       return {errc::unavailable, "keys are moving from other nodes into the store"};
     case serving_ability::no_shared_state:
@@ -374,28 +402,29 @@ std::vector<component_health> cluster_module::health_report() const {
 
 void cluster_module::prepare_stop(time_point until) {
   if (!has_started_) return;
-  hub_->change_desired([](desired_state& desired) { desired.draining = true; });
-  // The node accepts requests meanwhile, and those need the other half of the time.
-  const auto now = stop_begun_ = hub_->host->now();
-  sends_at_stop_ = hub_->messages.sends();
-  hub_->wait_for_view(now + (until - now) / 2,
+  const time_point now = hub_->host->now();
+  hub_->change_desired([&](desired_state& desired) {
+    desired.draining = true;
+    desired.end_moves_by(now, until);
+  });
+  // The node accepts new requests meanwhile. What has not moved by then goes on moving during the drain.
+  hub_->wait_for_view(now + std::min<duration>((until - now) / 2, 1s),
                       [](const cluster_view& view) { return view.drained; });
 }
 
 void cluster_module::close(time_point until) {
   if (!has_started_) return;
   *hub_->is_stopping = true;
-  const auto is_drained = [this] { return open_requests() == 0; };
-  hub_->open_calls->wait_for_none(hub_->host->prepare_wait(is_drained, until));
-  if (!hub_->simulated && detail::call_drain::is_extended(parts_.settings.node)) {
-    const time_point latest = stop_begun_ + detail::call_drain::max_extended_time - goodbye_time;
-    await_sends(*hub_, sends_at_stop_, latest);
-    await_handovers(*hub_, latest);
-    until = std::max(until, hub_->host->now() + goodbye_time);
+  if (hub_->host->enter_nested()) {
+    const detail::service_environment& node = services().implementation()->environment();
+    detail::await_none(*hub_->host, {hub_->open_calls.get(), node.open_requests.get()}, until);
   }
-  hub_->change_desired([&](desired_state& desired) { desired.leave_deadline = until; });
-  const auto has_left = [](const cluster_view& view) { return view.state == member_state::left; };
-  hub_->wait_for_view(until, has_left);
+  const auto leave_by = [this](time_point deadline) {
+    hub_->change_desired([&](desired_state& desired) { desired.leave_deadline = deadline; });
+  };
+  leave_by(until);
+  await_leaving(*hub_, until);
+  leave_by(hub_->host->now());
   hub_->wait_for_view(hub_->host->now() + goodbye_time, [&](const cluster_view& view) {
     return has_left(view) && view.connections == 0;
   });

@@ -61,8 +61,6 @@ class cluster_module final : public node_module,
   const bool is_enabled_;
   std::unique_ptr<group> services_;
   bool has_started_ = false;
-  time_point stop_begun_;
-  std::size_t sends_at_stop_ = 0;
   const std::shared_ptr<cluster_hub> hub_;
   std::shared_ptr<listening_socket> socket_;
   std::shared_ptr<store_monitor> monitor_;  // null unless it is enabled

@@ -96,12 +96,14 @@ class order_handler {
       return respond(error_response(problem));
     }
     hub_->change_desired([&](desired_state& desired) {
-      if (order == "leave" && !desired.leave_deadline)
+      if (order == "leave" && !desired.leave_deadline) {
         desired.leave_deadline = request.received + max_leave_time;
+        desired.end_moves_by(request.received, *desired.leave_deadline);
+      }
       if (order != "remove") desired.draining = order == "drain" || desired.leave_deadline;
     });
     const bool is_posted = hub_->post({[order, removed, respond](cluster_state& state) {
-      const auto problem = order == "remove" ? state.members().remove(removed) : error{};
+      const auto problem = order == "remove" ? state.remove(removed) : error{};
       respond(problem ? error_response(problem) : view_response(state.view()));
     }});
     if (!is_posted)

@@ -387,21 +387,14 @@ void node_core::stop() {
       is_draining_ = true;
     }
     log.info("node_stopping", {{"open_requests", std::to_string(open_requests())}});
-    const time_point begun = tree_.clock()->now();
-    time_point drained = begun + parts_.settings.node.drain_time;
+    const time_point drained = tree_.clock()->now() + parts_.settings.node.drain_time;
     stop_step(modules_, log, [&](node_module* module) { module->prepare_stop(drained); });
-    const duration left_to_close = drained - tree_.clock()->now();
-    const bool is_extended = !parts_.is_simulated && call_drain::is_extended(parts_.settings.node);
-    auto* const calls = is_extended ? find_module_if_present<call_drain>(modules_) : nullptr;
-    if (calls != nullptr) drained = begun + call_drain::max_extended_time;
     // Requests that the server has accepted may not have reached their modules yet.
     auto* const server = http_.server();
     if (server != nullptr) server->drain(drained);
     const bool was_ready = tree_.begin_stop() && has_started_;
-    if (calls != nullptr) {
+    if (auto* const calls = find_module_if_present<call_drain>(modules_))
       calls->await_calls(drained);
-      drained = std::min(drained, tree_.clock()->now() + left_to_close);
-    }
     stop_step(modules_, log, [&](node_module* module) { module->close(drained); });
     if (server != nullptr) server->stop(http_stop_timeout);
     stop_step(modules_, log, [&](node_module* module) { module->save(was_ready); });

@@ -19,6 +19,7 @@
 
 namespace troupe::detail {
 
+class letter_store;
 class quarantine_list;
 class watchdog;
 
@@ -48,6 +49,9 @@ struct tree_parts : module_parts {
       std::make_shared<std::optional<process_crash>>();
   std::shared_ptr<std::weak_ptr<quarantine_list>> quarantine =
       std::make_shared<std::weak_ptr<quarantine_list>>();
+  // The module "dead_letters" sets this, before the program adds pipelines.
+  std::shared_ptr<std::weak_ptr<const letter_store>> letters =
+      std::make_shared<std::weak_ptr<const letter_store>>();
 };
 
 }  // namespace troupe::detail

@@ -2,6 +2,7 @@
 
 #include <troupe/pipeline_inlet.hpp>
 
+#include <algorithm>
 #include <deque>
 #include <map>
 #include <mutex>
@@ -23,9 +24,19 @@ class inlet_queue {
     return static_cast<std::uint32_t>(std::min<std::size_t>(room, pipelines::max_pipeline_items));
   }
 
-  error offer(source_item item) {
+  using feeder = std::function<bool()>;  // see `feed_inlet`
+
+  void add_feeder(const std::shared_ptr<const feeder>& added) {
+    const std::lock_guard hold(lock_);
+    std::erase_if(feeders_, [](const auto& each) { return each.expired(); });
+    feeders_.push_back(added);
+  }
+
+  // The worker that `wake` calls delays the stop for the items of a feeder.
+  error offer(source_item item, const feeder* from = nullptr) {
     std::unique_lock hold(lock_);
-    if (is_closed_ || !delays_stop()) return {errc::stopping, "the pipeline takes no more items"};
+    if (is_closed_ || ((is_draining_ || !delays_stop()) && (from == nullptr || !(*from)())))
+      return {errc::stopping, "the pipeline takes no more items"};
     const std::size_t parked = taken_.size() - std::min(taken_.size(), max_items_);
     if (waiting_.size() + std::min<std::size_t>(parked, max_parked()) >= capacity_) {
       if (rule_ == overflow_rule::reject)
@@ -43,6 +54,18 @@ class inlet_queue {
     std::unique_lock hold(lock_);
     is_closed_ = true;
     static_cast<void>(wake(std::move(hold), true));
+  }
+
+  void begin_drain() {
+    const std::lock_guard hold(lock_);
+    is_draining_ = true;
+  }
+
+  /// No reader follows, so no stop waits for what is left.
+  void detach() {
+    const std::lock_guard hold(lock_);
+    is_closed_ = true;
+    stop_delay_ = nullptr;
   }
 
   /// A new reader gets again what the last one has not acknowledged.
@@ -69,6 +92,7 @@ class inlet_queue {
       buffer.items.push_back(std::move(waiting_.front()));
     }
     buffer.dropped = std::exchange(dropped_, 0);
+    is_closed_ = is_closed_ || (is_draining_ && !awaits_feeder());
     buffer.has_ended = is_closed_ && waiting_.empty();
   }
 
@@ -79,6 +103,13 @@ class inlet_queue {
   }
 
  private:
+  [[nodiscard]] bool awaits_feeder() const {
+    return std::ranges::any_of(feeders_, [](const std::weak_ptr<const feeder>& each) {
+      const std::shared_ptr<const feeder> has_more = each.lock();
+      return has_more && (*has_more)();
+    });
+  }
+
   /// Returns false if it is too late for that. Before the first reader there is no node.
   [[nodiscard]] bool delays_stop() {
     if (stop_delay_ || !delay_stop_) return true;
@@ -102,7 +133,9 @@ class inlet_queue {
   std::string identity_prefix_;
   std::uint64_t next_offset_ = 0;
   std::uint64_t dropped_ = 0;
+  bool is_draining_ = false;
   bool is_closed_ = false;
+  std::vector<std::weak_ptr<const feeder>> feeders_;
   std::function<void()> wake_;
   std::function<std::shared_ptr<void>()> delay_stop_;
   std::shared_ptr<void> stop_delay_;  // while it has items, also between two workers
@@ -117,10 +150,10 @@ class inlet_reader final : public any_source {
   void read_any(read_buffer& buffer) override { queue_->read(buffer); }
   void acknowledge(std::span<const item_origin> items) override { queue_->acknowledge(items); }
   bool begin_drain() override {
-    queue_->close();
+    queue_->begin_drain();
     return true;
   }
-  void close() override { queue_->close(); }
+  void close() override { queue_->detach(); }
 
  private:
   std::shared_ptr<inlet_queue> queue_;
@@ -137,6 +170,15 @@ error offer_to(inlet_queue& queue, source_item item) { return queue.offer(std::m
 std::uint32_t max_parked_of(const inlet_queue& queue) { return queue.max_parked(); }
 
 void close_inlet(inlet_queue& queue) { queue.close(); }
+
+std::function<error(source_item)> feed_inlet(std::shared_ptr<inlet_queue> queue,
+                                             std::function<bool()> has_more) {
+  const auto feeder = std::make_shared<const inlet_queue::feeder>(std::move(has_more));
+  queue->add_feeder(feeder);
+  return [queue = std::move(queue), feeder](source_item item) {
+    return not_run(queue->offer(std::move(item), feeder.get()));
+  };
+}
 
 std::unique_ptr<any_source> read_inlet(std::shared_ptr<inlet_queue> queue,
                                        pipeline_context& context) {

@@ -24,7 +24,8 @@ std::string new_identity_prefix(detail::service_host& host) {
 }  // namespace
 
 item_identities::item_identities(const detail::pipeline_definition& definition,
-                                 const std::string& path, detail::service_host& host) {
+                                 const std::string& path, detail::service_host& host,
+                                 bool has_dead_letters) {
   const auto add = [&](bool is_wanted, const std::string& scope, const std::string& stage) {
     scopes_.push_back(
         is_wanted ? concat({scope, " ", std::to_string(stage.size()), " ", stage, " "}) : "");
@@ -36,7 +37,7 @@ item_identities::item_identities(const detail::pipeline_definition& definition,
     add((for_all || may_be_keyed) && !step.join, has_scope ? step.identity_scope : path, step.name);
   }
   add(for_all, path, "sink");
-  if (has_any_keys() || definition.dead_letters.make) prefix_ = new_identity_prefix(host);
+  if (has_any_keys() || has_dead_letters) prefix_ = new_identity_prefix(host);
 }
 
 bool item_identities::has_any_keys() const {

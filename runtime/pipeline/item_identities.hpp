@@ -12,7 +12,7 @@ class item_identities {
  public:
   /// `path` is that of the pipeline, which is the same on all nodes.
   item_identities(const detail::pipeline_definition& definition, const std::string& path,
-                  detail::service_host& host);
+                  detail::service_host& host, bool has_dead_letters);
 
   /// The sink is the last stage.
   [[nodiscard]] bool has_keys(std::size_t stage) const { return !scopes_[stage].empty(); }

@@ -24,9 +24,9 @@ bool is_valid(const detail::sink_definition& sink) {
 }
 
 std::string problem_of(const detail::stage_definition& step) {
-  if (step.options.concurrent == 0) return "concurrent: at least 1";
+  if (step.options.max_concurrent() == 0) return "concurrent: at least 1";
   if (step.max_group == 0) return "max_group: at least 1";
-  if (step.options.deadline <= duration{0}) return "deadline: above 0";
+  if (step.options.call_time() <= duration{0}) return "deadline: above 0";
   if (!are_valid(step.options.retries))
     return "retries: 0 < pause <= max_pause <= 1h, and 0 <= give_up_after";
   return {};

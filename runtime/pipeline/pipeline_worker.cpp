@@ -13,17 +13,16 @@ constexpr duration report_period = std::chrono::milliseconds(100);
 constexpr duration max_read_wait =
     std::chrono::milliseconds(50);  // A stop waits this long for a source.
 constexpr duration default_grace = std::chrono::seconds(30);
+constexpr std::uint32_t default_attempts = 5;
 
 stage_rules rules_from(const pipeline_retries& retries, bool is_ordered) {
-  const bool has_attempts =
-      retries.stated.attempts || retries.attempts != pipeline_retries().attempts;
   return {.is_ordered = is_ordered,
-          .attempts = retries.attempts,
+          .attempts = retries.attempts.value_or(default_attempts),
           .counts_rejections = retries.counts_rejections,
           .pause = retries.pause,
           .max_pause = retries.max_pause,
           .give_up_after = retries.give_up_after,
-          .grace = has_attempts ? duration{0} : retries.give_up_after.value_or(default_grace)};
+          .grace = retries.attempts ? duration{0} : retries.give_up_after.value_or(default_grace)};
 }
 
 std::vector<stage_rules> rules_of(const detail::pipeline_definition& definition) {
@@ -31,14 +30,11 @@ std::vector<stage_rules> rules_of(const detail::pipeline_definition& definition)
   std::vector<stage_rules> out;
   for (const detail::stage_definition& step : definition.stages) {
     stage_rules& rules = out.emplace_back(rules_from(step.options.retries, options.ordered));
-    rules.concurrent = step.options.concurrent;
-    rules.deadline = step.options.deadline;
-    const stated_stage_options& stated = step.options.stated;
-    const bool has_concurrent = stated.concurrent || rules.concurrent != stage_options().concurrent;
-    const bool has_deadline = stated.deadline || rules.deadline != stage_options().deadline;
-    rules.adapts = step.options.adapts.value_or(!has_concurrent);
+    rules.concurrent = step.options.max_concurrent();
+    rules.deadline = step.options.call_time();
+    rules.adapts = step.options.adapts.value_or(!step.options.concurrent);
     rules.traces_hangs =
-        step.options.adapts.value_or(true) && !has_deadline && !rules.counts_rejections;
+        step.options.adapts.value_or(true) && !step.options.deadline && !rules.counts_rejections;
   }
   out.push_back(rules_from(options.sink_retries, options.ordered && !definition.sink.keeps_order));
   out.back().max_open_time = definition.sink.write_deadline;
@@ -47,6 +43,12 @@ std::vector<stage_rules> rules_of(const detail::pipeline_definition& definition)
 
 // It has no text of an error, which may quote an item.
 std::string complaint_in(const flow_report& report, const pipeline_status& status) {
+  if (report.held > 0) {
+    return concat(
+        {"failed items stay unacknowledged, because nothing keeps them: ",
+         std::to_string(report.held),
+         "; give add_pipeline a sink for dead letters, or the node dead_letters_module()"});
+  }
   for (std::size_t index = 0; index < report.stages.size(); ++index) {
     const stage_counts& counts = report.stages[index];
     if (counts.stuck == 0) continue;
@@ -62,6 +64,11 @@ bool is_stopping(const detail::service_host& host) {
   return !permit && permit.error().code == errc::stopping;
 }
 
+std::shared_ptr<const detail::letter_store> letter_store_for(
+    const detail::pipeline_definition& definition, const detail::tree_parts& node) {
+  return !definition.dead_letters.make && definition.letter_codec ? node.letters->lock() : nullptr;
+}
+
 pipeline_context context_of_ends(worker_context& worker, const pipeline_worker::dependencies& deps,
                                  const std::weak_ptr<pipeline_inbox>& inbox) {
   const auto wake = [inbox] {
@@ -72,8 +79,9 @@ pipeline_context context_of_ends(worker_context& worker, const pipeline_worker::
     function(pipeline_inbox::ended());
   };
   // It counts first and asks then, so a stop that begins in between sees the count.
-  const auto delay_stop = [host = deps.host, counts = deps.open_requests] {
-    std::shared_ptr<void> delay = std::make_shared<stop_delay>(counts);
+  const auto delay_stop = [host = deps.host, counts = deps.open_requests, delays = deps.delays] {
+    const std::shared_ptr<source_delays> alive = delays.lock();
+    std::shared_ptr<void> delay = alive ? alive->add(counts) : nullptr;
     if (is_stopping(*host)) delay = nullptr;
     return delay;
   };
@@ -102,7 +110,9 @@ pipeline_worker::pipeline_worker(dependencies deps, worker_context& context)
             definition_.dead_letters.make ? definition_.dead_letters.write_deadline : duration{0},
             definition_.max_parked),
       status_(deps_.state->status()),
-      identities_(definition_, context.path, *deps_.host) {
+      letter_store_(letter_store_for(definition_, deps_.host->parts())),
+      identities_(definition_, context.path, *deps_.host,
+                  definition_.dead_letters.make || letter_store_) {
   status_.name = context.path.substr(context.path.find('/') + 1);
   if (status_.has_drained) {
     phase_ = phase::closed;
@@ -122,6 +132,12 @@ pipeline_worker::pipeline_worker(dependencies deps, worker_context& context)
   sink_ = definition_.sink.make(ends);
   if (definition_.dead_letters.make) dead_letters_ = definition_.dead_letters.make(ends);
   if (!source_ || !sink_) throw std::invalid_argument("`make` of a source or a sink returned null");
+  if (letter_store_ && definition_.letter_codec) {
+    detail::letter_store::ends stored =
+        letter_store_->connect(status_.name, *definition_.letter_codec, std::move(source_), ends);
+    source_ = std::move(stored.source);
+    dead_letters_ = std::move(stored.sink);
+  }
   deps_.state->attach(ends.wake);
   timers_.after(duration{0}, [this](call_context& first) {
     inbox_->open(first.scope(), [this] { take_turn(); });
@@ -131,12 +147,11 @@ pipeline_worker::pipeline_worker(dependencies deps, worker_context& context)
 
 pipeline_worker::~pipeline_worker() {
   inbox_->close();
-  if (phase_ == phase::closed || is_replaced()) return;
+  if (is_replaced()) return;
   try {
-    if (flow_.under_way() > 0) {
-      log_.warn("pipeline_interrupted", {{"pipeline", status_.name},
-                                         {"unacknowledged", std::to_string(flow_.under_way())}});
-    }
+    complaints_->set("pipeline/" + status_.name, "");
+    if (phase_ == phase::closed) return;
+    report_interruption();
     const bool has_begun_drain = std::exchange(phase_, phase::closed) == phase::draining;
     publish(deps_.host->now());
     if (!is_stopping(*deps_.host)) return;
@@ -165,19 +180,43 @@ void pipeline_worker::take_turn() {
   sink_->flush();
   if (dead_letters_) dead_letters_->flush();
   if (is_replaced()) return inbox_->close();
-  if (phase_ == phase::draining && flow_.under_way() == 0) {
-    close_ends();
-    phase_ = phase::closed;
-    status_.has_drained = true;
-    publish(now);
-    deps_.state->finish_drain();
-    return inbox_->close();
-  }
+  if (phase_ != phase::running && has_nothing_to_drain()) return end_drain(now);
   has_news_ = has_news_ || flow_.under_way() > 0;
   if (has_news_ && now >= next_report_) publish(now);
   set_timer(now);
   inbox_->end_turn(flow_.has_finished() || (source_has_more_ && flow_.credit() > 0),
                    flow_.under_way() > 0);
+}
+
+// Held items can use up the credit, so that the source never reaches its end.
+bool pipeline_worker::has_nothing_to_drain() const {
+  if (phase_ == phase::draining && flow_.under_way() == 0) return true;
+  return flow_.is_held_up() && (phase_ == phase::draining || flow_.credit() == 0);
+}
+
+// The status and the complaint keep the items that are held.
+void pipeline_worker::end_drain(time_point now) {
+  report_interruption();
+  if (phase_ != phase::draining) begin_drain();
+  close_ends();
+  status_.has_drained = flow_.under_way() == 0;
+  if (status_.has_drained) phase_ = phase::closed;
+  publish(now);
+  phase_ = phase::closed;
+  deps_.state->finish_drain();
+  inbox_->close();
+}
+
+void pipeline_worker::report_interruption() const {
+  if (flow_.under_way() == 0) return;
+  log_.warn("pipeline_interrupted",
+            {{"pipeline", status_.name}, {"unacknowledged", std::to_string(flow_.under_way())}});
+}
+
+// A source that is being emptied may wait for others, as an inlet does for a topic.
+duration pipeline_worker::poll_period() const {
+  const bool waits = phase_ == phase::emptying_source && definition_.poll_period == duration{0};
+  return waits ? report_period : definition_.poll_period;
 }
 
 void pipeline_worker::acknowledge() {
@@ -217,9 +256,9 @@ void pipeline_worker::close_ends() {
 
 void pipeline_worker::read(time_point now, bool is_woken) {
   if (phase_ == phase::draining) return;
-  const bool is_due = definition_.poll_period > duration{0} && now >= next_poll_;
+  const bool is_due = poll_period() > duration{0} && now >= next_poll_;
   if (!is_woken && !is_due && !(source_has_more_ && flow_.credit() > 0)) return;
-  next_poll_ = now + definition_.poll_period;
+  next_poll_ = now + poll_period();
   const bool waits = may_wait_ && flow_.under_way() == 0;
   detail::read_buffer buffer{
       .credit = flow_.credit(),
@@ -263,8 +302,7 @@ void pipeline_worker::publish(time_point now) {
 
 void pipeline_worker::set_timer(time_point now) {
   time_point due = std::min(flow_.next_due(), has_news_ ? next_report_ : time_point::max());
-  if (phase_ != phase::draining && definition_.poll_period > duration{0})
-    due = std::min(due, next_poll_);
+  if (phase_ != phase::draining && poll_period() > duration{0}) due = std::min(due, next_poll_);
   for (const detail::sink_definition* sink : {&definition_.sink, &definition_.dead_letters}) {
     if (sink->flush_period > duration{0}) due = std::min(due, now + sink->flush_period);
     if (sink->poll_period > duration{0} && flow_.under_way() > 0)

@@ -5,8 +5,10 @@
 
 #include "actors/pipelines/flow.hpp"
 #include "runtime/pipeline/item_identities.hpp"
+#include "runtime/pipeline/letter_store.hpp"
 #include "runtime/pipeline/pipeline_inbox.hpp"
 #include "runtime/pipeline/pipeline_state.hpp"
+#include "runtime/pipeline/source_delays.hpp"
 #include "runtime/service/service_host.hpp"
 
 namespace troupe::pipelines {
@@ -19,6 +21,7 @@ class pipeline_worker {
     std::shared_ptr<pipeline_state> state;
     std::shared_ptr<detail::service_host> host;
     std::shared_ptr<const request_counts> open_requests;  // for which the stop of the node waits
+    std::weak_ptr<source_delays> delays;
   };
 
   pipeline_worker(dependencies deps, worker_context& context);
@@ -61,6 +64,10 @@ class pipeline_worker {
   void read(time_point now, bool is_woken);
   void begin_drain();
   void close_ends();
+  [[nodiscard]] bool has_nothing_to_drain() const;
+  void end_drain(time_point now);
+  void report_interruption() const;
+  [[nodiscard]] duration poll_period() const;
   void publish(time_point now);
   void set_timer(time_point now);
 
@@ -102,13 +109,14 @@ class pipeline_worker {
   const std::shared_ptr<pipeline_inbox> inbox_;
   flow flow_;
   pipeline_status status_;
+  const std::shared_ptr<const detail::letter_store> letter_store_;  // null unless it is used
   const item_identities identities_;
   // By stage, the client of a local service whose calls need no adjustment, or else null.
   std::vector<detail::service_client*> plain_clients_;
   std::vector<std::optional<open_item>> items_;  // by their numbers in `flow_`
   std::unique_ptr<detail::any_source> source_;
   std::unique_ptr<detail::any_sink> sink_;
-  std::unique_ptr<detail::any_sink> dead_letters_;  // may be null
+  std::unique_ptr<detail::any_sink> dead_letters_;  // of the program or the store; may be null
   std::uint32_t cancellable_items_ = 0;
   call_group next_group_;
   // The tickets of each open group, by the first of them.

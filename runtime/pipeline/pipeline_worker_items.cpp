@@ -93,8 +93,9 @@ void pipeline_worker::call_stage(flow_call& call, time_point now) {
   const auto make_request = [&] {
     return detail::outgoing_request{
         .content = std::move(call.value),
-        .deadline = std::min(now + std::min<duration>(step.options.deadline, std::chrono::years(1)),
-                             item.read.info.deadline.value_or(time_point::max())),
+        .deadline =
+            std::min(now + std::min<duration>(step.options.call_time(), std::chrono::years(1)),
+                     item.read.info.deadline.value_or(time_point::max())),
         .id = item.id,
         .trace = item.read.info.trace,
         .attributes = item.attributes,
@@ -141,7 +142,7 @@ void pipeline_worker::call_stage(flow_call& call, time_point now) {
   next_group_.tickets.clear();
   detail::outgoing_request request{
       .content = nullptr,
-      .deadline = detail::deadline_after(now, step.options.deadline),
+      .deadline = detail::deadline_after(now, step.options.call_time()),
       .id = {},
       .trace = {},
       .attributes = step.attributes,
@@ -180,15 +181,13 @@ void pipeline_worker::write(const flow_call& call) {
   item_info info = item.read.info;
   info.identity = identities_.of_item(item.identity, item.id);
   ++info.replays;
-  if (dead_letters_) {
-    return dead_letters_->write_any(definition_.to_failed_item({.value = item.read.value,
-                                                                .stage = stage_name,
-                                                                .reason = reason,
-                                                                .attempts = attempts}),
-                                    info, done);
-  }
+  failed_item<void> letter{
+      .value = item.read.value, .stage = stage_name, .reason = reason, .attempts = attempts};
+  if (definition_.dead_letters.make)
+    return dead_letters_->write_any(definition_.to_failed_item(std::move(letter)), info, done);
   if (source_->reject(info, reason, done)) return;
-  log_.warn("pipeline_dead_letter",
+  if (dead_letters_) return dead_letters_->write_any(detail::to_any(std::move(letter)), info, done);
+  log_.warn("pipeline_item_held",
             {{"pipeline", status_.name},
              {"stage", stage_name},
              {"stream", std::to_string(item.read.info.origin.stream)},
@@ -196,7 +195,7 @@ void pipeline_worker::write(const flow_call& call) {
              {"code", std::string(to_string(reason.code))},
              {"reason", reason.text}},
             {item.id, item.read.info.trace});
-  done();
+  flow_.hold(call.ticket);
 }
 
 [[gnu::flatten]] void pipeline_worker::apply_outcomes() {

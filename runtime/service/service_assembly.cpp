@@ -8,6 +8,7 @@
 
 #include "messages/versions.hpp"
 #include "runtime/config/service_keys.hpp"
+#include "runtime/service/applicable_options.hpp"
 #include "runtime/service/calls/batch_job.hpp"
 #include "runtime/service/calls/dispatcher.hpp"
 #include "runtime/service/group_orders.hpp"
@@ -77,8 +78,8 @@ std::shared_ptr<worker_pool> register_pool(const service_definition& definition,
   const tree_parts& parts = connections.host->parts();
   std::string_view obstacle;
   std::shared_ptr<worker_pool> pool;
-  if (definition.options.direct) {
-    obstacle = "a direct service has exactly one worker";
+  if (definition.is_bare) {
+    obstacle = "a pipeline has exactly one worker";
   } else if (definition.unoffered_codecs.request.type != nullptr) {
     obstacle = "a keyed service or a singleton keeps the workers with which it has started";
   } else {
@@ -96,7 +97,7 @@ std::shared_ptr<worker_pool> register_pool(const service_definition& definition,
        .lifetime = starts,
        .pool = pool,
        .obstacle = obstacle,
-       .own = {options.workers, options.min_workers, options.max_workers}},
+       .own = {options.worker_count(), options.min_workers, options.max_workers}},
       parts);
   return pool;
 }
@@ -105,7 +106,8 @@ std::shared_ptr<worker_pool> register_pool(const service_definition& definition,
 std::uint64_t set_first_workers(service_options& options, const service_connections& connections) {
   if (!connections.calls) return requests_per_worker(options);
   if (connections.pool) options.workers = connections.pool->target();
-  connections.calls->set_capacity(std::uint64_t{requests_per_worker(options)} * options.workers);
+  connections.calls->set_capacity(std::uint64_t{requests_per_worker(options)} *
+                                  options.worker_count());
   return 0;
 }
 
@@ -120,6 +122,7 @@ service_options shadow_options(const service_options& of_version) {
           .blocking = true,
           .deadline = of_version.deadline,
           .breaker = {.enabled = false},
+          .idempotent = true,  // It is `safe_to_shadow`, and gets a copy of each attempt.
           .retries = {.attempts = 1},
           .interceptors = of_version.interceptors,
           .version = of_version.version,
@@ -154,6 +157,7 @@ assembled_service assemble_service(const service_definition& definition, const s
   const auto& parts = environment.host->parts();
   if (const error problem = check_isolation(definition, parts.is_simulated))
     throw bad_option(definition, problem.text);
+  if (!place.is_version()) require_applicable_options(definition, parts.settings.services);
   const auto starts = std::make_shared<worker_starts>();
   claim_series(*environment.host, place.service, options, starts);
   const auto policies =
@@ -174,7 +178,7 @@ assembled_service assemble_service(const service_definition& definition, const s
       .started = std::make_shared<start_outcome>(),
       .caller = place.service,
       .spans = spans,
-      .calls = options.direct ? nullptr : std::make_shared<dispatcher>(policies),
+      .calls = definition.is_bare ? nullptr : std::make_shared<dispatcher>(policies),
       .requests_per_thread = place.requests_per_thread,
       .site = {own_path.substr(own_path.find('/') + 1), version},
       .node = environment};
@@ -184,6 +188,7 @@ assembled_service assemble_service(const service_definition& definition, const s
   in_tree.name = place.name;
   if (place.name != definition.name) in_tree.options.objective = {};  // The service watches it.
   const bool is_shadow = place.service != own_path;
+  const bool is_built_in = environment.processes->roster.is_built_in(own_path);
   if (!is_shadow) connections.pool = register_pool(definition, connections, starts);
   connections.self = relatives.self;
   const std::uint64_t running = set_first_workers(in_tree.options, connections);
@@ -195,7 +200,7 @@ assembled_service assemble_service(const service_definition& definition, const s
       .hedges = options.retries.hedge_ratio > 0,
       .host = environment.host,
       .router = connections.router,
-      .open_in_node = place.open_requests,
+      .open_in_node = is_built_in && !is_shadow ? environment.upkeep : place.open_requests,
       .max_open = running + options.waiting_limit + policies.max_held,
       .log = parts.log,
       .metrics = policies.metrics,
@@ -216,11 +221,11 @@ assembled_service assemble_service(const service_definition& definition, const s
               .starts = starts,
               .calls = connections.calls,
               .client = client,
-              .serves_program = !is_shadow && !roster.is_built_in(own_path),
+              .serves_program = !is_shadow && !is_built_in,
               .metrics = metrics_for_health(definition, policies, is_shadow),
               .keys = keys});
   auto child = service_child(parts, in_tree, connections);
-  if (!options.direct) child.spec.restart_backoff = member_backoff();
+  if (!definition.is_bare) child.spec.restart_backoff = member_backoff();
   const bool has_objective = in_tree.options.objective.latency > duration{0};
   return {{.child = std::move(child),
            .actor = connections.router,

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "runtime/node/scheduler.hpp"
+#include "runtime/service/calls/await_none.hpp"
 #include "runtime/service/fault_agent.hpp"
 #include "runtime/service/keys/local_keys.hpp"
 #include "runtime/service/policies/metrics_owner.hpp"
@@ -22,7 +23,8 @@ namespace {
 
 constexpr duration breaker_time = std::chrono::seconds(2);
 constexpr duration breaker_order_time = std::chrono::seconds(10);
-constexpr duration drain_poll_period = std::chrono::milliseconds(5);
+// Built-in modules renew leases and the like until the end, so with a store that hangs their work never ends.
+constexpr duration max_upkeep_wait = std::chrono::seconds(2);
 
 /// A node with threads. Clients may use it after the node was destroyed: they get no permit then.
 class threaded_host final : public service_host, public metrics_owner {
@@ -52,7 +54,11 @@ class threaded_host final : public service_host, public metrics_owner {
   }
   [[nodiscard]] time_point now() const override { return clock_->now(); }
   [[nodiscard]] std::uint64_t entropy() const override { return entropy_; }
-  void assign_ids(request_id& id, trace_id& trace) override { ids_.assign(id, trace); }
+  void assign_ids(request_id& id, trace_id& trace) override {
+    if (id || !work_) return ids_.assign(id, trace);
+    ids_.assign(id, trace);
+    work_->note_new_call(id, trace);
+  }
   [[nodiscard]] std::shared_ptr<worker_seam> seam_of(const std::string& path,
                                                      const caf::actor_addr& worker) override {
     if (work_) return work_->seam_of(path, worker);
@@ -126,15 +132,16 @@ error service_module::check_readiness() const {
   return services.processes->roster.check_readiness();
 }
 
-// The node's count also has the work of built-in modules, so it may stay above zero.
 void service_module::await_calls(time_point until) {
   const service_environment& services = root_->environment();
-  const auto is_drained = [&] { return !services.processes->roster.has_open_calls(); };
-  const time_point end = services.host->prepare_wait(is_drained, until);
-  while (!is_drained()) {
-    const time_point next_check = std::min(end, services.host->now() + drain_poll_period);
-    if (services.open_requests->wait_for_none(next_check) || next_check == end) return;
-  }
+  if (!services.host->enter_nested()) return;  // The tree has given up.
+  await_none(*services.host, {services.running_tasks.get(), services.open_requests.get()}, until);
+}
+
+void service_module::close(time_point until) {
+  const service_environment& services = root_->environment();
+  await_none(*services.host, {services.open_requests.get(), services.upkeep.get()},
+             std::min(until, services.host->now() + max_upkeep_wait));
 }
 
 void service_module::resize(const std::vector<service_setting>& wanted, reload_report& report) {
@@ -149,7 +156,8 @@ result<background_work> service_module::inspect_work() const {
     if (!keys) continue;
     if (keys->setup().cluster) continue;  // The cluster reports their work.
     keys->inspect([&](const key_cell& cell) {
-      if (cell.has_timers() && cell.alarm) work.next_timer = std::min(work.next_timer, cell.alarm->due);
+      if (cell.has_timers() && cell.alarm)
+        work.next_timer = std::min(work.next_timer, cell.alarm->due);
       if (const char* const defect = defect_of_lifetime(cell))
         ++work.stray_actors[concat({"of '", keys->name(), "' ", defect})];
     });

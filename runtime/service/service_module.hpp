@@ -36,15 +36,11 @@ class service_module final : public node_module,
   [[nodiscard]] std::optional<error> order_breaker(std::string_view dependency,
                                                    breaker_order order) override;
   [[nodiscard]] std::uint64_t open_requests() const override {
-    return root_->environment().open_requests->value();
-  }
-  // The routers respond to the requests that are still open after that, when the tree stops them.
-  void close(time_point until) override {
-    const auto& services = root_->environment();
-    const auto is_drained = [this] { return open_requests() == 0; };
-    services.open_requests->wait_for_none(services.host->prepare_wait(is_drained, until));
+    return root_->environment().open_requests->value() + root_->environment().upkeep->value();
   }
   void await_calls(time_point until) override;
+  // The routers respond to the requests that are still open after that, when the tree stops them.
+  void close(time_point until) override;
   void resize(const std::vector<service_setting>& wanted, reload_report& report) override;
   /// It has only the next timer and the stray actors of the keys that stay on this node.
   [[nodiscard]] result<background_work> inspect_work() const override;

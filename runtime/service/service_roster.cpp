@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "runtime/service/calls/dispatcher.hpp"
-#include "runtime/service/keys/local_keys.hpp"
 
 namespace troupe::detail {
 namespace {
@@ -62,11 +61,11 @@ std::optional<worker_starts::failure> worker_starts::current_failure() const {
                  std::ranges::all_of(started_, is_lost)};
 }
 
-// The worker of a direct service is a member of its group, for which the supervision tree speaks.
+// A `bare_worker` is a member of its group, for which the supervision tree speaks.
 void report_starts(service_definition& definition, std::shared_ptr<worker_starts> starts) {
   definition.make_worker = [make = std::move(definition.make_worker), starts = std::move(starts),
-                            is_direct = definition.options.direct](worker_context& context) {
-    if (is_direct) return make(context);
+                            is_bare = definition.is_bare](worker_context& context) {
+    if (is_bare) return make(context);
     const std::string path = context.path;  // A constructor may move from its context.
     const std::stop_token stop = context.stop;
     try {
@@ -157,15 +156,6 @@ error service_roster::check_readiness() const {
     problem = {errc::unavailable, "no service has a worker that can start; see /health"};
   }
   return problem;
-}
-
-bool service_roster::has_open_calls() const {
-  return std::ranges::any_of(branches(), [](const branch& listed) {
-    const std::shared_ptr<routed_service_client> client = listed.client.lock();
-    const std::shared_ptr<const local_keys> keys = listed.keys.lock();
-    return listed.serves_program &&
-           ((keys && keys->has_work()) || (client && client->open_requests() > 0));
-  });
 }
 
 }  // namespace troupe::detail

@@ -73,8 +73,6 @@ class service_roster {
   [[nodiscard]] std::vector<component_health> health_report(const std::string& node) const;
   /// Returns an error if the program has services, and none has a worker that can start.
   [[nodiscard]] error check_readiness() const;
-  /// Whether a service of the program has a call without a response.
-  [[nodiscard]] bool has_open_calls() const;
   [[nodiscard]] std::vector<branch> branches() const;
 
  private:

@@ -12,12 +12,13 @@
 #include <stdexcept>
 #include <utility>
 
+#include "runtime/service/applicable_options.hpp"
+#include "runtime/service/calls/routed_versions.hpp"
 #include "runtime/service/group_orders.hpp"
 #include "runtime/service/keys/key_branch.hpp"
 #include "runtime/service/keys/key_setup.hpp"
 #include "runtime/service/periodic_task_actor.hpp"
 #include "runtime/service/process/process_service.hpp"
-#include "runtime/service/calls/routed_versions.hpp"
 #include "runtime/service/service_assembly.hpp"
 #include "runtime/shared/reserved_names.hpp"
 #include "runtime/supervision/managed_supervisor.hpp"
@@ -274,13 +275,10 @@ void supervised_group::begin_service(
     if (auto alive = client->lock()) return done(std::move(alive));
     done(error{errc::unavailable, "the service was removed"});
   };
-  const bool is_direct = definition.options.direct;
-  if (!is_direct) {
-    definition.make_worker = [pass_calls, make = definition.make_worker](worker_context& context) {
-      pass_calls();
-      return make(context);
-    };
-  }
+  definition.make_worker = [pass_calls, make = definition.make_worker](worker_context& context) {
+    pass_calls();
+    return make(context);
+  };
   const std::string path = concat({path_, "/", definition.name});
   member added;
   try {
@@ -290,10 +288,8 @@ void supervised_group::begin_service(
     return done(error{errc::bad_config, defect.what()});
   }
   *client = added.client;
-  added.child.publish = [pass_calls, is_direct,
-                         publish = added.child.publish](const caf::actor& branch) {
+  added.child.publish = [pass_calls, publish = added.child.publish](const caf::actor& branch) {
     if (publish) publish(branch);
-    if (is_direct) return pass_calls();
     branch->attach_functor(pass_calls);
   };
   const supervision::start_child order{added.child};
@@ -372,6 +368,7 @@ void supervised_group::add_version(service_definition definition) {
   const auto permit = enter_or_throw(*environment_.host);
   const auto path = path_ + "/" + definition.name;
   name_own_command(definition, name_below_root(path), definition.options.version.value_or(""));
+  require_applicable_options(definition, environment_.host->parts().settings.services);
   versions_or_throw()->add_version(name_below_root(path), std::move(definition));
 }
 
@@ -379,6 +376,20 @@ void supervised_group::remove_version(const std::string& name, const std::string
   const auto permit = enter_or_throw(*environment_.host);
   versions_or_throw()->remove_version(name_below_root(path_ + "/" + name), version);
 }
+
+namespace {
+
+// A run that begins during a stop is no accepted work, and the next would follow it.
+std::function<void()> awaited_by_stop(std::function<void()> task, const service_environment& node) {
+  return [task = std::move(task), host = node.host, running = node.running_tasks] {
+    running->add();
+    std::shared_ptr<void> counted(nullptr, [&running](void* /*null*/) { running->remove(); });
+    if (!host->enter()) counted.reset();
+    task();
+  };
+}
+
+}  // namespace
 
 void supervised_group::every(duration period, const std::string& name, std::function<void()> task,
                              const task_options& options) {
@@ -389,6 +400,8 @@ void supervised_group::every(duration period, const std::string& name, std::func
   reserve(name);
   const auto started = std::make_shared<start_outcome>();
   const auto first_after = options.first_after > duration{0} ? options.first_after : period;
+  if (!environment_.processes->roster.is_built_in(path_ + "/" + name))
+    task = awaited_by_stop(std::move(task), environment_);
   // Through this, each incarnation keeps `started`, and so the series of its failures.
   auto run = [task = std::move(task), started] { task(); };
   parts.series->claim(path_ + "/" + name, started, environment_.host->now());

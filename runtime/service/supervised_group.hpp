@@ -11,8 +11,8 @@
 #include <set>
 #include <string>
 
-#include "runtime/service/policies/breaker_gate.hpp"
 #include "runtime/service/calls/service_client.hpp"
+#include "runtime/service/policies/breaker_gate.hpp"
 
 namespace troupe {
 class version_keeper;
@@ -48,7 +48,11 @@ class process_hub;
 /// What all groups of a node share.
 struct service_environment {
   std::shared_ptr<service_host> host;
+  // A stop waits for these two for its drain time. The second counts the runs of the program's periodic tasks.
   std::shared_ptr<open_request_count> open_requests = std::make_shared<open_request_count>();
+  std::shared_ptr<open_request_count> running_tasks = std::make_shared<open_request_count>();
+  // The calls of services with which built-in modules run the node. Accepted work that waits for one counts by itself.
+  std::shared_ptr<open_request_count> upkeep = std::make_shared<open_request_count>();
   // Its functions are set before the first member is added, or stay empty.
   std::shared_ptr<group_observer> observer = std::make_shared<group_observer>();
   // It is set like the observer, and stays empty in a node without a module that keeps versions.

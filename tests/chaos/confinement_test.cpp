@@ -120,13 +120,13 @@ TEST_F(a_simulation_with_the_settings_of_production, detects_in_a_source_beside_
   settings.config_folder = source_path("config");
   settings.of<kafka_settings>().brokers = outside.address();
   settings.of<detection_settings>() = {.netflow = "0", .topic = "flows", .logs = {"conn.log"}};
-  setup.checks_general_rules = false;  // One item fails on purpose.
   simulation world(setup);
   group& node = world.node("shop", {detection_module(), kafka_module()});
   auto& threats = world.find_module<detection_handle>("shop");
   const pipeline_inlet<traffic_piece> pieces(100);
-  const pipeline flows = add_pipeline(node, "flows", pieces.source(),
-                                      pipeline_stages<traffic_piece>(), threats.input("sensor"));
+  const pipeline flows =
+      add_pipeline(node, "flows", pieces.source(), pipeline_stages<traffic_piece>(),
+                   threats.input("sensor"), {}, discarding_sink<traffic_piece>());
   EXPECT_THROW(static_cast<void>(threats.input("sensor")), std::invalid_argument);
   EXPECT_THROW(static_cast<void>(threats.input("flows/0")), std::invalid_argument);
   EXPECT_FALSE(pieces.offer({"no flow"}));
@@ -168,13 +168,13 @@ TEST(a_pipeline_into_detection, is_drained_by_the_stop_of_a_real_node) {
 
 TEST_F(a_simulation_with_the_settings_of_production, fails_each_write_to_a_topic) {
   settings.of<kafka_settings>().brokers = outside.address();
-  setup.checks_general_rules = false;  // The item fails on purpose.
   simulation world(setup);
   group& node = world.node("shop", {kafka_module()});
   const pipeline_inlet<std::string> orders(1);
   const pipeline billing = add_pipeline(
       node, "billing", orders.source(), pipeline_stages<std::string>(),
-      topic_sink<std::string>(world.find_module<kafka_handle>("shop"), {.topic = "orders"}));
+      topic_sink<std::string>(world.find_module<kafka_handle>("shop"), {.topic = "orders"}), {},
+      discarding_sink<std::string>());
   EXPECT_FALSE(orders.offer("tea"));
   EXPECT_TRUE(world.run(10s).passed());
   EXPECT_EQ(billing.status().stages.front().failed, 1U);

@@ -442,6 +442,17 @@ TEST_F(moving_keys, sends_behind_an_open_breaker_outlast_the_move) {
   for (int number = 0; number < key_count; ++number) EXPECT_EQ(heard_by(number), "0abc") << number;
 }
 
+TEST_F(moving_keys, sends_that_a_rate_limit_holds_up_for_long_outlast_the_move) {
+  start_with({.rate_limit = {.total = key_count / 2}});
+  send_to_each("abcdefghijkl");
+  cluster_->add_node("n2", install_);
+  wait(1min);
+  for (int number = 0; number < key_count; ++number) {
+    EXPECT_EQ(heard_by(number), "0abcdefghijkl") << number;
+    wait(1s);
+  }
+}
+
 TEST_F(moving_keys, sends_behind_a_rate_limit_outlast_the_move) {
   start_with({.rate_limit = {.total = 30}});
   send_to_each("abcde");

@@ -47,12 +47,13 @@ class followed_logs {
 /// The round of a source that replaces the files. A header holds only within its piece.
 [[nodiscard]] log_round round_of_lines(const time_zone& zone, const traffic_piece& piece);
 
-/// The pipeline "detection_logs".
+/// The pipeline "detection_logs". A round fails for its unreadable lines, which stay in their file; the others count.
 template <class Item>
 [[nodiscard]] troupe::pipeline add_logs_pipeline(group& parent, const source_of<Item>& source,
                                                  const pipeline_stages<Item, log_round>& stages,
                                                  const stream_parts& parts) {
-  return add_pipeline(parent, "detection_logs", source, stages, logs_sink(parts), {.max_items = 1});
+  return add_pipeline(parent, "detection_logs", source, stages, logs_sink(parts), {.max_items = 1},
+                      discarding_sink<Item>());
 }
 
 }  // namespace troupe::detection

@@ -10,6 +10,7 @@
 #include "runtime/cluster/topics/stored_topic.hpp"
 #include "runtime/cluster/topics/topic_publisher.hpp"
 #include "runtime/cluster/topics/topic_subscription.hpp"
+#include "runtime/service/supervised_group.hpp"
 
 namespace troupe {
 namespace {
@@ -116,8 +117,9 @@ any_topic::any_topic(cluster_handle& members, const std::string& name, detail::c
   if (!module.is_enabled())
     throw std::logic_error("this node needs cluster.listen or cluster.join for a topic");
   check_room_for_offer(*module.hub());
-  const auto parts =
-      std::make_shared<const topic_parts>(module.hub(), name, std::move(type), settings);
+  const auto parts = std::make_shared<const topic_parts>(
+      module.hub(), name, std::move(type), settings,
+      module.services().implementation()->environment().open_requests);
   group workers = module.services().add_group(parts->group_name());
   service_options publishing = topic_worker_options();
   publishing.waiting_limit = settings.max_buffered;
@@ -142,15 +144,26 @@ error any_topic::publish_encoded(std::string event) const {
     return {errc::unavailable, "an isolated worker cannot publish: let its caller do it"};
   result<TopicRequest> request = topic_publication(*services_->parts, std::move(event));
   if (!request) return request.error();
-  services_->parts->count_published();
-  const auto done = [parts = services_->parts](const result<success>& response) {
-    if (response) return;
-    const bool is_full = response.error().code == errc::overloaded;
+  const std::shared_ptr<const topic_parts>& parts = services_->parts;
+  // It counts first and asks then, so a stop that begins in between waits.
+  std::shared_ptr<const void> held = parts->hold_events();
+  const bool is_nested = detail::call_of_thread != nullptr && detail::call_of_thread->ids.request;
+  if (!is_nested && parts->is_stopping()) return {errc::stopping, "the node is stopping"};
+  parts->count_published();
+  auto done = [parts, held = std::move(held)](const error& problem) mutable {
+    held.reset();
+    if (!problem) return;
+    const bool is_full = problem.code == errc::overloaded;
     parts->count_dropped(is_full ? cluster::topic_drop::full : cluster::topic_drop::unconfirmed, 1,
-                         parts->path_of("publisher"), response.error().text);
+                         parts->path_of("publisher"), problem.text);
   };
-  services_->publisher.call(*std::move(request), std::chrono::minutes(1), done);
+  parts->call(services_->publisher, *std::move(request), std::chrono::minutes(1), std::move(done));
   return {};
+}
+
+std::function<bool()> any_topic::drain_check() const {
+  if (!services_) return [] { return false; };
+  return [parts = services_->parts] { return parts->has_events() && parts->is_stopping(); };
 }
 
 void any_topic::add_subscription(const std::string& name, const subscription_options& settings,
@@ -166,8 +179,9 @@ void any_topic::add_subscription(const std::string& name, const subscription_opt
     throw std::invalid_argument(subject + " exists on this node already");
   check_room_for_offer(*parts->hub);
   const std::string child = topic_parts::child_for(name, settings.on_each_node);
-  const auto make_worker = [parts, child, settings, receive](worker_context&) {
-    return cluster::topic_subscription(parts, parts->path_of(child), settings, receive);
+  const auto make_worker = [parts, child, settings, receive](worker_context& context) {
+    return cluster::topic_subscription(parts, parts->path_of(child), settings, receive,
+                                       context.timers);
   };
   services_->running_group().add_workers(child, make_worker, topic_worker_options());
 }

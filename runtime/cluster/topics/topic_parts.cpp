@@ -17,11 +17,13 @@ constexpr std::array topic_drop_names{"full", "unconfirmed", "failed", "stopped"
 }  // namespace
 
 topic_parts::topic_parts(std::shared_ptr<const cluster_hub> node, std::string topic_name,
-                         detail::codec event_type, const topic_options& chosen)
+                         detail::codec event_type, const topic_options& chosen,
+                         std::shared_ptr<detail::open_request_count> open_in_node)
     : hub(std::move(node)),
       name(std::move(topic_name)),
       type(std::move(event_type)),
       settings(chosen),
+      open_in_node_(std::move(open_in_node)),
       metrics_(hub->host->parts().node_metrics),
       published_(metrics_->counter("troupe_topic_published_total",
                                    "Events for the subscriptions that are not stored",
@@ -63,6 +65,36 @@ error topic_parts::check_type(const std::string& expected, const std::string& fo
   return {errc::bad_input,
           concat({"the topic '", name, "' has events of the type ", expected, ", not ",
                   found.substr(0, 500), ": use another topic for these"})};
+}
+
+detail::outgoing_request topic_parts::accepted_request(detail::any_value content) const {
+  detail::outgoing_request request{.content = std::move(content), .deadline = {}};
+  hub->host->assign_ids(request.id, request.trace);
+  return request;
+}
+
+void topic_parts::call(const topic_service& target, wire::TopicRequest request, duration max_time,
+                       std::move_only_function<void(const error&)> done) const {
+  detail::outgoing_request sent = accepted_request(detail::to_any(std::move(request)));
+  sent.deadline = hub->host->now() + max_time;
+  target.client()->send(std::move(sent),
+                        [done = std::move(done)](const detail::any_result& response) mutable {
+                          done(response ? error{} : response.error());
+                        });
+}
+
+std::shared_ptr<const void> topic_parts::hold_events() const {
+  open_in_node_->add();
+  ++*holds_;
+  return {holds_.get(), [open = open_in_node_, holds = holds_](const void* /*holds*/) {
+            --*holds;
+            open->remove();
+          }};
+}
+
+bool topic_parts::is_stopping() const {
+  const auto permit = hub->host->enter();
+  return !permit && permit.error().code == errc::stopping;
 }
 
 void topic_parts::count_published() const { published_.Increment(); }

@@ -24,7 +24,8 @@ enum class topic_drop : std::uint8_t { full, unconfirmed, failed, stopped };
 class topic_parts {
  public:
   topic_parts(std::shared_ptr<const cluster_hub> node, std::string topic_name,
-              detail::codec event_type, const topic_options& chosen);
+              detail::codec event_type, const topic_options& chosen,
+              std::shared_ptr<detail::open_request_count> open_in_node);
 
   [[nodiscard]] std::string group_name() const { return "topic-" + name; }
   [[nodiscard]] std::string stored_name() const { return "stored-topic-" + name; }
@@ -42,6 +43,16 @@ class topic_parts {
   [[nodiscard]] wire::TopicRequest make_request(wire::TopicRequest::Kind kind) const;
   [[nodiscard]] error check_type(const std::string& expected, const std::string& found) const;
 
+  /// A request with ids, which a node takes also while it drains.
+  [[nodiscard]] detail::outgoing_request accepted_request(detail::any_value content) const;
+  void call(const topic_service& target, wire::TopicRequest request, duration max_time,
+            std::move_only_function<void(const error&)> done) const;
+
+  /// Events are in this node while a result lives, so its stop waits.
+  [[nodiscard]] std::shared_ptr<const void> hold_events() const;
+  [[nodiscard]] bool has_events() const noexcept { return *holds_ > 0; }
+  [[nodiscard]] bool is_stopping() const;
+
   void count_published() const;
   void count_delivered() const;
   /// Also logs, each time that the count for this reason has doubled.
@@ -54,6 +65,9 @@ class topic_parts {
   const topic_options settings;
 
  private:
+  const std::shared_ptr<detail::open_request_count> open_in_node_;
+  const std::shared_ptr<std::atomic<std::size_t>> holds_ =
+      std::make_shared<std::atomic<std::size_t>>(0);
   const std::shared_ptr<metric_registry> metrics_;
   prometheus::Counter& published_;
   prometheus::Counter& delivered_;

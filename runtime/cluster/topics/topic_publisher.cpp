@@ -91,8 +91,10 @@ void topic_publisher::send_batch(const address& target) {
   topic_buffer& buffer = buffers_.at(target);
   if (buffer.empty()) {
     buffers_.erase(target);
+    if (buffers_.empty()) held_.reset();
     return;
   }
+  if (!held_) held_ = parts_->hold_events();
   wire::TopicRequest batch = parts_->make_request(wire::TopicRequest::PUBLISH);
   const std::size_t full_bytes =
       std::min<std::size_t>(max_topic_event_bytes, parts_->hub->settings.message_limit_bytes / 4);
@@ -100,13 +102,12 @@ void topic_publisher::send_batch(const address& target) {
   while (!buffer.empty() && bytes < full_bytes && batch.events_size() < max_topic_batch_events)
     bytes += (*batch.add_events() = buffer.pop()).size();
   const auto done = [this, parts = parts_, scope = scope_, target,
-                     events = static_cast<std::size_t>(batch.events_size())](
-                        const result<success>& response) {
-    if (!response)
-      parts->count_dropped(topic_drop::unconfirmed, events, target.second, response.error().text);
+                     events = static_cast<std::size_t>(batch.events_size())](const error& problem) {
+    if (problem) parts->count_dropped(topic_drop::unconfirmed, events, target.second, problem.text);
     scope->post(0, [this, target] { send_batch(target); });
   };
-  parts_->service_on(target.first, target.second).call(std::move(batch), topic_hop_time, done);
+  parts_->call(parts_->service_on(target.first, target.second), std::move(batch), topic_hop_time,
+               done);
 }
 
 }  // namespace troupe::cluster

@@ -30,6 +30,7 @@ class topic_publisher {
   std::weak_ptr<const cluster_view> view_;
   std::weak_ptr<const desired_state> desired_;
   std::map<address, topic_buffer> buffers_;  // of the subscriptions with an open call
+  std::shared_ptr<const void> held_;         // while there are such
 };
 
 }  // namespace troupe::cluster

@@ -3,6 +3,8 @@
 // Keeps the dead letters of a pipeline in the store, where operators list, inspect, replay and drop them. A program
 // that includes this header links troupe::dead_letters. docs/guides/dead-letters.md is the guide.
 //
+// A node with `dead_letters_module()` does that for each pipeline without a sink for them. To choose a name, limits or a codec:
+//
 //   troupe::stored_dead_letters<shop::Order> letters(node, "billing", node.store());
 //   troupe::add_pipeline(node, "billing", letters.with_replays(source), stages, sink, {}, letters.sink());
 
@@ -19,36 +21,10 @@ struct dead_letter_limits {
   std::uint32_t max_bytes = 256U << 20U;  // of the encoded items
 };
 
-/// How items are stored. The functions run on the worker of the pipeline.
-template <class T>
-struct dead_letter_codec {
-  std::string type;  // A letter that was stored with another one is not replayed.
-  std::function<std::string(const T&)> encode;
-  std::function<std::optional<T>(const std::string&)> decode;
-  std::function<std::string(const T&)> text;  // for people
-};
-
 /// The `item_origin::stream` of replayed items. No source may use it.
 inline constexpr std::uint64_t dead_letter_stream = UINT64_MAX;
 
 namespace detail {
-
-template <class T>
-[[nodiscard]] dead_letter_codec<T> default_letter_codec() {
-  if constexpr (std::same_as<T, std::string>) {
-    return {"string", std::identity(), std::identity(), std::identity()};
-  } else {
-    static_assert(protobuf_message<T> || protobuf_convertible<T>,
-                  "items of this type need a dead_letter_codec");
-    return {codec_of<T>().message_name, serialize<T>, deserialize<T>, [](const T& value) {
-              if constexpr (protobuf_message<T>) {
-                return value.Utf8DebugString();
-              } else {
-                return value.to_proto().Utf8DebugString();
-              }
-            }};
-  }
-}
 
 /// `stored_dead_letters` without its type.
 class letter_ends : public interface {
@@ -89,6 +65,7 @@ class source_with_replays final : public pipeline_source<T> {
   bool reject(const item_info& info, const error& reason, const write_receipt& done) override {
     return info.origin.stream != dead_letter_stream && source_->reject(info, reason, done);
   }
+  [[nodiscard]] bool has_waiting_clients() const override { return source_->has_waiting_clients(); }
   bool begin_drain() override {
     replays_->begin_drain();
     return source_->begin_drain();
@@ -130,18 +107,8 @@ class stored_dead_letters {
   stored_dead_letters(group& parent, const std::string& name, const durable_store& store,
                       const dead_letter_limits& limits = {},
                       const dead_letter_codec<T>& codec = detail::default_letter_codec<T>()) {
-    const auto untyped = [](const auto& function) {
-      return [function](const detail::any_value& value) {
-        return function(*static_cast<const T*>(value.get()));
-      };
-    };
-    const auto decode = [function = codec.decode](const std::string& bytes) {
-      std::optional<T> value = function(bytes);
-      return value ? std::optional(detail::to_any(*std::move(value))) : std::nullopt;
-    };
     ends_ =
-        detail::make_letter_ends(parent, name, store, limits,
-                                 {codec.type, untyped(codec.encode), decode, untyped(codec.text)});
+        detail::make_letter_ends(parent, name, store, limits, detail::untyped_letter_codec(codec));
   }
 
   /// For the parameter `dead_letters` of `add_pipeline`. An item is acknowledged once its letter is committed.

@@ -37,7 +37,6 @@ struct kafka_settings {
   std::uint64_t max_lag = 100'000;     // With more, the node is not ready; 0 means no limit.
   std::uint32_t max_waiting = 10'000;  // records of a partition in memory, before it is paused
   std::map<std::string, std::string> properties = {};  // of librdkafka
-  bool null_as_empty = false;                          // see `kafka_handle::feed`
 };
 
 struct kafka_record {
@@ -127,7 +126,7 @@ class kafka_handle : public interface {
   /// A request that is a std::optional<std::string> is `nullopt` for a deletion. A plain string or a
   /// `serializable` type cannot express one, so the service is not called: the deletion passes on to the
   /// output topic, and without one it is a dead letter. A response for which `deletes` returns true is
-  /// published as the deletion of its key. With `kafka.null_as_empty`, such a service is called as for an empty value.
+  /// published as the deletion of its key.
   ///
   /// Throws std::invalid_argument if the options or the settings are invalid.
   template <class Service, class Request = typename Service::request_type,

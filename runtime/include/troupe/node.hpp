@@ -168,7 +168,6 @@ class node : public group {
   /// Rejects new requests, waits for open ones for `node.drain_time`, answers the rest with
   /// `stopping`, and stops the tree. It always returns: actors that have not ended after
   /// `node.stop_time` are logged and keep running on their threads. Further calls do nothing.
-  /// Unless `node.drain_time` is set, calls of services may run until their deadlines, for up to 25 s.
   /// On a thread that the actors of this node share, it only begins the stop, and the destructor waits for that.
   void stop();
 

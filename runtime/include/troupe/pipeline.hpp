@@ -7,6 +7,7 @@
 //   troupe::add_pipeline(node, "billing", orders.source(), troupe::stage("price", prices).then("tax", taxes),
 //                        troupe::sink_function<invoice>(print), {.ordered = true});
 
+#include <troupe/codec.hpp>
 #include <troupe/group.hpp>
 #include <troupe/module_definition.hpp>
 #include <troupe/pipeline_ends.hpp>
@@ -17,16 +18,11 @@
 
 namespace troupe {
 
-/// The members of `pipeline_retries` that count as set although they have their defaults.
-struct stated_pipeline_retries {
-  bool attempts = false;
-};
-
 /// When a stage or a sink gets an item again. docs/reference/failures.md says which errors make a dead letter at once.
 struct pipeline_retries {
-  // After so many failures the item is a dead letter; 0 means never. Unless it is set, an item that gets `internal` is
-  // also tried until `give_up_after`, or else for 30 s.
-  std::uint32_t attempts = 5;
+  // After so many failures the item is a dead letter; 0 means never. By default that is 5, and an item that gets
+  // `internal` is also tried until `give_up_after`, or else for 30 s.
+  std::optional<std::uint32_t> attempts = {};
   // Whether `overloaded`, `rate_limited` and `unavailable` count as failures. They say nothing about the item, so
   // by default it waits until the stage is back.
   bool counts_rejections = false;
@@ -34,25 +30,22 @@ struct pipeline_retries {
   duration max_pause = std::chrono::seconds(2);
   // An item that still fails this long after its first error in the stage is a dead letter, also in an outage.
   std::optional<duration> give_up_after = {};
-  stated_pipeline_retries stated = {};
-};
-
-/// The members of `stage_options` that count as set although they have their defaults.
-struct stated_stage_options {
-  bool concurrent = false;
-  bool deadline = false;
 };
 
 struct stage_options {
-  // Open calls. A service takes its short path for calls only while no more than this default wait for it.
-  std::uint32_t concurrent = 64;
-  // Of one call. Unless it is set, a miss counts as a failure only once it is traced to the item.
-  duration deadline = std::chrono::seconds(10);
+  // Open calls. By default they adapt, up to 64. A service takes its short path only while no more than 64 wait for it.
+  std::optional<std::uint32_t> concurrent = {};
+  // Of one call. By default it is 10 s, and a miss counts as a failure only once it is traced to the item.
+  std::optional<duration> deadline = {};
   pipeline_retries retries = {};
   // Whether open calls fall from `concurrent` to what the service answers in time. If it is not set, they do unless
   // `concurrent` is. With false, each miss of the default deadline counts, too.
   std::optional<bool> adapts = {};
-  stated_stage_options stated = {};
+
+  [[nodiscard]] std::uint32_t max_concurrent() const noexcept { return concurrent.value_or(64); }
+  [[nodiscard]] duration call_time() const noexcept {
+    return deadline.value_or(std::chrono::seconds(10));
+  }
 };
 
 struct pipeline_options {
@@ -92,7 +85,65 @@ struct pipeline_status {
   std::vector<stage_status> stages = {};
 };
 
+/// How failed items are stored. The functions run on the worker of the pipeline.
+template <class T>
+struct dead_letter_codec {
+  std::string type;  // A letter that was stored with another one is not replayed.
+  std::function<std::string(const T&)> encode;
+  std::function<std::optional<T>(const std::string&)> decode;
+  std::function<std::string(const T&)> text;  // for people
+};
+
 namespace detail {
+
+template <class T>
+concept has_letter_codec = std::same_as<T, std::string> || requires(const T& value) {
+  requires protobuf_message<T>;
+  value.Utf8DebugString();
+} || requires(const T& value) {
+  requires protobuf_convertible<T>;
+  value.to_proto().Utf8DebugString();
+};
+
+template <class T>
+[[nodiscard]] dead_letter_codec<T> default_letter_codec() {
+  static_assert(has_letter_codec<T>, "items of this type need a dead_letter_codec");
+  if constexpr (std::same_as<T, std::string>) {
+    return {"string", std::identity(), std::identity(), std::identity()};
+  } else {
+    return {codec_of<T>().message_name, serialize<T>, deserialize<T>, [](const T& value) {
+              if constexpr (protobuf_message<T>) {
+                return value.Utf8DebugString();
+              } else {
+                return value.to_proto().Utf8DebugString();
+              }
+            }};
+  }
+}
+
+template <class T>
+[[nodiscard]] dead_letter_codec<any_value> untyped_letter_codec(const dead_letter_codec<T>& codec) {
+  const auto untyped = [](const auto& function) {
+    return [function](const any_value& value) {
+      return function(*static_cast<const T*>(value.get()));
+    };
+  };
+  const auto decode = [function = codec.decode](const std::string& bytes) {
+    std::optional<T> value = function(bytes);
+    return value ? std::optional(to_any(*std::move(value))) : std::nullopt;
+  };
+  return {codec.type, untyped(codec.encode), decode, untyped(codec.text)};
+}
+
+/// `nullopt` if items of this type cannot be stored without a codec of the program.
+template <class T>
+[[nodiscard]] std::optional<dead_letter_codec<any_value>> letter_codec_if_any() {
+  if constexpr (has_letter_codec<T>) {
+    return untyped_letter_codec(default_letter_codec<T>());
+  } else {
+    return std::nullopt;
+  }
+}
 
 /// Appends what it makes of a value.
 using item_transform = std::function<void(const any_value&, std::vector<any_value>&)>;
@@ -132,6 +183,7 @@ struct pipeline_definition {
   sink_definition dead_letters;
   std::function<any_value(failed_item<void>)> to_failed_item;
   std::uint32_t max_parked = 0;
+  std::optional<dead_letter_codec<any_value>> letter_codec = {};
 };
 
 class running_pipeline : public interface {
@@ -276,7 +328,8 @@ class pipeline {
 
   [[nodiscard]] pipeline_status status() const { return running_->status(); }
   /// Reads no further item, for good. Does not block. `done` is called on the worker when all items are
-  /// acknowledged and the source is closed, or at once if that has happened.
+  /// acknowledged and the source is closed, or at once if that has happened. If failed items that nothing keeps are left,
+  /// it is called all the same, and `has_drained` stays false.
   void drain(std::move_only_function<void()> done = {}) const { running_->drain(std::move(done)); }
 
  private:
@@ -284,7 +337,9 @@ class pipeline {
 };
 
 /// Adds a pipeline as the member `name` of a group. The stop of the node drains it within `node.drain_time`.
-/// Without `dead_letters` they go to the source, or else to the log, without their values.
+/// A failed item is acknowledged only when it is somewhere. Without `dead_letters`, it goes to the source if that has dead
+/// letters, or else to the store of a node with `dead_letters_module()`, if it is a string or a Protobuf message or has
+/// `to_proto`. Otherwise it stays unacknowledged, and the pipeline is degraded. `discarding_sink` gives it up.
 /// Throws like `group::add`.
 template <class In, class Out>
 pipeline add_pipeline(group& parent, const std::string& name, const source_of<In>& source,
@@ -312,7 +367,8 @@ pipeline add_pipeline(group& parent, const std::string& name, const source_of<In
                          std::static_pointer_cast<const In>(item.value), std::move(item.stage),
                          std::move(item.reason), item.attempts});
                    },
-               .max_parked = options.max_parked.value_or(source.max_parked)}));
+               .max_parked = options.max_parked.value_or(source.max_parked),
+               .letter_codec = detail::letter_codec_if_any<In>()}));
 }
 
 /// A sink that has an item when `function(value)` or `function(value, info)` has returned nothing or no `error`.
@@ -340,6 +396,26 @@ template <class T, class Function>
   };
   return {.make = [function = std::move(function)](pipeline_context&) {
     return std::make_unique<sink>(function);
+  }};
+}
+
+/// For the parameter `dead_letters` of `add_pipeline`: a failed item is acknowledged and gone. The log has the warning
+/// `pipeline_item_discarded`, without its value.
+template <class T>
+[[nodiscard]] sink_of<failed_item<T>> discarding_sink() {
+  return {.make = [](pipeline_context& context) {
+    const auto report = [log = context.worker.log, path = context.worker.path](
+                            const failed_item<T>& item, const item_info& info) {
+      log.warn("pipeline_item_discarded",
+               {{"pipeline", path.substr(path.find('/') + 1)},
+                {"stage", item.stage},
+                {"stream", std::to_string(info.origin.stream)},
+                {"offset", std::to_string(info.origin.offset)},
+                {"code", std::string(to_string(item.reason.code))},
+                {"reason", item.reason.text}},
+               {{}, info.trace});
+    };
+    return sink_function<failed_item<T>>(report).make(context);
   }};
 }
 

@@ -157,7 +157,7 @@ class any_source : public interface {
   /// different keys may overtake each other, so a source with offsets commits only up to the first gap.
   virtual void acknowledge(std::span<const item_origin> /*items*/) {}
   /// For a source with dead letters of its own, unless the pipeline has a sink for them. Returns whether it takes
-  /// this one and will call `done`. The item is acknowledged after that.
+  /// this one and will call `done`. The item is acknowledged after that. See `add_pipeline` for those that it does not take.
   virtual bool reject(const item_info& /*info*/, const error& /*reason*/,
                       const write_receipt& /*done*/) {
     return false;

@@ -3,6 +3,7 @@
 #include <troupe/pipeline_ends.hpp>
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <utility>
 
@@ -24,6 +25,10 @@ class inlet_queue;
 [[nodiscard]] error offer_to(inlet_queue& queue, source_item item);
 [[nodiscard]] std::uint32_t max_parked_of(const inlet_queue& queue);
 void close_inlet(inlet_queue& queue);
+/// Returns the `offer` of a feeder whose items the node has accepted before. While `has_more` returns true, a drain
+/// takes those and waits for them. The inlet asks for as long as the result lives, under its lock.
+[[nodiscard]] std::function<error(source_item)> feed_inlet(std::shared_ptr<inlet_queue> queue,
+                                                           std::function<bool()> has_more);
 [[nodiscard]] std::unique_ptr<any_source> read_inlet(std::shared_ptr<inlet_queue> queue,
                                                      pipeline_context& context);
 
@@ -53,6 +58,12 @@ class pipeline_inlet {
                   return std::make_unique<reader>(detail::read_inlet(queue, context));
                 },
             .max_parked = detail::max_parked_of(*queue_)};
+  }
+
+  /// For topics; see `detail::feed_inlet`.
+  [[nodiscard]] std::function<error(detail::source_item)> feeder(
+      std::function<bool()> has_more) const {
+    return detail::feed_inlet(queue_, std::move(has_more));
   }
 
  private:

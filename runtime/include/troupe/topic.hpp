@@ -61,7 +61,7 @@ class any_topic {
   void unsubscribe_stored(const std::string& service_name, const key_context& key) const;
 
   /// Passes an event to a subscriber, and calls `done` once, on any thread.
-  using receiver = std::function<void(const detail::any_value& event, duration deadline,
+  using receiver = std::function<void(detail::outgoing_request event, duration deadline,
                                       const std::function<void(const error&)>& done)>;
 
  protected:
@@ -72,6 +72,8 @@ class any_topic {
   [[nodiscard]] error publish_encoded(const key_context& key, std::string event) const;
   void add_subscription(const std::string& name, const subscription_options& settings,
                         const receiver& receive) const;
+  /// Its result says whether the node stops and still has events of this topic.
+  [[nodiscard]] std::function<bool()> drain_check() const;
 
  private:
   struct node_services;
@@ -97,7 +99,8 @@ class topic : public any_topic {
       : any_topic(members, name, detail::codec_of<Event>(), settings) {}
 
   /// Each subscription that is not stored gets the event at most once. Does not block. Returns `too_large`
-  /// beyond `max_topic_event_bytes`, and `unavailable` in an isolated worker. Later losses are only counted.
+  /// beyond `max_topic_event_bytes`, and `unavailable` in an isolated worker. Once the node stops, it returns `stopping`, except
+  /// in the handler of a request or a message. Later losses are only counted.
   [[nodiscard]] error publish(const Event& event) const {
     return publish_encoded(detail::serialize(event));
   }
@@ -142,41 +145,42 @@ class topic : public any_topic {
   void subscribe(const std::string& name, const pipeline_inlet<Event>& inlet,
                  const std::function<std::string(const Event&)>& key_of = {},
                  const subscription_options& settings = {}) const {
-    add_subscription(name, settings,
-                     [inlet, key_of](const auto& value, duration, const auto& done) {
-                       const Event& event = *static_cast<const Event*>(value.get());
-                       done(inlet.offer(event, {.key = key_of ? key_of(event) : std::string()}));
-                     });
+    add_subscription(
+        name, settings,
+        [offer = inlet.feeder(drain_check()), key_of](const detail::outgoing_request& request,
+                                                      duration, const auto& done) {
+          const Event& event = *static_cast<const Event*>(request.content.get());
+          done(offer({request.content, {.key = key_of ? key_of(event) : std::string()}}));
+        });
   }
 
  private:
   template <class TargetOf>
   void subscribe_calls(const std::string& name, const TargetOf& target_of,
                        const subscription_options& settings) const {
-    add_subscription(name, settings,
-                     [target_of](const auto& value, duration deadline, const auto& done) {
-                       const Event& event = *static_cast<const Event*>(value.get());
-                       deliver(target_of(event), event, deadline, done);
-                     });
-  }
-
-  // An event is background work, so its failures open no breaker against callers.
-  template <class Request, class Response, class Done>
-  static void deliver(const service<Request, Response>& target, const Event& event,
-                      duration deadline, const Done& done) {
-    target.client()->send(
-        {.content = detail::to_any<Request>(event),
-         .deadline = detail::deadline_after(target.client()->now(), deadline),
-         .attributes = target.attributes(),
-         .origin = {.source = detail::call_origin::kind::item, .is_nested = true}},
-        [done](const detail::any_result& response) {
-          done(response ? error{} : response.error());
+    add_subscription(
+        name, settings,
+        [target_of](detail::outgoing_request request, duration deadline, const auto& done) {
+          const detail::any_value value = request.content;
+          const Event& event = *static_cast<const Event*>(value.get());
+          deliver(target_of(event), event, std::move(request), deadline, done);
         });
   }
+
+  template <class Request, class Response, class Done>
+  static void deliver(const service<Request, Response>& target, const Event& event,
+                      detail::outgoing_request request, duration deadline, const Done& done) {
+    request.content = detail::to_any<Request>(event);
+    request.deadline = detail::deadline_after(target.client()->now(), deadline);
+    request.attributes = target.attributes();
+    target.client()->send(std::move(request), [done](const detail::any_result& response) {
+      done(response ? error{} : response.error());
+    });
+  }
   template <class Worker, class Done>
-  static void deliver(const actor_ref<Worker>& target, const Event& event, duration deadline,
-                      const Done& done) {
-    deliver(target.as_service(), event, deadline, done);
+  static void deliver(const actor_ref<Worker>& target, const Event& event,
+                      detail::outgoing_request request, duration deadline, const Done& done) {
+    deliver(target.as_service(), event, std::move(request), deadline, done);
   }
 };
 

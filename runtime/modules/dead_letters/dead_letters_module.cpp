@@ -9,7 +9,9 @@
 
 #include <nlohmann/json.hpp>
 
+#include "runtime/modules/dead_letters/letter_ends.hpp"
 #include "runtime/modules/dead_letters/letter_table.hpp"
+#include "runtime/node/node_context.hpp"
 
 namespace troupe::letters {
 
@@ -128,7 +130,13 @@ result<json> drop_letters(store::sql_connection& connection, const http_request&
 
 class letters_module final : public node_module {
  public:
-  explicit letters_module(const module_context& node) : database_(node.find<durable_store>()) {}
+  explicit letters_module(const module_context& node)
+      : database_(node.find<durable_store>()), in_node_(node.runtime->parts.letters) {}
+
+  void add_services(group& services) override {
+    *in_node_ = letters_ = make_letter_store(services, database_);
+  }
+  void release() override { letters_.reset(); }
 
   [[nodiscard]] std::vector<http_route> routes() override {
     const http_parameter name{
@@ -187,6 +195,8 @@ class letters_module final : public node_module {
   }
 
   durable_store database_;
+  std::shared_ptr<std::weak_ptr<const detail::letter_store>> in_node_;
+  std::shared_ptr<const detail::letter_store> letters_;
 };
 
 }  // namespace
@@ -208,6 +218,7 @@ troupe::module_definition troupe::dead_letters_module() {
                     .tables({table.name}, letters::letter_migrations())
                     .keeps({table})
                     .tab({"dead_letters", "Dead letters", letters::page_files()});
+  module.declaration().is_foundation = true;  // It starts before the modules that add pipelines.
   module.declaration().commands = dead_letter_commands();
   return module;
 }

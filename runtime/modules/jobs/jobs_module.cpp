@@ -32,20 +32,25 @@ struct job_workers {
 
   keeper<attempt_ended> leases;
   std::vector<keeper<std::shared_ptr<open_attempt>>> runners;
+  published<int> running;  // attempts
 };
 
-/// The worker "services/job-runner-N". It responds before it begins, because an open request would count as one of
-/// the node's, and hold up its drain.
+/// The worker "services/job-runner-N". It responds before it begins, because a job may run for longer than
+/// any call.
 struct job_runner {
   void operator()(const std::shared_ptr<open_attempt>& attempt) const {
     timers.after(duration{0}, [attempt, shared = workers](call_context&) {
       if (!attempt->begin()) return;
+      shared->running.update([](int& count) { ++count; });
+      const std::shared_ptr<void> counted(nullptr, [&shared](void* /*null*/) {
+        shared->running.update([](int& count) { --count; });
+      });
       static_cast<void>(attempt->execute());  // It logs and counts its outcome itself.
       shared->leases.send({});
     });
   }
 
-  std::shared_ptr<const job_workers> workers;
+  std::shared_ptr<job_workers> workers;
   worker_timers timers;
 };
 
@@ -115,6 +120,11 @@ class scheduling_module final : public node_module, public jobs_handle {
   [[nodiscard]] std::vector<http_route> routes() override { return job_routes(*jobs_); }
   void reload(const options& settings) override { jobs_->reload(settings.of<job_settings>()); }
   void prepare_stop(time_point /*until*/) override { surroundings_->is_stopping = true; }
+  void close(time_point until) override {
+    const auto is_idle = [this] { return *workers_->running.get() == 0; };
+    workers_->running.wait_until(node_.actors.clock()->prepare_wait(is_idle, until),
+                                 [](int count) { return count == 0; });
+  }
 
  private:
   const module_context node_;

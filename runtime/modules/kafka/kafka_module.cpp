@@ -13,7 +13,7 @@ namespace troupe::kafka {
 namespace {
 
 // Beyond its drain, a feed may wait for a question, for the brokers to confirm its leaving, and for its clients to end.
-constexpr duration max_feed_stop_time = std::chrono::seconds(10);
+constexpr duration feed_leave_time = std::chrono::seconds(5);
 
 std::vector<config_key> kafka_keys() {
   using namespace keys;
@@ -37,32 +37,22 @@ std::vector<config_key> kafka_keys() {
                  "records of a partition that wait in memory before it is paused"),
           text("kafka.properties", &kafka_settings::properties,
                "further properties of librdkafka, such as {auto.offset.reset: latest}; secrets, "
-               "and those that commits rest on, are rejected"),
-          flag("kafka.null_as_empty", &kafka_settings::null_as_empty,
-               "whether a service that takes a string or a Protobuf message is called for a null "
-               "value, as for an empty one")};
+               "and those that commits rest on, are rejected")};
 }
 
-// Decides about the null values that the request of a service cannot express.
-void handle_null_values(detail::kafka_target& target, const std::string& topic,
-                        const module_parts& parts) {
-  target.decode = [decode = std::move(target.decode), topic, log = parts.log,
-                   as_empty = parts.settings.of<kafka_settings>().null_as_empty,
+// Tells once that the request of a service cannot express a null value.
+void report_null_values(detail::kafka_target& target, const std::string& topic, const logger& log) {
+  target.decode = [decode = std::move(target.decode), topic, log,
                    has_warned = std::make_shared<std::atomic<bool>>()](const kafka_record& record) {
     try {
       return decode(record);
     } catch (const detail::kafka_deletion&) {
-      if (as_empty) {
-        kafka_record empty = record;
-        empty.is_deletion = false;
-        return decode(empty);
-      }
       if (has_warned->exchange(true)) throw;
       log.warn("kafka_null_skipped",
                {{"topic", topic},
                 {"partition", std::to_string(record.partition)},
                 {"offset", std::to_string(record.offset)},
-                {"advice", "to call the service with an empty value, set kafka.null_as_empty"}});
+                {"advice", "to see deletions, take a kafka_record or an optional string"}});
       throw;
     }
   };
@@ -169,13 +159,15 @@ class feeds_module final : public node_module, public kafka_handle, public parti
 
   void add_services(group& services) override {
     if (is_confined(parts_) && !replaced_) return;
-    const auto starter =
-        add_on_demand(services, "kafka_starter",
-                      [this](const named_feed& feed) {
-                        run(feed);
-                        return success{};
-                      },
-                      {.blocking = true, .direct = true, .thread = worker_thread::borrowed});
+    const auto starter = add_on_demand(services, "kafka_starter",
+                                       [this](const named_feed& feed) {
+                                         run(feed);
+                                         return success{};
+                                       },
+                                       {.blocking = true,
+                                        .breaker = {.enabled = false},
+                                        .hang_time = duration{0},
+                                        .thread = worker_thread::borrowed});
     std::vector<named_feed> early;
     state_.update([&](module_state& state) {
       state.tree = {services, starter};
@@ -211,19 +203,21 @@ class feeds_module final : public node_module, public kafka_handle, public parti
     return out;
   }
 
-  // The feeds end while all modules still take their calls.
-  void prepare_stop(time_point /*until*/) override {
+  // Most feeds end while all modules still take their calls. The others go on during the drain.
+  void prepare_stop(time_point until) override {
     stop_.request_stop();
     std::vector<pipeline> feeds;
     state_.update([&](module_state& state) { feeds.swap(state.running_feeds); });
-    if (feeds.empty()) return;
-    const auto open = std::make_shared<published<std::size_t>>(feeds.size());
+    draining_feeds_->set(feeds.size());
     for (const pipeline& feed : feeds)
-      feed.drain([open] { open->update([](std::size_t& count) { --count; }); });
-    const time_point until = node_.actors.clock()->prepare_wait([&] { return *open->get() == 0; },
-                                                                node_.now() + max_feed_stop_time);
-    if (!open->wait_until(until, [](std::size_t count) { return count == 0; }))
-      parts_.log.warn("kafka_feeds_still_run", {{"feeds", std::to_string(*open->get())}});
+      feed.drain([open = draining_feeds_] { open->update([](std::size_t& count) { --count; }); });
+    const time_point now = node_.now();
+    std::ignore = await_feeds(now + std::min<duration>((until - now) / 2, std::chrono::seconds(2)));
+  }
+
+  void close(time_point until) override {
+    if (await_feeds(std::max(until, node_.now() + feed_leave_time))) return;
+    parts_.log.warn("kafka_feeds_still_run", {{"feeds", std::to_string(*draining_feeds_->get())}});
   }
 
   void release() override {
@@ -257,16 +251,18 @@ class feeds_module final : public node_module, public kafka_handle, public parti
           "pass `feed` a function that encodes the responses of this service");
     if (!has_records(options.topic)) return;
     check_feed(options);
-    handle_null_values(target, options.topic, parts_);
+    report_null_values(target, options.topic, parts_.log);
     start(service_feed(add_link(options), std::move(target), drain_time(), parts_.traces));
   }
 
   [[nodiscard]] bool has_records(const std::string& topic) const {
     return replaced_ ? replaced_->sources.contains(topic) : !is_confined(parts_);
   }
-  // The rest of the node's time is left to its other requests.
-  [[nodiscard]] duration drain_time() const {
-    return std::min<duration>(parts_.settings.node.drain_time / 2, std::chrono::seconds(2));
+  [[nodiscard]] duration drain_time() const { return parts_.settings.node.drain_time; }
+  [[nodiscard]] bool await_feeds(time_point until) const {
+    const auto is_done = [this] { return *draining_feeds_->get() == 0; };
+    return draining_feeds_->wait_until(node_.actors.clock()->prepare_wait(is_done, until),
+                                       [](std::size_t count) { return count == 0; });
   }
 
   void connect(topic_link& link) const {
@@ -341,6 +337,8 @@ class feeds_module final : public node_module, public kafka_handle, public parti
   module_parts parts_;
   std::optional<replaced_topics> replaced_;
   std::stop_source stop_;
+  const std::shared_ptr<published<std::size_t>> draining_feeds_ =
+      std::make_shared<published<std::size_t>>();
   published<module_state> state_;
 };
 

@@ -13,19 +13,11 @@ class key_activity {
   explicit key_activity(std::shared_ptr<open_request_count> in_node)
       : in_node_(std::move(in_node)) {}
 
-  void add() noexcept {
-    in_node_->add();
-    own_.add();
-  }
-  void remove() {
-    own_.remove();
-    in_node_->remove();
-  }
-  [[nodiscard]] bool has_any() const noexcept { return own_.value() > 0; }
+  void add() noexcept { in_node_->add(); }
+  void remove() { in_node_->remove(); }
 
  private:
   const std::shared_ptr<open_request_count> in_node_;
-  open_request_count own_;
 };
 
 }  // namespace troupe::detail

@@ -59,6 +59,21 @@ bool run_if_idle(local_keys& keys, const std::string& key, const key_command& co
   return is_idle;
 }
 
+void free_for_move(local_keys& keys, const std::string& key) {
+  const std::shared_ptr<key_cell> cell = keys.directory().find(key);
+  if (!cell || keys.setup().cluster->is_own(key)) return;
+  change_off_links(cell, [&](key_effects& effects) {
+    if (cell->is_stored()) return;
+    keys.turns().reject_all(
+        *cell, {errc::unavailable, "the node of the key has left before the message had its turn"},
+        effects);
+    const bool is_lent = cell->phase == key_phase::held && keys.setup().saves();
+    if (cell->phase != key_phase::ready && !is_lent) return;
+    if (cell->extras) cell->extras->borrower = nullptr;
+    keys.turns().advance(*cell, effects);
+  });
+}
+
 void run_in_turn(local_keys& keys, const std::string& key, key_command command) {
   owned_message message = make_message(message_kind::command, to_any(std::move(command)));
   const std::shared_ptr<key_cell> cell = keys.directory().find_or_add(std::string(key));

@@ -25,6 +25,9 @@ void change_off_links(const std::shared_ptr<key_cell>& cell, const Change& chang
 /// about to move: the calls from other nodes that wait go back, and see `key_permits::pause` for its sends.
 [[nodiscard]] bool run_if_idle(local_keys& keys, const std::string& key,
                                const key_command& command);
+/// A key of another node has no more time before it moves. Its waiting messages fail, and a handler that has it loses it, as
+/// at a deadline. It keeps the state and the timers of its last turn.
+void free_for_move(local_keys& keys, const std::string& key);
 /// Runs it ahead of all but the first of the messages that wait. It is destroyed without a call if the gate does not admit the key, or if the
 /// key is cleared first.
 void run_in_turn(local_keys& keys, const std::string& key, key_command command);

@@ -12,7 +12,7 @@ namespace {
 // NOLINTNEXTLINE(cppcoreguidelines-avoid-non-const-global-variables): each thread has its own
 thread_local const key_permits* permits_of_thread = nullptr;
 
-// The other members wait for a key that moves, so its waiting messages get only this long.
+// An operator may hold a breaker open for ever, while the other members wait for a key that moves.
 time_point deadline_of_move(const key_cell& cell, time_point now) {
   constexpr duration max_delay = std::chrono::seconds(5);
   if (!cell.extras || cell.extras->deadline_of_move == time_point()) return time_point::max();
@@ -35,7 +35,8 @@ bool may_repeat_own_message(const key_request& request, const error& problem) {
 
 key_permits::key_permits(local_keys& keys, const service_options& options)
     : keys_(keys),
-      of_sends_{max_active_messages(options), std::max(options.waiting_limit, options.workers)},
+      of_sends_{max_active_messages(options),
+                std::max(options.waiting_limit, options.worker_count())},
       of_awaited_{max_active_messages(options), SIZE_MAX} {}
 
 permit_window* key_permits::window_for(const key_cell& cell) {
@@ -209,12 +210,11 @@ bool belongs_elsewhere(const key_cell& cell, const key_cluster* cluster) {
   if (is_held_by_breaker || is_repeated) request.deadline = now + cell.send_time();
   const duration backoff = resilience::exponential_backoff(1ms, 1s, ++request.rejections);
   time_point due = now + std::clamp<duration>(problem.retry_after, backoff, 1s);
-  const bool moves = is_foreign && !keys_.gate().admits(cell);
+  const bool moves = is_held_by_breaker && is_foreign && !keys_.gate().admits(cell);
   const time_point last = moves ? deadline_of_move(cell, now) : time_point::max();
   request.deadline = std::min(request.deadline, last);
   // A move has no time to wait for the breaker.
-  if (last != time_point::max() && is_held_by_breaker && pass_breaker(request, keys_.id()))
-    due = now;
+  if (last != time_point::max() && pass_breaker(request, keys_.id())) due = now;
   std::unique_lock hold(lock_);
   if (due >= request.deadline || request.window == nullptr) return false;
   // Other keys go on. Further ones stay active, so that a service which rejects everything gets few attempts.

@@ -42,6 +42,8 @@ class key_turns {
   [[nodiscard]] owned_message take_and_unlock(key_cell& cell, time_point now);
   /// Removes any message that waits.
   [[nodiscard]] owned_message remove(key_cell& cell, key_message& message);
+  /// A send that has the key and has not begun is the first in the mailbox again.
+  void put_back(key_cell& cell, owned_message message);
   /// For a running key that is alive or may begin, and whose first message is a send.
   [[nodiscard]] owned_message remove_first_send(key_cell& cell);
   /// Frees a running key, and releases its lock, which the caller must have. The cell may be gone when it returns.

@@ -33,8 +33,8 @@ class local_keys final : public client_home,
     std::shared_ptr<routed_service_client> runners;
     std::shared_ptr<open_request_count> open_in_node;
     logger log;
-    std::shared_ptr<const interceptors::chain> chain;  // null for a direct service
-    std::vector<std::string> worker_paths;             // of its lanes; a direct service has none
+    std::shared_ptr<const interceptors::chain> chain;
+    std::vector<std::string> worker_paths;  // of its lanes
   };
 
   /// Needs a permit of the host.
@@ -94,7 +94,6 @@ class local_keys final : public client_home,
   }
   /// Null unless the node is a member of one.
   [[nodiscard]] const actor_network* cluster() const noexcept { return cluster_.get(); }
-  [[nodiscard]] bool has_work() const { return activity_->has_any() || turns_.waiting() > 0; }
   [[nodiscard]] std::size_t alive() const noexcept { return lifecycle_.alive(); }
   /// The messages in all mailboxes.
   [[nodiscard]] std::size_t waiting() const noexcept { return turns_.waiting(); }
@@ -144,8 +143,8 @@ class local_keys final : public client_home,
   const dependencies deps_;
   const std::uint32_t id_;
   const void* const system_;
-  const std::size_t threads_;                                       // of its pool
-  const dispatcher* const calls_;                                   // null for a direct service
+  const std::size_t threads_;  // of its pool
+  const dispatcher* const calls_;
   const std::shared_ptr<watchdog> watchdog_ = deps_.host->watch();  // may be null
   const std::shared_ptr<const actor_network> cluster_ =
       deps_.runners->self()->neighbours().cluster();

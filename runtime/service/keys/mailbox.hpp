@@ -108,6 +108,14 @@ class mailbox {
     messages_.remove(moved);
     messages_.insert_after(earlier, moved);
   }
+  void move_last_to_front() noexcept {
+    key_message& moved = *last();
+    key_message& overtaken = *first();
+    if (&moved == &overtaken) return;
+    move_last_behind(overtaken);
+    messages_.remove(overtaken);
+    messages_.insert_after(moved, overtaken);
+  }
   void remove(key_message& message) {
     messages_.remove(message);
     if (!message.is_waiting) return;

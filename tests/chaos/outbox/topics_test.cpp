@@ -122,6 +122,23 @@ TEST_F(a_topic, counts_what_a_subscriber_never_reads_and_serves_the_others) {
   EXPECT_EQ(dropped("stopped", "n2"), 1);
 }
 
+TEST_F(a_topic, outwaits_the_rate_limit_of_a_subscriber_in_order_until_the_deadline) {
+  start_topic(1);
+  const auto limited = [this](const std::string& name) {
+    return world_->node("n1").add_function(
+        name, [this, name](const note& event) { seen_[name] += event.text; },
+        {.rate_limit = {.total = 1, .total_burst = 1}});
+  };
+  news().subscribe("patient", limited("patient"));
+  news().subscribe("hasty", limited("hasty"), {.deadline = 100ms});
+  wait(1s);
+  publish("abcd");
+  wait(5s);
+  EXPECT_EQ(seen_["patient"], "abcd");
+  EXPECT_EQ(seen_["hasty"], "a");
+  EXPECT_EQ(dropped("failed"), 3);
+}
+
 TEST_F(a_topic, does_not_blame_a_subscriber_whose_node_stops) {
   start_topic(1);
   news().subscribe("leaving",

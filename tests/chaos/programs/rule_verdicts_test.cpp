@@ -66,11 +66,6 @@ TEST_F(the_general_rules, let_only_a_bad_item_be_parked_and_none_have_two_effect
   EXPECT_EQ(broken(), "conservation");
 }
 
-TEST_F(the_general_rules, find_deleted_work_in_the_log) {
-  evidence.warnings["pipeline_dead_letter"] = 1;
-  EXPECT_EQ(broken(), "conservation");
-}
-
 TEST_F(the_general_rules, tolerate_a_hundred_rows_and_series_without_an_owner) {
   evidence.dead_rows = evidence.added_series["calls"] = 100;
   EXPECT_EQ(broken(), "");

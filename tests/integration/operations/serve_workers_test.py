@@ -144,7 +144,7 @@ class Workers(unittest.TestCase):
         response = self.hold()
         os.kill(int(pid), signal.SIGTERM)
         self.node.terminate()
-        time.sleep(4.5)  # The drain has 2 s, and the server's last responses 2 s more.
+        time.sleep(2.5)  # Without a drain, the server's last responses would have 2 s.
         (self.folder / "released").touch()
         self.assertEqual((response.result(), self.node.wait(60)), ((200, pid), 0))
 

@@ -155,7 +155,7 @@ TEST_F(two_nodes, a_key_gets_bursts_of_calls_and_sends_in_the_order_of_each_thre
   climb("sends", 1000);
 }
 
-TEST_F(two_nodes, a_stop_waits_beyond_the_default_drain_time_for_sends_that_make_progress) {
+TEST_F(two_nodes, a_stop_waits_for_the_sends_of_its_node) {
   struct slow_counter {
     task<word> operator()(const word& request, call_context& context) {
       if (request.text == "slow") co_await context.sleep(50ms);
@@ -199,7 +199,8 @@ TEST_F(two_nodes, callbacks_and_destructors_of_keys_run_on_the_pool_and_not_with
   EXPECT_TRUE(destructor.get_future().get());
 }
 
-void send_and_read(const std::stop_token& stop, const service<word, word>& key, std::string expected) {
+void send_and_read(const std::stop_token& stop, const service<word, word>& key,
+                   std::string expected) {
   for (int index = 1; index <= 1000 || (!stop.stop_requested() && index <= 20'000); ++index) {
     expected += static_cast<char>('a' + index % 26);
     ASSERT_FALSE(key.send_when_ready({{expected.back()}}, patience));

@@ -67,19 +67,28 @@ TEST_F(config_loading, without_files_the_built_in_values_are_used) {
   EXPECT_EQ(loaded.values.config_folder, "");
 }
 
-TEST_F(config_loading, a_drain_time_of_the_user_holds_even_if_it_equals_the_default) {
-  write("default.yaml", "node:\n  drain_time: 2s\n");
-  EXPECT_TRUE(load().values.node.extends_drain);
-  request_.user_file = write("shop.yaml", "node:\n  drain_time: 2s\n");
-  EXPECT_FALSE(load().values.node.extends_drain);
+TEST(a_key_of_a_service, is_set_even_if_it_equals_the_default_and_not_if_it_is_rejected) {
+  service_options chosen;
+  ASSERT_FALSE(apply_setting({"shop", "workers", "1"}, chosen));
+  EXPECT_EQ(chosen.workers, 1U);
+  ASSERT_TRUE(apply_setting({"shop", "concurrent", "0"}, chosen));
+  EXPECT_EQ(chosen.concurrent, std::nullopt);
+  ASSERT_FALSE(apply_setting({"shop", "concurrent", "64"}, chosen));
+  EXPECT_EQ(chosen.concurrent, 64U);
 }
 
-TEST(the_key_concurrent, counts_as_stated_even_if_it_equals_the_default) {
-  service_options chosen;
-  ASSERT_FALSE(apply_setting({"shop", "workers", "2"}, chosen));
-  EXPECT_FALSE(chosen.stated.concurrent);
-  ASSERT_FALSE(apply_setting({"shop", "concurrent", "64"}, chosen));
-  EXPECT_TRUE(chosen.stated.concurrent);
+TEST_F(config_loading, a_removed_key_is_rejected_with_its_upgrade_step) {
+  for (const std::string key :
+       {"http.half_close_cancels", "kafka.null_as_empty", "models.use_registry",
+        "services.shop.direct", "services.shop.restarts.when_ejected", "serving.hide_exceptions",
+        "tracing.keep_system_cas"}) {
+    request_.overrides = {{key, "true"}};
+    const auto loaded = load_options(request_);
+    ASSERT_FALSE(loaded) << key;
+    EXPECT_TRUE(loaded.error().text.starts_with("command line: " + key +
+                                                ": this key was removed, so delete it. "))
+        << loaded.error().text;
+  }
 }
 
 TEST_F(config_loading, each_source_overrides_the_earlier_ones) {

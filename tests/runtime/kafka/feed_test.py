@@ -1,7 +1,7 @@
 """The services of shop.cpp, fed from librdkafka's mock cluster over real sockets."""
 
 from mock_cluster import OFFSET_COMMIT, OFFSET_FETCH, PRODUCE, MockCluster, call
-from running_node import Node, arguments_of, eventually, main, run
+from running_node import Node, Process, arguments_of, eventually, main, run
 from secure_front import secure_front
 
 TOPICS = {'orders': 2, 'confirmations': 1}
@@ -79,26 +79,14 @@ def test_a_deletion_stays_apart_from_an_empty_value(folder):
         assert (unseen.value, unseen.headers['troupe-group'], unseen.headers['troupe-bytes']) == (b'', 'audit', '-1')
 
 
-def test_the_first_null_value_that_skips_its_service_is_a_warning_that_names_the_key(folder):
+def test_the_first_null_value_that_skips_its_service_is_a_warning_that_names_the_remedy(folder):
     with MockCluster(TOPICS) as cluster, Node(folder, cluster.settings()) as node:
         cluster.produce('orders', [b'tea', None, None], key=b'ada')
         eventually(lambda: cluster.committed('orders') == 3)
         assert [record.value for record in cluster.records('confirmations')] == [b'tea confirmed', None, None]
         assert node.stop() == 0
         warning, = [line for line in node.log().splitlines() if 'kafka_null_skipped' in line]
-        assert 'kafka.null_as_empty' in warning and 'orders' in warning
-
-
-def test_with_null_as_empty_a_string_is_empty_and_a_record_is_still_a_deletion(folder):
-    (folder / 'stock').touch()
-    with MockCluster({**TOPICS, 'counts': 1, 'stock': 1}) as cluster:
-        cluster.produce('orders', [None], key=b'ada')
-        cluster.produce('counts', [None], key=b'tea')
-        with Node(folder, {**cluster.settings(), 'kafka.null_as_empty': 'true'}) as node:
-            eventually(lambda: node.metric('troupe_kafka_records_total') == 3)
-            assert [record.value for record in cluster.records('confirmations')] == [b' confirmed']
-            assert [record.value for record in cluster.records('stock')] == [b'unknown']
-            assert node.stop() == 0 and 'kafka_null_skipped' not in node.log()
+        assert 'take a kafka_record' in warning and 'orders' in warning
 
 
 def test_the_trace_of_a_record_reaches_its_service_its_output_and_its_dead_letter(folder):
@@ -270,6 +258,16 @@ def test_records_flow_over_tls_and_sasl_only_with_the_right_password_and_authori
                 assert 'sesame' not in node.log() + node.health() and not confirmed(cluster)
         with Node(folder, settings):
             eventually(lambda: confirmed(cluster) == orders(0, 3))
+
+
+def test_a_password_goes_to_no_broker_beyond_loopback_without_tls(folder):
+    (folder / 'password').write_text('open sesame')
+    login = {'kafka.user': 'ada', 'kafka.password_file': 'password', 'kafka.brokers': '127.0.0.1:1,kafka.invalid:9092'}
+    for security in ({'kafka.security': 'sasl_plaintext'},
+                     {'kafka.security': 'sasl_ssl', 'kafka.properties.security.protocol': 'SASL_PLAINTEXT'}):
+        with Process(folder, 'node', *arguments_of({'http.port': 0, **login, **security})) as node:
+            assert node.process.wait(60) == 2
+            assert 'only by TLS, or to loopback, so kafka.invalid:9092 needs sasl_ssl' in node.log()
 
 
 def test_a_library_whose_scram_kafka_4_rejects_is_named_at_the_start(folder):

@@ -17,6 +17,7 @@
 #include "runtime/telemetry/memory_log.hpp"
 #include "runtime/telemetry/recent_warnings.hpp"
 #include "tests/runtime/http/raw_client.hpp"
+#include "tests/support/bare_function.hpp"
 #include "tests/support/contains.hpp"
 #include "tests/support/token_file.hpp"
 
@@ -143,7 +144,6 @@ class an_inspected_node : public testing::Test {
     options settings;
     settings.log.file = token_.folder + "/log";
     settings.node.drain_time = 1ms;
-    settings.node.extends_drain = false;
     settings.http.enabled = true;
     settings.http.port = 0;
     settings.http.token_file = token_.path;
@@ -287,7 +287,7 @@ TEST_F(an_inspected_node, keeps_the_exceptions_of_keys_and_services_from_the_fee
   const auto reject = [](int) -> result<int> { return error{errc::internal, "no tea"}; };
   EXPECT_FALSE(node_.add_keyed<sleeper>("rooms").for_key("a").call(std::string("no bed"), 1min));
   EXPECT_FALSE(node_.add_function("routed", reject).call(1, 1min));
-  EXPECT_FALSE(node_.add_function("direct", reject, {.direct = true}).call(1, 1min));
+  EXPECT_FALSE(add_bare_function(node_, "direct", reject).call(1, 1min));
   texts found = failure_texts_in(*feeds().of_tracing);
   std::ranges::sort(found);
   EXPECT_EQ(found, (texts{"direct: no tea", "rooms: no bed", "routed: no tea"}));

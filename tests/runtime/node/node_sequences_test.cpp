@@ -181,7 +181,7 @@ TEST_F(node_sequences, a_reload_that_only_needs_a_restart_is_a_success_that_chan
   EXPECT_EQ(metric("troupe_last_reload_successful"), "1");
   EXPECT_EQ(page("/health").at("node"), "corner");
   node_->stop();
-  EXPECT_EQ(std::ranges::count(calls_, "server.drain 2000ms"), 1);
+  EXPECT_EQ(std::ranges::count(calls_, "server.drain 25000ms"), 1);
 }
 
 TEST_F(node_sequences, after_a_change_of_the_token_file_only_the_new_one_is_replaced) {

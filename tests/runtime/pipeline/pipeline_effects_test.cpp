@@ -216,8 +216,8 @@ TEST_F(an_item, is_judged_by_default_values_that_its_stage_states) {
                                       {.blocking = true});
   const auto faulty = host.add_function(
       "faulty", [](const cents&) -> result<cents> { return error{errc::internal, "a defect"}; });
-  start(host, stage("slow", slow, {.retries = {.attempts = 1}, .stated = {.deadline = true}})
-                  .then("faulty", faulty, {.retries = {.stated = {.attempts = true}}}));
+  start(host, stage("slow", slow, {.deadline = 10s, .retries = {.attempts = 1}})
+                  .then("faulty", faulty, {.retries = {.attempts = 5}}));
   for (int count = 0; count < 4; ++count) offer(count);
   world.at(11s, [&] { EXPECT_EQ(letters.size(), 4U); });
   run(13s);

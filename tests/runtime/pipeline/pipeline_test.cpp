@@ -64,8 +64,8 @@ TEST(pipeline, drops_multiplies_and_sends_what_fails_to_the_dead_letters) {
   EXPECT_EQ(received, (numbers{30, 30, 30}));
   const std::map<int, std::string> expected{
       {-1, "copy 1 negative"},
-      {1, "sink 5 the sink threw: ten"},
-      {4, "copy 1 a function of the stage threw: four"},
+      {1, "sink 5 the sink threw: [only for operators] ten"},
+      {4, "copy 1 a function of the stage threw: [only for operators] four"},
       {5, "copy 1 the stage made 5 items of one; raise max_outputs"}};
   EXPECT_EQ(letters, expected);
   EXPECT_EQ(running.status().acknowledged, 7U);
@@ -236,6 +236,75 @@ TEST(pipeline, is_drained_by_the_stop_of_a_real_node_through_a_keyed_stage) {
     host.stop();
     EXPECT_EQ(received, 2000U);
   }
+}
+
+/// Its sink rejects the negative numbers.
+class a_failed_item : public testing::Test {
+ protected:
+  pipeline start(const pipeline_options& options = {},
+                 const sink_of<failed_item<int>>& letters = {}) {
+    const auto store = [this](int value) {
+      if (value < 0) return error{errc::bad_input, "negative"};
+      received_.push_back(value);
+      return error{};
+    };
+    return add_pipeline(world_.node("shop"), "billing", inlet_.source(), pipeline_stages<int>(),
+                        sink_function<int>(store), options, letters);
+  }
+  /// Returns the health of the node after a second.
+  std::string play() {
+    std::string health;
+    world_.at(1s, [&] { health = world_.request("shop", {.path = "/health"})->body; });
+    world_.require("the status is read", [this] { return status_ = running_->status(), true; });
+    has_passed_ = world_.run(2s).passed();
+    return health;
+  }
+
+  numbers received_;
+  const pipeline_inlet<int> inlet_{10};
+  simulation world_;
+  std::optional<pipeline> running_;
+  pipeline_status status_;
+  bool has_passed_ = false;
+};
+
+TEST_F(a_failed_item, that_nothing_keeps_stays_unacknowledged_and_degrades_health) {
+  running_ = start({.max_items = 2, .ordered = true});
+  offer_all(inlet_, {1, -1, 2});
+  EXPECT_FALSE(inlet_.offer(3, {.key = "other"}));
+  EXPECT_TRUE(play().contains("failed items stay unacknowledged, because nothing keeps them: 1"));
+  EXPECT_EQ(received_, (numbers{1, 3})) << "It holds up only its own key.";
+  EXPECT_EQ(status_.acknowledged, 2U);
+  EXPECT_FALSE(has_passed_) << "Accepted work is never done.";
+}
+
+TEST_F(a_failed_item, that_nothing_keeps_ends_a_drain_without_being_acknowledged) {
+  running_ = start();
+  offer_all(inlet_, {-1, 1});
+  bool is_done = false;
+  running_->drain([&] { is_done = true; });
+  EXPECT_TRUE(play().contains("failed items stay unacknowledged"));
+  EXPECT_TRUE(is_done);
+  EXPECT_FALSE(status_.has_drained);
+  EXPECT_EQ(status_.acknowledged, 1U);
+}
+
+TEST_F(a_failed_item, that_nothing_keeps_is_dropped_when_it_is_cancelled) {
+  running_ = start();
+  std::stop_source sender;
+  EXPECT_FALSE(inlet_.offer(-1, {.cancel = sender.get_token()}));
+  world_.at(500ms, [&] { sender.request_stop(); });
+  EXPECT_FALSE(play().contains("unacknowledged"));
+  EXPECT_EQ(status_.dropped, 1U);
+}
+
+TEST_F(a_failed_item, is_acknowledged_by_a_discarding_sink) {
+  running_ = start({.ordered = true}, discarding_sink<int>());
+  offer_all(inlet_, {1, -1, 2});
+  EXPECT_FALSE(play().contains("unacknowledged"));
+  EXPECT_EQ(received_, (numbers{1, 2}));
+  EXPECT_EQ(status_.acknowledged, 3U);
+  EXPECT_TRUE(has_passed_);
 }
 
 struct waiting_client final : pipeline_source<int> {

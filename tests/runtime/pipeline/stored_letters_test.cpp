@@ -93,6 +93,32 @@ class a_stored_letter : public testing::Test {
   cluster_simulation cluster_{world_, 0, {}};
 };
 
+TEST_F(a_stored_letter, needs_no_sink_in_a_node_with_the_module) {
+  const pipeline_inlet<amount> inlet(10);
+  std::optional<pipeline> plain;
+  const auto sink = sink_function<amount>([this](const amount& item) {
+    arrived_ += sink_error_ == errc::none ? item.value() : 0;
+    return error{sink_error_, "closed"};
+  });
+  cluster_.add_node("n3",
+                    [&](group& host, cluster_handle& /*members*/) {
+                      plain = add_pipeline(host, "plain", inlet.source(), pipeline_stages<amount>(),
+                                           sink);
+                    },
+                    {dead_letters_module()});
+  EXPECT_FALSE(inlet.offer(amount_of(3)));
+  EXPECT_FALSE(inlet.offer(amount_of(4)));
+  wait(2s);
+  EXPECT_EQ(stored("pipeline"), "plain");
+  EXPECT_EQ(stored("COUNT(*)"), "2");
+  EXPECT_EQ(plain->status().acknowledged, 2U);
+  sink_error_ = errc::none;
+  change_rows("replay_ms = 1");
+  wait(4s);
+  EXPECT_EQ(arrived_, 7);
+  EXPECT_EQ(stored("COUNT(*)"), "0");
+}
+
 TEST_F(a_stored_letter, is_one_however_often_it_dies_and_counts_once_in_an_earlier_stage) {
   offer(5, "order-1");
   offer(5, "order-1");

@@ -254,16 +254,17 @@ TEST_F(an_actor, that_fails_for_ever_ends_after_five_restarts) {
   actor.monitor(watcher);
   actor.send(1);
   pass(1s);
-  EXPECT_TRUE(events_.text.ends_with("a restarts 5, a failed, w saw failed: broken"))
+  EXPECT_TRUE(
+      events_.text.ends_with("a restarts 5, a failed, w saw failed: [only for operators] broken"))
       << events_.text;
-  EXPECT_EQ(state_of(actor), "the actor has ended (failed): broken");
+  EXPECT_EQ(state_of(actor), "the actor has ended (failed): [only for operators] broken");
   EXPECT_EQ(lost("unavailable", "hooked"), 1);
   EXPECT_EQ(alive("hooked"), 0);
 }
 
 TEST_F(an_actor, whose_constructor_throws_fails_like_any_other) {
   const auto actor = spawn(plain_, "stillborn");
-  EXPECT_EQ(state_of(actor), "the actor has ended (failed): no such name");
+  EXPECT_EQ(state_of(actor), "the actor has ended (failed): [only for operators] no such name");
   EXPECT_EQ(alive(), 0);
 }
 
@@ -590,8 +591,7 @@ TEST_F(an_actor, finds_another_service_by_its_name) {
 TEST_F(an_actor, that_keeps_a_reply_gets_the_answer_whatever_the_slots_of_its_service) {
   int number = 0;
   for (const service_options& limits :
-       {service_options{.waiting_limit = 4},
-        service_options{.concurrent = 1, .stated = {.concurrent = true}},
+       {service_options{.waiting_limit = 4}, service_options{.concurrent = 1},
         service_options{.bulkhead = {.concurrent = 1}}}) {
     const auto keys = add<plain>("keys" + std::to_string(++number), {.service = limits});
     std::vector<std::shared_ptr<std::string>> polls;
@@ -718,6 +718,28 @@ TEST_F(an_actor, that_is_stopped_begins_no_message_that_waits_at_a_limit) {
   pass(2s);
   EXPECT_EQ(events_.take(), "a starts, a stopped");
   EXPECT_EQ(lost("unavailable", "keys"), 1);
+}
+
+TEST_F(an_actor, with_a_key_begins_anew_for_the_sends_that_its_stop_has_overtaken_at_a_limit) {
+  struct listener {
+    using requests = one_of<int>;
+    int operator()(const int& letter) { return *heard = own += static_cast<char>(letter), letter; }
+    void operator()(const actor_end& /*end*/, call_context& /*context*/) const { *ended = own; }
+    std::string* heard;
+    std::string* ended;
+    std::string own = {};
+  };
+  std::string heard;
+  std::string ended;
+  const auto keys = services_.add_keyed<listener>(
+      "keys", {.service = {.rate_limit = {.total = 1, .total_burst = 1}}},
+      [&](const std::string& /*key*/) { return listener{&heard, &ended}; });
+  for (const int letter : {'a', 'b', 'c'}) EXPECT_FALSE(keys.for_key("k").send(letter));
+  pass(100ms);
+  keys.for_key("k").stop();
+  pass(5s);
+  EXPECT_EQ(ended, "a");
+  EXPECT_EQ(heard, "bc");
 }
 
 TEST_F(an_actor, that_fails_with_many_others_does_not_flood_the_log) {

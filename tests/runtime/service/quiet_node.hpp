@@ -8,7 +8,8 @@ namespace troupe::test {
 inline options quiet() {
   options settings;
   settings.log.level = "off";
-  settings.node.extends_drain = false;  // Tests leave calls open that have `long_time`.
+  settings.node.drain_time =
+      std::chrono::seconds(2);  // Tests leave calls open that have `long_time`.
   return settings;
 }
 

@@ -1,5 +1,6 @@
 // What keeps callers, signals and stops from harming workers, and how a node shows that it has lost them.
 
+#include <troupe/blocking_pool.hpp>
 #include <troupe/node.hpp>
 #include <troupe/process.hpp>
 #include <troupe/support/awaited_value.hpp>
@@ -11,7 +12,6 @@
 #include <future>
 
 #include "runtime/isolation/child_watch.hpp"
-#include "runtime/node/call_drain.hpp"
 #include "runtime/node/node_core.hpp"
 #include "tests/runtime/service/quiet_node.hpp"
 
@@ -108,10 +108,28 @@ TEST(a_reload, gives_no_call_to_a_thread_that_is_still_in_its_constructor) {
   may_end.set(true);
 }
 
-TEST(a_drain, is_not_extended_if_its_time_was_chosen) {
-  EXPECT_FALSE(detail::call_drain::is_extended({.drain_time = 2001ms}));
-  EXPECT_FALSE(detail::call_drain::is_extended({.extends_drain = false}));
-  EXPECT_FALSE(detail::call_drain::is_extended({.stated = {.drain_time = true}}));
+TEST(a_drain, waits_for_the_run_of_a_periodic_task_and_not_for_later_ones) {
+  options settings;
+  settings.log.level = "off";
+  const awaited_value<bool> never;
+  awaited_value<bool> has_begun;
+  std::atomic<bool> has_finished = false;
+  node running(settings);
+  const auto echo = running.add_function("echo", [](const int& value) { return value; });
+  const blocking_pool pool(running, "pool", 1);
+  running.every(1ms, "task", [&, runs = 0]() mutable {
+    if (++runs > 1) return;
+    has_begun.set(true);
+    while (echo.call(1, long_time)) {  // until the stop has begun
+    }
+    std::ignore = never.wait_until(std::chrono::steady_clock::now() + 200ms);
+    pool.run<bool>(
+        long_time, [] { return true; },
+        [&](const result<bool>& outcome) { has_finished = static_cast<bool>(outcome); });
+  });
+  ASSERT_TRUE(has_begun.wait_until(std::chrono::steady_clock::now() + long_time));
+  running.stop();
+  EXPECT_TRUE(has_finished);
 }
 
 TEST(a_drain, lets_a_call_run_until_its_deadline_by_default) {
@@ -123,7 +141,7 @@ TEST(a_drain, lets_a_call_run_until_its_deadline_by_default) {
       "mute",
       [held = std::vector<troupe::reply<int>>()](
           const int&, const troupe::reply<int>& respond) mutable { held.push_back(respond); });
-  mute.call(1, settings.node.drain_time + 300ms,
+  mute.call(1, 300ms,
             [&](const result<int>& response) { outcome.set_value(response.error().code); });
   running.stop();
   EXPECT_EQ(outcome.get_future().get(), errc::deadline_exceeded);
