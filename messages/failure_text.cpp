@@ -1,6 +1,7 @@
 #include "messages/failure_text.hpp"
 
 #include <troupe/support/clean_lines.hpp>
+#include <troupe/support/private_text.hpp>
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
@@ -24,7 +25,8 @@ std::string without_middle(std::string_view text) {
 
 }  // namespace
 
-span_event make_failure_event(std::string_view text) {
+span_event make_failure_event(std::string_view marked) {
+  const std::string text = unmarked(marked);  // The whole event is private.
   std::string clean =
       text.size() > max_failure_bytes ? clean_lines(without_middle(text)) : clean_lines(text);
   return {.name = std::string(failure_event), .attributes = {{"text", std::move(clean)}}};

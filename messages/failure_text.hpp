@@ -12,7 +12,7 @@ inline constexpr std::size_t max_failure_bytes = 2048;  // before control charac
 
 /// Its text is valid UTF-8 without control characters but line ends. A long one loses its middle, since a traceback has
 /// its exception at the end.
-[[nodiscard]] span_event make_failure_event(std::string_view text);
+[[nodiscard]] span_event make_failure_event(std::string_view marked);
 
 void add_event(span& target, span_event event);
 

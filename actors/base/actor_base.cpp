@@ -1,4 +1,5 @@
 #include <troupe/module/actor_base.hpp>
+#include <troupe/support/private_text.hpp>
 
 namespace troupe {
 
@@ -7,14 +8,18 @@ std::string text_of(const std::exception_ptr& thrown) noexcept {
     if (!thrown) return "no exception";
     std::rethrow_exception(thrown);
   } catch (const std::exception& error) {
-    return error.what();
+    return as_private(error.what());
   } catch (...) {
     return "an exception that is no std::exception";
   }
 }
 
 caf::error crash_error(const std::exception_ptr& thrown, request_id killer, bool was_request) {
-  return make_error(errc::crashed, text_of(thrown), killer.value, was_request);
+  return crash_error_with(text_of(thrown), killer, was_request);
+}
+
+caf::error crash_error_with(const std::string& reason, request_id killer, bool was_request) {
+  return make_error(errc::crashed, reason, killer.value, was_request);
 }
 
 std::optional<crash_report> crash_in(const caf::error& error) {

@@ -31,9 +31,11 @@ class Node:
                 raise SystemExit(output.read_text())
             time.sleep(0.1)
         self.url = found[1]
+        self.login = {"Authorization": "Bearer " + (folder / "troupe/token").read_text().strip()}
 
     def threats(self) -> Any:
-        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"{self.url}/v1/threats") as response:
+        request = urllib.request.Request(f"{self.url}/v1/threats", headers=self.login)
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as response:
             return json.load(response)
 
     def seconds(self) -> float:

@@ -4,6 +4,7 @@
 #include <ostream>
 
 #include <troupe/support/clean_text.hpp>
+#include <troupe/support/private_text.hpp>
 
 namespace troupe::cli {
 namespace {
@@ -23,7 +24,7 @@ void print_error(console& io, std::string_view text) {
   // `clean_text` would escape the line breaks.
   while (!text.empty()) {
     const auto end = std::min(text.find('\n'), text.size());
-    io.err << io.program_name << ": " << clean_text(text.substr(0, end)) << '\n';
+    io.err << io.program_name << ": " << clean_text(unmarked(text.substr(0, end))) << '\n';
     text.remove_prefix(std::min(end + 1, text.size()));
   }
   io.err.flush();

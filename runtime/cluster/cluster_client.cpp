@@ -20,14 +20,15 @@ using response_callback = std::move_only_function<void(detail::any_result)>;
 enum class destination : std::uint8_t {
   this_node,
   member_with_room,
-  member_that_works,   // The calls fail on this node.
-  any_member,          // This node is full, or drains.
-  decided_by_cluster,  // This node lacks the service, or the call has a key or a member.
+  member_that_works,  // The calls fail on this node.
+  any_member,         // This node is full, or drains.
+  decided_by_cluster,  // This node lacks the service or its content, or the call has a key or a member.
 };
 
 // The workers are only looked at, under their lock, if the call has company and could leave.
 destination destination_for(const local_service& local, const desired_state& desired,
                             const call_attributes& attributes) {
+  if (local.standing->may_be_overruled(attributes.version)) return destination::decided_by_cluster;
   if (desired.draining) return destination::any_member;
   const std::uint64_t open = local.client->open_requests();
   if (open >= (local.calls ? local.calls->capacity() : local.concurrency) &&
@@ -63,6 +64,7 @@ void fill_call(wire::Call& call, const cluster_client::target& target, const std
   call.set_caller(attributes.caller);
   call.set_routing_key(attributes.routing_key);
   call.set_version(attributes.version);
+  call.set_pins_as_guest(attributes.pins_as_guest && !attributes.version.empty());
   call.set_trace_state(attributes.trace_state);
   call.set_wants_version(attributes.receipt != nullptr);
   if (!attributes.idempotency_key.empty()) {
@@ -221,10 +223,11 @@ void send_to_this_node(const std::shared_ptr<const cluster_client::target>& targ
                        const local_service& local, detail::outgoing_request& request,
                        response_callback&& caller) {
   response_callback respond = [target, request, outcome = watched_outcome(local, request),
-                               repeats = local.offer.repeatable(),
+                               repeats = is_repeatable(local.offer, request.origin.is_item()),
                                done = std::move(caller)](detail::any_result response) mutable {
     outcome.record(response);
-    if (response || !repeats || !outcome.goes_elsewhere(response.error()) ||
+    if (response || (!repeats && response.error().may_have_run) ||
+        !outcome.goes_elsewhere(response.error()) ||
         !detail::claim_further_attempt(request.attributes))
       return done(std::move(response));
     send_to_cluster(target, {}, request, or_first_error(response.error(), std::move(done)),
@@ -242,9 +245,9 @@ void send_balanced(const std::shared_ptr<const cluster_client::target>& target,
     return send_to_this_node(target, local, request, std::move(done));
   std::shared_ptr<const spilled_call> spilled;
   if (chosen == destination::member_with_room || chosen == destination::member_that_works ||
-      is_streamed(request))
+      (is_streamed(request) && chosen != destination::decided_by_cluster))
     spilled = std::make_shared<const spilled_call>(
-        spilled_call{local.client, request, local.offer.repeatable()});
+        spilled_call{local.client, request, is_repeatable(local.offer, request.origin.is_item())});
   send_to_cluster(target, {}, request, std::move(done), chosen, spilled);
 }
 
@@ -300,7 +303,9 @@ std::optional<error> post_on_this_node(const cluster_client::target& target,
     return has_open_messages(target, *key) ? std::nullopt : local->keys->post(*key, request, mode);
   const bool is_directed =
       target.codecs.is_serializable() && !(own_key.empty() && target.calls.member.empty());
-  if (is_directed || !has_stateless_workers(local, target.codecs)) return std::nullopt;
+  if (is_directed || !has_stateless_workers(local, target.codecs) ||
+      local->standing->may_be_overruled(detail::or_defaults(request.attributes).version))
+    return std::nullopt;
   return local->client->post(std::move(request.content), request.attributes, mode);
 }
 
@@ -443,10 +448,9 @@ error invalidate_elsewhere(const cluster_hub& hub, const std::string& service,
   auto call = order_call(request ? wire::Order::INVALIDATE : wire::Order::INVALIDATE_ALL, service);
   call.set_payload(*std::move(payload));
   call.mutable_order()->set_signature(codecs.signature());
-  const bool is_posted = hub.post({[call = std::move(call), mark = hub.order_mark(service, {}),
- counted = hub.posts->add()](cluster_state& state) {
-    state.outgoing().invalidations().broadcast(call);
-  }});
+  const bool is_posted = hub.post(
+      {[call = std::move(call), mark = hub.order_mark(service, {}), counted = hub.posts->add()](
+           cluster_state& state) { state.outgoing().invalidations().broadcast(call); }});
   return is_posted ? error{} : error{errc::unavailable, "the links of this node do not run"};
 }
 

@@ -105,6 +105,7 @@ detail::shared_attributes attributes_of(const wire::Call& call, const std::stop_
                       .trace_state = call.trace_state(),
                       .idempotency_key = call.identity().idempotency_key(),
                       .accepts_changed_request = call.identity().accepts_changed_request()};
+  out.pins_as_guest = call.pins_as_guest();
   if (call.wants_version()) out.receipt = std::make_shared<call_receipt>();
   if (call.priority() == wire::Call::BACKGROUND) out.priority = call_priority::background;
   if (call.priority() == wire::Call::URGENT) out.priority = call_priority::urgent;
@@ -173,8 +174,8 @@ void local_service::execute(wire::Call&& call, time_point deadline, call_control
                             local_services::callback done) const {
   if (!client) return done(rejected({errc::bad_input, "a periodic task cannot be called"}));
   if (call.has_order()) return done(invalidate(*this, call));
-  auto content = decode(codecs.request, call.payload());
-  if (!content) return done(rejected(content.error()));
+  auto content = decode_request(call.payload());
+  if (!content) return done(reply_to_unreadable(content.error()));
   auto attributes = attributes_of(call, control.cancel);
   if (call.wants_version()) {
     done = [receipt = attributes->receipt, inner = std::move(done)](wire::Reply&& reply) {

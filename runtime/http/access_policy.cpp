@@ -35,6 +35,13 @@ bool is_from_foreign_page(const http_request& request) {
          request.header("Sec-Fetch-Dest") != "document";
 }
 
+bool marks_proxy(std::string_view header_name) {
+  constexpr std::string_view family = "X-Forwarded-";
+  return equal_ignoring_case(header_name, "Forwarded") || equal_ignoring_case(header_name, "Via") ||
+         equal_ignoring_case(header_name, "X-Real-IP") ||
+         equal_ignoring_case(header_name.substr(0, family.size()), family);
+}
+
 http_response unauthorized(std::string text) {
   return rejection(401, std::move(text), {{"WWW-Authenticate", "Bearer"}});
 }
@@ -66,9 +73,9 @@ bool is_origin(std::string_view text) {
   const std::string_view scheme = text.substr(0, end);
   const std::string_view host = text.substr(end + 3);
   const auto is_allowed = [](unsigned char letter) {
-    return letter < 128 && (std::isalnum(letter) != 0 ||
-                            std::string_view("-._:[]").find(static_cast<char>(letter)) !=
-                                std::string_view::npos);
+    return letter < 128 &&
+           (std::isalnum(letter) != 0 ||
+            std::string_view("-._:[]").find(static_cast<char>(letter)) != std::string_view::npos);
   };
   return !host.empty() && std::ranges::all_of(scheme, is_allowed) &&
          std::ranges::all_of(host, is_allowed) &&
@@ -77,6 +84,11 @@ bool is_origin(std::string_view text) {
 }
 
 }  // namespace
+
+http_response urgent_without_token() {
+  return unauthorized(
+      "the priority urgent needs a known token; send one as `Authorization: Bearer TOKEN`");
+}
 
 error check_origins(std::string_view key, const std::string& list) {
   for (const std::string& origin : origins_in(list)) {
@@ -125,7 +137,8 @@ bool access_policy::is_allowed_host(std::string_view name) const {
 // A proxy connects from this machine as well, but on behalf of others.
 bool access_policy::is_local(const http_request& request) const {
   return trusts_loopback_ && is_loopback_host(host_name_of(host_of(request))) &&
-         !request.header("Forwarded") && !request.header("X-Forwarded-For");
+         std::ranges::none_of(request.headers,
+                              [](const auto& header) { return marks_proxy(header.first); });
 }
 
 std::string access_policy::shared_origin_of(const http_request& request,
@@ -134,9 +147,8 @@ std::string access_policy::shared_origin_of(const http_request& request,
   const std::vector<std::string>& origins = is_ofrep ? ofrep_origins_ : allowed_origins_;
   if (origins.empty() || !(is_ofrep || (route != nullptr && route->admits_origins))) return {};
   const std::string_view origin = request.header("Origin").value_or("");
-  const bool is_listed = std::ranges::any_of(origins, [&](const std::string& listed) {
-    return equal_ignoring_case(listed, origin);
-  });
+  const bool is_listed = std::ranges::any_of(
+      origins, [&](const std::string& listed) { return equal_ignoring_case(listed, origin); });
   return std::string(is_listed ? origin : "");
 }
 
@@ -154,7 +166,10 @@ access_policy::decision access_policy::check_token(const http_request& request,
   const token_owner* owner = credentials ? tokens_.find(*credentials) : nullptr;
   const bool is_open =
       needed == http_access::anybody || (needed == http_access::local && is_local(request));
-  if (owner == nullptr && is_open) return {.may_write = !writes_need_operator_};
+  if (owner == nullptr && is_open) {
+    if (request.header("Troupe-Priority") == "urgent") return {urgent_without_token()};
+    return {.may_write = !writes_need_operator_};
+  }
   if (tokens_.size() == 0) return {unauthorized("this node has no tokens; set http.token_file")};
   if (!credentials) {
     return {

@@ -112,10 +112,9 @@ void connection::dispatch(time_point now) {
   if (is_work) watch_for_disconnect();
 }
 
-// Only by reading does the server learn that the client has left. One that has announced the end of the
-// connection may close its sending side and still wait, which looks the same.
+// Only by reading does the server learn that the client has left. One that has only closed its sending side
+// looks the same.
 void connection::watch_for_disconnect() {
-  if (!keeps_alive_ && !server_.settings.half_close_cancels) return;
   if (reader_.unread_bytes() == 0 && !has_input_ended_) server_.io.receive(id_);
 }
 
@@ -147,12 +146,10 @@ void connection::responded(const http_response& response, time_point now) {
   // If the server has responded in place of the handler, the connection serves no further request.
   if (phase_ != phase::handling) return;
   if (!request_->is_cancelled()) return respond(response, now);
-  interrupt({errc::cancelled,
-             server_.settings.half_close_cancels
-                 ? "the client has closed its sending side, and http.half_close_cancels is set"
-                 : "the client seems to have left; one that closes its sending side and "
-                   "still waits has to send `Connection: close`"},
-            now);
+  interrupt(
+      {errc::cancelled,
+       "the client seems to have left; keep the sending side open until the response has come"},
+      now);
 }
 
 void connection::streamed(response_piece&& piece, time_point now) {

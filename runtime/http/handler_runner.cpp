@@ -134,8 +134,8 @@ class handler_runner::executors : public std::enable_shared_from_this<executors>
   }
 
   std::mutex batch_lock_;  // because the event loop fills a batch that a handler's thread takes
-  std::map<const http_route*, batch> batches_;  // that have not begun
-  task_poster post_elsewhere_;  // for executors without a pool
+  std::map<const http_route*, batch> batches_;        // that have not begun
+  task_poster post_elsewhere_;                        // for executors without a pool
   std::map<http_executor, std::uint32_t> unstarted_;  // the numbers of their threads
   const std::shared_ptr<shared_part> shared_ = std::make_shared<shared_part>();
   std::mutex deferred_lock_;  // because any thread adds the tasks that the event loop takes
@@ -156,6 +156,7 @@ class handler_runner::exchange final : public detail::http_exchange,
         ids_{request.id, request.trace},
         stop_(request.stop),
         is_grpc_(is_grpc),
+        is_for_operator_(request.is_from_operator()),
         compresses_(route_->executor != http_executor::event_loop &&
                     accepts_gzip(request.header("Accept-Encoding").value_or(""))),
         request_(std::move(request)),
@@ -193,6 +194,9 @@ class handler_runner::exchange final : public detail::http_exchange,
     if (const auto defect = check_response(response)) return fail(defect.text);
     if (const std::string& reason = response.hidden_reason; !reason.empty())
       log_.warn("http_call_failed", {{"path", route_->path}, {"reason", reason}}, ids_);
+    // Each response of each route passes here. What a service has answered is its data, and stays as it is.
+    if (!route_->cancels_calls || response.status >= 400)
+      filter_private_texts(response, is_for_operator_ && !route_->cancels_calls);
     if (!compresses_ || !is_compressible(response)) return deliver(std::move(response));
     resume([this, response = std::move(response)]() mutable {
       compress(response);
@@ -213,13 +217,15 @@ class handler_runner::exchange final : public detail::http_exchange,
 
   void resume(std::move_only_function<void()> work) override {
     if (!work) throw std::invalid_argument("the work to resume is empty");
-    executors_->post(route_->executor, [self = shared_from_this(), work = std::move(work)]() mutable {
-      self->guard(work, self->route_->executor);
-    });
+    executors_->post(route_->executor,
+                     [self = shared_from_this(), work = std::move(work)]() mutable {
+                       self->guard(work, self->route_->executor);
+                     });
   }
 
   void when_quiet(std::move_only_function<void()> work) override {
-    if (work && !is_grpc_ && report_.streamed) post(stream_writer::reminder(weak_from_this(), std::move(work)));
+    if (work && !is_grpc_ && report_.streamed)
+      post(stream_writer::reminder(weak_from_this(), std::move(work)));
   }
 
   void expire_at(time_point deadline) override {
@@ -305,6 +311,7 @@ class handler_runner::exchange final : public detail::http_exchange,
   const log_context ids_;
   const std::stop_token stop_;
   const bool is_grpc_;
+  const bool is_for_operator_;
   const bool compresses_;
   http_request request_;  // until it goes to the handler
   callbacks report_;

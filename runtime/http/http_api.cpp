@@ -1,8 +1,10 @@
 // The functions of the public interface (runtime/include/troupe/http.hpp).
 
 #include <troupe/http.hpp>
+#include <troupe/support/private_text.hpp>
 #include <troupe/support/text.hpp>
 
+#include "messages/failure_rules.hpp"
 #include "runtime/http/idempotency_key.hpp"
 #include "runtime/telemetry/json_text.hpp"
 
@@ -68,7 +70,8 @@ int http_status_of(errc code) noexcept {
 namespace {
 
 // The text without what it quotes of an exception, or of other callers' keys.
-std::string_view text_for_outside(const error& error) {
+// The first two leads are for errors from members of 0.7, which mark no text.
+std::string text_for_outside(const error& error) {
   if (error.code == errc::crashed || error.code == errc::poisoned)
     return "the handler has failed; the log says why";
   std::string_view text = error.text;
@@ -77,7 +80,7 @@ std::string_view text_for_outside(const error& error) {
     if (const auto offset = text.find(lead); offset != std::string_view::npos)
       text = text.substr(0, offset + lead.size() - 1);
   }
-  return text;
+  return public_part(text);
 }
 
 class ended_http_stream final : public http_stream {
@@ -97,16 +100,23 @@ std::shared_ptr<http_stream> http_responder::stream(const http_response& head) c
 }
 
 http_response error_response(const error& error) {
-  const std::string_view text = text_for_outside(error);
+  const std::string text = text_for_outside(error);
   std::string json = R"({"error":{"code":)";
   telemetry::append_json(json, to_string(error.code));
   json += ",\"what\":";
   telemetry::append_json(json, text);
   json += "}}\n";
-  return {.status = http_status_of(error.code),
-          .body = std::move(json),
-          .retry_after = error.retry_after,
-          .hidden_reason = text == error.text ? "" : error.text};
+  // See "Error Handling" in draft-ietf-httpapi-idempotency-key-header.
+  return {
+      .status = is_caused_by(failure_cause::reused_key, error) ? 422 : http_status_of(error.code),
+      .body = std::move(json),
+      .retry_after = error.retry_after,
+      .hidden_reason = text == error.text ? "" : error.text};
+}
+
+http_response order_error_response(error reason, const http_request& request) {
+  if (request.is_from_operator()) reason.text = unmarked(reason.text);
+  return error_response(reason);
 }
 
 http_response call_error_response(const error& error) {

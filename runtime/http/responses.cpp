@@ -1,5 +1,6 @@
 #include "runtime/http/responses.hpp"
 
+#include <troupe/support/private_text.hpp>
 #include <troupe/support/text.hpp>
 #include <troupe/support/utc_time.hpp>
 
@@ -53,6 +54,19 @@ void append_security_headers(std::string& head, const http_response& response) {
   }
 }
 
+// A mark can only stand in a string, and that ends with the next quote that is not escaped.
+std::string public_json(std::string_view json) {
+  std::string out;
+  for (std::size_t offset = json.find(private_mark); offset != std::string_view::npos;
+       offset = json.find(private_mark)) {
+    out.append(json.substr(0, offset)).append(hidden_text);
+    while (offset < json.size() && json[offset] != '"') offset += json[offset] == '\\' ? 2 : 1;
+    json.remove_prefix(std::min(offset, json.size()));
+  }
+  out.append(json);
+  return out;
+}
+
 // RFC 9110, section 5.6.7. The text is kept for the other responses of its second,
 // and is valid until the thread's next call.
 std::string_view date_text(std::chrono::system_clock::time_point date) {
@@ -82,9 +96,7 @@ error handler_timeout() {
   return {errc::deadline_exceeded, "the handler has not responded in time"};
 }
 
-http_response request_timeout() {
-  return rejection(408, stalled_request);
-}
+http_response request_timeout() { return rejection(408, stalled_request); }
 
 http_response body_too_large(std::uint64_t bytes, std::uint64_t max_bytes) {
   return error_response({errc::too_large, concat({"the body has at least ", std::to_string(bytes),
@@ -179,6 +191,11 @@ error check_response(const http_response& response) {
     return {errc::internal, "only the server may set Content-Length and Transfer-Encoding"};
   }
   return {};
+}
+
+void filter_private_texts(http_response& response, bool is_for_operator) {
+  if (!response.content_type.contains("json") || !response.body.contains(private_mark)) return;
+  response.body = is_for_operator ? unmarked(response.body) : public_json(response.body);
 }
 
 bool accepts_gzip(std::string_view header) {

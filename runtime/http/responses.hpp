@@ -52,6 +52,9 @@ struct response_context {
 /// header, for example, a client could make the node send a second response.
 [[nodiscard]] error check_response(const http_response& response);
 
+/// Takes the private parts out of each string of a body in JSON. For an operator it takes out only their marks.
+void filter_private_texts(http_response& response, bool is_for_operator);
+
 /// Whether the value of an Accept-Encoding header allows gzip.
 [[nodiscard]] bool accepts_gzip(std::string_view header);
 /// Whether the body is large enough to gain from compression, and is not encoded yet.

@@ -118,6 +118,7 @@ std::optional<http_response> route_request::admit(http_request& request, bool is
   request.projects = std::move(access_.projects);
   request.may_write = access_.may_write;
   request.attributes = std::move(attributes_);
+  request.attributes.pins_as_guest = !request.is_from_operator();
   request.stop = stop_.get_token();
   if (route_->cancels_calls) request.attributes.cancel = request.stop;
   if (route_->path.find('{') != std::string::npos)

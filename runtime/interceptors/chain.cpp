@@ -1,6 +1,7 @@
 #include "runtime/interceptors/chain.hpp"
 
 #include <troupe/module/module_parts.hpp>
+#include <troupe/support/private_text.hpp>
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
@@ -38,7 +39,7 @@ std::string current_exception_text() {
   try {
     throw;
   } catch (const std::exception& thrown) {
-    return thrown.what();
+    return as_private(thrown.what());
   } catch (...) {
     return "an exception that is no std::exception";
   }

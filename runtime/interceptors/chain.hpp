@@ -30,7 +30,7 @@ struct chain {
 [[nodiscard]] chain make_chain(interceptor_context context,
                                std::vector<interceptor_definition> definitions);
 
-/// The text of the exception that is being handled.
+/// The text of the exception that is being handled, marked as private.
 [[nodiscard]] std::string current_exception_text();
 
 }  // namespace troupe::interceptors

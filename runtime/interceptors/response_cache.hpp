@@ -1,6 +1,5 @@
 #pragma once
 
-#include <troupe/cache/expiring_cache.hpp>
 #include <troupe/cache/store_io.hpp>
 #include <troupe/codec.hpp>
 #include <troupe/interceptor.hpp>
@@ -10,9 +9,17 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <string_view>
 #include <variant>
 
+#include "runtime/interceptors/kept_responses.hpp"
+
 namespace troupe::interceptors {
+
+/// Callers choose the requests, so this is a hash for which they cannot find collisions.
+[[nodiscard]] content_hash strong_hash_of(std::string_view bytes);
+/// The hash of another one and of some bytes.
+[[nodiscard]] content_hash strong_hash_of(const content_hash& base, std::string_view bytes);
 
 /// A call that waits for the shard. If that ends first, the call goes on to the workers.
 class waiting_call {
@@ -36,7 +43,7 @@ class waiting_call {
 
 struct cache_miss {
   std::uint64_t id = 0;
-  content_hash key;
+  response_key key;
   time_point deadline;
   std::shared_ptr<waiting_call> call;
 };
@@ -59,7 +66,8 @@ struct tier_reply {
 using shard_message = std::variant<cache_miss, miss_ended, keys_invalidated, tier_reply>;
 
 /// What the calls of a service know of its cache: the responses that its `response_shard` has published. These
-/// outlast the shard. A call that finds none asks the shard. Thread-safe.
+/// outlast the shard. A call that finds none asks the shard. Unless the rules say `shared`, a response serves only the
+/// caller and the routing key for which it was made. Thread-safe.
 class response_cache final : public interceptor {
  public:
   using sender = std::function<void(shard_message)>;
@@ -80,24 +88,28 @@ class response_cache final : public interceptor {
   interception before(intercepted_call& call) override;
   interception after(const intercepted_call& call, const call_response& response) override;
 
-  /// Null stands for all requests. These two pass on the exceptions of the request's `cache_key`.
+  /// It holds for all callers, and null stands for all requests. These two pass on the exceptions of the request's `cache_key`.
   void invalidate(const detail::any_value& request);
   /// Returns null if there is no response that is recent enough for a fallback.
-  [[nodiscard]] detail::any_value find_stale(const detail::any_value& request);
+  [[nodiscard]] detail::any_value find_stale(const detail::any_value& request,
+                                             const call_attributes& attributes);
   /// The responses in memory, if their type can be encoded.
   [[nodiscard]] std::vector<std::string> encoded_responses();
 
  private:
   friend class response_shard;
-  using invalidation = std::optional<content_hash>;  // `nullopt` stands for all keys
+  using invalidation = std::optional<content_hash>;  // of a request; `nullopt` stands for all
 
   [[nodiscard]] bool is_redis_only() const {
     return deps_.connect && deps_.rules.tier == cache_tier::redis;
   }
-  [[nodiscard]] content_hash key_of(const detail::any_value& request) const;
+  [[nodiscard]] content_hash hash_of(const detail::any_value& request) const;
+  [[nodiscard]] response_key key_of(const detail::any_value& request,
+                                    const call_attributes& attributes) const;
   [[nodiscard]] interception respond(detail::any_value value) const;
-  [[nodiscard]] detail::any_value find(const content_hash& key, time_point now);
-  void publish(const content_hash& key, detail::any_value value, duration age, time_point now);
+  [[nodiscard]] detail::any_value find(const response_key& key, time_point now);
+  void publish(const response_key& key, detail::any_value value, std::uint64_t bytes, duration age,
+               time_point now);
   void remove(invalidation key);
   void send(shard_message message);
   void attach(std::weak_ptr<const sender> shard);
@@ -105,7 +117,7 @@ class response_cache final : public interceptor {
 
   const dependencies deps_;
   std::mutex lock_;
-  cache::expiring_cache<detail::any_value> memory_;
+  kept_responses memory_;
   std::vector<invalidation> invalidations_;  // that the shard has not seen
   std::weak_ptr<const sender> shard_;
   std::uint64_t last_miss_id_ = 0;  // only for `before`

@@ -14,6 +14,9 @@ namespace troupe::interceptors {
 /// leads: it asks Redis and then the workers, and the others wait for its response. If it fails, or its key is
 /// invalidated, the next one leads. Only the response of a call that still leads is kept.
 ///
+/// In Redis, the responses that a request has for single callers cannot be found to be removed. So the key of such a request
+/// holds a random stamp, which is part of their keys. An invalidation removes the stamp, and nobody finds them again.
+///
 /// Without a time to live, all calls pass, and responses are only kept for `find_stale`.
 class response_shard {
  public:
@@ -34,10 +37,12 @@ class response_shard {
 
  private:
   struct miss {
-    content_hash key;
+    response_key key;
     std::shared_ptr<waiting_call> call;
     std::uint64_t redis_call = 0;            // while it waits for Redis
     std::optional<duration> redis_age = {};  // of the response, if that came from there
+    std::optional<content_hash> redis_key =
+        {};  // of the response; `nullopt` while the stamp is not known
   };
   struct leader {
     std::uint64_t miss_id = 0;
@@ -45,8 +50,10 @@ class response_shard {
   };
 
   [[nodiscard]] interception lead(std::uint64_t id, std::uint64_t ticket, time_point now);
-  void replace_leader(content_hash key, time_point now);
+  void replace_leader(response_key key, time_point now);
+  void take_stamp(std::uint64_t id, const store_reply& reply, time_point now);
   void keep(const miss& ended, const detail::any_value& value, time_point now);
+  [[nodiscard]] std::optional<std::string> encode(const detail::any_value& value) const;
   [[nodiscard]] detail::any_value decode(const std::string& bytes) const;
 
   const std::shared_ptr<response_cache> cache_;
@@ -56,7 +63,7 @@ class response_shard {
   std::optional<shared_tier> redis_;
   cache::single_flight flights_{{}};
   std::unordered_map<std::uint64_t, miss> misses_;
-  std::map<content_hash, leader> leaders_;
+  std::map<response_key, leader> leaders_;
   std::unordered_map<std::uint64_t, std::uint64_t> miss_by_redis_call_;
   std::shared_ptr<const void> stop_delay_;  // until Redis has confirmed the invalidations
 };

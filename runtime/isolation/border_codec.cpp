@@ -1,5 +1,6 @@
 #include "runtime/isolation/border_codec.hpp"
 
+#include <troupe/support/private_text.hpp>
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
@@ -130,7 +131,7 @@ any_result decode(const codec& type, std::string_view bytes) try {
   return error{errc::bad_input, concat({"the bytes are no ", type.message_name})};
 } catch (const std::exception& thrown) {
   return error{errc::bad_input,
-               concat({"a ", type.message_name, " was rejected: ", thrown.what()})};
+               concat({"a ", type.message_name, " was rejected: ", as_private(thrown.what())})};
 }
 
 result<std::string> encode(const codec& type, const any_value& value, std::size_t max_bytes) try {
@@ -141,7 +142,8 @@ result<std::string> encode(const codec& type, const any_value& value, std::size_
                        " bytes cannot cross to another process: isolation.max_message_bytes is ",
                        std::to_string(max_bytes)})};
 } catch (const std::exception& thrown) {
-  return error{errc::bad_input, concat({"no ", type.message_name, " was made: ", thrown.what()})};
+  return error{errc::bad_input,
+               concat({"no ", type.message_name, " was made: ", as_private(thrown.what())})};
 }
 
 std::unique_ptr<detail::any_worker> behind_codecs(std::unique_ptr<detail::any_worker> worker,

@@ -6,6 +6,12 @@ export function useToken(token) {
   byId('sign-in').hidden = true;
 }
 
+/** The page is loaded anew, so that nothing stays which the token has shown. */
+export function signOut() {
+  sessionStorage.removeItem('token');
+  location.reload();
+}
+
 /** Returns the response if it is a success. Otherwise throws an error with the node's explanation and its `status`. */
 export async function request(path, { timeoutMs = 5000, asksForToken = true, headers = {}, ...options } = {}) {
   const token = sessionStorage.getItem('token');

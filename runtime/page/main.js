@@ -1,5 +1,5 @@
 // Connects the views with the address, the clock and what the user does.
-import { useToken } from './api.js';
+import { signOut, useToken } from './api.js';
 import { refreshCaller } from './caller.js';
 import { byId } from './dom.js';
 import { currentView } from './page_address.js';
@@ -40,6 +40,7 @@ byId('caller').onclick = () => {
   byId('sign-in').hidden = !byId('sign-in').hidden;
   byId('sign-in').token.focus();
 };
+byId('sign-out').onclick = signOut;
 byId('sign-in').onsubmit = event => {
   event.preventDefault();
   useToken(event.target.token.value);

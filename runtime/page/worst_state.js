@@ -35,7 +35,7 @@ export async function requestAlertProblems() {
       .sort((first, second) => second.since_ms - first.since_ms).map(alertProblem),
       ...storeProblem ? [problem(false, 'the alerts of other members may be missing', storeProblem)] : []];
   } catch (error) {
-    return error.status === 404 ? [] : [problem(false, 'the alerts are not known', error.message)];
+    return error.status === 404 ? [] : [problem(false, 'the alerts are not known', error.status === 401 ? 'sign in to see them' : error.message)];
   }
 }
 

@@ -3,12 +3,13 @@
 #include <troupe/audit.hpp>
 #include <troupe/store.hpp>
 #include <troupe/support/hex.hpp>
+#include <troupe/support/private_text.hpp>
 #include <troupe/support/text.hpp>
 
-#include <cstdlib>
 #include <filesystem>
 #include <random>
 
+#include "runtime/shared/state_folder.hpp"
 #include "runtime/store/leases.hpp"
 #include "runtime/store/migrations.hpp"
 #include "runtime/store/postgresql.hpp"
@@ -21,14 +22,12 @@ namespace {
 using clock = std::chrono::steady_clock;
 using store::sql_connection;
 
-store_section resolve_files(store_section settings) {
-  for (const auto& [variable, below] :
-       {std::pair{"XDG_STATE_HOME", ""}, {"HOME", "/.local/state"}}) {
-    const char* folder = secure_getenv(variable);
-    if (settings.file.empty() && folder != nullptr && *folder == '/')
-      settings.file = concat({folder, below, "/troupe/store.sqlite"});
-  }
-  settings.file = std::filesystem::absolute(settings.file.empty() ? "store.sqlite" : settings.file);
+// With PostgreSQL, only the files beside it are used. Those tell their databases apart by themselves.
+store_section resolve_files(store_section settings, const store::default_store* unnamed) {
+  if (settings.file.empty())
+    settings.file =
+        unnamed != nullptr ? unnamed->file() : shared_store_file(state_folder()).native();
+  settings.file = std::filesystem::absolute(settings.file);
   if (settings.outbox_file.empty()) settings.outbox_file = concat({settings.file, ".outbox"});
   return settings;
 }
@@ -39,6 +38,7 @@ std::unique_ptr<sql_connection> open_engine(const store_section& settings) {
 }
 
 std::unique_ptr<sql_connection> open_upgraded(const store::shared_state& state) {
+  if (state.unnamed) state.unnamed->enter();
   const auto& clock_ms = state.simulated.clock_ms;
   auto connection = clock_ms
                         ? store::open_sqlite(state.settings.file, state.settings.timeout, clock_ms)
@@ -142,7 +142,7 @@ error run_for_module(store::shared_state& state, const std::function<void(sql_co
       const bool is_mistake = failure.is_rejection || failure.code == errc::fenced;
       throw store::sql_error(is_mistake ? errc::bad_input : failure.code, failure.what());
     } catch (const std::exception& failure) {
-      throw store::sql_error(errc::crashed, failure.what());
+      throw store::sql_error(errc::crashed, as_private(failure.what()));
     } catch (...) {
       throw store::sql_error(errc::crashed,
                              "the transaction threw something that is no std::exception");
@@ -164,12 +164,19 @@ error store::shared_state::prepare_module_tables() {
   return problem;
 }
 
-store::shared_state::shared_state(const store_section& configured, logger log)
-    : settings(resolve_files(configured)),
+void store::shared_state::require_own(data_kind kind, std::string_view name) const {
+  const error problem = unnamed ? unnamed->claim(kind, name) : error{};
+  if (problem.code == errc::bad_config) throw std::runtime_error(problem.text);
+  if (problem) log.warn("store_owner_not_checked", {{"reason", problem.text}});
+}
+
+store::shared_state::shared_state(const store_section& configured, logger events)
+    : unnamed(default_store::of(configured, {}, events)),
+      settings(resolve_files(configured, unnamed.get())),
       pool({.connect = [this] { return open_upgraded(*this); },
             .max_connections = settings.postgresql.empty() ? 1 : settings.connections,
             .timeout = settings.timeout,
-            .log = std::move(log),
+            .log = events,
             .intercept = &simulated.use,
             .system = settings.postgresql.empty() ? "sqlite" : "postgresql",
             .simulated_generation = &simulated.generation}),
@@ -180,6 +187,7 @@ store::shared_state::shared_state(const store_section& configured, logger log)
                           ? time_point(std::chrono::milliseconds(simulated.clock_ms()))
                           : clock::now();
              }),
+      log(std::move(events)),
       last_seen(settings.snapshot_bytes) {}
 
 lease::lease(std::shared_ptr<store::shared_state> state, std::string name, std::uint64_t fencing,
@@ -223,6 +231,11 @@ durable_store::durable_store(const store_section& settings, logger log)
 result<lease> durable_store::acquire(const std::string& name, const std::string& owner,
                                      time_limit time) const {
   if (auto problem = check_texts({name, owner})) return problem;
+  if (state_->unnamed) {
+    // The write meets any other error too, and reports it like that of each call.
+    const error problem = state_->unnamed->claim(store::data_kind::lease, name);
+    if (problem.code == errc::bad_config) return problem;
+  }
   std::uint64_t fencing = 0;
   auto problem = write_to(*state_, [&](sql_connection& connection) {
     fencing = store::acquire_lease(connection, name, owner, time.value);

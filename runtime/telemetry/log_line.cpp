@@ -1,6 +1,7 @@
 #include "runtime/telemetry/log_line.hpp"
 
 #include <troupe/support/hex.hpp>
+#include <troupe/support/private_text.hpp>
 #include <troupe/support/text.hpp>
 
 #include <algorithm>
@@ -46,7 +47,10 @@ void append_member(std::string& line, std::string_view key, std::string_view val
 template <class Append>
 void append_all(std::string& line, std::span<const log_field> fields, const log_context& context,
                 Append append) {
-  for (const auto& field : fields) append(line, field.key, field.value);
+  for (const auto& field : fields) {  // The whole log is for operators.
+    const std::string_view value = field.value;
+    append(line, field.key, value.contains(private_mark) ? unmarked(value) : value);
+  }
   if (context.request) append(line, "request", std::to_string(context.request.value));
   if (context.trace != trace_id{}) append(line, "trace", to_string(context.trace));
   if (const trace_position& position = context.trace.position; position.is_recorded())

@@ -17,7 +17,9 @@ TEST(a_fault_of_a_process, ends_an_isolated_worker_at_its_limit_and_tries_the_re
     const auto clock = world.node("a").add_function("clock", now);
     const auto isolated = world.node("a").add_function(
         "isolated", now,
-        {.isolated = true, .isolation = {.max_memory_bytes = 256U << 20U, .max_run_time = 700ms}});
+        {.idempotent = true,
+         .isolated = true,
+         .isolation = {.max_memory_bytes = 256U << 20U, .max_run_time = 700ms}});
     std::vector<std::int64_t> times;
     const auto note = [&times](const result<std::int64_t>& time) { times.push_back(*time); };
     world.inject(fault, "target: '*/isolated/workers/*'");
@@ -74,8 +76,9 @@ class workers_that_cannot_start : public testing::Test {
 TEST_F(workers_that_cannot_start, make_a_node_unready_until_one_starts) {
   add_and_crash(1);
   EXPECT_EQ(readiness(), 503);
-  EXPECT_TRUE(health_says(
-      "services/model is down: services/model/workers/worker-1 cannot start: no weights"));
+  EXPECT_TRUE(
+      health_says("services/model is down: services/model/workers/worker-1 cannot start: [only for "
+                  "operators] no weights"));
   is_broken_ = false;
   pass(20s);
   EXPECT_EQ(readiness(), 200);

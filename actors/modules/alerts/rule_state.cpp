@@ -1,5 +1,6 @@
 #include "actors/modules/alerts/rule_state.hpp"
 
+#include <troupe/support/private_text.hpp>
 #include <troupe/support/text.hpp>
 
 namespace troupe::alerts {
@@ -8,7 +9,7 @@ void rule_state::update(const rule& definition, time_point now, const finding_ma
   const auto hold = [&](const label_map& labels, std::string_view detail) {
     instance& found = instances_.try_emplace(labels, instance{now, now}).first->second;
     found.last_held = now;
-    found.detail = bounded_text(detail);
+    found.detail = bounded_text(public_part(detail));  // It is stored, and sent to channels.
     found.is_firing = found.is_firing || now - found.since >= definition.pending_for;
   };
   const label_map overflow{{"overflow", "true"}};

@@ -179,7 +179,9 @@ std::vector<http_case> malformed_cases() {
 std::vector<http_case> discovery_cases(rng& random) {
   const std::string line = "POST /v1/discover?deadline_ms=500";
   std::vector<http_case> out{
-      {"discovery", discovery_text(random, "?deadline_ms=500&mode=fast&priority=urgent"), {200}},
+      {"discovery",
+       discovery_text(random, "?deadline_ms=500&mode=fast&priority=background"),
+       {200}},
       {"discovery in chunks",
        http_text(line, json_type + "Transfer-Encoding: chunked\r\n") +
            chunked(messages_json(random)),

@@ -160,7 +160,7 @@ std::vector<http_route> detection_routes(threats_module& module) {
       {.path = "/v1/threats/forest",
        .name = "threats_forest",
        .description = "Returns the forest that an input has fitted, as a file for the registry.",
-       .access = http_access::local,
+       .access = http_access::viewer,
        .parameters = {{.name = "input", .description = "TOPIC/PARTITION, or by default netflow."}},
        .response_body = {{"application/octet-stream"}},
        .handler = [&module](
@@ -169,7 +169,7 @@ std::vector<http_route> detection_routes(threats_module& module) {
       {.path = "/v1/threats/hosts",
        .name = "threats_hosts",
        .description = "Ranks the hosts in the inputs of this node, and tells the story of each.",
-       .access = http_access::local,
+       .access = http_access::viewer,
        .parameters = {{.name = "host",
                        .description = "Returns only the story of this address.",
                        .example = "10.0.0.5"},
@@ -187,7 +187,7 @@ std::vector<http_route> detection_routes(threats_module& module) {
        .name = "threats",
        .description =
            "Returns the latest incidents in the NetFlow and the partitions of this node.",
-       .access = http_access::local,
+       .access = http_access::viewer,
        .executor = http_executor::status,
        .parameters = {{.name = "id", .description = "Returns only this incident."},
                       {.name = "explain",

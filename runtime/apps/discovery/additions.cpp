@@ -1,6 +1,7 @@
 #include "runtime/apps/discovery/additions.hpp"
 
 #include <troupe/support/clean_text.hpp>
+#include <troupe/support/private_text.hpp>
 #include <troupe/support/text.hpp>
 
 #include <nlohmann/json.hpp>
@@ -23,7 +24,7 @@ node_step checked_step(addition_step step) {
 
 wire::addition addition_or_missing(wire::addition_kind kind, result<wire::addition> outcome) {
   if (outcome) return *std::move(outcome);
-  const std::string reason = clean_text(outcome.error().text);
+  const std::string reason = clean_text(public_part(outcome.error().text));
   const std::string_view member = wire::addition_members[static_cast<std::size_t>(kind)];
   return {nlohmann::json{{"missing", reason}}.dump(),
           concat({"\nThe ", member, " is missing: ", reason, "\n"})};

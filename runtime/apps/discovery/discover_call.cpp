@@ -17,6 +17,7 @@
 #include "runtime/apps/discovery/wire/discover_body.hpp"
 #include "runtime/apps/discovery/wire/discover_response.hpp"
 #include "runtime/apps/discovery/wire/timed_body.hpp"
+#include "runtime/http/access_policy.hpp"
 
 namespace troupe::detail {
 
@@ -43,6 +44,8 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
     if (node_->memo) memo_key_ = node_->memo->key_of(request_, wants_binary_, *settings_);
     if (memo_key_) known_ = node_->memo->find(*memo_key_, started_);
     if (auto error = known_ ? recall() : decode()) return reject_body(error);
+    if (body_.priority == request_priority::urgent && request_.role == http_access::anybody)
+      return respond_(http::urgent_without_token());
     if (auto error = check_deadline()) return respond_(error_response(error));
     if (auto error = check_additions()) return respond_(error_response(error));
     if (auto rejection = project_rejection(node_->learning, request_))
@@ -89,6 +92,7 @@ class discover_call : public std::enable_shared_from_this<discover_call> {
     if (!node_->choose_models) return {errc::bad_input, "this node has no versions of models"};
     discovery_request first = request_for(answer_.groups.front().input);
     first.version = request_.attributes.version;
+    first.pins_as_guest = !request_.is_from_operator();
     auto chosen = node_->choose_models(first);
     if (!chosen) return chosen.error();
     models_ = *std::move(chosen);

@@ -51,8 +51,8 @@ result<std::shared_ptr<model_calls>> model_versions::choose(
       may_be_cached ? mix(hash_of(*request.input).low ^ request.seed, mode + 1U) : 0;
   model_calls::choices chosen;
   for (std::size_t index = 0; index < chosen.size(); ++index) {
-    auto choice = choosers_[index](
-        {(*pins)[index], request.routing_key, request.id, request.budget, mode, content});
+    auto choice = choosers_[index]({(*pins)[index], request.routing_key, request.id, request.budget,
+                                    mode, content, request.pins_as_guest});
     if (!choice) {
       const model_calls abandoned(std::move(chosen), 0);
       return choice.error();

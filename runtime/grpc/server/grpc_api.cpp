@@ -1,6 +1,7 @@
 // The functions of the public interface (runtime/include/troupe/grpc.hpp).
 
 #include <troupe/grpc.hpp>
+#include <troupe/support/private_text.hpp>
 #include <troupe/support/text.hpp>
 
 #include <google/protobuf/descriptor.h>
@@ -95,7 +96,9 @@ class channel_call final : public grpc_call, public std::enable_shared_from_this
   }
 
   void finish(grpc_status status, const http_fields& trailers) override {
-    end(std::move(status), headers_of(trailers), std::nullopt);
+    std::string whole = std::exchange(status.message, public_part(status.message));
+    if (whole == status.message) whole.clear();
+    end(std::move(status), headers_of(trailers), std::nullopt, std::move(whole));
   }
   void reply(std::string_view message) override { end({}, {}, pack(message)); }
   void fail(const error& reason) override { fail_with(reason, true); }

@@ -95,6 +95,7 @@ std::optional<grpc_status> grpc_stream::check_access() {
   request_.role = access.role;
   request_.projects = std::move(access.projects);
   request_.may_write = access.may_write;
+  request_.attributes.pins_as_guest = !request_.is_from_operator();
   return std::nullopt;
 }
 

@@ -4,6 +4,7 @@
 // header links the target troupe::bridge. docs/guides/caf-bridge.md is the guide.
 
 #include <troupe/caf.hpp>
+#include <troupe/support/private_text.hpp>
 
 #include <array>
 #include <chrono>
@@ -94,7 +95,7 @@ struct caf_codec<T, std::tuple<Values...>> {
       return std::apply([](Values... values) { return caf::make_message(std::move(values)...); },
                         caf_values(value));
     } catch (const std::exception& problem) {
-      return error{errc::crashed, std::string("the value cannot be sent: ") + problem.what()};
+      return error{errc::crashed, "the value cannot be sent: " + as_private(problem.what())};
     } catch (...) {
       return error{errc::crashed, "the value cannot be sent"};
     }
@@ -109,7 +110,7 @@ struct caf_codec<T, std::tuple<Values...>> {
     try {
       return read(message, std::index_sequence_for<Values...>());
     } catch (const std::exception& problem) {  // `from_proto` may throw to reject a message.
-      return error{errc::bad_input, problem.what()};
+      return error{errc::bad_input, as_private(problem.what())};
     } catch (...) {
       return error{errc::bad_input, "the type of the service has rejected the message"};
     }
@@ -260,7 +261,8 @@ class caf_bridge {
 
   /// Adds a service that sends each request to the actor that is published at `address`. The first
   /// call connects, and so does the first one after the connection or the actor has ended. Calls get
-  /// `unavailable` if that fails, or if it ends while they are open. No request is sent twice.
+  /// `unavailable` if that fails, or if it ends while they are open. No request is sent twice,
+  /// unless the options say `idempotent`.
   ///
   /// Throws like `group::add`, and std::invalid_argument like `publish`.
   template <class Request, class Response>
@@ -268,8 +270,7 @@ class caf_bridge {
                                         const bridge_address& address,
                                         service_options options = service_options()) {
     detail::caf_service<Request, Response>::require_types(system());
-    options.retries.attempts = 1;
-    options.retries.hedge_ratio = 0;
+    options.retries.attempts = options.max_attempts();  // also for the items of pipelines
     const auto worker = [call = make_link(address)](const Request& request, call_context& context,
                                                     reply<Response> respond) {
       result<caf::message> message = detail::caf_codec<Request>::encode(request);

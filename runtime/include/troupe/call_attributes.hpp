@@ -57,6 +57,9 @@ struct call_attributes {
   bool accepts_changed_request = false;
   // The reader of a streamed response. `call_streamed` of <troupe/stream.hpp> sets it. It does not pass on.
   std::shared_ptr<detail::chunk_sink> stream = {};
+  // `version` may only be one that gets traffic, or one of `service_options::public_versions`. The HTTP server
+  // sets it for each client that is no operator.
+  bool pins_as_guest = false;
 
   friend bool operator==(const call_attributes&, const call_attributes&) = default;
 };
@@ -126,6 +129,9 @@ struct linked_attributes : call_attributes {
   inherit(&call_attributes::routing_key);
   inherit(&call_attributes::priority);
   inherit(&call_attributes::version);
+  // The limit goes with the version, so a handle of the program pins any version also for a guest.
+  if (own->version.empty() && !inherited->version.empty())
+    copy().pins_as_guest = inherited->pins_as_guest;
   inherit(&call_attributes::receipt);
   inherit(&call_attributes::trace_state);
   inherit(&call_attributes::idempotency_key);

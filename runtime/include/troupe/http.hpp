@@ -71,6 +71,11 @@ struct http_request {
   [[nodiscard]] std::optional<std::string_view> parameter(std::string_view name) const;
   [[nodiscard]] std::optional<std::string_view> path_parameter(std::string_view name) const;
 
+  /// Whether its token is that of an operator or an admin, and not limited to projects.
+  [[nodiscard]] bool is_from_operator() const noexcept {
+    return role >= http_access::operator_ && projects.empty();
+  }
+
   /// Returns `attributes` with the `idempotency_key` from the header Idempotency-Key, if there is one.
   /// Use them for at most one call to each key, because a second call would count as a retry of the first.
   [[nodiscard]] call_attributes idempotent_attributes() const;
@@ -89,8 +94,12 @@ struct http_response {
 [[nodiscard]] int http_status_of(errc code) noexcept;
 
 /// Returns the response to a request that failed: `{"error":{"code":"bad_input","what":"..."}}`.
-/// The text of `crashed` and `poisoned` may be an exception's, so it becomes the `hidden_reason`.
+/// It leaves out the text of `crashed` and `poisoned`, and each private part (<troupe/support/private_text.hpp>).
+/// The whole text is then the `hidden_reason`.
 [[nodiscard]] http_response error_response(const error& error);
+
+/// The same for a route that manages the node. A request that `is_from_operator` also gets the private parts.
+[[nodiscard]] http_response order_error_response(error reason, const http_request& request);
 
 /// The same for a request whose only effect is the call that has failed. Unless the error `may_have_run`, it adds
 /// the header `Troupe-May-Have-Run: false`.
@@ -155,7 +164,9 @@ class http_responder {
 
   /// Runs `work` once if neither a response nor a stream has begun 15 s from now, so that it can begin a stream
   /// before a proxy gives up. It runs on an event loop, and must not block. A later call replaces it.
-  void when_quiet(std::move_only_function<void()> work) const { exchange_->when_quiet(std::move(work)); }
+  void when_quiet(std::move_only_function<void()> work) const {
+    exchange_->when_quiet(std::move(work));
+  }
 
  private:
   std::shared_ptr<detail::http_exchange> exchange_;
@@ -216,7 +227,8 @@ struct http_route {
   // For a module whose route copies the handle of a service that it has not added yet. The node calls
   // `routes` again after `add_services`, and takes the handler from there. `service_route` sets it.
   bool awaits_services = false;
-  // Whether the request's `stop` cancels the calls with its `attributes`. `service_route` sets it.
+  // Whether the request's `stop` cancels the calls with its `attributes`. `service_route` sets it. The server takes
+  // the successful responses of such a route for those of a service, and does not look for private parts in them.
   bool cancels_calls = false;
   // With `http.writes_need_operator`, every method but GET needs at least an operator. Set this to keep
   // `access` even then, if the handler stores nothing, or only where the request `may_write`.

@@ -10,6 +10,7 @@
 
 #include <troupe/kafka.hpp>
 #include <troupe/pipeline_ends.hpp>
+#include <troupe/support/private_text.hpp>
 
 namespace troupe {
 
@@ -87,7 +88,7 @@ class typed_topic_sink final : public pipeline_sink<T> {
     try {
       bytes = encode_(value);
     } catch (const std::exception& problem) {
-      return done({errc::bad_input, problem.what()});
+      return done({errc::bad_input, as_private(problem.what())});
     }
     if (!bytes) return done();
     writer_->write(*bytes, info, std::move(done));

@@ -73,13 +73,15 @@ class one_of {
     return ((detail::codec_of<Message>().message_name == name) || ...);
   }
 
-  std::variant<Message...> value;
-
- private:
-  static std::span<const std::string> names() {
+  /// Those names, in the order of the types.
+  [[nodiscard]] static std::span<const std::string> names() {
     static const std::array all{detail::codec_of<Message>().message_name...};
     return all;
   }
+
+  std::variant<Message...> value;
+
+ private:
   template <class T>
   static one_of decode(const detail::named_message& named) {
     std::optional<T> message = detail::deserialize<T>(named.bytes);
@@ -153,6 +155,7 @@ struct all_handlers;
 template <class Worker, class... Message>
 struct all_handlers<Worker, one_of<Message...>> {
   static constexpr bool takes_batches = false;
+  static constexpr bool takes_context = (handler_for<Worker, Message>::takes_context || ...);
   static constexpr bool takes_over = (handler_for<Worker, Message>::takes_over || ...);
   [[maybe_unused]] static constexpr std::array are_const{handler_for<Worker, Message>::is_const...};
   [[maybe_unused]] static constexpr std::array suspend{

@@ -224,6 +224,7 @@ struct version_query {
   std::uint8_t mode = 0;  // an index into the modes of the model
   // Not 0 if the answer may come from a cache. Only the first call with this content is evidence.
   std::uint64_t content = 0;
+  bool pins_as_guest = false;  // as in `call_attributes`
 };
 
 struct call_figures {

@@ -1,6 +1,7 @@
 #include "runtime/modules/alerts/evaluator.hpp"
 
 #include <troupe/support/number_text.hpp>
+#include <troupe/support/private_text.hpp>
 #include <troupe/support/text.hpp>
 
 #include <prometheus/metric_family.h>
@@ -373,7 +374,7 @@ evaluation evaluator::evaluate(time_point now, rule_scope scope) {
       if (status.problem.empty() && each.explanation.empty())
         status.problem = problem_of_event(definition.explained_by);
     } catch (const std::exception& defect) {  // of the program, which no new worker would mend
-      status.problem = bounded_text(concat({"its source has thrown: ", defect.what()}));
+      status.problem = bounded_text(concat({"its source has thrown: ", as_private(defect.what())}));
       status.has_thrown = true;
     }
   }

@@ -1,5 +1,6 @@
 #include "runtime/modules/alerts/event_table.hpp"
 
+#include <troupe/support/private_text.hpp>
 #include <troupe/support/setting_text.hpp>
 
 namespace troupe::alerts {
@@ -31,7 +32,7 @@ error event_table::raise(const alert_event& event) {
   if (lasting.size() >= max_of_kind && !lasting.contains(labels))
     return {errc::overloaded, "1,000 events of this name and level last already"};
   entry& raised = lasting[labels];
-  raised.detail = bounded_text(event.detail);
+  raised.detail = bounded_text(public_part(event.detail));  // It is stored, and sent to channels.
   raised.lasts = event.lasts;
   return {};
 }

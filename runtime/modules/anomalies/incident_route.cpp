@@ -44,7 +44,7 @@ http_route incident_route(std::function<watch_status()> status) {
       .path = "/v1/anomalies",
       .name = "anomalies",
       .description = "Returns the open incidents of this node, and the last that are over.",
-      .access = http_access::local,
+      .access = http_access::viewer,
       .executor = http_executor::status,
       .response_body = {{.schema = "Anomalies"}},
       .schemas = {{"Anomalies", incidents_schema}},

@@ -2,12 +2,15 @@
 
 #include <troupe/blocking_pool.hpp>
 #include <troupe/support/hex.hpp>
+#include <troupe/support/private_text.hpp>
 #include <troupe/support/sha256.hpp>
 #include <troupe/support/text.hpp>
 
 #include <deque>
 
+#include "runtime/modules/dead_letters/letter_ends.hpp"
 #include "runtime/modules/dead_letters/letter_table.hpp"
+#include "runtime/pipeline/letter_store.hpp"
 
 namespace troupe::letters {
 namespace {
@@ -83,13 +86,14 @@ class letter_sink final : public pipeline_sink<failed_item<void>> {
       try {
         death.letter = letter_of(item.value, info);
       } catch (const std::exception& failure) {
-        link_.report({errc::crashed, concat({"the codec's encode threw: ", failure.what()})});
+        link_.report(
+            {errc::crashed, concat({"the codec's encode threw: ", as_private(failure.what())})});
         throw;
       }
       try {
         death.text = link_.setup().codec.text(item.value);
       } catch (const std::exception& failure) {
-        death.text = concat({"the codec's text threw: ", failure.what()});
+        death.text = concat({"the codec's text threw: ", as_private(failure.what())});
       }
       death.text.resize(std::min<std::size_t>(death.text.size(), max_letter_text_bytes));
     }
@@ -253,7 +257,7 @@ class replay_source final : public detail::any_source {
       if (auto value = letter.type == codec.type ? codec.decode(letter.value) : std::nullopt)
         return *std::move(value);
     } catch (const std::exception& failure) {
-      problem.text += concat({": ", failure.what()});
+      problem.text += concat({": ", as_private(failure.what())});
     }
     return problem;
   }
@@ -284,7 +288,36 @@ class stored_letter_ends final : public detail::letter_ends {
   blocking_pool pool_;
 };
 
+class node_letters final : public detail::letter_store {
+ public:
+  node_letters(group& services, durable_store database)
+      : database_(std::move(database)),
+        pool_(services, "dead-letters", 1, {}, worker_thread::borrowed) {}
+
+  [[nodiscard]] ends connect(const std::string& name,
+                             const dead_letter_codec<detail::any_value>& codec,
+                             std::unique_ptr<detail::any_source> source,
+                             pipeline_context& context) const override {
+    const auto setup =
+        std::make_shared<const letter_setup>(name, database_, dead_letter_limits(), codec);
+    const letter_link link(setup, pool_, context);
+    return {.source = std::make_unique<detail::source_with_replays<detail::any_value>>(
+                std::move(source), std::make_unique<replay_source>(link, context)),
+            .sink = std::make_unique<letter_sink>(link)};
+  }
+
+ private:
+  durable_store database_;
+  blocking_pool pool_;
+};
+
 }  // namespace
+
+std::shared_ptr<const detail::letter_store> make_letter_store(group& services,
+                                                              const durable_store& database) {
+  return std::make_shared<node_letters>(services, database);
+}
+
 }  // namespace troupe::letters
 
 std::shared_ptr<const troupe::detail::letter_ends> troupe::detail::make_letter_ends(

@@ -1,6 +1,7 @@
 #include "runtime/modules/jobs/open_attempt.hpp"
 
 #include <troupe/support/clean_text.hpp>
+#include <troupe/support/private_text.hpp>
 #include <troupe/support/text.hpp>
 
 #include <prometheus/counter.h>
@@ -12,7 +13,7 @@ namespace {
 error call_task(const job_task& task, job_run& run) try {
   return task.execute(run);
 } catch (const std::exception& failure) {
-  return {errc::crashed, failure.what()};
+  return {errc::crashed, as_private(failure.what())};
 } catch (...) {
   return {errc::crashed, "the task threw something that is no std::exception"};
 }

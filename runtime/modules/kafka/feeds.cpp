@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 #include <troupe/support/clean_text.hpp>
+#include <troupe/support/private_text.hpp>
 #include <troupe/support/sha256.hpp>
 #include <troupe/trace_span.hpp>
 
@@ -252,7 +253,8 @@ class handler_sink final : public publishing_sink<topic_run> {
           "the handler's `done` is beyond its batch, or `rejected` beyond `done`");
     return result;
   } catch (const std::exception& problem) {
-    return {.problem = problem.what(), .keep_from = run.partition->ledger.committable()};
+    return {.problem = as_private(problem.what()),
+            .keep_from = run.partition->ledger.committable()};
   } catch (...) {
     return {.problem = "the handler threw an exception of an unknown type",
             .keep_from = run.partition->ledger.committable()};

@@ -14,7 +14,7 @@ using role_map = version_source_handle::role_map;
 http_handler json_handler(std::function<result<json>(const http_request&)> answer) {
   return [answer = std::move(answer)](const http_request& request, const http_responder& respond) {
     const result<json> body = answer(request);
-    if (!body) return respond(error_response(body.error()));
+    if (!body) return respond(order_error_response(body.error(), request));
     respond({.body = body->dump(-1, ' ', false, json::error_handler_t::replace) + '\n'});
   };
 }
@@ -58,7 +58,7 @@ result<json> list(const models_module& module,
   json out{{"versions", json::array()},
            {"keys", json::array()},
            {"lowest_versions", rules.lowest_versions},
-           {"requires_signatures", rules.requires_signatures},
+           {"requires_signatures", rules.requires_new_signatures()},
            {"max_bytes", rules.max_bytes}};
   const role_map roles = module.roles();
   for (const version_row& row : stored->versions) {

@@ -28,29 +28,12 @@ fact either(bool is_good, const char* good, const char* bad) {
   return {is_good, is_good ? good : bad};
 }
 
-// The personal data behind the routes of the access `local`, each with a table that shows that the node has
-// its module.
-constexpr auto readable_on_loopback = std::to_array<std::pair<const char*, const char*>>(
-    {{"learning_findings",
-      "findings with their addresses, who has judged them with comments, patterns and reports "
-      "(/v1/findings, /v1/feedback, /v1/insights, /v1/learning)"},
-     {"detection_forests", "threats with the addresses of hosts (/v1/threats)"},
-     {"alert_history",
-      "alerts and their history, with addresses and who has silenced them (/v1/alerts)"},
-     {"anomaly_series", "the labels of unusual metrics (/v1/anomalies)"},
-     {"rollout_gates", "the tenants of gates (/v1/gates)"},
-     {"job_history", "the notes and errors of jobs (/v1/jobs)"}});
-
 facts check_authentication(const inspected_node& node) {
   const http_section& server = node.settings.http;
   if (!server.trust_loopback || !http::is_loopback(server.address))
     return {{true, "no client is trusted for its address"}};
   facts found{
       {false, "any user of this machine reads without a token; set http.trust_loopback to false"}};
-  for (const auto& [table, content] : readable_on_loopback) {
-    if (node.data.find(table) != nullptr)
-      found.push_back({false, concat({"readable without a token: ", content})});
-  }
   if (node.data.find("learning_findings") != nullptr && !server.writes_need_operator) {
     found.push_back({false,
                      "with learning.enabled, such a user also adds findings, within the quota of "

@@ -179,7 +179,7 @@ std::vector<http_route> gate_routes(rollouts_module& module) {
       {.path = "/v1/gates",
        .name = "gates",
        .description = "Returns the feature gates.",
-       .access = http_access::local,
+       .access = http_access::viewer,
        .executor = http_executor::status,
        .handler = json_handler([&module](const http_request&) { return gates_json(module); })}};
   const auto add = [&](const char* name, action kind, const char* description,

@@ -35,6 +35,14 @@ node_view view_for(const http_request& request, node_view view) {
   return view;
 }
 
+// They name the fields of other callers' answers, and the keys of an answer can be personal data.
+void hide_changed_answers(json& overview) {
+  for (json& service : overview["services"]) {
+    if (service.contains("rollout") && service["rollout"].is_object())
+      service["rollout"]["answers"] = json::array();
+  }
+}
+
 result<json> overview(const rollouts_module& module, const node_view& view, const std::string& only,
                       json (*describe)(const std::string&, const node_view&)) {
   if (!only.empty() && !view.services.contains(only)) return unknown_service(only, view.nodes);
@@ -162,8 +170,10 @@ void add_orders(rollouts_module& module, std::vector<http_route>& routes) {
 std::vector<http_route> rollout_routes(rollouts_module& module) {
   const auto shown_by = [&module](json (*describe)(const std::string&, const node_view&)) {
     return json_handler([&module, describe](const http_request& request) {
-      return overview(module, view_for(request, module.view_with_workers()),
-                      parameter_of(request, "service"), describe);
+      result<json> shown = overview(module, view_for(request, module.view_with_workers()),
+                                    parameter_of(request, "service"), describe);
+      if (shown && request.role == http_access::anybody) hide_changed_answers(*shown);
+      return shown;
     });
   };
   std::vector<http_route> routes{

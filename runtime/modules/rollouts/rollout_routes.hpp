@@ -31,7 +31,7 @@ using json = nlohmann::ordered_json;
     std::function<result<json>(const http_request&)> answer) {
   return [answer = std::move(answer)](const http_request& request, const http_responder& respond) {
     const result<json> body = answer(request);
-    respond(body ? json_response(*body) : error_response(body.error()));
+    respond(body ? json_response(*body) : order_error_response(body.error(), request));
   };
 }
 

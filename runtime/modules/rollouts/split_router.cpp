@@ -88,9 +88,12 @@ result<version_route> split_router::route(const routed_call& call) {
   // The version of a keyed service belongs to the key, whichever request calls it.
   const bool is_nested =
       request.origin.is_nested && call.routing_key == call.attributes.routing_key;
-  auto chosen = split_.choose(
-      {call.attributes.version, call.routing_key, request.id, request.deadline - call.now},
-      call.now, is_nested);
+  auto chosen = split_.choose({.pinned = call.attributes.version,
+                               .routing_key = call.routing_key,
+                               .id = request.id,
+                               .time_left = request.deadline - call.now,
+                               .pins_as_guest = call.attributes.pins_as_guest},
+                              call.now, is_nested);
   if (!chosen) return chosen.error();
   chosen->trace = request.trace;
   version_route out{.version = chosen->slot->workers};

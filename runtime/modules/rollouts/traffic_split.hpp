@@ -61,8 +61,9 @@ struct version_routes {
   slot_ptr primary;
   std::vector<slot_ptr> candidates = {};  // of a rollout; empty unless this node can reach them all
   std::map<std::string, slot_ptr, std::less<>> ready = {};
-  std::vector<slot_ptr> choices = {};  // for "best", the highest quality first
-  std::vector<slot_ptr> lasting = {};  // A request that has met one of these stays with it.
+  std::vector<slot_ptr> choices = {};         // for "best", the highest quality first
+  std::vector<slot_ptr> lasting = {};         // A request that has met one of these stays with it.
+  std::vector<slot_ptr> open_to_guests = {};  // Only operators and the program pin the others.
 };
 
 /// The nodes that count the calls of a service. See `step_recorder::set_rank`.
@@ -95,7 +96,7 @@ class traffic_split {
   /// Whether the step in which it was chosen still runs.
   [[nodiscard]] bool is_current(const ticket& chosen) const;
 
-  /// Returns `bad_input` if the call names a version that is not ready.
+  /// Returns `bad_input` if the call names a version that is not ready, or one that its caller may not pin.
   [[nodiscard]] result<ticket> choose(const version_query& query, time_point now,
                                       bool is_nested = false);
   void finish(const ticket& chosen, const call_figures& figures, time_point now);

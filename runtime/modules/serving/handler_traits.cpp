@@ -52,7 +52,7 @@ void handler_traits::prepare(process_command& command) {
   for (const auto& [key, value] : declared_.environment) command.environment[key] = value;
   command.environment["TROUPE_HANDLER"] =
       concat({declared_.is_typed ? "typed " : "", declared_.is_concurrent ? "concurrent " : "",
-              declared_.hides_exceptions ? "hide_exceptions" : ""});
+              declared_.shows_exceptions ? "show_exceptions" : ""});
   for (const auto& [key, values] : declared_.worker_environment) {
     command.worker_environments.resize(values.size());
     for (std::size_t index = 0; index < values.size(); ++index)

@@ -17,9 +17,9 @@ struct handler_options {
   std::size_t max_json_values = 0;                                          // 0 means any number
   bool is_typed = false;
   bool is_concurrent = false;
-  bool hides_exceptions = false;
-  bool decompresses = false;  // also bytes and uploaded files
-  http_fields paths = {};     // the method and the path of each further route
+  bool shows_exceptions = false;  // to callers, during development
+  bool decompresses = false;      // also bytes and uploaded files
+  http_fields paths = {};         // the method and the path of each further route
 };
 
 /// Connects the route of a model with its workers. They get the options, and their hellos say what only the code

@@ -28,7 +28,7 @@ class Running:
     channel: Channel | None = None
     requests: Sequence[tuple[int, bytes]] = ()  # the id and the body of each frame
     context: Context | None = None
-    hides_exceptions = False
+    hides_exceptions = False  # A worker sets it, unless its node runs with --reload. `troupe.testing` does not.
     # In a concurrent worker, it waits until a frame of the node has made a condition true.
     until: Callable[[Callable[[], bool]], Awaitable[None]] | None = None
 

@@ -14,7 +14,7 @@ from types import CoroutineType
 from typing import Any, Callable, NamedTuple, Sequence
 
 from . import payload
-from .answers import HIDDEN, decode_request, failure, require_caller, response
+from .answers import decode_request, failure, require_caller, response
 from .calls import OPEN_TELEMETRY_SDK, continue_in_open_telemetry, running
 from .channel import BATCH, BEGUN, CRASH, HELLO, REQUEST, RUNNING, TURNS, U32, VERSION, Channel, Closed, frame, sized, text
 from .errors import Error
@@ -229,13 +229,10 @@ def _prepare(channel: Channel, arguments: Sequence[str], options: Sequence[str])
 
 
 def _report_crash(channel: Channel, activity: str, error: BaseException) -> None:
-    reason = describe(error)
+    """The node shows the reason only to operators."""
     if not isinstance(error, LoadError):
         _log.error(activity, exc_info=error)
-        if running.hides_exceptions:  # Callers learn why a worker is down, but only operators see its output.
-            print(reason, file=sys.stderr, flush=True)
-            reason = HIDDEN
-    channel.send(frame(CRASH, channel.status[RUNNING], text(f"{activity}: {reason}")))
+    channel.send(frame(CRASH, channel.status[RUNNING], text(f"{activity}: {describe(error)}")))
 
 
 def main(arguments: Sequence[str]) -> int:
@@ -244,7 +241,7 @@ def main(arguments: Sequence[str]) -> int:
         print("A node starts this program. Try: troupe serve model.py:Scorer --name scorer", file=sys.stderr)
         return 2
     options = os.environ.pop("TROUPE_HANDLER", "").split()
-    running.hides_exceptions = "hide_exceptions" in options
+    running.hides_exceptions = "show_exceptions" not in options
     _outlive_sigterm()
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(line_buffering=True, errors="backslashreplace")

@@ -50,7 +50,8 @@ fallback_path::callback fallback_path::cover(outgoing_request& request, time_poi
 void fallback_path::fall_back(outgoing_request request, error failure, callback done) const {
   any_value stale;
   try {
-    if (const auto cache = stale_.lock()) stale = cache->find_stale(request.content);
+    if (const auto cache = stale_.lock())
+      stale = cache->find_stale(request.content, or_defaults(request.attributes));
   } catch (...) {
     context_.log.error("cache_key_threw", {{"service", context_.target.name},
                                            {"reason", interceptors::current_exception_text()}});

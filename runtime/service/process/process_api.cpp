@@ -1,6 +1,7 @@
 // The functions of the public interface (runtime/include/troupe/process.hpp).
 
 #include <troupe/process.hpp>
+#include <troupe/support/private_text.hpp>
 #include <troupe/support/text.hpp>
 
 #include "runtime/isolation/border_codec.hpp"
@@ -46,9 +47,9 @@ class hello_probe {
     while (const std::optional<isolation::frame> arrived = reader_.next()) {
       if (arrived->kind == frame_kind::hello) return read_body<isolation::hello_message>(*arrived);
       if (arrived->kind == frame_kind::crash) {
-        throw isolation::protocol_error(
-            concat({"failed: ",
-                    detail::reported_text(read_body<isolation::crash_message>(*arrived).reason)}));
+        throw isolation::protocol_error("failed: " +
+                                        as_private(detail::reported_text(
+                                            read_body<isolation::crash_message>(*arrived).reason)));
       }
       if (arrived->kind == frame_kind::call)
         send(arrived->id, isolation::error_message{{errc::unavailable, "a probe has no services"}});
@@ -78,7 +79,7 @@ result<process_hello> probe_process(const process_command& command, const std::s
     const std::string output = probe ? probe->last_output() : std::string();
     return error{errc::bad_input,
                  concat({"the process of ", command.executable, " ", failure.what(),
-                         output.empty() ? "" : "; its last output: ", output})};
+                         output.empty() ? "" : "; its last output: " + as_private(output)})};
   } catch (const std::exception& failure) {
     return error{errc::bad_input, failure.what()};
   }

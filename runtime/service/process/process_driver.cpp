@@ -2,6 +2,7 @@
 
 #include <troupe/module/actor_base.hpp>
 #include <troupe/module/external_request.hpp>
+#include <troupe/support/private_text.hpp>
 #include <troupe/support/text.hpp>
 
 #include <csignal>
@@ -189,10 +190,9 @@ void process_driver::accept(const isolation::frame& arrived) {
       return continue_start();
     case frame_kind::hello: return accept_hello(arrived);
     case frame_kind::crash:
-      return end(
-          {concat({"failed: ",
-                   reported_text(isolation::read_body<isolation::crash_message>(arrived).reason)}),
-           arrived.id});
+      return end({"failed: " + as_private(reported_text(
+                                   isolation::read_body<isolation::crash_message>(arrived).reason)),
+                  arrived.id});
     case frame_kind::cancel:
     case frame_kind::log:
     case frame_kind::metric:
@@ -369,7 +369,8 @@ void process_driver::note_start(const std::string& reason, const std::string& ou
   if (has_served_) return;
   heir_->service->drop_spares();
   service_.started->set(
-      {errc::crashed, output.empty() ? reason : concat({reason, "; its last output: ", output})});
+      {errc::crashed,
+       output.empty() ? reason : concat({reason, "; its last output: ", as_private(output)})});
 }
 
 }  // namespace troupe::detail

@@ -320,8 +320,7 @@ crash_counter::cause process_requests::cause_of(std::uint64_t culprit) const {
 caf::error process_requests::lose(std::uint64_t culprit, std::uint64_t begun,
                                   const std::string& reason) {
   const auto found = find(culprit);
-  caf::error crash = crash_error(std::make_exception_ptr(std::runtime_error(reason)),
-                                 ids_of(culprit).request, found != open_.end());
+  caf::error crash = crash_error_with(reason, ids_of(culprit).request, found != open_.end());
   if (found != open_.end()) {
     queue_.reports.emplace_back(ended_attempt<caf::error>{found->second.attempt.ticket, crash});
     open_.erase(found);

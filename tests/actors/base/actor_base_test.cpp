@@ -66,7 +66,7 @@ TEST_F(shell_test, the_sender_of_the_message_that_threw_gets_the_crash_error) {
   auto killer = send(13);
   settle();
   EXPECT_EQ(killer->code(), errc::crashed);
-  EXPECT_EQ(to_error(*killer->error).text, "not thirteen");
+  EXPECT_EQ(to_error(*killer->error).text, "[only for operators] not thirteen");
   const auto crash = crash_in(*killer->error);
   ASSERT_TRUE(crash);
   EXPECT_EQ(crash->killer, request_id{13});
@@ -213,7 +213,7 @@ TEST_F(fragile_actor, a_crash_during_the_start_belongs_to_no_request) {
   spawn(false);
   EXPECT_FALSE(crash().killer);
   EXPECT_FALSE(crash().was_request);
-  EXPECT_EQ(to_error(*exit_reason_).text, "no start");
+  EXPECT_EQ(to_error(*exit_reason_).text, "[only for operators] no start");
 }
 
 TEST_F(fragile_actor, postponed_messages_still_count_as_part_of_the_mailbox) {

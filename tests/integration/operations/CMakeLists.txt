@@ -19,6 +19,10 @@ set_tests_properties(operations.systemd PROPERTIES ENVIRONMENT TROUPE=$<TARGET_F
 add_test(NAME operations.route_access COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/route_access_test.py)
 set_tests_properties(operations.route_access PROPERTIES ENVIRONMENT TROUPE=$<TARGET_FILE:troupe> LABELS integration TIMEOUT 300)
 
+troupe_executable(throwing_node SOURCES throwing_node.cpp LIBRARIES troupe_cli)
+add_test(NAME operations.secrets COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/secrets_test.py)
+set_tests_properties(operations.secrets PROPERTIES ENVIRONMENT TROUPE=$<TARGET_FILE:throwing_node> LABELS integration TIMEOUT 600)
+
 # Debian's Python has NumPy.
 add_test(NAME operations.serve COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/serve_test.py)
 set_tests_properties(operations.serve PROPERTIES ENVIRONMENT TROUPE=$<TARGET_FILE:troupe> LABELS integration TIMEOUT 300)

@@ -56,7 +56,7 @@ test('a keyboard judges the queue, which leads to a silence and to insights', { 
   const ids = await page.locator('#findings-list > div').evaluateAll(rows => rows.slice(0, 6).map(row => row.id.replace('finding-', '')));
   await page.keyboard.type(`eModbus\nflength\nc${markup}\nwrjdnru`);
   await shows('your verdict was taken back');
-  const stored = await Promise.all(ids.map(async id => JSON.parse((await node.call(`/v1/findings/${id}`)).text).feedback[0]));
+  const stored = await Promise.all(ids.map(async id => JSON.parse((await node.call(`/v1/findings/${id}`, { token: node.token() })).text).feedback[0]));
   assert.deepEqual(stored.map(each => each?.verdict), ['wrong', 'right', undefined, 'duplicate', 'not_worth_it', undefined]);
   assert.deepEqual([stored[0].name, stored[0].field, stored[0].comment, stored[1].comment], ['Modbus', 'length', markup, '']);
   await page.keyboard.type('kkkkk');

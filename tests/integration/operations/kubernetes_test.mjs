@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';
+import https from 'node:https';
 import net from 'node:net';
 import os from 'node:os';
 import test from 'node:test';
@@ -25,8 +27,13 @@ test('each object fits the schema of its kind, and a wrong one does not', async 
 
 test('the environment production guards served models', () => {
   const shown = run(program, ['config', 'show', '--environment', 'production']);
-  assert.match(shown, /hide_exceptions\W+true/);
   assert.match(shown, /max_json_values\W+1048576/);
+});
+
+test('the pods verify their database, and keep a majority if an update takes one while another is unready', () => {
+  assert.match(text, /sslmode=verify-full&sslrootcert=\/run\/troupe\/secrets\//);
+  const { minReplicas } = objectsIn(text).find(object => object.kind === 'HorizontalPodAutoscaler').spec;
+  assert.ok(minReplicas - 2 > minReplicas / 2);
 });
 
 const hasIpv6 = Object.values(os.networkInterfaces()).flat().some(each => each.address === '::1');
@@ -45,7 +52,7 @@ test('a node starts with the arguments, the environment and the configuration of
   const [container] = named('StatefulSet').spec.template.spec.containers;
   assert.equal(container.image, run(program, ['--version']).trim().replace(' ', ':'));
   fs.writeFileSync(`${folder}/troupe.yaml`, named('ConfigMap').data['troupe.yaml']);
-  run(program, ['cluster', 'certs', 'troupe-0', '--to', folder]);
+  run(program, ['cluster', 'certs', 'troupe-0', '--also', 'troupe.troupe.svc', '--also', 'localhost', '--to', folder]);
   await once(reserved.close(), 'close');
   const ofImage = [...readText(source('Dockerfile')).matchAll(/^ENV (.*)/gm)].flatMap(([, line]) => line.split(' '))
     .map(pair => pair.replace(/\/var\/lib(\/troupe)?/, folder).split('='));
@@ -53,6 +60,11 @@ test('a node starts with the arguments, the environment and the configuration of
   assert.equal(env.TROUPE__HTTP__ADDRESS, '::1', 'the address of the image would outrank the ConfigMap');
   const child = startProcess(context, program, [...container.args, '--set=http.port=0'], { env });
   const [, url] = await eventually(() => assert.equal(child.exitCode, null, child.output) ?? child.output.match(/troupe-0 listens on (\S+)\n/));
-  for (const probe of [container.startupProbe, container.livenessProbe, container.readinessProbe])
-    await eventually(async () => (await fetch(url + probe.httpGet.path)).status === 200);
+  const asClient = { ca: readText(`${folder}/ca.pem`), servername: 'troupe.troupe.svc', agent: false };
+  for (const { httpGet } of [container.startupProbe, container.livenessProbe, container.readinessProbe]) {
+    assert.equal(httpGet.scheme, 'HTTPS');
+    await eventually(async () => (await once(https.get(url + httpGet.path, asClient), 'response'))[0].resume().statusCode === 200);
+  }
+  const inPod = { ...env, TROUPE_NODE: env.TROUPE_NODE.replace('8080', new URL(url).port) };
+  assert.match(execFileSync(program, ['cluster', 'status'], { env: inPod, encoding: 'utf8' }), /troupe-0/);
 });

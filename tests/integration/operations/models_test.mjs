@@ -50,7 +50,9 @@ test('the commands of docs/guides/models.md lead from training to a rollback', a
   assert.deepEqual([...answers].sort(), ['2.0 false', 'configured true'], 'no cache mixes the versions');
   runUntil('promote');
   assert.equal(await node.named(), '2.0 false');
-  assert.equal(await node.named({ 'Troupe-Version': 'classifier=configured' }), 'configured true');
+  const pinned = { 'Troupe-Version': 'classifier=configured' };
+  await assert.rejects(node.named(pinned), /only an operator may pin it/);
+  assert.equal(await node.named({ ...pinned, Authorization: `Bearer ${node.token()}` }), 'configured true');
   assert.match((await node.call('/v1/tree')).text, /services\/classifier@2.0\/workers\/worker-1/);
   const metrics = await eventually(async () => (await node.call('/metrics')).text.match(/.*troupe_version_confidence_count{[^}]*2.0.*/s)?.[0]);
   for (const series of [/troupe_version_role{role="primary",service="classifier",version="2.0"} 1/, /troupe_version_seconds_count{mode="balanced"/,
@@ -106,7 +108,7 @@ test('a node without its model is degraded, and takes one from a member with the
   alpha.succeeds(`troupe models add classifier ${source('config/models/classifier.model')} --version 2`);
   alpha.succeeds('troupe models activate classifier 2');
   for (const node of [alpha, beta]) await eventually(async () => await node.named() === '2 true');
-  for (const node of [alpha, beta]) assert.match(await node.named({ 'Troupe-Version': 'classifier=configured' }), /^configured/);
+  for (const node of [alpha, beta]) assert.match(await node.named({ 'Troupe-Version': 'classifier=configured', Authorization: `Bearer ${node.token()}` }), /^configured/);
 });
 
 test('a batch has a result or an error for each input', async context => {

@@ -20,7 +20,7 @@ async function startShops(context) {
   return nodes;
 }
 
-const fetched = async (node, target) => JSON.parse((await node.call(target)).text);
+const fetched = async (node, target) => JSON.parse((await node.call(target, { token: node.token() })).text);
 
 test('a bad canary on three nodes', async context => {
   const [front, stock, ledger] = await startShops(context);
@@ -74,6 +74,26 @@ test('a bad canary on three nodes', async context => {
       const { status, text } = await front.call(`/v1/traces${target}`, { token: viewer });
       assert.equal(status, 200, target);
       assert.doesNotMatch(text, /secret|troupe\.failure/, target);
+    }
+  });
+
+  await context.test('an exception leaves the page with an unknown token, and when the operator signs out', async () => {
+    const id = (await buy('poison')).headers.get('traceparent').split('-')[1];
+    const view = await newPage(context);
+    const enterUnknownToken = async () => {
+      await view.getByRole('button', { name: 'admin' }).click();
+      await view.getByLabel('Token').fill('unknown');
+      await view.keyboard.press('Enter');
+    };
+    const signOut = () => view.getByRole('button', { name: 'Sign out' }).click();
+    for (const [leave, caller] of [[enterUnknownToken, 'Unknown token'], [signOut, 'Sign in']]) {
+      await view.goto(`${front.url}/#token=${front.token()}`);
+      await view.getByRole('button', { name: 'admin' }).waitFor();
+      await view.goto(`${front.url}/#traces?id=${id}`);
+      await view.locator('#traces-exceptions').getByText('the secret shelf broke').first().waitFor();
+      await Promise.all([view.waitForEvent('load'), leave()]);
+      await view.getByRole('button', { name: caller }).waitFor();
+      assert.doesNotMatch(await view.content(), /secret/);
     }
   });
 
@@ -179,7 +199,7 @@ def predict(name):
         raise ValueError(f'no secret score for {name}\\x1b[2J')
     return 1
 `);
-  const node = await startNode(context, JSON.stringify({ serving: { hide_exceptions: true, services: { model: { code: `${model}:predict` } } } }));
+  const node = await startNode(context, JSON.stringify({ serving: { services: { model: { code: `${model}:predict` } } } }));
   const predict = name => node.call('/v1/services/model',
     { method: 'POST', body: JSON.stringify(name), token: node.token(), headers: { 'Content-Type': 'application/json' } });
   await eventually(async () => (await predict('ann')).status === 200);

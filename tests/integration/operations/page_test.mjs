@@ -87,7 +87,7 @@ test('the tab of threats shows a scan in a log, the entry that silences it, and 
   await page.locator('.story li').getByText('scan from 10.0.0.1').waitFor();
   await page.goto(`${node.url}/#threats?host=<b>x`);
   await page.getByText('The story of <b>x').waitFor();
-  await eventually(async () => JSON.parse((await node.call('/v1/findings')).text).total > 0);
+  await eventually(async () => JSON.parse((await node.call('/v1/findings', { token: node.token() })).text).total > 0);
   await page.getByRole('link', { name: 'Findings' }).click();
   await page.locator('#finding-details').getByText(/found by port_scan \(\w+ [\d.]+, threshold \d/).waitFor();
   await page.getByRole('link', { name: /^Finding \d+$/ }).click();

@@ -69,7 +69,6 @@ def look(request):
 CONFIGURATION = """
 log: {level: "off"}
 serving:
-  hide_exceptions: true
   max_json_values: 30
   services:
     double: {code: "model.py:double", typed: true, concurrency: 20}

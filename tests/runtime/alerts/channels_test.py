@@ -67,7 +67,9 @@ class Node:
         self.process.send_signal(signal.SIGHUP)
 
     def text(self, path):
-        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(self.url + path) as response:
+        token = (self.test.folder / ".local/state/troupe/token").read_text().strip()
+        request = urllib.request.Request(self.url + path, headers={"Authorization": f"Bearer {token}"})
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as response:
             return response.read().decode()
 
     def get(self, path="/v1/alerts"):

@@ -99,7 +99,7 @@ TEST_F(alert_evaluator, a_source_that_throws_resolves_nothing_and_stops_no_other
   ASSERT_FALSE(events_.raise({"b"}));
   const evaluation latest = after(1s);
   EXPECT_EQ(firing_rules(latest), "a b");
-  EXPECT_EQ(latest.rules.at(0).problem, "its source has thrown: gone");
+  EXPECT_EQ(latest.rules.at(0).problem, "its source has thrown: [only for operators] gone");
 }
 
 TEST_F(alert_evaluator, any_number_of_label_values_gives_51_alerts) {

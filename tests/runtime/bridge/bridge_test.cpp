@@ -370,7 +370,7 @@ TEST_F(bridged, a_request_or_response_that_cannot_be_encoded_fails_its_call) {
       bridge.add_remote<label, label>(host, "far", {.port = bridge.publish(shorten, {}, patience)});
   for (const char* text : {"", "a"})
     EXPECT_PRED2(contains, far.call({text}, patience).error().text,
-                 "the value cannot be sent: no text");
+                 "the value cannot be sent: [only for operators] no text");
   EXPECT_EQ(far.call({"ab"}, patience)->text, "b");
 }
 

@@ -113,7 +113,8 @@ def test_the_fit_of_a_node_survives_a_kill_and_a_damaged_one_is_replaced(folder)
         stored = eventually(lambda: execute('SELECT forest FROM detection_forests'))
     with Node(folder, {'detection.netflow': 0}) as node:
         assert abstentions_in(30) == 0
-        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(node.url + '/v1/threats/forest') as response:
+        request = urllib.request.Request(node.url + '/v1/threats/forest', headers=node.login)
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as response:
             assert [(response.read(),)] == stored
     execute('UPDATE detection_forests SET forest = substr(forest, 1, 999), flows = 1000000')
     with Node(folder, {'detection.netflow': 0}) as node:

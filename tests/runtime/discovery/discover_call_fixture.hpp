@@ -44,7 +44,8 @@ class discover_over_http : public testing::Test {
                      .trace = {6, 7},
                      .client = {8},
                      .received = received_,
-                     .stop = client_.get_token()},
+                     .stop = client_.get_token(),
+                     .role = role_},
                     http_responder(exchange_));
   }
   void post_capture(const test::bytes& capture, http_fields parameters = {}) {
@@ -80,6 +81,7 @@ class discover_over_http : public testing::Test {
   std::shared_ptr<manual_clock> clock_ = std::make_shared<manual_clock>();
   time_point received_ = clock_->now();
   std::string accept_ = "*/*";
+  http_access role_ = http_access::viewer;
   std::stop_source client_;
   std::shared_ptr<recorded_exchange> exchange_;
   std::deque<std::pair<discovery_request, std::function<void(discovery_outcome)>>> open_;

@@ -96,6 +96,13 @@ TEST_F(discover_parameters, behind_details_are_applied_and_checked) {
   EXPECT_EQ(status(), 400);
 }
 
+TEST_F(discover_parameters, the_priority_urgent_needs_a_token) {
+  role_ = http_access::anybody;
+  post_message({{"priority", "urgent"}});
+  EXPECT_EQ(status(), 401);
+  EXPECT_TRUE(open_.empty());
+}
+
 TEST_F(discover_parameters, no_priority_lifts_the_limits_of_time) {
   for (const auto* priority : {"background", "normal", "urgent"}) {
     clock_->time = received_;

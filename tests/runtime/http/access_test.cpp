@@ -94,8 +94,10 @@ TEST_F(http_access_rules, no_token_stays_valid_when_the_token_file_is_taken_away
 
 TEST_F(http_access_rules, local_paths_need_a_token_behind_a_proxy_beyond_loopback_or_on_request) {
   EXPECT_EQ(call(head("GET /metrics")).status, 200);
-  EXPECT_EQ(call(head("GET /metrics", "X-Forwarded-For: 192.0.2.1\r\n")).status, 401);
-  EXPECT_EQ(call(head("GET /metrics", "Forwarded: for=192.0.2.1\r\n")).status, 401);
+  for (const std::string name : {"Forwarded", "Via", "X-Real-IP", "x-real-ip", "X-Forwarded-For",
+                                 "X-Forwarded-Proto", "x-forwarded-anything"})
+    EXPECT_EQ(call(head("GET /metrics", name + ": a\r\n")).status, 401) << name;
+  EXPECT_EQ(call(head("GET /metrics", "X-Forward: a\r\nViaduct: a\r\n")).status, 200);
   for (const bool is_public : {true, false}) {
     settings.address = is_public ? "0.0.0.0" : "127.0.0.1";
     settings.trust_loopback = is_public;
@@ -105,6 +107,21 @@ TEST_F(http_access_rules, local_paths_need_a_token_behind_a_proxy_beyond_loopbac
     EXPECT_EQ(status_for_token("GET /metrics", "Bearer viewer"), 200);
     EXPECT_EQ(call(head("GET /live")).status, 200);
   }
+}
+
+TEST_F(http_access_rules, only_a_known_token_makes_a_request_urgent) {
+  const std::string urgent = "Troupe-Priority: urgent\r\n";
+  EXPECT_EQ(call(work("", "Troupe-Priority: background\r\n")).status, 200);
+  EXPECT_EQ(call(work("", urgent)).status, 401);
+  EXPECT_EQ(call(work("", urgent + "Authorization: Bearer unknown\r\n")).status, 401);
+  EXPECT_EQ(call(work("", urgent + "Authorization: Bearer viewer\r\n")).status, 200);
+}
+
+TEST_F(http_access_rules, each_client_below_an_operator_pins_as_a_guest) {
+  add_open_route("/open");
+  EXPECT_TRUE(at_handler("POST /open", "unknown").attributes.pins_as_guest);
+  EXPECT_TRUE(at_handler("POST /open", "viewer").attributes.pins_as_guest);
+  EXPECT_FALSE(at_handler("POST /open", "operator").attributes.pins_as_guest);
 }
 
 TEST_F(http_access_rules, a_listed_origin_reaches_ofrep_and_nothing_else) {

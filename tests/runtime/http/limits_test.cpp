@@ -78,26 +78,22 @@ TEST_F(http_limits,
   EXPECT_TRUE(contains(log->lines().back(), "status=499"));
 }
 
-TEST_F(http_limits, a_probe_or_a_last_request_still_gets_its_response_after_the_end_of_its_input) {
-  for (const auto& request : {head("GET /metrics"), work("", "Connection: close\r\n")}) {
-    const auto id = connect(request);
-    leave(id);
-    finish(id);
-    EXPECT_EQ(last_response(id).status, 200);
-    EXPECT_TRUE(peers[id].is_closed);
-  }
+TEST_F(http_limits, a_probe_still_gets_its_response_after_the_end_of_its_input) {
+  const auto id = connect(head("GET /metrics"));
+  leave(id);
+  finish(id);
+  EXPECT_EQ(last_response(id).status, 200);
+  EXPECT_TRUE(peers[id].is_closed);
 }
 
-TEST_F(http_limits, with_half_close_cancels_a_last_request_ends_with_its_input) {
-  settings.half_close_cancels = true;
-  configure();
+TEST_F(http_limits, the_work_of_a_last_request_ends_with_its_input) {
   const std::string request = work("", "Connection: close\r\n");
   EXPECT_EQ(call(request).status, 200);
   const auto id = connect(request);
   leave(id);
   EXPECT_TRUE(peers[id].at_handler->stop.stop_requested());
   finish(id);
-  EXPECT_TRUE(contains(last_response(id).body, "http.half_close_cancels"));
+  EXPECT_TRUE(contains(last_response(id).body, "keep the sending side open"));
   EXPECT_TRUE(peers[id].is_closed);
 }
 

@@ -63,6 +63,109 @@ TEST_F(cached_service, the_least_recently_used_entry_makes_room) {
   EXPECT_EQ(metric(R"(troupe_service_cache_entries{service="services/a"})"), 2);
 }
 
+TEST_F(cached_service, responses_make_room_once_their_bytes_exceed_the_bound) {
+  int runs = 0;
+  const auto letters = services_.add_function(
+      "a",
+      [&runs](const int& size) { return ++runs, std::string(static_cast<std::size_t>(size), 'x'); },
+      {.cache = {.time_to_live = 10s, .max_bytes = 100}});
+  const auto is_kept = [&](int size) {
+    const int before = runs;
+    EXPECT_TRUE(letters.call(size, 1s));
+    settle();
+    return runs == before;
+  };
+  EXPECT_FALSE(is_kept(60) || is_kept(40));
+  EXPECT_TRUE(is_kept(60) && is_kept(40));
+  EXPECT_FALSE(is_kept(101) || is_kept(101)) << "it is larger than the cache";
+  EXPECT_FALSE(is_kept(1));
+  EXPECT_TRUE(is_kept(40));
+  EXPECT_FALSE(is_kept(60));
+}
+
+/// Its handler takes the context, so its responses may depend on the caller.
+class cache_of_callers : public cached_service {
+ protected:
+  void add_personal(const service_options& options) {
+    target_ = services_.add_function(
+        "a",
+        [this](const int&, call_context&, const troupe::reply<int>& respond) {
+          held_.push_back(respond);
+        },
+        options);
+    settle();
+  }
+  int_service as(const std::string& caller, const std::string& routing_key = {}) const {
+    return target_.with_attributes({.caller = caller, .routing_key = routing_key});
+  }
+
+  int_service target_;
+};
+
+TEST_F(cache_of_callers, a_response_serves_only_its_caller_and_routing_key) {
+  add_personal({.cache = {.time_to_live = 10s}});
+  compute(as("ann", "k"), 1, 10);
+  EXPECT_EQ(*send(as("ann", "k"), 1), "10");
+  for (const int_service& other : {as("ben", "k"), as("ann", "l"), as("ann"), as("annk"), target_})
+    EXPECT_EQ(*send(other, 1), "open");
+}
+
+TEST_F(cache_of_callers, a_call_waits_only_for_an_equal_one_of_its_own_caller) {
+  add_personal({.cache = {.time_to_live = 10s}});
+  const auto first = send(as("ann"), 1);
+  const auto second = send(as("ann"), 1);
+  const auto other = send(as("ben"), 1);
+  ASSERT_EQ(held_.size(), 2U);
+  respond(0, 10);
+  respond(1, 20);
+  EXPECT_EQ((texts{*first, *second, *other}), (texts{"10", "10", "20"}));
+}
+
+TEST_F(cache_of_callers, a_stale_response_replaces_only_the_error_of_its_own_caller) {
+  add_personal({.fallback = {.stale = 1min}});
+  compute(as("ann"), 1, 10);
+  EXPECT_EQ(compute(as("ben"), 1, down_), "unavailable: down");
+  EXPECT_EQ(compute(as("ann"), 1, down_), "10");
+}
+
+TEST_F(cache_of_callers, an_invalidation_reaches_the_responses_and_the_work_of_all_callers) {
+  add_personal({.cache = {.time_to_live = 10s}});
+  compute(as("ann"), 1, 10);
+  compute(as("ann"), 2, 20);
+  compute(as("ben"), 1, 11);
+  send(as("cy"), 1);
+  EXPECT_EQ(target_.invalidate(1), error{});
+  respond(3, 12);
+  EXPECT_EQ(metric(R"(troupe_service_cache_entries{service="services/a"})"), 1);
+  for (const char* caller : {"ann", "ben", "cy"}) EXPECT_EQ(*send(as(caller), 1), "open");
+  EXPECT_EQ(*send(as("ann"), 2), "20");
+}
+
+TEST_F(cache_of_callers, a_shared_cache_serves_all_callers) {
+  add_personal({.cache = {.time_to_live = 10s, .shared = true}});
+  compute(as("ann", "k"), 1, 10);
+  EXPECT_EQ(*send(as("ben"), 1), "10");
+}
+
+TEST_F(cache_of_callers, so_does_that_of_a_handler_that_cannot_learn_who_calls) {
+  target_ = add_cached();
+  compute(as("ann", "k"), 1, 10);
+  EXPECT_EQ(*send(as("ben"), 1), "10");
+}
+
+TEST_F(cache_of_callers, the_response_of_an_interceptor_behind_the_cache_is_not_shared) {
+  struct letter_counter : interceptor {
+    interception before(intercepted_call& call) override {
+      return interception::respond(static_cast<int>(call.attributes().caller.size()));
+    }
+  };
+  target_ = add_holding("a", {.cache = {.time_to_live = 10s},
+                              .interceptors = {interceptor_of<letter_counter>(
+                                  "letters", interceptor_position::cache + 1)}});
+  EXPECT_EQ(*send(as("ann"), 1), "3");
+  EXPECT_EQ(*send(as("cy"), 1), "2");
+}
+
 TEST_F(cached_service, equal_calls_wait_for_the_first_and_the_next_leads_if_that_fails) {
   const auto target = add_cached();
   const auto first = send(target, 1);
@@ -126,7 +229,8 @@ TEST_F(cached_service, a_type_of_the_program_needs_a_function_cache_key) {
   EXPECT_EQ(describe(target.call({"tea", 2}, 1s)), "1");
   EXPECT_EQ(describe(target.call({}, 1s)),
             "crashed: the interceptor 'cache' of services/a threw: empty basket");
-  EXPECT_EQ(target.invalidate({}), (error{errc::crashed, "cache_key threw: empty basket"}));
+  EXPECT_EQ(target.invalidate({}),
+            (error{errc::crashed, "cache_key threw: [only for operators] empty basket"}));
   const auto add = [&] {
     services_.add_function("b", [](const unrecognisable&) { return 1; }, options);
   };

@@ -41,11 +41,22 @@ class warehouse {
             const std::string& user = {})
       : node_(settings_for(port, timeout, user), {redis_module()}),
         service_(node_.add_function("stock", [this](const std::string&) { return stock{count}; },
-                                    {.cache = {.time_to_live = 1h, .tier = tier}})) {}
+                                    {.cache = {.time_to_live = 1h, .tier = tier}})),
+        personal_(node_.add_function(
+            "orders", [this](const std::string&, call_context&) { return stock{count}; },
+            {.cache = {.time_to_live = 1h, .tier = cache_tier::redis}})) {}
 
   [[nodiscard]] int ask(const std::string& item) const {
     return service_.call(item, 3 * long_time)->count;
   }
+  /// Asks a service whose responses may depend on the caller, and returns when Redis has the response.
+  [[nodiscard]] int ask_as(const std::string& caller, const std::string& item) {
+    const int response =
+        personal_.with_attributes({.caller = caller}).call(item, 3 * long_time)->count;
+    static_cast<void>(personal_.call("flush " + std::to_string(++flushes_), 3 * long_time));
+    return response;
+  }
+  [[nodiscard]] const service<std::string, stock>& personal() const { return personal_; }
   /// Returns when Redis has executed what this node has sent, because the call goes there, too.
   void flush() { static_cast<void>(ask("flush " + std::to_string(++flushes_))); }
   [[nodiscard]] bool shows(const std::string& sample) const {
@@ -79,6 +90,7 @@ class warehouse {
 
   node node_;
   service<std::string, stock> service_;
+  service<std::string, stock> personal_;
   int flushes_ = 0;
 };
 
@@ -116,6 +128,23 @@ TEST_F(redis_tier, an_invalidation_holds_at_once_on_its_node_and_reaches_the_oth
   EXPECT_EQ(second_.handle().invalidate_all(), error{});
   EXPECT_EQ(second_.ask("milk"), 2);
   EXPECT_TRUE(warehouse::eventually([&] { return first_.ask("salt") == 3; }));
+}
+
+TEST_F(redis_tier, nodes_share_a_response_only_for_its_caller_and_an_invalidation_reaches_all) {
+  for (const warehouse* each : {&first_, &second_}) {
+    ASSERT_TRUE(warehouse::eventually(
+        [&] { return each->shows(R"(connected{service="services/orders"} 1)"); }));
+  }
+  EXPECT_EQ(first_.ask_as("ann", "tea"), 1);
+  EXPECT_EQ(first_.ask_as("ann", "milk"), 1);
+  EXPECT_EQ(second_.ask_as("ann", "tea"), 1);
+  EXPECT_EQ(second_.ask_as("ben", "tea"), 2);
+  EXPECT_EQ(first_.ask_as("ben", "tea"), 2);
+  first_.count = second_.count = 3;
+  EXPECT_EQ(first_.personal().invalidate("tea"), error{});
+  EXPECT_TRUE(warehouse::eventually([&] { return second_.ask_as("ann", "tea") == 3; }));
+  EXPECT_EQ(second_.ask_as("ben", "tea"), 3);
+  EXPECT_EQ(second_.ask_as("ann", "milk"), 1);
 }
 
 TEST_F(redis_tier, a_value_that_cannot_be_read_is_computed_again) {

@@ -70,16 +70,16 @@ TEST(intercepted_stages, see_the_attributes_of_a_request_and_survive_an_intercep
   const auto discover = [&](const std::string& key) {
     return http::send_request(server.http_port(), "POST", "/v1/discover",
                               "Content-Type: application/vnd.tcpdump.pcap\r\n"
-                              "Troupe-Priority: urgent\r\nX-Routing-Key: " +
+                              "Troupe-Priority: background\r\nX-Routing-Key: " +
                                   key + "\r\n",
                               capture.str());
   };
-  EXPECT_TRUE(contains(discover("throw").body, "'guard' of statistics threw: out of tea"));
+  EXPECT_TRUE(contains(discover("throw").body, "'guard' of statistics threw: [hidden]"));
   EXPECT_TRUE(contains(discover("respond").body, "the response of an interceptor has no result"));
   EXPECT_TRUE(contains(discover("user-7").body, "\"fields\""));
   auto& watch = server.find_module<stage_watch>();
   const std::lock_guard hold(watch.lock);
-  EXPECT_TRUE(watch.seen.contains("statistics 127.0.0.1|user-7|2"));
+  EXPECT_TRUE(watch.seen.contains("statistics 127.0.0.1|user-7|0"));
 }
 
 }  // namespace

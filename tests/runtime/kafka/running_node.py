@@ -73,9 +73,11 @@ class Node(Process):
     def __init__(self, folder, settings, *arguments):
         super().__init__(folder, 'node', *arguments_of({'http.port': 0, **settings}), *arguments)
         self.url = self.wait_for(r'listens on (http://\S+)\s')[1]
+        self.login = {'Authorization': 'Bearer ' + (folder / 'troupe/token').read_text().strip()}
 
     def request(self, path, body=None, **headers):
-        """Returns status and text."""
+        """Returns status and text. It reads with the administrator's token, and posts without one."""
+        headers = {**(self.login if body is None else {}), **headers}
         request = urllib.request.Request(self.url + path, body, {'Content-Type': 'application/octet-stream', **headers})
         try:
             with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=60) as response:

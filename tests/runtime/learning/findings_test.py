@@ -23,7 +23,7 @@ def test_without_configuration_nothing_is_stored_until_an_import(folder):
     with Node(folder, {}) as node:
         assert node.json('/v1/findings')['total'] == 0 and node.json('/health/learning')['status'] == 'healthy'
         assert [week['acceptance'] for week in node.json('/v1/insights')['weeks']] == [None] * 12
-        assert 'troupe_learning' not in node.request('/metrics')[1] and 'personal_data_readable' not in node.log()
+        assert 'troupe_learning' not in node.request('/metrics')[1]
     assert not list(folder.glob('**/*.sqlite'))
     write_findings(folder, findings_of('noise', 4, severity='high') + findings_of('leak', 1) * 3)
     assert '5 new and 2 repeated' in run(folder, 'findings', 'import', 'in.jsonl', '--project', 'p').stdout
@@ -297,17 +297,15 @@ def test_a_forwarded_request_stays_that_of_a_guest_and_the_key_of_either_node_ba
 
 
 @with_team
-def test_guests_cannot_use_up_the_projects_and_a_node_says_what_they_can_read(team):
+def test_guests_cannot_use_up_the_projects_and_read_none_without_a_token(team):
     viewer, operator = team.token('viewer', 'v'), team.token('operator', 'o')
     node = team.node('a', {'learning.enabled': 'true', 'learning.max_guest_projects': 1})
     assert team.send_input(None, '/v1/detect', 'project=first') == 200
     eventually(lambda: node.metric('troupe_learning_guest_findings') > 0)
     assert [team.send_input(token, '/v1/detect', 'project=p') for token in (None, viewer, operator)] == [403, 403, 200]
     assert team.send_input(viewer, '/v1/detect') == 200
-    assert 'readable without a token: findings' in team.get(node, '/v1/compliance').decode()
-    assert node.stop() == 0 and team.projects() == ['first', 'p'] and node.log().count('personal_data_readable') == 1
-    node = team.node('b', {'learning.enabled': 'true', 'http.trust_loopback': 'false'})
-    assert node.stop() == 0 and 'personal_data_readable' not in node.log()
+    assert [team.ask(token, 'GET', '/v1/findings')[0] for token in (None, viewer)] == [401, 200]
+    assert node.stop() == 0 and team.projects() == ['first', 'p']
 
 
 @with_team

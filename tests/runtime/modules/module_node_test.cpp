@@ -124,7 +124,7 @@ TEST(a_module_that_throws, fails_a_reload_alone_and_learns_that_its_start_has_fa
   {
     node running(quiet_options(), modules);
     EXPECT_EQ(running.reload(quiet_options()).error().text,
-              "all but a module was reloaded: no such file; reload again");
+              "all but a module was reloaded: [only for operators] no such file; reload again");
     EXPECT_TRUE(running.ready());
   }
   EXPECT_EQ(defect_of(modules), "no second start");

@@ -56,7 +56,7 @@ TEST_F(node_start, the_error_names_the_actor_that_cannot_be_spawned) {
   stock_.fails_to_spawn = true;
   EXPECT_EQ(start_error(),
             "the node's tree did not start: gave up after 2 restarts within its period; last: "
-            "stock (crashed: did not start: no staff)");
+            "stock (crashed: did not start: [only for operators] no staff)");
   EXPECT_EQ(calls_.back(), "stock.release");
 }
 
@@ -173,10 +173,11 @@ TEST_F(running_node, is_dead_once_its_root_has_given_up) {
   EXPECT_TRUE(node_->live());
   log_->take();
   send(stock_, crash);
-  EXPECT_EQ(log_->take(log_level::error),
-            (lines{"error supervisor_gave_up path=node incarnation=0 reason=gave up after 1 "
-                   "restarts within its period; last: stock (crashed: out of tea)",
-                   "error node_dead reason=the serving actor was stopped"}));
+  EXPECT_EQ(
+      log_->take(log_level::error),
+      (lines{"error supervisor_gave_up path=node incarnation=0 reason=gave up after 1 "
+             "restarts within its period; last: stock (crashed: [only for operators] out of tea)",
+             "error node_dead reason=the serving actor was stopped"}));
   EXPECT_FALSE(node_->live());
   EXPECT_FALSE(node_->ready());
   EXPECT_FALSE(node_->tree().is_running());

@@ -381,11 +381,11 @@ class Workers(TestCase):
         node = self.enterContext(PlayedNode("def handle(request): pass", options="concurrent"))
         self.assertIn("handle must be an `async def`", node.expect(CRASH)[1].text())
 
-    def test_a_hidden_exception_at_the_start_is_only_in_the_log_and_the_output(self):
-        node = self.enterContext(PlayedNode("raise OSError('secret')", options="hide_exceptions"))
-        self.assertNotIn("secret", node.expect(CRASH)[1].text())
+    def test_an_exception_is_only_in_the_log_unless_the_node_asks_for_it(self):
+        node = self.enterContext(PlayedNode("def handle(request): raise OSError('secret')", shows_exceptions=False))
+        node.expect(HELLO)
+        self.assertNotIn("secret", str(node.call(0)))
         self.assertIn("secret", node.logs[0][3]["traceback"])
-        self.assertIn("secret", node.output.read_text())
 
     def test_a_huge_exception_keeps_its_position_and_its_frames(self):
         node = self.enterContext(PlayedNode("raise OSError('x' * 1_000_000)"))

@@ -72,7 +72,8 @@ class Body:
 
 
 class PlayedNode(contextlib.ExitStack):
-    def __init__(self, source, target="model.py:handle", *arguments, flags=0, max_bytes=1 << 24, options="", files={}):
+    def __init__(self, source, target="model.py:handle", *arguments, flags=0, max_bytes=1 << 24, options="", files={},
+                 shows_exceptions=True):
         super().__init__()
         folder = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory()))
         (folder / "model.py").write_text(textwrap.dedent(source))
@@ -98,7 +99,8 @@ class PlayedNode(contextlib.ExitStack):
                 os.dup2(old, new, inheritable=new != 100)
             os.set_inheritable(4, True)
             os.execve(sys.executable, [sys.executable, "-B", "-m", "troupe.worker", target, *arguments],
-                      {**os.environ, "TROUPE_WORKER": "scorer", "TROUPE_HANDLER": options, "PYTHONUNBUFFERED": ""})
+                      {**os.environ, "TROUPE_WORKER": "scorer", "PYTHONUNBUFFERED": "",
+                       "TROUPE_HANDLER": options + " show_exceptions" * shows_exceptions})
         other_end.close()
         self.callback(self.kill)
         self.send(frame(START, 0, struct.pack("<I", 1) + sized("scorer") + sized("1.0") +

@@ -67,6 +67,14 @@ TEST_F(a_model_on_two_nodes, waits_for_a_person_if_its_answers_turn_null) {
   EXPECT_EQ(orders().status("model")->active, "2.0");
 }
 
+TEST_F(a_model_on_two_nodes, shows_the_changed_fields_of_its_answers_only_with_a_token) {
+  serve("null");
+  EXPECT_TRUE(contains(roll_out({{"steps", "50:1s,100"}}), R"("field":"score")"));
+  const http_response shown = *world_.request(
+      "n2", {.path = "/v1/rollouts", .headers = {{"Authorization", "Bearer unknown"}}});
+  EXPECT_TRUE(contains(shown.body, R"("answers":[])")) << shown.body;
+}
+
 TEST_F(a_model_on_two_nodes, is_rolled_back_by_a_criterion_for_its_values) {
   serve("50");
   EXPECT_TRUE(contains(roll_out({{"steps", "50:values=10%,100"}}), "score has a value below 50"));

@@ -34,6 +34,39 @@ TEST_F(a_service_with_versions, sends_a_new_one_only_the_calls_that_name_it) {
             "pricing has no loaded version 9; it has 1.0, 2.0");
 }
 
+TEST_F(a_service_with_versions, lets_a_guest_pin_one_only_while_it_gets_traffic) {
+  const auto pinnable = [this] {
+    std::string versions;
+    for (const char* version : {"1.0", "2.0"}) {
+      if (prices_.with_attributes({.version = version, .pins_as_guest = true}).call(1, 1s))
+        versions += version[0];
+    }
+    return versions;
+  };
+  EXPECT_EQ(pinnable(), "1");
+  ASSERT_FALSE(rollouts().start("pricing", {"2.0"}, {.kind = rollout_kind::shadow}));
+  EXPECT_EQ(pinnable(), "1");
+  ASSERT_FALSE(rollouts().abort("pricing"));
+  ASSERT_FALSE(rollouts().start("pricing", {"2.0"}));
+  EXPECT_EQ(pinnable(), "12");
+  ASSERT_FALSE(rollouts().promote("pricing"));
+  EXPECT_EQ(pinnable(), "2");
+  EXPECT_EQ(*prices_.with_attributes({.version = "1.0"}).call(1, 1s), 1);
+}
+
+TEST_F(a_service_with_versions, keeps_the_version_of_a_handle_also_for_the_call_of_a_guest) {
+  const auto guest =
+      std::make_shared<const call_attributes>(call_attributes{.pins_as_guest = true});
+  const auto handle = std::make_shared<const call_attributes>(call_attributes{.version = "2.0"});
+  EXPECT_FALSE(detail::merged(guest, handle)->pins_as_guest);
+  EXPECT_FALSE(detail::merged(handle, guest)->pins_as_guest);
+  const auto pinning = std::make_shared<const call_attributes>(
+      call_attributes{.version = "2.0", .pins_as_guest = true});
+  const auto named = std::make_shared<const call_attributes>(call_attributes{.caller = "shop"});
+  EXPECT_TRUE(detail::merged(named, pinning)->pins_as_guest);
+  EXPECT_TRUE(detail::merged(pinning, named)->pins_as_guest);
+}
+
 TEST_F(a_service_with_versions, does_not_pass_a_pinned_version_on_to_other_services) {
   const auto stock = node_.add<times<5>>("stock");
   add_third([stock](const int& number, call_context& context, const troupe::reply<int>& respond) {

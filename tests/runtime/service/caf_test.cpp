@@ -39,7 +39,9 @@ TEST(a_service_as_an_actor, responds_to_requests_of_other_actors) {
 
 TEST(a_node, ends_its_actor_system_after_the_stopping_thread_has_used_it) {
   node running(quiet());
-  { const caf::scoped_actor self(actor_system_of(running)); }
+  {
+    const caf::scoped_actor self(actor_system_of(running));
+  }
   running.stop();
   EXPECT_FALSE(detail::core_of(running).left_actors());
 }
@@ -73,7 +75,7 @@ TEST(a_supervised_actor, is_not_added_if_it_does_not_start) {
     add_actor(running, "listener", fail);
     FAIL();
   } catch (const std::runtime_error& thrown) {
-    EXPECT_STREQ(thrown.what(), "services/listener did not start: no port");
+    EXPECT_STREQ(thrown.what(), "services/listener did not start: [only for operators] no port");
   }
 }
 

@@ -81,7 +81,7 @@ struct unable {
 TEST(a_group, adds_no_service_whose_workers_cannot_be_created) {
   node running(quiet());
   EXPECT_EQ(text_of<std::runtime_error>([&] { running.add<unable>("a"); }),
-            "services/a did not start: no database");
+            "services/a did not start: [only for operators] no database");
   EXPECT_EQ(*running.add_function("a", identity).call(1, long_time), 1);
 }
 

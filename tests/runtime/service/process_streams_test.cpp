@@ -54,8 +54,9 @@ TEST_F(worker_process, a_process_waits_after_sixteen_chunks_and_serves_on_when_i
   const auto take_none = [&](const chunk_taken&) {
     if (++chunks == 16) throw std::runtime_error("full");
   };
-  EXPECT_EQ(read_all(shop, "stream tea", take_none),
-            std::string(16, 'x') + " crashed: the reader of the stream threw: full");
+  EXPECT_EQ(
+      read_all(shop, "stream tea", take_none),
+      std::string(16, 'x') + " crashed: the reader of the stream threw: [only for operators] full");
   EXPECT_EQ(shown(shop.call("pid", 1min)), pid);
   const auto hasty = add_process<std::string, std::string>(node_, "hasty", streaming_child());
   const std::string flood = read_all(hasty, "flood", [](const chunk_taken&) {});

@@ -44,7 +44,7 @@ TEST_F(supervisor_actor_test, an_unexpected_end_is_counted_logged_once_and_in_th
   EXPECT_TRUE(restarted.running);
   EXPECT_EQ(restarted.incarnation, 2u);
   EXPECT_EQ(restarted.restarts, 1u);
-  EXPECT_EQ(restarted.last_reason, "crashed: told to");
+  EXPECT_EQ(restarted.last_reason, "crashed: [only for operators] told to");
   EXPECT_EQ(log_, (texts{"child_started a", "child_ended a", "child_started a"}));
   const auto counted = report();
   EXPECT_EQ(counted.deaths, 1u);
@@ -60,7 +60,7 @@ TEST_F(supervisor_actor_test, a_child_whose_constructor_throws_is_started_again_
   auto up = request_now<caf::ok_atom>(top_, start_atom::value);
   EXPECT_TRUE(up->open());
   EXPECT_EQ(spawned_, 1);
-  EXPECT_EQ(entry("a").last_reason, "crashed: did not start: no room");
+  EXPECT_EQ(entry("a").last_reason, "crashed: did not start: [only for operators] no room");
   failing_.clear();
   advance(121ms);  // 100 ms and at most a fifth more
   EXPECT_TRUE(up->value);

@@ -49,7 +49,7 @@ TEST_F(supervisor_heirs, the_heir_survives_a_start_that_fails_after_the_actor_wa
   const auto root = start(child);
   EXPECT_EQ(counts_, (std::vector{1, 2, 3}));
   const auto entry = request_now<tree_snapshot>(root, snapshot_atom::value)->value->entries.at(0);
-  EXPECT_EQ(entry.last_reason, "crashed: did not start: no room");
+  EXPECT_EQ(entry.last_reason, "crashed: did not start: [only for operators] no room");
 }
 
 TEST_F(supervisor_heirs, a_child_of_the_plan_stays_removed_when_its_supervisor_is_restarted) {

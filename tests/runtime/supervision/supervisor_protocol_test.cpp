@@ -16,13 +16,16 @@ TEST_F(supervisor_protocol, the_log_says_which_incarnation_ended_and_why_its_sup
   failing_ = "b";
   crash("stage/b");
   const std::string cause =
-      "gave up after 1 restarts within its period; last: stage/b (crashed: did not start: no room)";
-  EXPECT_EQ(take_events(), (texts{"child_ended 'stage/b' 1 crashed: told to",
-                                  "child_start_failed 'stage/b' 2 crashed: did not start: no room",
-                                  "supervisor_gave_up 'stage' 0 unavailable: " + cause,
-                                  "child_ended 'stage/a' 1 stopping: shutdown",
-                                  "supervisor_stopped 'stage' 0 stopping: " + cause,
-                                  "child_ended 'stage' 1 stopping: " + cause}));
+      "gave up after 1 restarts within its period; last: stage/b (crashed: did not start: [only "
+      "for operators] no room)";
+  EXPECT_EQ(
+      take_events(),
+      (texts{"child_ended 'stage/b' 1 crashed: [only for operators] told to",
+             "child_start_failed 'stage/b' 2 crashed: did not start: [only for operators] no room",
+             "supervisor_gave_up 'stage' 0 unavailable: " + cause,
+             "child_ended 'stage/a' 1 stopping: shutdown",
+             "supervisor_stopped 'stage' 0 stopping: " + cause,
+             "child_ended 'stage' 1 stopping: " + cause}));
 }
 
 TEST_F(supervisor_protocol, a_supervisor_names_the_significant_child_that_ended_it) {
@@ -208,8 +211,9 @@ TEST_F(supervisor_protocol, listeners_learn_once_why_each_incarnation_ends) {
   notices_->clear();
   crash("a");
   remove(top_, "b");
-  EXPECT_EQ(*notices_, (texts{"down 'a' 1 crashed: told to", "down 'b' 1 stopping: asked to stop",
-                              "up 'a' 2", "up 'b' 2", "ended 'b' 2 stopping: asked to stop"}));
+  EXPECT_EQ(*notices_, (texts{"down 'a' 1 crashed: [only for operators] told to",
+                              "down 'b' 1 stopping: asked to stop", "up 'a' 2", "up 'b' 2",
+                              "ended 'b' 2 stopping: asked to stop"}));
 }
 
 TEST_F(supervisor_protocol, listeners_learn_nothing_of_an_incarnation_that_did_not_start) {

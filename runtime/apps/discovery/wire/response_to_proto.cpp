@@ -1,4 +1,5 @@
 #include <troupe/support/clean_text.hpp>
+#include <troupe/support/private_text.hpp>
 #include "runtime/apps/discovery/wire/to_proto.hpp"
 
 namespace troupe::wire {
@@ -6,14 +7,14 @@ namespace {
 
 void fill(Error& out, const error& error) {
   out.set_code(std::string(to_string(error.code)));
-  out.set_what(clean_text(error.text));
+  out.set_what(clean_text(public_part(error.text)));
   out.set_retry_after_ms(in_milliseconds(error.retry_after));
 }
 
 void fill(StageReport& out, const stage_report& report) {
   out.set_stage(static_cast<Stage::Value>(static_cast<int>(report.stage) + 1));
   out.set_outcome(static_cast<Outcome::Value>(static_cast<int>(report.state) + 1));
-  out.set_why(clean_text(report.reason));
+  out.set_why(clean_text(public_part(report.reason)));
   out.set_predicted_ms(in_milliseconds(report.predicted));
   out.set_expected(report.expected);
   if (report.state == stage_report::outcome::skipped) return;
@@ -92,7 +93,7 @@ void fill(Result& out, const discovery_result& result) {
   if (result.from_cache) out.set_age_ms(in_milliseconds(result.age));
   if (result.fallback_used != fallback::none) {
     out.set_fallback(static_cast<Fallback::Value>(result.fallback_used));
-    out.set_fallback_why(clean_text(result.fallback_why));
+    out.set_fallback_why(clean_text(public_part(result.fallback_why)));
   }
   out.set_took_ms(in_milliseconds(result.elapsed));
   out.set_budget_ms(in_milliseconds(result.budget));

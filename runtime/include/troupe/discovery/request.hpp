@@ -62,6 +62,7 @@ struct discovery_request {
   // In a node with `models_module`: the versions that must answer, such as "classifier=2.0, grammar=best"
   // or "best", and where those that do are written in the same form. See docs/guides/rollouts.md.
   std::string version = {};
+  bool pins_as_guest = false;  // as in `call_attributes`
   std::shared_ptr<call_receipt> receipt = {};
   std::shared_ptr<const detail::chosen_models> models = {};  // The node sets it.
   // What is added to the result in the time that is left, see docs/guides/explanations.md. The last two need

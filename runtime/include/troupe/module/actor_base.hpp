@@ -18,7 +18,7 @@
 
 namespace troupe {
 
-/// Returns the text of an exception, for people. Never throws.
+/// Returns the text of an exception, with the mark of <troupe/support/private_text.hpp>. Never throws.
 [[nodiscard]] std::string text_of(const std::exception_ptr& thrown) noexcept;
 
 /// Converts an exception that a handler has thrown to an error with the code `errc::crashed` and
@@ -26,6 +26,9 @@ namespace troupe {
 /// message has none) and whether the sender waits for a response.
 [[nodiscard]] caf::error crash_error(const std::exception_ptr& thrown, request_id killer,
                                      bool was_request);
+/// The same for a crash without an exception, such as the end of a process.
+[[nodiscard]] caf::error crash_error_with(const std::string& reason, request_id killer,
+                                          bool was_request);
 
 /// The details of a `crash_error`.
 struct crash_report {
@@ -93,9 +96,7 @@ namespace detail {
 caf::result<caf::message> answer_held(caf::scheduled_actor* self, caf::message_view& message);
 
 template <class T>
-concept lists_resources = requires(const T& state, held_resources& held) {
-  state.list_held(held);
-};
+concept lists_resources = requires(const T& state, held_resources& held) { state.list_held(held); };
 
 template <class T>
 concept names_request = requires(const T& message) {

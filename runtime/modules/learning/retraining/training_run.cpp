@@ -1,6 +1,7 @@
 #include "runtime/modules/learning/retraining/training_run.hpp"
 
 #include <fmt/core.h>
+#include <troupe/support/private_text.hpp>
 #include <troupe/support/text.hpp>
 #include <troupe/tables/saved_text.hpp>
 
@@ -170,8 +171,12 @@ class training_run {
   void sign(model_version& candidate) const {
     for (model_file& file : candidate.files) file.signature.clear();
     const std::string& path = parts_.settings.key_file;
-    if (path.empty() && listing().requires_signatures)
-      throw std::runtime_error("models.require_signatures is set, so set retraining.key_file");
+    if (path.empty() && listing().requires_signatures) {
+      throw std::runtime_error(
+          "new versions need a signature, since a key is trusted or models.require_signatures is "
+          "set; run `troupe models keygen` and `troupe models trust models.pub`, and set "
+          "retraining.key_file to models.key");
+    }
     if (path.empty()) return;
     const auto text = tables::read_file(path, models::max_signature_bytes, "a key");
     const auto key = text ? models::secret_key::parse(*text, "") : text.error();
@@ -223,7 +228,7 @@ result<std::string> retrain(const training_parts& parts, const job_run& job,
                             const std::string& model, const model_trainer& trainer) try {
   return training_run(parts, job, model, trainer).execute();
 } catch (const std::exception& problem) {
-  return error{errc::unavailable, problem.what()};
+  return error{errc::unavailable, as_private(problem.what())};
 }
 
 }  // namespace troupe::retraining

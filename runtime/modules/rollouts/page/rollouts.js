@@ -110,13 +110,17 @@ const serviceSection = ({ name, versions, rollout, problem }) => element('sectio
     rolloutParts(rollout),
     contentsPart(name, versions)));
 
+// Gates name tenants, so they need a token. The rollouts are of use without them.
+const requestGates = () => requestJson('v1/gates', { asksForToken: false })
+  .catch(error => { if (error.status === 401) return {}; throw error; });
+
 const refresh = followView('rollouts', 2000, async ({ service }) => {
-  const [{ services, problem }, { gates }] = await Promise.all([requestJson('v1/rollouts'), requestJson('v1/gates')]);
+  const [{ services, problem }, { gates }] = await Promise.all([requestJson('v1/rollouts'), requestGates()]);
   const shown = services.filter(({ name }) => !service || name === service).sort((first, second) => isOpen(second.rollout) - isOpen(first.rollout));
   update(byId('rollouts-services'), ...shown.map(serviceSection), element('p', {},
     shown.length === 0 && muted(service ? `${service} has no versions. ` : 'No service has versions.'),
     Boolean(service) && linkTo('rollouts', {}, 'Show all services')));
-  update(byId('rollouts-gates'), table(['Gate', 'State', 'Reason'], gates.map(gate => [
+  update(byId('rollouts-gates'), !gates ? muted('Sign in to see the gates.') : table(['Gate', 'State', 'Reason'], gates.map(gate => [
     gate.name, badge(gate.state, gate.off || gate.opening?.verdict === 'fail' ? 'bad' : 'good'),
     [gate.reason, gate.opening?.reason].filter(Boolean).join('; ')])));
   return problem;

@@ -193,7 +193,7 @@ TEST_F(a_trainer_of_a_program, gets_no_shadow_for_what_it_has_only_memorized) {
 TEST_F(a_trainer_of_a_program, gets_a_shadow_once_unless_it_fails_or_forgets) {
   for (const char* word : {"ant", "ape"}) accept(word);
   trainer->fails = true;
-  expect_run("words: out of ink");
+  expect_run("words: [only for operators] out of ink");
   trainer->fails = false;
   trainer->loss = 0.051;
   expect_run("forgets too much");
