@@ -11,6 +11,7 @@
 #include <optional>
 
 #include "runtime/http/access_policy.hpp"
+#include "runtime/http/secret_rule.hpp"
 #include "runtime/http/transfer.hpp"
 
 namespace troupe::http {
@@ -61,7 +62,7 @@ result<std::string> body_from(const char* method, const std::string& url, const 
 error check_way_of_token(const std::string& url) {
   // libcurl takes an address without a scheme for HTTP.
   const std::string host = host_name_of(host_in_url(url.contains("://") ? url : "http://" + url));
-  if (is_https(url) || is_loopback_host(host) || is_address_of_this_machine(host)) return {};
+  if (may_send_secret(host, is_https(url)) || is_address_of_this_machine(host)) return {};
   return {errc::bad_config,
           "a token leaves this machine only by https; give the node " + host +
               " http.certificate_file and http.key_file, and name a CA of your own in the variable "

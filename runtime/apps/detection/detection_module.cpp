@@ -59,7 +59,7 @@ result<grammar::grammar_model> configured_grammar(const options& settings) {
 // A baseline is learned once, so it keeps the version that was active then.
 result<grammar::grammar_model> grammar_for_baseline(const module_parts& parts,
                                                     const model_registry* registry) {
-  if (!parts.settings.of<model_settings>().use_registry) return configured_grammar(parts.settings);
+  if (registry == nullptr) return configured_grammar(parts.settings);
   const active_model active = registry->active("grammar");
   if (!active) {
     parts.log.error("model_not_loaded",
@@ -146,9 +146,7 @@ threats_module::threats_module(const module_context& node, detection_sources rep
       forests_(node.find_if_present<durable_store>(), parts_.settings.node.name, parts_.log) {
   if (!settings_.topic.empty() && kafka_ == nullptr)
     throw std::runtime_error("detection.topic needs kafka_module() among the modules of the node");
-  if (node.settings<model_settings>().use_registry && registry_ == nullptr)
-    throw std::runtime_error(
-        "models.use_registry needs models_module() among the modules of the node");
+
   result<std::vector<network>> home = home_network::parse(settings_.home);
   if (!home) throw std::runtime_error(home.error().text);
   home_ = *std::move(home);
@@ -264,8 +262,7 @@ void threats_module::start_engines() {
   const result<classifier_ptr> configured = configured_classifier(parts_.settings);
   if (!configured) parts_.log.warn("flows_stay_unnamed", {{"reason", configured.error().text}});
   const classifier_ptr model = configured ? *configured : nullptr;
-  if (parts_.settings.of<model_settings>().use_registry)
-    classifier_ = follow_classifier(*registry_, model, parts_.log);
+  if (registry_ != nullptr) classifier_ = follow_classifier(*registry_, model, parts_.log);
   streams_.name_protocol = classifier_ ? following_namer(classifier_) : classifier_namer(model);
   if (!settings_.baseline.empty()) streams_.learned = learn_configured_baseline(parts_, registry_);
   engines_.emplace(services_.value(), parts_.settings,

@@ -91,7 +91,7 @@ class threats_module final : public node_module,
   std::stop_source stop_;
   time_point drain_end_;
   published<silence_list> silences_;
-  followed_classifier classifier_;  // null without `models.use_registry`
+  followed_classifier classifier_;  // null without the registry
   std::shared_ptr<live_rules> rules_;
   std::shared_ptr<live_indicators> indicators_;
   std::vector<std::string> indicator_paths_;    // under `start_lock_`
