@@ -106,8 +106,7 @@ int main() try {
   troupe::options settings;
   settings.log.level = "off";
   troupe::node node(settings);
-  troupe::service_options once{
-      .breaker = {.enabled = false}, .retries = {.attempts = 1}, .isolated = true};
+  troupe::service_options once{.breaker = {.enabled = false}, .isolated = true};
   const echo_service inside = node.add<echo>("inside");
   const echo_service isolated = node.add<echo>("isolated", {.isolated = true});
   const echo_service with_spare = node.add<echo>("with-spare", once);

@@ -1,6 +1,6 @@
 // Claim: a request through a service with supervision, router, breaker, metrics and objective takes
 // at most 3 us more (p50) than a request to a plain CAF actor, and one service answers at least
-// 300,000 requests per second. A `direct` one takes at most 1 us more. An
+// 300,000 requests per second. An
 // interceptor or a validator that passes each call adds at most 50 ns, and co_await at most
 // 0.3 us more than a callback. With handlers of 20 us, two threads give 1.8 times the rate of one.
 //
@@ -75,7 +75,6 @@ void measure(std::uint32_t threads) {
   const auto pricing = [](const bench_order& request) { return 2.5 * request.count; };
   const auto whole = running.add_function(
       "whole", pricing, {.workers = 3, .objective = {.latency = std::chrono::milliseconds(10)}});
-  const auto bare = running.add_function("bare", pricing, {.direct = true});
   service_options intercepted{.workers = 3,
                               .objective = {.latency = std::chrono::milliseconds(10)}};
   for (int number = 0; number < idle_interceptors; ++number) {
@@ -97,7 +96,6 @@ void measure(std::uint32_t threads) {
       });
   std::array paths{path{"plain CAF actor", system.spawn(plain_pricing)},
                    path{"service, everything on", actor_of(whole)},
-                   path{"service, everything off", actor_of(bare)},
                    path{"everything on, 16 idle interceptors", actor_of(idle)},
                    path{"everything on, 16 validators", actor_of(validated)},
                    path{"two services, a callback", actor_of(calling)},
@@ -123,8 +121,8 @@ void measure(std::uint32_t threads) {
       std::printf("threads %u, outstanding %2zu: %-36s %.0f ns for each call\n", threads,
                   outstanding, name, added_seconds * 1e9 / idle_interceptors);
     };
-    print_cost("one idle interceptor", paths[3]);
-    print_cost("one validator", paths[4]);
+    print_cost("one idle interceptor", paths[2]);
+    print_cost("one validator", paths[3]);
   }
   caf::anon_send_exit(paths.front().target, caf::exit_reason::user_shutdown);
 }

@@ -11,7 +11,7 @@ node:
   # messages that an actor may handle before it yields its thread
   max_throughput: 5
   # how long a stop waits for running requests; if unset, calls of services have up to 25s
-  drain_time: 2s
+  drain_time: 25s
   # how long the actors may take to end; those that still run are then left behind
   stop_time: 10s
   # seed of all random numbers of the node
@@ -78,8 +78,6 @@ http:
   max_connection_age: 0s
   # how long a busy node that stops still serves its connections, with its port closed
   handover_time: 1s
-  # whether a client of one request is gone when it closes its sending side; for nginx
-  half_close_cancels: false
   # web sites whose pages may call services, with commas: https://shop.example.org
   allowed_origins: ""
 
@@ -218,7 +216,7 @@ cache:
   late_time: 1s
   # where answers are stored: in memory, in Redis (memory is the fallback), or in both
   tier: memory
-  # host of Redis; the connection is not encrypted
+  # host of Redis
   redis_address: 127.0.0.1
   # port of Redis
   redis_port: 6379
@@ -226,6 +224,14 @@ cache:
   redis_user: ""
   # file with the password for Redis; empty: none is sent
   redis_password_file: ""
+  # whether the connection to Redis uses TLS; a password beyond loopback needs it
+  redis_tls: false
+  # CAs for the certificate of Redis, in PEM; empty: those of the system
+  redis_ca_file: ""
+  # certificate that the node shows to Redis, in PEM; empty: none
+  redis_certificate_file: ""
+  # its private key, in PEM
+  redis_key_file: ""
   # timeout of each call to Redis; after that, memory is used alone
   redis_timeout: 5ms
   # calls to Redis that may be without a reply; further calls are not made
@@ -262,7 +268,7 @@ models:
   names: ""
   # model file with the weights for field boundaries
   grammar: grammar.model
-  # whether each file in the registry needs the signature of a trusted key
+  # whether stored versions need a signature too; new ones do once a key is trusted
   require_signatures: false
   # public keys of minisign (RW...); if there are any, those of `models trust` do not count
   trusted_keys: []
@@ -274,8 +280,6 @@ models:
   folder: ""
   # all files of one version in that folder
   max_folder_bytes: 64GiB
-  # whether commands, and the names of flows in detection, use the active versions
-  use_registry: false
 
 rollouts:
   # how long a new version may load, or run on no node, before it is rolled back
@@ -314,13 +318,15 @@ cluster:
   key_file: ""
   # certificates of the authorities that sign for the nodes of this cluster, and no others
   ca_file: ""
+  # secret that members without TLS prove; empty: cluster-secret in the state folder
+  secret_file: ""
 
 store:
   # connection string of PostgreSQL, without a password; if it is empty, SQLite is used
   postgresql: ""
   # file with the password for PostgreSQL
   password_file: ""
-  # SQLite database; empty means store.sqlite in ~/.local/state/troupe
+  # SQLite database; empty means the program's own file in ~/.local/state/troupe
   file: ""
   # file for writes that wait until the database is back; empty means beside store.file
   outbox_file: ""

@@ -1,8 +1,7 @@
-# For a server: log lines as JSON, a thread for each core, more time for running requests
-# when the node stops, only signed models in the registry, and guards for served models.
+# For a server: log lines as JSON, a thread for each core,
+# only signed models in the registry, and guards for served models.
 node:
   scheduler_threads: 0
-  drain_time: 10s
 log:
   format: json
 http:
@@ -17,6 +16,3 @@ cache:
   bytes: 256MiB
 models:
   require_signatures: true
-serving:
-  hide_exceptions: true
-  max_json_values: 1048576

@@ -125,9 +125,23 @@ struct begun_attempt {
   bool has_fixed_target = false;
 };
 
-[[nodiscard]] inline std::size_t max_attempts_of(const wire::Offer& offer, bool has_sequence) {
-  return offer.repeatable() && (has_sequence || !is_keyed(offer)) ? std::max(offer.attempts(), 2U)
-                                                                  : 1;
+/// See `call_origin::is_item`.
+[[nodiscard]] inline bool is_item(const wire::Call& call) {
+  return call.source() == static_cast<std::uint32_t>(detail::call_origin::kind::item) &&
+         !call.nested();
+}
+
+/// Whether the service lets a request run a second time.
+[[nodiscard]] inline bool is_repeatable(const wire::Offer& offer, bool is_item) {
+  return offer.repeatable() || (is_item && offer.attempts() > 1);
+}
+
+/// The attempts that may run. Those that are rejected before their handler do not count.
+[[nodiscard]] inline std::size_t max_attempts_of(const wire::Offer& offer, bool has_sequence,
+                                                 bool is_item) {
+  return is_repeatable(offer, is_item) && (has_sequence || !is_keyed(offer))
+             ? std::max(offer.attempts(), 2U)
+             : 1;
 }
 
 /// A call of this node that has no reply yet.
@@ -146,6 +160,8 @@ struct open_call {
   std::uint32_t pauses = 0;
   bool may_have_run = false;                            // in an attempt that has ended
   std::optional<sequence_set::iterator> sequence = {};  // of a call to a stored key
+  std::uint64_t target_id = 0;                          // the node id of its latest target
+  std::set<std::pair<std::string, std::uint64_t>> lost_processes = {};  // see `outlasts_loss`
   error wait_reason = {};
   time_point due = {};
   paused_keys::place shared_pause = {};
@@ -157,8 +173,11 @@ struct open_call {
     // Relays pass a loss on, and so do handlers whose own call has lost a member.
     if (problem.may_have_run) ++(problem.cause == failure_cause::link ? losses : runs);
   }
+  [[nodiscard]] std::size_t possible_runs() const noexcept {
+    return losses + runs + attempts.size();
+  }
   [[nodiscard]] bool may_repeat() const noexcept {
-    return max_attempts > 1 && losses + runs + attempts.size() < max_attempts;
+    return max_attempts > 1 && possible_runs() < max_attempts;
   }
   [[nodiscard]] bool is_bound_to_sequence() const noexcept {
     return sequence && (losses > 0 || !attempts.empty());

@@ -58,9 +58,8 @@ open_call& outgoing_calls::insert(std::uint64_t id, call_request&& request) {
   call.set_cancellable(open.request.cancel.stop_possible());
   if (call.cancellable()) {
     open.on_cancel = std::make_unique<std::stop_callback<std::function<void()>>>(
-        open.request.cancel, [this, id] {
-          cancel(calls_.at(id), {errc::cancelled, "the call was cancelled"});
-        });
+        open.request.cancel,
+        [this, id] { cancel(calls_.at(id), {errc::cancelled, "the call was cancelled"}); });
   }
   open.fixed_target = call.target();
   if (is_own_send(open.request, call)) ++own_sends_;
@@ -188,9 +187,13 @@ void outgoing_calls::dispatch(open_call& open) {
 }
 
 bool outgoing_calls::try_extra_attempt(open_call& open, extra kind) {
-  if (!open.may_repeat()) return false;
+  const bool is_first_run = !open.may_have_run && open.attempts.empty();
+  if (!open.may_repeat() && !is_first_run) return false;
   const auto chosen = choice_.choose(open);
-  if (!chosen || !take_from_budget(open, kind)) return false;
+  if (!chosen) return false;
+  // The only attempt of a message for an entity keeps its place among those of its sender.
+  if (!open.may_repeat() && is_keyed(*chosen->target.offer)) return false;
+  if (!take_from_budget(open, kind)) return false;
   context_.count(kind == extra::hedge ? event::hedge : event::retry);
   open.frame.mutable_call()->set_extra_attempt(true);
   return !send(open, *chosen);
@@ -199,6 +202,7 @@ bool outgoing_calls::try_extra_attempt(open_call& open, extra kind) {
 error outgoing_calls::send(open_call& open, const member_choice::route& chosen) {
   auto& call = *open.frame.mutable_call();
   call.set_target(chosen.target.node->name());
+  open.target_id = chosen.target.node->record.node_id();
   call.set_remaining_ns((open.request.deadline - context_.now).count());
   call.set_monotonic_ns(context_.now.time_since_epoch().count());
   call.set_reads_stream(open.request.on_chunk && chosen.hop == chosen.target.node &&
@@ -215,9 +219,10 @@ error outgoing_calls::send(open_call& open, const member_choice::route& chosen) 
     context_.count(event::call_sent);
     open.request.order_mark.reset();
   }
-  open.max_attempts = open.request.has_one_attempt
-                          ? 1
-                          : max_attempts_of(*chosen.target.offer, open.sequence.has_value());
+  open.max_attempts =
+      open.request.has_one_attempt
+          ? 1
+          : max_attempts_of(*chosen.target.offer, open.sequence.has_value(), is_item(call));
   open.attempts.push_back({.hop = chosen.hop->name(),
                            .target = call.target(),
                            .span = span,
@@ -318,9 +323,10 @@ void outgoing_calls::link_down(const std::string& name) {
 }
 
 void outgoing_calls::repeat_after_loss(open_call& open, wire::Reply&& reply) {
-  if (open.may_repeat() && take_from_budget(open, extra::retry)) {
+  const bool is_free = sequences_.outlasts_loss(open, error_in(reply));
+  if (is_free || (open.may_repeat() && take_from_budget(open, extra::retry))) {
     context_.count(event::retry);
-    open.frame.mutable_call()->set_extra_attempt(true);
+    open.frame.mutable_call()->set_extra_attempt(!is_free);
     // If the member has ended, a relay that does not know it yet would lose the next attempt too.
     open.first_relay =
         context_.now + std::min(2 * context_.interval, (open.request.deadline - context_.now) / 4);

@@ -22,9 +22,10 @@ class fault_planner {
 
   standard_fault worker_crash() {
     need_workers(1);
-    out_.remedy = {setting("retries.attempts", "2")};
+    out_.remedy = {setting("idempotent", "true")};
     if (profile_.options.is_isolated) out_.remedy.push_back(setting("isolation.spares", "1"));
-    out_.advice = "Add a worker, or let it start sooner.";
+    out_.advice =
+        "Say idempotent only if a request may run twice. Add a worker, or let it start sooner.";
     before_ = std::max(before_, profile_.start_time);  // A spare starts after the workers.
     cases_ = "sometimes: [restart]\n";
     add_fault(profile_.options.is_isolated ? "segfault" : "crash, how: kill", preferred_target);

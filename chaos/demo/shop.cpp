@@ -66,17 +66,21 @@ class shop final : public node_module {
 
   void add_services(group& services) override {
     if (node_.name() != front_node) {
-      services.add<stock>("stock");
+      services.add<stock>("stock", {.idempotent = true});
       return;
     }
     const auto printer = services.add<labels>(
-        "labels",
-        {.isolated = true, .isolation = {.max_memory_bytes = 128U << 20U, .max_run_time = 500ms}});
-    const checkout worker{.stocks = node_.find<cluster_handle>().service<item, amount>("stock"),
-                          .prices = services.add<pricing>("pricing", {.workers = 3}),
-                          .printer = printer};
+        "labels", {.idempotent = true,
+                   .isolated = true,
+                   .isolation = {.max_memory_bytes = 128U << 20U, .max_run_time = 500ms}});
+    const checkout worker{
+        .stocks = node_.find<cluster_handle>().service<item, amount>("stock"),
+        .prices = services.add<pricing>("pricing", {.workers = 3, .idempotent = true}),
+        .printer = printer};
     services.add_version<pricing_with_discounts>("pricing", "2.0");
-    take_order_ = route_to(services.add_function("checkout", worker, {.concurrent = 256})).handler;
+    take_order_ =
+        route_to(services.add_function("checkout", worker, {.concurrent = 256, .idempotent = true}))
+            .handler;
   }
 
   // Routes are declared before their services exist, and get requests only afterwards.

@@ -16,5 +16,5 @@ troupe_actor_library(troupe_chaos_engine
           swarm/swarm.cpp system/fault_target.cpp system/selector.cpp system/system_under_test.cpp
           verdict/invariants.cpp verdict/supervision_rules.cpp verdict/verdict.cpp world/decorated_actors.cpp
           world/fault_injector.cpp world/faulty_channel.cpp world/injected_fault.cpp world/lifecycle_record.cpp
-          world/open_jobs.cpp verdict/caller_invariants.cpp verdict/caller_view.cpp
+          world/open_jobs.cpp verdict/caller_invariants.cpp verdict/caller_view.cpp simulator/begun_requests.cpp
   LIBRARIES troupe_runtime troupe_linearizability troupe_simulated_network yaml-cpp)

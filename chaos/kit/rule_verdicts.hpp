@@ -8,12 +8,13 @@
 #include <vector>
 
 #include "chaos/engine/history/run_history.hpp"
+#include "chaos/engine/simulator/begun_requests.hpp"
 
 namespace troupe::chaos {
 
-inline constexpr std::array<std::string_view, 7> general_rule_names{
+inline constexpr std::array<std::string_view, 8> general_rule_names{
     "progress",     "conservation",  "recovery", "isolation",
-    "bounded_cost", "honest_health", "lifetime"};
+    "bounded_cost", "honest_health", "lifetime", "at_most_once"};
 
 /// Rows and series that a run may leave behind without a reason.
 inline constexpr std::uint64_t tolerated_leftovers = 100;
@@ -46,7 +47,8 @@ struct rule_evidence {
   std::vector<std::string> stuck;
   std::map<std::string, double> warnings;  // of all logs, by event
   std::map<std::string, run_count> runs;
-  std::map<std::string, std::uint64_t> stray_actors;  // see `background_work`
+  std::map<std::string, begun_requests::repetition> repetitions;  // by service
+  std::map<std::string, std::uint64_t> stray_actors;              // see `background_work`
   std::uint64_t dead_rows = 0;
   std::map<std::string, std::uint64_t>
       added_series;  // by metric; no further actor accounts for them

@@ -5,6 +5,9 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include <algorithm>
+#include <ranges>
+
 #include "chaos/kit/pending_work.hpp"
 #include "chaos/kit/program_node.hpp"
 #include "chaos/kit/simulated_client.hpp"
@@ -198,6 +201,9 @@ void rule_watch::add_troubles_of_history() {
 
 std::vector<violation> rule_watch::evaluate() {
   add_troubles_of_history();
+  // That fault doubles messages within a node, which no runtime could prevent.
+  if (!std::ranges::contains(families_ | std::views::values, "duplication"))
+    evidence_.repetitions = world_.clock().begun().repetitions();
   for (std::uint32_t number = 1; number <= world_.nodes(); ++number) {
     for (const auto& [event, lines] :
          dynamic_cast<program_node&>(world_.node(number)).all_warnings())

@@ -145,7 +145,8 @@ class application final : public node_module {
       return node_.find<cluster_handle>().service<document, document>("service");
     const costly_work work = work_of(settings_.cost);
     const service_options chosen{.workers = settings_.workers,
-                                 .blocking = kind == "blocking" || kind == "remote"};
+                                 .blocking = kind == "blocking" || kind == "remote",
+                                 .idempotent = true};
     if (kind == "coroutine") return services.add_function("service", coroutine_work{work}, chosen);
     return services.add_function("service", work, chosen);
   }
@@ -163,9 +164,7 @@ class application final : public node_module {
         part != "keys" || settings_.recovery == "store" ||
         (settings_.recovery == "upgraded" && !is_worker_process() && has_started_before());
     accounts_[part] = node_.find<cluster_handle>().add_keyed<account>(
-        part,
-        {.recovery = is_stored ? key_recovery::store : key_recovery::empty,
-         .max_timers = part == "timers" ? 1U : 0U},
+        part, {.recovery = is_stored ? key_recovery::store : key_recovery::empty},
         [delay = settings_.timer_delay](const std::string& /*key*/) { return account{delay}; });
   }
 

@@ -124,7 +124,7 @@ void draw_mixed_scenario(scenario& drawn, std::uint64_t seed) {
   drawn.overrides = {{"mixed.parts", concat({"[", join(loaded, ", "), "]"})},
                      {"mixed.cost", "100ms"}};
   if (random.chance(0.2)) drawn.overrides.emplace_back("services.service.isolated", "true");
-  if (random.chance(0.1)) drawn.overrides.emplace_back("services.service.retries.attempts", "1");
+  if (random.chance(0.1)) drawn.overrides.emplace_back("services.service.idempotent", "false");
   drawn.callers.capacity = calls_per_node * drawn.nodes;
   drawn.callers.grace = 5s;
   drawn.callers.tolerance = drawn.has_fault({"sick_worker"}) ? 0.01 : 0;

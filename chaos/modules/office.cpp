@@ -57,7 +57,7 @@ class office final : public node_module, public personal_data_holder {
   }
 
   void add_services(group& services) override {
-    pricing_ = services.add_function("pricing", pricing{1});
+    pricing_ = services.add_function("pricing", pricing{1}, {.idempotent = true});
     services.add_version_workers("pricing", "2.0", [](worker_context&) { return pricing{2}; });
     node_.find<model_registry>().serve(
         "pricing", [](const model_files& files) { return pricing{std::stoi(files.at(0).bytes)}; });

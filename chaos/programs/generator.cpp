@@ -83,6 +83,18 @@ class program_generator {
     return rest;
   }
 
+  // The programs of lower seeds were drawn when each service was repeated.
+  [[nodiscard]] program with_idempotence(program rest) {
+    const auto choose = [&](service_plan& plan) {
+      if (has_keys(plan.kind)) return;
+      const bool is_idempotent = rest.seed < first_with_idempotence || random_.chance(0.3);
+      if (is_idempotent) plan.options["service.idempotent"] = 1;
+    };
+    std::ranges::for_each(rest.services, choose);
+    if (rest.actors) choose(rest.actors->service);
+    return rest;
+  }
+
   // The book of the actors knows no lost commits.
   [[nodiscard]] program with_store_fault(program rest) {
     drawn_ = std::move(rest);
@@ -189,10 +201,11 @@ class program_generator {
 
   // Limits hold for a key or a node, so a burst exceeds one of them, or those of three.
   std::uint32_t draw_burst(std::size_t root) {
+    constexpr std::uint32_t default_max_outbox = 100;
     const all_options usual = options_of({});
     if (drawn_.requests_of(root) == 1 && random_.chance(0.05))
       return usual.service.waiting_limit + 100;
-    const std::uint32_t limit = any_of({usual.service.concurrent, usual.keys.max_outbox,
+    const std::uint32_t limit = any_of({usual.service.max_concurrent(), default_max_outbox,
                                         usual.topic.max_outbox, usual.pipeline.max_items});
     return std::min((limit + 1) * any_of({1U, 3U}),
                     max_requests_of_trouble / drawn_.requests_of(root));
@@ -335,9 +348,13 @@ program draw_program(std::uint64_t seed) {
   program drawn = generator.with_actors(generator.draw());
   if (seed >= first_with_store_faults) drawn = generator.with_store_fault(std::move(drawn));
   if (seed >= first_with_families) drawn = generator.with_families(std::move(drawn));
-  return seed < first_with_commit_options ? drawn : generator.with_commit_options(std::move(drawn));
+  if (seed >= first_with_commit_options) drawn = generator.with_commit_options(std::move(drawn));
+  return generator.with_idempotence(std::move(drawn));
 }
 
-program draw_program_without_actors(std::uint64_t seed) { return program_generator(seed).draw(); }
+program draw_program_without_actors(std::uint64_t seed) {
+  program_generator generator(seed);
+  return generator.with_idempotence(generator.draw());
+}
 
 }  // namespace troupe::chaos::programs

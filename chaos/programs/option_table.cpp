@@ -44,7 +44,7 @@ const std::vector<option_group>& option_groups() {
       {{}, {DRAWN(service.retries.attempts, 1, 3), DRAWN(service.retries.ratio, 0.05, 0.5),
             DRAWN(service.retries.reserve, 0, 100)}},
       {{}, {DRAWN(service.restarts.max_restarts, 500, 5000), DRAWN(service.restarts.period, 1000, 5000),
-            DRAWN(service.restarts.when_ejected, 0, 1)}},
+            DRAWN(service.idempotent, 0, 1)}},
       {{}, {DRAWN(service.rate_limit.per_caller, 150, 500), DRAWN(service.rate_limit.caller_burst, 0, 200),
             DRAWN(service.rate_limit.max_callers, 10, 1000)}},
       {{}, {DRAWN(service.rate_limit.total, 300, 1000), DRAWN(service.rate_limit.total_burst, 0, 500)}},
@@ -85,7 +85,7 @@ const std::vector<option_group>& option_groups() {
 const std::vector<option_group>& later_groups() {
   using enum service_kind;
   static const std::vector<option_group> groups{
-      {{}, {DRAWN(service.stated.concurrent, 1)}},
+      {{}, {DRAWN(service.concurrent, 64)}},
       {{stored}, {DRAWN(keys.max_backlog, 10'000), DRAWN(keys.max_sends_in_row, 8, 1000)}},
       {{keyed, stored}, {DRAWN(keys.give_up_after, 300'000)}},
       {{}, {DRAWN(topic.max_backlog, 20'000), DRAWN(topic.max_sends_in_row, 8, 1000),
@@ -97,7 +97,7 @@ const std::vector<option_group>& later_groups() {
 const std::vector<option_group>& actor_groups() {
   using enum service_kind;
   static const std::vector<option_group> groups{
-      {{}, {DRAWN(service.stated.workers, 1)}},
+      {{}, {DRAWN(service.workers, 1)}},
       {{plain}, {DRAWN(service.waiting_limit, 20)}},
       {{local, keyed, stored}, {DRAWN(service.workers, 2, 4)}},
       {{local, keyed, stored}, {DRAWN(keys.idle_time, 500, 5000)}},
@@ -132,6 +132,16 @@ void apply_groups(const std::vector<option_group>& groups, const service_plan& p
   }
 }
 
+// Groups are drawn one by one, so some of their options do not apply to the service that they make together.
+void drop_inapplicable(service_kind kind, service_options& options) {
+  const service_options usual;
+  const bool is_singleton = kind == service_kind::singleton;
+  if (is_singleton || options.blocking || options.batch.max_size > 1) options.concurrent.reset();
+  if (is_singleton) options.breaker = usual.breaker;
+  if (options.max_attempts() == 1) options.retries.hedge_ratio = 0;
+  if (options.fallback.stale == duration{0}) options.fallback.reserve = usual.fallback.reserve;
+}
+
 }  // namespace
 
 void draw_options(service_plan& plan, rng& random) { draw_group(option_groups(), plan, random); }
@@ -148,18 +158,24 @@ void draw_commit_options(service_plan& plan, rng& random) {
   if (plan.kind == service_kind::stored) draw_group(commit_groups(), plan, random);
 }
 
+std::uint32_t attempts_of(const service_plan& plan) {
+  const service_options options = options_of(plan).service;
+  const bool saves = has_keys(plan.kind);
+  return saves ? options.retries.attempts.value_or(2) : options.max_attempts();
+}
+
 all_options options_of(const service_plan& plan) {
   all_options all;
   all.service.blocking = plan.kind == service_kind::blocking;
   all.service.isolated = plan.kind == service_kind::isolated;
   all.service.batch.max_size = plan.kind == service_kind::batched ? 16 : 1;
   all.keys.recovery = plan.kind == service_kind::stored ? key_recovery::store : key_recovery::empty;
-  all.keys.max_outbox = 100;  // as in docs/guides/keys.md
   all.keys.max_timers = 100'000;
   apply_groups(option_groups(), plan, all);
   apply_groups(later_groups(), plan, all);
   apply_groups(actor_groups(), plan, all);
   apply_groups(commit_groups(), plan, all);
+  drop_inapplicable(plan.kind, all.service);
   return all;
 }
 

@@ -28,5 +28,7 @@ void draw_actor_options(service_plan& plan, rng& random);
 void draw_commit_options(service_plan& plan, rng& random);
 
 [[nodiscard]] all_options options_of(const service_plan& plan);
+/// How often a call of one of the program's services may run on one node. All their entities have `save`.
+[[nodiscard]] std::uint32_t attempts_of(const service_plan& plan);
 
 }  // namespace troupe::chaos::programs

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "chaos/programs/option_table.hpp"
+
 namespace troupe::chaos::programs {
 namespace {
 
@@ -222,6 +224,7 @@ std::set<std::string> features_of(const program& drawn) {
     if (handled.erases) words.insert("erase");
     if (handled.sleep > duration{0}) words.insert("sleep");
     for (const auto& [name, value] : drawn.services[handled.service].options) words.insert(name);
+    if (attempts_of(drawn.services[handled.service]) == 1) words.insert("runs_once");
   }
   if (has_cycle(drawn, {route::await})) words.insert("await_cycle");
   if (has_cycle(drawn, {route::send, route::publish})) words.insert("send_cycle");

@@ -10,6 +10,7 @@
 #include "chaos/programs/drawn_actors.hpp"
 #include "chaos/programs/drawn_families.hpp"
 #include "chaos/programs/installation.hpp"
+#include "chaos/programs/option_table.hpp"
 
 namespace troupe::chaos::programs {
 namespace {
@@ -113,8 +114,17 @@ class program_run {
       case trouble_kind::burst:
         return trouble.amount * (played_.work_of(trouble.root) + 500us) < 500ms &&
                !meets_total_limit(trouble.root);
+      case trouble_kind::throws: return !fails_neighbours(trouble);
       default: return true;
     }
+  }
+
+  // An exception ends the other requests of its batch, or those whose replies its worker keeps.
+  [[nodiscard]] bool fails_neighbours(const trouble_plan& trouble) const {
+    using enum service_kind;
+    const service_plan& plan = played_.services[played_.operations[trouble.target].service];
+    return attempts_of(plan) == 1 &&
+           (plan.kind == batched || plan.kind == plain || plan.kind == remote);
   }
 
   void add_event(const trouble_plan& trouble) {

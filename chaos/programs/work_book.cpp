@@ -30,20 +30,29 @@ std::string_view fault_family_of(const program& played) {
   return trouble == nullptr ? std::string_view() : trouble->fault.family->name;
 }
 
+// A singleton also moves when it keeps failing.
+bool may_fail_over(const program& played, service_kind kind) {
+  const bool has_fault = played.find(trouble_kind::fault) != nullptr;
+  return kind == service_kind::singleton ||
+         (has_fault && (kind == service_kind::remote || kind == service_kind::stored));
+}
+
 }  // namespace
 
 std::uint64_t hash_of(const Work& work) { return supervision::seed_for(0, work.id()); }
 
-// The smaller release may have the default attempts. A hedge is a further one.
+// The smaller release may have the default attempts. A hedge is a further one. Each node counts the crashes of its own
+// workers, so a call that may go on to another node has its attempts there again.
 work_book::work_book(const program& played, general_rules& rules, std::function<time_point()> now)
     : program_(played), rules_(rules), now_(std::move(now)) {
   for (const service_plan& plan : played.services) {
-    std::uint32_t attempts = options_of(plan).service.retries.attempts;
+    std::uint32_t attempts = attempts_of(plan);
     if (played.find(trouble_kind::deploy) != nullptr)
-      attempts = std::max(attempts, service_retries().attempts);
+      attempts = std::max(attempts, attempts_of({plan.kind}));
+    if (may_fail_over(played, plan.kind)) attempts *= attempts;
     const std::size_t hedges =
         plan.options.count("calls.hedge_after") + plan.options.count("service.retries.hedge_ratio");
-    attempts_.push_back(attempts + static_cast<std::uint32_t>(hedges));
+    attempts_.push_back(attempts == 1 ? 1 : attempts + static_cast<std::uint32_t>(hedges));
   }
 }
 
@@ -69,10 +78,12 @@ void work_book::check_timer(const entry& request) {
 void work_book::begin(const Work& work) {
   const operation& handled = program_.operations.at(work.operation());
   if (handled.via == route::timer) check_timer(entries_.at(work.id()));
-  if (handled.via > route::await || program_.kind_of(handled) == service_kind::batched) return;
+  const bool runs_once = attempts_.at(handled.service) == 1;
+  const bool is_halved = program_.kind_of(handled) == service_kind::batched && !runs_once;
+  if (handled.via > route::await || is_halved) return;
   entry& request = entries_.at(work.id());
-  rules_.count_run(item_name(program_, work),
-                   request.issues * attempts_.at(handled.service) + free_runs_of(request));
+  rules_.count_run(item_name(program_, work), request.issues * attempts_.at(handled.service) +
+                                                  (runs_once ? 0 : free_runs_of(request)));
 }
 
 // An exception outside of a coroutine ends its worker, whose kept replies run again without using an attempt.

@@ -23,7 +23,8 @@ class square_module final : public node_module {
     const service_isolation limits{.max_memory_bytes = 128U << 20U,
                                    .max_run_time = std::chrono::milliseconds(500)};
     handler_ =
-        route_to(services.add_function("squares", square, {.isolated = true, .isolation = limits}))
+        route_to(services.add_function("squares", square,
+                                       {.idempotent = true, .isolated = true, .isolation = limits}))
             .handler;
   }
 

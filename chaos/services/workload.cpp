@@ -34,7 +34,7 @@ class shop final : public node_module {
                                 context.simulated_cost(context.random().between(200us, 2000us));
                                 return cents_per_item * items;
                               },
-                              {.workers = 3});
+                              {.workers = 3, .idempotent = true});
     orders_ = services.add_function(
         "orders",
         [prices](const int& items, call_context& context, const reply<int>& respond) {
@@ -42,7 +42,7 @@ class shop final : public node_module {
             respond(price ? result<int>(*price + shipping_cents) : price);
           });
         },
-        {.workers = 2});
+        {.workers = 2, .idempotent = true});
   }
 
   std::vector<http_route> routes() override {

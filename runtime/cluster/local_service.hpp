@@ -9,6 +9,7 @@
 #include "actors/cluster/replies.hpp"
 #include "actors/cluster/service_directory.hpp"
 #include "runtime/cluster/failure_streak.hpp"
+#include "runtime/cluster/known_messages.hpp"
 #include "runtime/cluster/lease_slot.hpp"
 #include "runtime/cluster/ordered_jobs.hpp"
 #include "runtime/service/calls/service_client.hpp"
@@ -26,6 +27,14 @@ struct local_service;
 struct service_standing {
   failure_streak failures;
   std::atomic<bool> has_relief = false;  // Another member takes calls, and does not fail.
+  // See `is_overruled`. The first holds for any loaded version, and the second for one that takes calls.
+  std::atomic<bool> has_overruled_version = false;
+  std::atomic<bool> answers_overruled = false;
+
+  /// `version` is the one that the call names, or empty.
+  [[nodiscard]] bool may_be_overruled(const std::string& version) const {
+    return has_overruled_version && (!version.empty() || answers_overruled);
+  }
 };
 
 /// Adds the outcome of one call on this node to the standing of its service.
@@ -53,7 +62,7 @@ struct local_service {
   std::shared_ptr<detail::routed_service_client> client = {};  // null for a periodic task
   std::uint64_t concurrency =
       0;  // requests that it handles at the same time with its first workers
-  std::shared_ptr<detail::dispatcher> calls = {};  // null for a direct service
+  std::shared_ptr<detail::dispatcher> calls = {};  // null for a `bare_worker`
   // See `local_services::set_spill_threshold`. It is null if calls leave only beyond the concurrency.
   std::shared_ptr<std::atomic<double>> spill_threshold = {};
   key_limits limits = {};
@@ -61,12 +70,17 @@ struct local_service {
   std::shared_ptr<clustered_keys> keys_in_cluster = {};  // likewise
   std::shared_ptr<detail::local_keys> keys =
       {};  // the same unless they are stored: anybody may reach these
-  std::shared_ptr<lease_slot> lease = {};                // of a singleton
-  std::shared_ptr<detail::local_keys> spawned = {};      // the actors of `add_spawned`
+  std::shared_ptr<lease_slot> lease = {};            // of a singleton
+  std::shared_ptr<detail::local_keys> spawned = {};  // the actors of `add_spawned`
   // Messages from other nodes pass it on their way into a mailbox.
   std::shared_ptr<ordered_jobs> arrivals = std::make_shared<ordered_jobs>();
   std::shared_ptr<service_standing> standing = std::make_shared<service_standing>();
+  std::shared_ptr<const known_messages> messages_of_members = {};  // once it is offered
 
+  /// `reply_to_unreadable` takes its error.
+  [[nodiscard]] detail::any_result decode_request(const std::string& bytes) const {
+    return messages_of_members->decode_request(offer.service(), codecs.request, bytes);
+  }
   /// Null unless the service has mailboxes on this node.
   [[nodiscard]] const std::shared_ptr<detail::local_keys>& actors() const noexcept {
     return keys ? keys : spawned;

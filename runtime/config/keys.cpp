@@ -16,9 +16,8 @@ std::vector<config_key> make_keys() {
              "threads of the actor pool; 0: one for each core, as `troupe node` has by default"),
       number("node.max_throughput", slot_of<&o::node, &node_section::max_throughput>, 1, 1000,
              "messages that an actor may handle before it yields its thread"),
-      time(
-          "node.drain_time", slot_of<&o::node, &node_section::drain_time>, 0 * ms, hour,
-          "how long a stop waits for running requests; if unset, calls of services have up to 25s"),
+      time("node.drain_time", slot_of<&o::node, &node_section::drain_time>, 0 * ms, hour,
+           "how long a stop waits for all kinds of accepted work"),
       time("node.stop_time", slot_of<&o::node, &node_section::stop_time>, ms, hour,
            "how long the actors may take to end; those that still run are then left behind"),
       number("node.seed", slot_of<&o::node, &node_section::seed>, 0, 9007199254740992.0,
@@ -88,8 +87,6 @@ std::vector<config_key> make_keys() {
            24 * hour, "after this time a client is asked to connect anew; 0: never"),
       time("http.handover_time", slot_of<&o::http, &http_section::handover_time>, 0 * ms, hour,
            "how long a busy node that stops still serves its connections, with its port closed"),
-      flag("http.half_close_cancels", slot_of<&o::http, &http_section::half_close_cancels>,
-           "whether a client of one request is gone when it closes its sending side; for nginx"),
       text("http.allowed_origins", slot_of<&o::http, &http_section::allowed_origins>,
            "web sites whose pages may call services, with commas: https://shop.example.org"),
 

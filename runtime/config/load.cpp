@@ -14,6 +14,7 @@
 #include "runtime/config/keys.hpp"
 #include "runtime/config/objectives.hpp"
 #include "runtime/config/reader.hpp"
+#include "runtime/config/removed_keys.hpp"
 #include "runtime/config/service_keys.hpp"
 
 namespace troupe {
@@ -31,17 +32,6 @@ bool is_replaced_default(const config_key* key, const std::string& value) {
   options values;
   const std::string built_in = text_of(*replaced, values);
   return !assign(*replaced, value, values) && text_of(*replaced, values) == built_in;
-}
-
-// production.yaml is also for programs that serve no models, and so lack these keys.
-bool is_guard_of_serving(std::string_view name) {
-  return name == "serving.hide_exceptions" || name == "serving.max_json_values";
-}
-
-bool is_for_other_programs(std::string_view file, const config_key* key, std::string_view name,
-                           const std::string& value) {
-  if (file == "production.yaml") return key == nullptr && is_guard_of_serving(name);
-  return file == "default.yaml" && is_replaced_default(key, value);
 }
 
 /// Applies one source of the configuration after the other, and collects all problems.
@@ -69,8 +59,6 @@ class builder {
     }
     const auto index = static_cast<std::size_t>(key - keys_.data());
     loaded_.sources[index].origin = origin;
-    if (name == "node.drain_time" && !origin.starts_with("default.yaml"))
-      loaded_.values.node.extends_drain = false;
   }
 
   void apply_file(const fs::path& file) {
@@ -98,7 +86,7 @@ class builder {
         continue;
       }
       const auto* key = find(setting.key);
-      if (is_for_other_programs(name, key, setting.key, setting.value)) continue;
+      if (name == "default.yaml" && is_replaced_default(key, setting.value)) continue;
       const bool is_valid = key != nullptr && !assign(*key, setting.value, scratch_);
       apply(setting.key, setting.value, concat({is_valid ? name : file.string(), ":", line}),
             setting.key);
@@ -224,6 +212,8 @@ class builder {
 
   void reject_unknown_key(const std::string& name, const std::string& origin,
                           const std::string& written_key) {
+    if (const auto step = upgrade_step_of(name))
+      return add_problem(concat({origin, ": ", written_key, ": ", *step}));
     auto text = origin + ": unknown key " + in_quotes(written_key);
     std::vector<std::string_view> names;
     for (const auto& key : keys_) names.push_back(key.name);

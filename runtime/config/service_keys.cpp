@@ -5,7 +5,11 @@
 
 #include <algorithm>
 #include <array>
+#include <ranges>
+#include <utility>
 #include <vector>
+
+#include "runtime/config/removed_keys.hpp"
 
 namespace troupe {
 namespace {
@@ -17,13 +21,20 @@ constexpr double hour = 3600e9;
 constexpr double year = 365 * 24 * hour;
 constexpr double mebibyte = 1024 * 1024;
 
+template <class Value>
+option_slot slot_at(Value& member) {
+  return &member;
+}
+// The member counts as set from now on.
+option_slot slot_at(std::optional<std::uint32_t>& member) { return &member.emplace(); }
+
 template <auto Member>
 option_slot slot_of(service_options& o) {
-  return &(o.*Member);
+  return slot_at(o.*Member);
 }
 template <auto Part, auto Member>
 option_slot slot_in(service_options& o) {
-  return &((o.*Part).*Member);
+  return slot_at((o.*Part).*Member);
 }
 
 service_key key(std::string_view name, option_slot (*slot)(service_options&), measure unit,
@@ -65,6 +76,14 @@ void set_fallback(const std::string& name, service_options& into) {
   into.fallback.service = name.empty() ? std::nullopt : std::optional(name);
 }
 
+void set_public_versions(const std::string& list, service_options& into) {
+  into.public_versions.clear();
+  for (const auto entry : std::views::split(list, ',')) {
+    const std::string_view version = trimmed(std::string_view(entry));
+    if (!version.empty()) into.public_versions.emplace_back(version);
+  }
+}
+
 // A key whose text is converted has no slot of its own.
 option_slot slot_for(const service_key& known, service_options& into, std::string& unconverted) {
   return known.slot != nullptr ? known.slot(into) : option_slot(&unconverted);
@@ -94,7 +113,6 @@ std::vector<service_key> make_keys() {
           "promised response time; 0: there is no objective"),
       key("objective.target", slot_in<&o::objective, &service_objective::target>, count, 0.01,
           0.99999, "fraction of the requests that get a response in this time"),
-      flag("direct", slot_of<&o::direct>, "requests go straight to the only worker"),
       flag("breaker.enabled", slot_in<&o::breaker, &service_breaker::enabled>,
            "a failing service rejects requests at once"),
       key("breaker.failure_threshold", slot_in<&o::breaker, &service_breaker::failure_threshold>,
@@ -111,8 +129,10 @@ std::vector<service_key> make_keys() {
           "longer responses count as slow; 0: none does"),
       key("breaker.open_time", slot_in<&o::breaker, &service_breaker::open_time>, time, ms, hour,
           "time before the open breaker allows trial requests"),
+      flag("idempotent", slot_of<&o::idempotent>,
+           "a request that may have run is repeated after a crash or the loss of a node"),
       key("retries.attempts", slot_in<&o::retries, &service_retries::attempts>, count, 1, 16,
-          "a request that crashed this many workers fails"),
+          "a request that crashed this many workers fails; above 1 it means idempotent"),
       key("retries.ratio", slot_in<&o::retries, &service_retries::ratio>, count, 0, 1,
           "further attempts as a fraction of the requests"),
       key("retries.reserve", slot_in<&o::retries, &service_retries::reserve>, count, 0, 1e6,
@@ -125,8 +145,6 @@ std::vector<service_key> make_keys() {
           "the period of max_restarts"),
       key("restarts.pause", slot_in<&o::restarts, &service_restarts::pause>, time, 0, hour,
           "pause before a worker is restarted"),
-      flag("restarts.when_ejected", slot_in<&o::restarts, &service_restarts::when_ejected>,
-           "a worker that stays ejected is restarted, and loses its members"),
       key("rate_limit.per_caller", slot_in<&o::rate_limit, &service_rate_limit::per_caller>, count,
           0, 1e9, "calls per second of one caller; 0: no limit"),
       key("rate_limit.caller_burst", slot_in<&o::rate_limit, &service_rate_limit::caller_burst>,
@@ -157,6 +175,10 @@ std::vector<service_key> make_keys() {
           "how long a response answers equal requests; 0: no cache"),
       key("cache.max_entries", slot_in<&o::cache, &service_cache::max_entries>, count, 1, 1e9,
           "responses in memory"),
+      key("cache.max_bytes", slot_in<&o::cache, &service_cache::max_bytes>, measure::bytes, 1,
+          1024 * 1024 * mebibyte, "their encoded size"),
+      flag("cache.shared", slot_in<&o::cache, &service_cache::shared>,
+           "no response depends on the caller or the routing key, so each serves all callers"),
       text("cache.tier", {tier_names.begin(), tier_names.end()}, set_tier,
            "where responses are kept"),
       key("fallback.stale", slot_in<&o::fallback, &service_fallback::stale>, time, 0, year,
@@ -166,6 +188,8 @@ std::vector<service_key> make_keys() {
           "time before the deadline that is left for a fallback"),
       text("fallback.service", {}, set_fallback,
            "a service of the same group that is called after an error; empty: none"),
+      text("public_versions", {}, set_public_versions,
+           "versions that anybody may pin even while they get no traffic, with commas"),
       flag("isolated", slot_of<&o::isolated>, "each worker runs in a child process"),
       key("isolation.max_memory_bytes",
           slot_in<&o::isolation, &service_isolation::max_memory_bytes>, measure::bytes, 0,
@@ -198,13 +222,14 @@ std::optional<std::string> apply_setting(const service_setting& setting, service
                                        [](const service_key& known) { return known.rule.name; });
   if (found != keys.end()) {
     std::string value;
-    const auto problem = assign(found->rule, setting.value, slot_for(*found, into, value));
-    if (!problem && found->store != nullptr) found->store(value, into);
-    if (!problem && setting.key == "concurrent") into.stated.concurrent = true;
-    if (!problem && setting.key == "workers") into.stated.workers = true;
-    if (!problem) return std::nullopt;
-    return in_quotes(setting.value) + " is not allowed: " + *problem;
+    service_options changed = into;
+    if (const auto problem = assign(found->rule, setting.value, slot_for(*found, changed, value)))
+      return in_quotes(setting.value) + " is not allowed: " + *problem;
+    if (found->store != nullptr) found->store(value, changed);
+    into = std::move(changed);
+    return std::nullopt;
   }
+  if (auto step = upgrade_step_of(concat({services_section, ".<name>.", setting.key}))) return step;
   std::vector<std::string_view> names;
   for (const auto& known : keys) names.push_back(known.rule.name);
   const auto suggestion = did_you_mean(setting.key, names);

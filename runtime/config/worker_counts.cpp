@@ -43,7 +43,7 @@ result<worker_counts> worker_counts_of(const std::vector<service_setting>& setti
     service_options parsed;  // All three keys allow the same values.
     if (const auto problem = apply_setting({service, "workers", setting.value}, parsed))
       return bad_count(setting, *problem);
-    counts.*known->member = parsed.workers;
+    counts.*known->member = parsed.worker_count();
   }
   return counts;
 }

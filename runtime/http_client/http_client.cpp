@@ -74,8 +74,7 @@ class client_worker {
          .ca_file = options.ca_file,
          .certificate_file = options.certificate_file,
          .key_file = options.key_file,
-         .should_stop = [cancel = context.attributes().cancel] { return cancel.stop_requested(); },
-         .keeps_system_cas = false},
+         .should_stop = [cancel = context.attributes().cancel] { return cancel.stop_requested(); }},
         [setup = setup_, respond](CURLcode code, http_response response) {
           respond(setup->outcome(code, std::move(response)));
         });
@@ -124,7 +123,7 @@ troupe::http_client troupe::add_http_client(group& parent, const std::string& na
   if (const std::string problem = http::problem_of(options, parts.is_simulated); !problem.empty())
     throw std::invalid_argument(concat({"options of the HTTP client '", name, "': ", problem}));
   options.url.erase(options.url.find_last_not_of('/') + 1);
-  options.service.retries = {.attempts = 1};
+  options.service.retries.attempts = options.service.max_attempts();  // also for items
   const auto setup = std::make_shared<const http::client_setup>(
       http::client_setup{name, std::move(options), parts.outside});
   return parent.add_workers(

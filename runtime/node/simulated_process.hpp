@@ -28,6 +28,8 @@ class simulated_work : public interface {
   /// What workers have leaked since the node started. A simulation knows no other memory.
   [[nodiscard]] virtual std::uint64_t memory_bytes() const { return 0; }
   virtual void note_workers(const std::string& /*branch*/, const service_options& /*options*/) {}
+  /// A call has got an id of its own.
+  virtual void note_new_call(request_id /*id*/, const trace_id& /*trace*/) {}
 };
 
 /// The sockets by which a simulated node reaches the others. No function calls back before it has returned.

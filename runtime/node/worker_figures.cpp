@@ -45,7 +45,7 @@ struct worker_tally {
   std::uint64_t restarts = 0;
 };
 
-// Workers are the leaves below "PATH/workers/". A direct service is its own worker.
+// Workers are the leaves below "PATH/workers/". A `bare_worker` is at PATH itself.
 std::map<std::string_view, worker_tally> tallies_by_service(const tree_snapshot& tree) {
   std::map<std::string_view, worker_tally> tallies;
   for (const tree_entry& entry : tree.entries) {

@@ -25,16 +25,15 @@ std::shared_ptr<const pipelines::request_counts> awaited_counts(
 
 std::shared_ptr<running_pipeline> start_pipeline(group& parent, pipeline_definition definition) {
   const auto state = std::make_shared<pipelines::pipeline_state>(std::move(definition));
-  parent.add_workers(
+  parent.add_service(bare_worker(
       state->definition().name,
-      [state, node = parent.implementation()->environment()](worker_context& context) {
+      [state, node = parent.implementation()->environment(),
+       delays = std::make_shared<pipelines::source_delays>()](worker_context& context) {
         return pipelines::pipeline_worker(
-            {state, node.host, awaited_counts(node, state->definition())}, context);
+            {state, node.host, awaited_counts(node, state->definition()), delays}, context);
       },
       {.blocking = state->definition().blocks,
-       .direct = true,
-       .retries = {.attempts = 1},
-       .restarts = {.pause = std::chrono::milliseconds(10)}});
+       .restarts = {.pause = std::chrono::milliseconds(10)}}));
   return state;
 }
 

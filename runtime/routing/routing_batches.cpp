@@ -90,10 +90,9 @@ std::vector<job_key> routing_table::split(std::span<const dispatch> batch, time_
     suspects.push_back(job);
   }
   std::vector<job_key> ended;
-  const bool may_repeat = settings_.kills_limit > 1 && !workers_.all_gone();
   for (std::size_t index = 0; index < suspects.size(); ++index) {
     job_record& job = *suspects[index];
-    if (!may_repeat) {
+    if (settings_.kills_limit_of(job.spec.is_item) == 1 || workers_.all_gone()) {
       ended.push_back(job.key);
       continue;
     }

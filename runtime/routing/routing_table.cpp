@@ -12,7 +12,7 @@ routing_table::routing_table(routing_options settings)
       retry_budget_(settings.retries),
       quarantine_(settings.quarantine_limit, settings.quarantine_time),
       dead_letters_(settings.dead_letters_limit) {
-  settings_.backoff.attempts = settings.kills_limit;
+  settings_.backoff.attempts = std::max(settings.kills_limit, settings.item_kills_limit);
 }
 
 routing_table::admission_result routing_table::admit(const job_spec& spec, time_point now,
@@ -339,7 +339,7 @@ routing_table::fate routing_table::lost(const dispatch& sent, loss cause, std::s
   // and the one that is lost last decides.
   if (cause == loss::dropped && was_dead && !job->hedge) --job->attempts;
   jobs_.drop_attempt(*job, sent.attempt);
-  if (cause == loss::crashed && ++job->kills >= settings_.kills_limit) {
+  if (cause == loss::crashed && ++job->kills >= settings_.kills_limit_of(job->spec.is_item)) {
     dead_letters_.add({.path = workers_.path(sent.attempt.worker),
                        .id = job->spec.id,
                        .reason = std::string(reason),

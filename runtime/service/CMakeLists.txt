@@ -19,7 +19,7 @@ troupe_actor_library(troupe_keys
 
 # The public interface of a node, and the services of the program that embeds it.
 troupe_actor_library(troupe_runtime
-  SOURCES node_api.cpp group_api.cpp caf_api.cpp service_module.cpp supervised_group.cpp service_branch.cpp
+  SOURCES node_api.cpp group_api.cpp caf_api.cpp service_module.cpp supervised_group.cpp service_branch.cpp applicable_options.cpp
           policies/policy_branch.cpp blocking_pool.cpp keeper.cpp on_demand.cpp policies/service_policies.cpp service_assembly.cpp
           calls/routed_versions.cpp hosted_service.cpp calls/batch_job.cpp fault_agent.cpp harness_link.cpp process/process_api.cpp
           process/process_service.cpp process/process_relay.cpp process/process_requests.cpp

@@ -91,7 +91,7 @@ class connected_agent final : public fault_agent {
   void note_service(const std::string& branch, const service_options& options) override {
     parts_.harness.send({{"type", "service"},
                          {"path", branch},
-                         {"workers", options.workers},
+                         {"workers", options.worker_count()},
                          {"batch_size", options.batch.max_size},
                          {"isolated", options.isolated},
                          {"blocking", options.blocking},

@@ -5,6 +5,7 @@
 
 #include <stdexcept>
 
+#include "runtime/service/applicable_options.hpp"
 #include "runtime/service/group_orders.hpp"
 #include "runtime/service/service_branch.hpp"
 
@@ -125,6 +126,7 @@ std::shared_ptr<service_client> on_demand_client(const group& parent,
     throw std::invalid_argument(concat(
         {"options of the service '", definition.name, "': isolated: not for a service on demand"}));
   }
+  require_applicable_options(definition, owner->environment().host->parts().settings.services);
   const bool yields = parent.is_for_built_in_modules();
   if (!yields) owner->claim(definition.name);
   return std::make_shared<starting_client>(owner, std::move(definition), yields);

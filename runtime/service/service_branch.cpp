@@ -33,8 +33,9 @@ constexpr duration failed_start_pause = std::chrono::milliseconds(10);
 routing::routing_options routing_rules(const service_options& options) {
   routing::routing_options rules;
   rules.waiting_limit = options.waiting_limit;
-  rules.pool_depth = options.batch.max_size > 1 ? 1 : options.concurrent;
-  rules.kills_limit = options.retries.attempts;
+  rules.pool_depth = options.batch.max_size > 1 ? 1 : options.max_concurrent();
+  rules.kills_limit = options.max_attempts();
+  rules.item_kills_limit = options.max_attempts_of_items();
   rules.quarantine_time = quarantine_time;
   rules.retries = {options.retries.ratio, options.retries.hedge_ratio, options.retries.reserve};
   return rules;
@@ -58,7 +59,7 @@ class worker_factory {
   worker_factory(const service_definition& definition, std::shared_ptr<start_outcome> outcome)
       : make_(std::make_shared<make_function>(definition.make_worker)),
         has_batches_(definition.options.batch.max_size > 1),
-        missing_(definition.options.workers),
+        missing_(definition.options.worker_count()),
         outcome_(std::move(outcome)) {}
   /// For a worker that is added after the start. Its failures delay no other worker.
   explicit worker_factory(const worker_factory* first)
@@ -116,24 +117,23 @@ supervised_child worker_child(const tree_parts& parts, const service_definition&
   std::optional<duration> quick_time;
   if (!blocks)
     quick_time = std::chrono::microseconds(parts.settings.node.scheduler_threads == 1 ? 50 : 2);
-  const auto ejections = definition.options.restarts.when_ejected
-                             ? std::make_shared<std::atomic<std::uint32_t>>()
-                             : nullptr;
+  const auto ejections = std::make_shared<std::atomic<std::uint32_t>>();
   // A singleton must not exist twice, and the exception of a key does not end its worker.
   const bool may_overlap = !blocks && definition.unoffered_codecs.request.type == nullptr;
   const auto overlap = may_overlap ? std::make_shared<worker_overlap>() : nullptr;
   const worker_lanes lanes = lanes_of_worker(definition.options, connections, id);
   auto child = leaf_child(
       parts, id,
-      [make_lane = lanes.make, factory, host = connections.host, log = parts.log, traces = parts.traces, runs_on,
+      [make_lane = lanes.make, factory, host = connections.host, log = parts.log,
+       traces = parts.traces, runs_on,
        as_caller = std::make_shared<const call_attributes>(call_attributes{connections.caller}),
        timer_time = std::min<duration>(definition.options.deadline, std::chrono::years(1)),
-       hang_time = definition.options.direct ? duration{0} : definition.options.hang_time,
-       on_hang = definition.on_hang, calls = connections.calls, quick_time, site = connections.site,
+       hang_time = definition.options.hang_time, on_hang = definition.on_hang,
+       calls = connections.calls, quick_time, site = connections.site,
        thread = definition.options.thread, ejections, overlap,
        own_id = service_id(connections.caller), self = connections.self,
        screen = screen_of_service(parts, definition, connections.site),
-       repeats = definition.options.retries.attempts > 1](spawn_context& context) {
+       repeats = definition.options.max_attempts() > 1](spawn_context& context) {
         const bool has_own_thread =
             runs_on == placement::detached && !context.environment->single_threaded;
         factory->check_last_start(has_own_thread);
@@ -219,11 +219,8 @@ supervised_child router_child(const tree_parts& parts, const service_definition&
 error check(const service_options& options) {
   const auto reject = [](const char* reason) { return error{errc::bad_config, reason}; };
   const auto is_fraction = [](double value) { return value >= 0 && value <= 1; };
-  if (options.workers == 0 || options.workers > 10'000) return reject("workers: 1 to 10000");
-  if (options.direct && (options.workers > 1 || options.objective.latency > duration{0})) {
-    return reject("direct: only for one worker without an objective");
-  }
-  if (options.concurrent == 0) return reject("concurrent: at least 1");
+  if (options.workers == 0U || options.workers > 10'000U) return reject("workers: 1 to 10000");
+  if (options.concurrent == 0U) return reject("concurrent: at least 1");
   if (options.deadline <= duration{0}) return reject("deadline: more than 0");
   if (options.hang_time < duration{0} || options.hang_time > std::chrono::years(1))
     return reject("hang_time: 0 to one year");
@@ -246,7 +243,7 @@ error check(const service_options& options) {
         "breaker: calls, probes and open_time are above 0, minimum_calls is at most calls");
   }
   const auto& retries = options.retries;
-  if (retries.attempts == 0 || !is_fraction(retries.ratio) || !is_fraction(retries.hedge_ratio)) {
+  if (retries.attempts == 0U || !is_fraction(retries.ratio) || !is_fraction(retries.hedge_ratio)) {
     return reject("retries: attempts is at least 1, ratio and hedge_ratio are 0 to 1");
   }
   if (options.restarts.period <= duration{0} || options.restarts.pause < duration{0}) {
@@ -259,8 +256,8 @@ error check(const service_options& options) {
 }
 
 bool frees_slots(const service_options& options) {
-  return options.concurrent == service_options().concurrent && !options.stated.concurrent &&
-         !options.blocking && !options.isolated && options.batch.max_size == 1;
+  return !options.concurrent && !options.blocking && !options.isolated &&
+         options.batch.max_size == 1;
 }
 
 std::string objective_name(const std::string& path) {
@@ -274,7 +271,7 @@ supervised_child service_child(const tree_parts& parts, const service_definition
   const auto& options = definition.options;
   const auto factory = std::make_shared<worker_factory>(definition, connections.started);
   connections.host->note_workers(connections.path, options);
-  if (options.direct) {
+  if (definition.is_bare) {
     auto worker = with_pauses(
         worker_child(parts, definition, connections, definition.name, factory), options);
     worker.publish = [slot = connections.router](const caf::actor& handle) { slot->set(handle); };
@@ -299,7 +296,7 @@ supervised_child service_child(const tree_parts& parts, const service_definition
                                      : worker_child(parts, outline, of_workers, id, maker),
                        outline.options);
   };
-  for (std::uint32_t number = 1; number <= options.workers; ++number)
+  for (std::uint32_t number = 1; number <= options.worker_count(); ++number)
     workers.children.push_back(make_child(worker_pool::worker_id(number), factory));
   supervisor_plan plan{root_rules(parts, strategy::rest_for_one), {}, {}};
   if (connections.policies.breaker || connections.policies.cache)

@@ -24,7 +24,7 @@ struct service_connections {
   std::shared_ptr<start_outcome> started;
   std::string caller = path;  // of its nested calls; the same for all versions of a service
   routing::span_target spans = {};
-  std::shared_ptr<dispatcher> calls = {};  // null for a direct service
+  std::shared_ptr<dispatcher> calls = {};  // null for a `bare_worker`
   // With one, no request waits behind a slow one while another `blocking` worker is free.
   std::uint32_t requests_per_thread = 1;
   code_site site = {};
@@ -53,7 +53,7 @@ struct service_connections {
 ///     worker-<n>
 ///   keys       the alarm of its keys, if it has them in memory
 ///
-/// A direct service is only its worker.
+/// A `bare_worker` is only that worker.
 [[nodiscard]] supervision::supervised_child service_child(const tree_parts& parts,
                                                           const service_definition& definition,
                                                           const service_connections& connections);

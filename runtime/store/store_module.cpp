@@ -69,6 +69,18 @@ void observe_calls(const std::shared_ptr<metric_registry>& metrics, const durabl
       });
 }
 
+std::shared_ptr<default_store> default_store_of(const module_context& node) {
+  const options& settings = node.parts.settings;
+  return default_store::of(settings.store,
+                           {.lone_node = settings.cluster.enabled() ? "" : settings.node.name},
+                           node.parts.log);
+}
+
+store_section with_file_of(const default_store* unnamed, store_section settings) {
+  if (unnamed != nullptr) settings.file = unnamed->file();
+  return settings;
+}
+
 }  // namespace
 
 void define_store_metrics(metric_registry& metrics, const durable_store& store) {
@@ -91,9 +103,13 @@ void define_store_metrics(metric_registry& metrics, const durable_store& store) 
 }
 
 store_module::store_module(const module_context& node)
-    : durable_store(node.parts.settings.store, node.parts.log),
+    : store_module(node, default_store_of(node)) {}
+
+store_module::store_module(const module_context& node, std::shared_ptr<default_store> unnamed)
+    : durable_store(with_file_of(unnamed.get(), node.parts.settings.store), node.parts.log),
       node_(node),
       heartbeat_(std::make_shared<heartbeat_state>(hex_number(node.seed(), 16))) {
+  implementation()->unnamed = std::move(unnamed);
   const auto modules = node.declarations();
   implementation()->modules = tables_of(modules);
   if (const auto& simulated = node.runtime->tree.surroundings().store) {
@@ -143,6 +159,10 @@ void store_module::add_services(group& services) {
   start_watching();
   start_heartbeat();
   if (!serves_modules_ && !serves_cluster_) return;
+  for (const module_declaration* module : node_.declarations()) {
+    if (!module->is_built_in && !module->migrations.empty())
+      implementation()->require_own(data_kind::module, module->name);
+  }
   if (const error problem = check_tables(); problem.code == errc::bad_config)
     throw std::runtime_error(problem.text);
   define_store_metrics(*node_.parts.node_metrics, *this);
@@ -167,8 +187,8 @@ void store_module::start_watching() {
     return watch_worker(node, store, queries, context);
   };
   std::exchange(parent_of_watch_, std::nullopt)
-      ->add_workers("store-watch", make_worker,
-                    {.blocking = true, .direct = true, .thread = worker_thread::borrowed});
+      ->add_service(detail::bare_worker("store-watch", make_worker,
+                                        {.blocking = true, .thread = worker_thread::borrowed}));
 }
 
 void store_module::join(std::function<void(sql_connection&)> write) {

@@ -39,7 +39,7 @@ TEST(partial_failures, only_the_impatient_callers_miss_their_deadline) {
 
 TEST(partial_failures, a_poisoned_request_ends_each_isolated_worker_that_tries_it) {
   const simulation_report report =
-      ten_seconds_with("poison_request", "", {.workers = 3, .isolated = true});
+      ten_seconds_with("poison_request", "", {.workers = 3, .idempotent = true, .isolated = true});
   EXPECT_EQ(report.errors, (decltype(report.errors){{"poisoned", 1}}));
   EXPECT_EQ(report.restarts, 2U);
 }

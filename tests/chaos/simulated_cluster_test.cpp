@@ -270,7 +270,8 @@ TEST(a_crash_after_the_handler, shows_that_a_request_is_not_safe_to_repeat) {
   const auto executions_beyond_responses = [](const std::string& fault, const std::string& kind) {
     simulation world;
     int surplus = 0;
-    const auto count = world.node("n").add_function("count", [&](const int&) { ++surplus; });
+    const auto count =
+        world.node("n").add_function("count", [&](const int&) { ++surplus; }, {.idempotent = true});
     world.inject(fault, "share: 5%, target: '*/workers/*', " + kind);
     world.load(count,
                {.request = [](rng&) { return 0; },

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "tests/chaos/shop.hpp"
+#include "tests/support/bare_function.hpp"
 #include "tests/support/paths.hpp"
 
 namespace troupe::test {
@@ -165,14 +166,13 @@ TEST(simulation_kit, lets_a_callback_of_a_rejected_request_call_and_wait) {
   EXPECT_TRUE(was_called);
 }
 
-TEST(simulation_kit, lets_time_pass_in_a_direct_service) {
+TEST(simulation_kit, lets_time_pass_in_a_bare_worker) {
   simulation world;
-  const auto slow = world.node("a").add_function("slow",
-                                                 [](const int& value, call_context& context) {
-                                                   context.simulated_cost(3ms);
-                                                   return value;
-                                                 },
-                                                 {.direct = true});
+  const auto slow =
+      add_bare_function(world.node("a"), "slow", [](const int& value, call_context& context) {
+        context.simulated_cost(3ms);
+        return value;
+      });
   const auto start = slow.client()->now();
   EXPECT_EQ(*slow.call(1, 1s), 1);
   EXPECT_TRUE(slow.client()->now() - start == 3ms);
@@ -227,8 +227,8 @@ TEST(simulation_kit, lets_requests_wait_while_a_late_callback_works) {
 
 TEST(simulation_kit, answers_the_requests_of_a_worker_that_dies_while_it_hangs) {
   simulation world({.seed = 5});
-  const auto echo = world.node("a").add_function("echo", [](const int& value) { return value; },
-                                                 {.direct = true});
+  const auto echo =
+      add_bare_function(world.node("a"), "echo", [](const int& value) { return value; });
   world.inject("hang", "from: 1s, target: '*/echo'");
   world.inject("crash", "how: kill, from: 2s, target: '*/echo'");
   world.load(echo, {.request = [](rng& random) { return random.between(1, 9); }});
@@ -375,8 +375,9 @@ TEST(simulation_kit, a_group_takes_members_at_once_although_its_parent_pauses_fo
   const auto cannot_start = [&](worker_context&) -> std::remove_const_t<decltype(echo)> {
     throw std::runtime_error("this worker cannot start");
   };
-  EXPECT_THROW(static_cast<void>(parent.add_workers("broken", cannot_start, {.direct = true})),
-               std::runtime_error);
+  EXPECT_THROW(
+      static_cast<void>(parent.add_service(detail::bare_worker("broken", cannot_start, {}))),
+      std::runtime_error);
   auto inner = parent.add_group("inner");
   EXPECT_TRUE(inner.add_function("echo", echo).call(7, 1s));
 }

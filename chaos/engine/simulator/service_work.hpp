@@ -36,6 +36,9 @@ class service_work final : public detail::simulated_work {
   void note_workers(const std::string& branch, const service_options& options) override {
     limits_[branch] = worker_limits::of(options);
   }
+  void note_new_call(request_id id, const trace_id& trace) override {
+    if (simulation_ != nullptr) simulation_->begun().note_new_call(id, trace);
+  }
 
   void simulate_cost(duration cost) override {
     if (simulation_ == nullptr) return;
@@ -57,8 +60,9 @@ class service_work final : public detail::simulated_work {
   std::shared_ptr<simulated_worker> work_of(const std::string& path, const caf::actor_addr& actor) {
     if (auto known = workers_[actor.id()].lock()) return known;
     std::erase_if(workers_, [](const auto& entry) { return entry.second.expired(); });
-    auto added = std::make_shared<simulated_worker>(
-        *simulation_, node_, actor, limits_[path.substr(0, path.rfind("/workers/"))]);
+    const std::string branch = path.substr(0, path.rfind("/workers/"));
+    auto added =
+        std::make_shared<simulated_worker>(*simulation_, node_, actor, branch, limits_[branch]);
     workers_[actor.id()] = added;
     return added;
   }

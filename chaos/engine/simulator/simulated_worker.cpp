@@ -18,13 +18,17 @@ constexpr time_point for_ever = time_point::max();
 }  // namespace
 
 worker_limits worker_limits::of(const service_options& options) {
-  if (!options.isolated)
-    return {.hang_time = options.blocking && !options.direct ? options.hang_time : duration{0}};
+  const bool is_idempotent = options.idempotent || options.max_attempts() > 1;
+  if (!options.isolated) {
+    return {.hang_time = options.blocking ? options.hang_time : duration{0},
+            .is_idempotent = is_idempotent};
+  }
   return {.is_isolated = true,
           .max_memory_bytes = options.isolation.max_memory_bytes,
           .max_run_time = options.isolation.max_run_time,
           .hang_time = options.hang_time,
-          .deadline = std::min<duration>(options.deadline, std::chrono::years(1))};
+          .deadline = std::min<duration>(options.deadline, std::chrono::years(1)),
+          .is_idempotent = is_idempotent};
 }
 
 error simulated_worker::before_handler(const detail::service_job& job, time_point now) {
@@ -35,7 +39,12 @@ error simulated_worker::before_handler(const detail::service_job& job, time_poin
     limit_ = std::max(deadline_, clock_.now() + limits_.deadline) + limits_.hang_time;
   if (limits_.max_run_time > duration{0})
     limit_ = std::min(limit_, clock_.now() + limits_.max_run_time);
+  error injected = inject_faults(job);
+  if (!injected && !limits_.is_idempotent) clock_.begun().begin(branch_, job);
+  return injected;
+}
 
+error simulated_worker::inject_faults(const detail::service_job& job) {
   if (const std::optional<planted_defect> met = std::exchange(planted_, {})) {
     met->on_effect();
     return suffer(met->defect);

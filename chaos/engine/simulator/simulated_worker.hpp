@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "chaos/engine/simulator/simulation.hpp"
@@ -20,6 +21,7 @@ struct worker_limits {
   duration max_run_time{0};
   duration hang_time{0};  // 0 for a worker that nothing replaces
   duration deadline{0};   // A process has this long for any work, however impatient its caller is.
+  bool is_idempotent = false;
 
   [[nodiscard]] static worker_limits of(const service_options& options);
 };
@@ -30,8 +32,12 @@ class simulated_worker final : public detail::worker_seam,
                                public std::enable_shared_from_this<simulated_worker> {
  public:
   simulated_worker(simulation& clock, node_controls& node, caf::actor_addr actor,
-                   worker_limits limits)
-      : clock_(clock), node_(node), actor_(std::move(actor)), limits_(limits) {}
+                   std::string branch, worker_limits limits)
+      : clock_(clock),
+        node_(node),
+        actor_(std::move(actor)),
+        branch_(std::move(branch)),
+        limits_(limits) {}
 
   [[nodiscard]] error before_handler(const detail::service_job& job, time_point now) override;
   void after_handler() override;
@@ -57,6 +63,7 @@ class simulated_worker final : public detail::worker_seam,
     std::function<void()> on_effect;
   };
 
+  [[nodiscard]] error inject_faults(const detail::service_job& job);
   [[nodiscard]] error suffer(process_defect defect);
   [[noreturn]] void end_process(time_point time, const char* reason);
   void stay_busy(time_point until);
@@ -64,6 +71,7 @@ class simulated_worker final : public detail::worker_seam,
   simulation& clock_;
   node_controls& node_;
   const caf::actor_addr actor_;
+  const std::string branch_;  // of its service
   const worker_limits limits_;
   std::optional<planted_defect> planted_;
   std::optional<worker_sickness> sickness_;

@@ -15,6 +15,7 @@
 
 #include "chaos/engine/base/run_clock.hpp"
 #include "chaos/engine/base/seeded_rng.hpp"
+#include "chaos/engine/simulator/begun_requests.hpp"
 #include "chaos/engine/simulator/event_log.hpp"
 #include "chaos/engine/simulator/planned_calls.hpp"
 
@@ -33,6 +34,7 @@ class simulation final : public run_clock {
 
   [[nodiscard]] caf::actor_system& system() noexcept { return system_; }
   [[nodiscard]] event_log& log() noexcept { return log_; }
+  [[nodiscard]] begun_requests& begun() noexcept { return begun_; }
 
   /// Virtual time, which starts at `origin`.
   [[nodiscard]] time_point now() const noexcept override { return clock_->current_time; }
@@ -140,6 +142,7 @@ class simulation final : public run_clock {
   caf::actor_id running_actor_ = 0;
   std::set<caf::actor_id> scheduled_crashes_;
   event_log log_;
+  begun_requests begun_;
 };
 
 }  // namespace troupe::chaos

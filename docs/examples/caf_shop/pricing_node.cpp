@@ -19,7 +19,8 @@ class shop_module : public troupe::node_module {
 
   void add_services(troupe::group& services) override {
     const auto taxes = caf_.actor<tax_office>("taxes");
-    const auto prices = services.add_function("pricing", pricing{taxes}, {.workers = 2});
+    const auto prices =
+        services.add_function("pricing", pricing{taxes}, {.workers = 2, .idempotent = true});
     caf_.publish<pricing_actor>(prices, port_);
   }
 

@@ -12,7 +12,8 @@ troupe::simulation_report play(const troupe::simulation_options& options) {
   troupe::simulation world(options);
   auto& node = world.node("shop");
   const auto taxes = node.add_function("taxes", [](const int& net) { return net + net / 10; });
-  const auto prices = node.add_function("pricing", pricing{taxes}, {.workers = 2});
+  const auto prices =
+      node.add_function("pricing", pricing{taxes}, {.workers = 2, .idempotent = true});
   world.inject("crash", "how: kill, every: 1s, target: '*/pricing/workers/*'");
   const auto two_teas = [](troupe::rng& /*random*/) { return order{"tea", 2}; };
   const auto check = [&](const order& /*request*/, const troupe::result<int>& price) {

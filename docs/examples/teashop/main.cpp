@@ -22,7 +22,7 @@ class shop_module : public troupe::node_module {
 
   void add_services(troupe::group& services) override {
     if (settings_.pricing) {
-      services.add<pricing>("pricing", {.workers = 3});
+      services.add<pricing>("pricing", {.workers = 3, .idempotent = true});
       services.add_version<discount_pricing>("pricing", "2.0");
       services.add_version<careful_pricing>("pricing", "2.1");
     }

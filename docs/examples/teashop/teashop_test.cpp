@@ -17,11 +17,10 @@ shop::Order two_teas(troupe::rng& /*random*/) {
   return order;
 }
 
-troupe::simulation_report play(const troupe::simulation_options& options, unsigned attempts) {
+troupe::simulation_report play(const troupe::simulation_options& options, bool idempotent) {
   troupe::simulation world(options);
   auto& node = world.node("shop");
-  const auto prices =
-      node.add<pricing>("pricing", {.workers = 3, .retries = {.attempts = attempts}});
+  const auto prices = node.add<pricing>("pricing", {.workers = 3, .idempotent = idempotent});
   const auto orders = node.add_function("checkout", checkout{prices});
   world.inject("crash", "share: 1%, target: '*/pricing/workers/*'");
   const auto check = [&](const shop::Order&, const troupe::result<shop::Price>& price) {
@@ -32,12 +31,12 @@ troupe::simulation_report play(const troupe::simulation_options& options, unsign
 }
 
 TEST(teashop, a_second_attempt_hides_a_crash) {
-  const auto found = troupe::explore(3, [](const auto& options) { return play(options, 2); });
+  const auto found = troupe::explore(3, [](const auto& options) { return play(options, true); });
   EXPECT_TRUE(found.passed()) << found;
 }
 
 TEST(teashop, with_one_attempt_the_customer_sees_it) {
-  const auto found = troupe::explore(3, [](const auto& options) { return play(options, 1); });
+  const auto found = troupe::explore(3, [](const auto& options) { return play(options, false); });
   EXPECT_FALSE(found.passed());
   std::cout << found << '\n';
 }

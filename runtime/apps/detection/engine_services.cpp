@@ -96,9 +96,10 @@ engine_services::engine_services(group& services, const options& settings,
       is_simulated_(is_simulated),
       hides_addresses_(!settings.of<pseudonym_settings>().key_file.empty()) {
   const auto add = [&](const std::string& name, const engine_worker& worker) {
-    served_.push_back(
-        {name, services.add_function(fmt::format("detection_{}", name), worker, {.blocking = true}),
-         worker.evaluate});
+    served_.push_back({name,
+                       services.add_function(fmt::format("detection_{}", name), worker,
+                                             {.blocking = true, .idempotent = true}),
+                       worker.evaluate});
   };
   add("rules",
       {[rules](const engine_request& request) { return rules()->evaluate(*request.flows); }});
@@ -122,7 +123,7 @@ void engine_services::add_model(group& services, const std::string& name, const 
   if (!configured)
     added.load_problem = fmt::format("{}; it abstains until a version from the registry is active",
                                      configured.error().text);
-  service_options properties{.blocking = true};
+  service_options properties{.blocking = true, .idempotent = true};
   properties.version = configured_version;
   properties.shadow = safe_to_shadow<engine_request, engine_response>(suspect_same_flows);
   added.configured = configured ? configured->evaluate : abstain;

@@ -35,11 +35,8 @@ void addition_service::open(group& parent, bool starts_now) {
     work.run(job, work.done);
   };
   // A late step says nothing about the next one, and a second attempt would report its findings twice.
-  const service_options rules{.workers = 2,
-                              .blocking = true,
-                              .waiting_limit = 256,
-                              .breaker = {.enabled = false},
-                              .retries = {.attempts = 1}};
+  const service_options rules{
+      .workers = 2, .blocking = true, .waiting_limit = 256, .breaker = {.enabled = false}};
   workers_.set(starts_now ? parent.add_function(name_, execute, rules)
                           : add_on_demand(parent, name_, execute, rules));
 }

@@ -178,8 +178,7 @@ class invalidation_report {
   std::vector<std::string> missed_;
 };
 
-void invalidate_on_members(cluster_handle& members,
-                           std::optional<std::uint64_t> model_version,
+void invalidate_on_members(cluster_handle& members, std::optional<std::uint64_t> model_version,
                            std::function<void(error)> done) {
   const auto report = std::make_shared<invalidation_report>(std::move(done));
   Invalidation order;
@@ -189,7 +188,9 @@ void invalidate_on_members(cluster_handle& members,
   for (const auto& member : view.members) {
     if (member.name == view.self || std::ranges::count(member.services, cache_service) == 0)
       continue;
-    members.service<Invalidation, success>(cache_service, {.priority = call_priority::urgent, .member = member.name})
+    members
+        .service<Invalidation, success>(cache_service,
+                                        {.priority = call_priority::urgent, .member = member.name})
         .call(order, std::chrono::seconds(3),
               [report, name = member.name](const result<success>& response) {
                 if (!response) report->add_missed(name);
@@ -215,19 +216,25 @@ discovery_cluster share_discovery(group& services, cluster_handle& members,
   services.add_function(
       discovery_service,
       discovery_worker{std::make_shared<discovery_backend>(local), threads, members.view().self},
-      {.concurrent = settings->http.max_requests, .breaker = {.enabled = false}});
-  services.add_function(cache_service,
-                    [invalidate = local.invalidate](const Invalidation& order) -> result<success> {
-                      const auto version =
-                          order.all_models() ? std::nullopt : std::optional(order.model_version());
-                      if (error problem = invalidate(version)) return problem;
-                      return success{};
-                    },
-                    {.blocking = true,
-                     .breaker = {.enabled = false},
-                     .thread = worker_thread::borrowed});
-  return {std::bind_front(forward_discovery, std::ref(members), settings->cluster.message_limit_bytes),
-          std::bind_front(invalidate_on_members, std::ref(members)), std::bind_front(labels_of, std::ref(members))};
+      {.concurrent = settings->http.max_requests,
+       .breaker = {.enabled = false},
+       .idempotent = true});
+  services.add_function(
+      cache_service,
+      [invalidate = local.invalidate](const Invalidation& order) -> result<success> {
+        const auto version =
+            order.all_models() ? std::nullopt : std::optional(order.model_version());
+        if (error problem = invalidate(version)) return problem;
+        return success{};
+      },
+      {.blocking = true,
+       .breaker = {.enabled = false},
+       .idempotent = true,
+       .thread = worker_thread::borrowed});
+  return {
+      std::bind_front(forward_discovery, std::ref(members), settings->cluster.message_limit_bytes),
+      std::bind_front(invalidate_on_members, std::ref(members)),
+      std::bind_front(labels_of, std::ref(members))};
 }
 
 }  // namespace troupe::detail

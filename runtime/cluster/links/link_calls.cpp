@@ -27,9 +27,11 @@ bool link_calls::send(call_request& request, begun_attempt& attempt, const route
 bool link_calls::start(const std::shared_ptr<pending_call>& call, const route& target) {
   call_request& request = call->request;
   const time_point deadline = request.deadline;
+  const std::size_t max_attempts =
+      is_item(request.call) ? target.max_attempts_of_items : target.max_attempts;
   open_call open{call,
                  {.start = home_.hub->host->now(),
-                  .max_attempts = request.has_one_attempt ? 1 : target.max_attempts,
+                  .max_attempts = request.has_one_attempt ? 1 : max_attempts,
                   .has_fixed_target = !request.call.target().empty()}};
   const bool takes_slot = !request.call.one_way();
   const auto slot = takes_slot ? call_slots::slot_of(request.call) : call_slots::slot();

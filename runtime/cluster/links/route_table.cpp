@@ -12,7 +12,8 @@ route route_to(const provider& target, const route_table::link_finder& link_to) 
           .member = node.name(),
           .name_hash = target.name_hash,
           .capacity = node.record.capacity(),
-          .max_attempts = max_attempts_of(*target.offer, false),
+          .max_attempts = max_attempts_of(*target.offer, false, false),
+          .max_attempts_of_items = max_attempts_of(*target.offer, false, true),
           .takes_batches = for_batches.has_value(),
           .for_batches = for_batches.value_or(batch_receiver())};
 }

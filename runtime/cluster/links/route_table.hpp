@@ -18,6 +18,7 @@ struct route {
   std::uint64_t name_hash = 0;
   std::uint32_t capacity = 0;
   std::size_t max_attempts = 1;
+  std::size_t max_attempts_of_items = 1;
   bool takes_batches = false;
   batch_receiver for_batches = {};
 };

@@ -24,7 +24,6 @@ class blocking_pool {
                                   {.workers = threads,
                                    .blocking = true,
                                    .breaker = {.enabled = false},
-                                   .retries = {.attempts = 1},
                                    .hang_time = hang_time.value,
                                    .thread = thread})
                     .client()) {}
@@ -36,15 +35,17 @@ class blocking_pool {
     if (!work) throw std::invalid_argument("the work for a blocking pool is empty");
     // The error of the work travels as a value, because it is no failure of the pool.
     detail::outgoing_request request{
-        .content = detail::to_any(job{[work = std::move(work)]() mutable { return detail::to_any(work()); }}),
+        .content = detail::to_any(
+            job{[work = std::move(work)]() mutable { return detail::to_any(work()); }}),
         .deadline = detail::deadline_after(client_->now(), max_time)};
     assign_ids(request);
-    client_->send(std::move(request), [done = std::move(done)](detail::any_result response) mutable {
-      if (!done) return;
-      const auto outcome = detail::typed<detail::any_value>(std::move(response));
-      if (!outcome) return done(outcome.error());
-      done(take<T>(*outcome));
-    });
+    client_->send(std::move(request),
+                  [done = std::move(done)](detail::any_result response) mutable {
+                    if (!done) return;
+                    const auto outcome = detail::typed<detail::any_value>(std::move(response));
+                    if (!outcome) return done(outcome.error());
+                    done(take<T>(*outcome));
+                  });
   }
 
   /// For coroutines. `work` returns a value, a `result` or an `error`. It may outlast the frame of the
@@ -52,7 +53,8 @@ class blocking_pool {
   template <class Work>
   [[nodiscard]] auto run(Work&& work) const {
     using value = typename detail::response_of<decltype(as_result(work()))>::type;
-    job wrapped{[work = std::forward<Work>(work)]() mutable { return detail::to_any(as_result(work())); }};
+    job wrapped{
+        [work = std::forward<Work>(work)]() mutable { return detail::to_any(as_result(work())); }};
     return unwrap<value>(detail::call_task<detail::any_value>(
         {client_, detail::to_any(std::move(wrapped)), nullptr}));
   }

@@ -41,9 +41,9 @@ using singleton_factory = std::function<std::unique_ptr<any_worker>(const lease&
 /// Calls a service wherever it runs. Besides the errors of a `service`, a call gets `unavailable` if no
 /// member could take it in time, `too_large`, or `bad_input` if the service has other types.
 ///
-/// A call whose node fails is sent to another, so its handler may run twice. The state of a key changes
-/// once at most. With `retries.attempts = 1` nothing is repeated: the caller gets an error, and cannot
-/// know whether the call was executed.
+/// A call that has not run goes on to another node. If its node is lost, the caller gets an error, and
+/// cannot know whether the call was executed. For an `idempotent` service it is then sent to another node
+/// as well, and so it is for a stored key, whose state changes once at most.
 template <class Request, class Response>
 class cluster_service : public service<Request, Response> {
  public:
@@ -102,8 +102,9 @@ class cluster_handle {
     return added_handle<Worker, keyed_service<Worker>>(name);
   }
   template <class Worker, class Make = detail::construct<Worker>>
-  requires(!keyed_worker<Worker>) keyed_service<Worker> add_keyed(
-      const std::string& /*name*/, const keyed_options& /*settings*/ = {}, Make /*make*/ = {}) {
+    requires(!keyed_worker<Worker>)
+  keyed_service<Worker> add_keyed(const std::string& /*name*/,
+                                  const keyed_options& /*settings*/ = {}, Make /*make*/ = {}) {
     static_assert(keyed_worker<Worker>,
                   "a key of a cluster needs `save` and `restore` with a serializable state; for "
                   "keys that stay on this node, call `node.group::add_keyed`");

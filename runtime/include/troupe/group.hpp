@@ -53,10 +53,12 @@ struct service_definition {
   // The types of a keyed service or a singleton, which has no `codecs` because it is offered later.
   service_codecs unoffered_codecs = {};
   std::function<void()> on_hang = {};  // is called on any thread when a worker is told to stop
-  bool inherits_options = false;       // of a version: all but `options.version` are the service's
-  bool takes_batches = false;          // Its workers have `any_worker::handle_batch`.
+  bool inherits_options = false;  // Its options, but for `version`, were written for other workers.
+  bool takes_batches = false;     // Its workers have `any_worker::handle_batch`.
+  bool may_know_caller = true;    // False if its handler gets no context, and so no attributes.
   std::shared_ptr<const held_command> command = {};  // of its processes, see <troupe/process.hpp>
-  std::shared_ptr<const key_setup> keys = {};  // of a keyed service
+  std::shared_ptr<const key_setup> keys = {};        // of a keyed service
+  bool is_bare = false;                              // see `bare_worker`
 };
 
 /// Creates a worker from its `worker_context` if it takes one, and else without.
@@ -75,15 +77,28 @@ template <class Make>
 [[nodiscard]] service_definition define_service(const std::string& name, Make make_worker,
                                                 const service_options& options) {
   using worker = std::invoke_result_t<Make&, worker_context&>;
-  return {.name = name,
-          .options = options,
-          .make_worker = [make = std::move(make_worker)](
-                             worker_context& context) mutable -> std::unique_ptr<any_worker> {
-            return std::make_unique<typed_worker<worker>>(make, context);
-          },
-          .work_id = &work_id_of<worker>,
-          .codecs = codecs_of<service_of<worker>>(),
-          .takes_batches = handler_of<worker>::takes_batches};
+  return {
+      .name = name,
+      .options = options,
+      .make_worker = [make = std::move(make_worker)](
+                         worker_context& context) mutable -> std::unique_ptr<any_worker> {
+        return std::make_unique<typed_worker<worker>>(make, context);
+      },
+      .work_id = &work_id_of<worker>,
+      .codecs = codecs_of<service_of<worker>>(),
+      .takes_batches = handler_of<worker>::takes_batches,
+      .may_know_caller = handler_of<worker>::takes_context || handler_of<worker>::takes_batches};
+}
+
+/// A single worker that is itself a member of its group, as that of a keeper or a pipeline is. Its requests are
+/// messages to it, so it has no router, no interceptors and no further attempts. Its owner watches over it.
+template <class Make>
+[[nodiscard]] service_definition bare_worker(const std::string& name, Make make_worker,
+                                             const service_options& options) {
+  service_definition definition = define_service(name, std::move(make_worker), options);
+  definition.is_bare = true;
+  definition.options.hang_time = duration{0};
+  return definition;
 }
 
 class supervised_group;
@@ -110,7 +125,7 @@ class group {
   /// crash, either from a `worker_context&` or without arguments.
   template <detail::service_worker Worker>
   detail::handle_of<Worker> add(const std::string& name,
-                                 const service_options& options = service_options()) {
+                                const service_options& options = service_options()) {
     return add_workers(name, detail::construct_worker<Worker>(), options);
   }
 
@@ -127,7 +142,7 @@ class group {
   /// Adds a service whose workers call copies of one function.
   template <detail::service_worker Function>
   detail::handle_of<Function> add_function(const std::string& name, Function function,
-                                            const service_options& options = service_options()) {
+                                           const service_options& options = service_options()) {
     return add_workers(
         name, [function = std::move(function)](worker_context&) { return function; }, options);
   }
@@ -180,7 +195,8 @@ class group {
   void remove_version(const std::string& name, const std::string& version);
 
   /// Calls `task` once in each period, on a thread of its own, never twice at the same time. If it
-  /// throws, that is logged and counted, and the next run follows after the period.
+  /// throws, that is logged and counted, and the next run follows after the period. A stop waits for the run
+  /// that is under way, within `node.drain_time`.
   void every(time_limit period, const std::string& name, std::function<void()> task,
              const task_options& options = task_options());
 

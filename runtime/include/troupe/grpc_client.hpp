@@ -33,7 +33,7 @@ struct grpc_client_options {
   resilience::retry_backoff backoff = {};
   resilience::retry_budget::options budget = {};  // of each worker
   bool passes_trace = true;                       // as the metadata traceparent and tracestate
-  // Each worker has one thread, its own connections and up to `concurrent` calls. `retries` do not apply.
+  // Each worker has one thread, its own connections and up to `concurrent` calls. A call is sent once.
   service_options service = {};
 };
 
@@ -142,7 +142,7 @@ struct grpc_client_worker {
 template <class Request, class Response>
 service<Request, Response> add_grpc_client(group& parent, const std::string& name,
                                            const std::string& method, grpc_client_options options) {
-  options.service.retries = {.attempts = 1};
+  options.service.retries.attempts = options.service.max_attempts();  // also for items
   return parent.add_workers(
       name,
       [make = detail::grpc_callers(parent, name, method, options, detail::message_in(Request()),

@@ -27,7 +27,7 @@ struct http_client_options {
   // Status 429 is the error `rate_limited`, and 5xx is `unavailable`, which the breaker counts. If this is false,
   // they are responses like the others.
   bool fails_by_status = true;
-  // Each worker has one thread and up to `concurrent` connections. `retries` do not apply: a call is sent once.
+  // Each worker has one thread and up to `concurrent` connections. A call is sent once.
   service_options service = {};
 };
 

@@ -92,7 +92,7 @@ class keeper_worker {
 /// throws, `troupe_task_failures_total` counts that, and a new worker takes its place. Messages that waited for the old
 /// one get an error, so a new worker reads what it needs from the store, from its heir or from a `published` value.
 ///
-/// It is a `direct` and `blocking` service: up to 10,000 messages wait, and each is handled once at most. Thread-safe.
+/// Up to 10,000 messages wait, and each is handled once at most. Thread-safe.
 template <class Message, class Response = success>
 class keeper {
  public:
@@ -104,11 +104,8 @@ class keeper {
     const auto make_worker = [node, options, make = std::move(make)](worker_context& context) {
       return detail::keeper_worker<worker, Message, Response>(node, options, make, context);
     };
-    const service_options alone{.blocking = true,
-                                .direct = true,
-                                .retries = {.attempts = 1},
-                                .thread = worker_thread::borrowed};
-    client_.set(parent.add_workers(name, make_worker, alone).client());
+    client_.set(parent.add_service(detail::bare_worker(
+        name, make_worker, {.blocking = true, .thread = worker_thread::borrowed})));
   }
 
   /// Does not block. `done` is called exactly once, on any thread, and before `start` with `unavailable`.

@@ -35,13 +35,13 @@ struct keyed_options {
   duration idle_time{0};
   // Its `workers` are the number of keys that compute at the same time. While keys wait, each of these has
   // up to `concurrent` of them. With `group::add_keyed`, or if the class declares `requests`, the default is
-  // one for each thread of the node; `stated.workers` keeps a single one.
+  // one for each thread of the node.
   service_options service = {};
-  // Of one key, see `key_context::set_timer`. For `group::add_keyed`, 0 stands for 100.
-  std::uint32_t max_timers = 0;
+  // Of one key, at least 1. See `key_context::set_timer`.
+  std::uint32_t max_timers = 100;
   // Requests in the outbox of one key, beyond which callers that send are rejected. See `key_context::send`.
-  // It needs `recovery = store`.
-  std::uint32_t max_outbox = 0;
+  // It is at least 1, and needs `recovery = store`. The default is 100.
+  std::optional<std::uint32_t> max_outbox = {};
   // Timers and requests from outboxes may send this many more, which wait on disk. The default is 1,000,000.
   std::optional<std::uint32_t> max_backlog = {};
   // A request to which this many sends have led becomes a dead letter if it sends again. The default is 64.
@@ -54,6 +54,9 @@ struct keyed_options {
   // The next request of a stored key runs while the last is being committed. Its response, and what it sends or calls
   // through handles, wait for that commit. Leave it off if a handler has I/O of its own. It needs `recovery = store`.
   std::optional<bool> pipelined_commits = {};
+  // The space in the store for the idempotency keys of one key, with their responses. Beyond it, requests with a new one get
+  // `overloaded` until older ones expire. It is at least 1, and needs `recovery = store`. The default is 16 GiB.
+  std::optional<std::uint64_t> max_remembered_bytes = {};
 };
 
 /// A worker that belongs to one key. Its state is what `save` returns:
@@ -245,7 +248,12 @@ class typed_keyed_worker final : public any_keyed_worker {
   }
   [[nodiscard]] std::string save() override {
     if constexpr (Travels) {
-      return serialize_state(typed_.worker().save());
+      std::string bytes = serialize_state(typed_.worker().save());
+      if (with_foreign_fields_) {
+        carry_foreign_fields<decltype(typed_.worker().save())>(*with_foreign_fields_, bytes);
+        *with_foreign_fields_ = bytes;
+      }
+      return bytes;
     } else if constexpr (keyed_worker<Worker>) {
       return serialize(typed_.worker().save());
     } else {
@@ -259,6 +267,8 @@ class typed_keyed_worker final : public any_keyed_worker {
       if constexpr (Travels) {
         check_wire_types<state>(bytes);
         repaired = without_replaced_members<state>(bytes);
+        if (has_foreign_fields<state>(bytes))
+          with_foreign_fields_ = std::make_unique<std::string>(repaired.value_or(bytes));
       }
       auto saved = deserialize<state>(repaired ? *repaired : bytes);
       if (!saved)
@@ -285,6 +295,8 @@ class typed_keyed_worker final : public any_keyed_worker {
   }
 
   typed_worker<Worker> typed_;
+  // Its latest state, if it was restored from one with fields of another release.
+  std::unique_ptr<std::string> with_foreign_fields_;
 };
 
 }  // namespace detail

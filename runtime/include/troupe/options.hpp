@@ -26,24 +26,15 @@ namespace troupe {
 // line, and checks them against the ranges in docs/reference/configuration.md. In YAML, durations and sizes
 // carry their unit (`100ms`, `64MiB`). All structs are plain values, and a node keeps its own copy.
 
-/// The members of `node_section` that count as set although they have their defaults.
-struct stated_node_options {
-  bool drain_time = false;
-};
-
 struct node_section {
   std::string name = "troupe";
   std::uint32_t scheduler_threads = 1;  // CAF pool: 1 when embedded, 2 or more for a server
   std::uint32_t max_throughput = 5;     // messages an actor may handle before it yields its thread
-  // How long a stop waits for running requests; see also `extends_drain`.
-  std::chrono::nanoseconds drain_time = std::chrono::seconds(2);
+  // How long a stop waits for all kinds of accepted work.
+  std::chrono::nanoseconds drain_time = std::chrono::seconds(25);
   // How long the supervision tree may take to end. Actors that have not ended are left behind.
   std::chrono::nanoseconds stop_time = std::chrono::seconds(10);
   std::uint64_t seed = 1;  // root of all random numbers of the runtime
-  // Unless `drain_time` is changed or `stated`, a stop lets calls of services run until their deadlines, for up to 25 s.
-  // Not a key: `load_options` clears it if `node.drain_time` is set. Simulated nodes ignore it.
-  bool extends_drain = true;
-  stated_node_options stated = {};
 };
 
 struct log_section {
@@ -91,8 +82,6 @@ struct http_section {
   std::chrono::nanoseconds max_connection_age{0};
   // How long a node that stops under load still serves its connections, with its port closed. 0: not at all.
   std::chrono::nanoseconds handover_time = std::chrono::seconds(1);
-  // Whether a client that closes its sending side counts as gone even after `Connection: close`. Set it behind nginx.
-  bool half_close_cancels = false;
   // Web sites whose pages may use the routes that have `admits_origins`, with commas between them.
   std::string allowed_origins = {};
 };
@@ -258,6 +247,9 @@ struct cluster_section {
   std::string certificate_file = {};
   std::string key_file = {};
   std::string ca_file = {};
+  // Members without TLS prove the secret in this file, which the first start makes. Empty: cluster-secret in
+  // $XDG_STATE_HOME/troupe or ~/.local/state/troupe.
+  std::string secret_file = {};
 
   [[nodiscard]] bool enabled() const noexcept { return !listen.empty() || !join.empty(); }
 };
@@ -266,7 +258,7 @@ struct cluster_section {
 struct store_section {
   std::string postgresql = {};  // a connection string without a password; empty: SQLite is used
   std::string password_file = {};
-  // The SQLite database. Empty: store.sqlite in $XDG_STATE_HOME/troupe or ~/.local/state/troupe.
+  // The SQLite database. Empty: the program's own file in $XDG_STATE_HOME/troupe or ~/.local/state/troupe.
   std::string file = {};
   std::string outbox_file = {};   // for writes that wait for the database; empty: beside `file`
   std::uint32_t connections = 4;  // to PostgreSQL

@@ -31,16 +31,19 @@ struct service_breaker {
   std::uint32_t minimum_calls = 20;              // requests before the fractions count
   duration open_time = std::chrono::seconds(1);  // before trial requests are allowed
   std::uint32_t probes = 5;                      // trial requests
+
+  friend bool operator==(const service_breaker&, const service_breaker&) = default;
 };
 
 /// Further attempts at a request whose worker crashed, or that is slow.
 struct service_retries {
-  std::uint32_t attempts = 2;  // a request that crashed this many workers gets `poisoned`
+  // A request that has crashed this many workers gets `poisoned`. The default is 2 for an `idempotent` service, for
+  // entities with `save` and for the items of pipelines, and else 1. A number above 1 means `idempotent`.
+  std::optional<std::uint32_t> attempts = {};
   double ratio = 0.1;          // further attempts as a fraction of the requests of the last 10 s
   std::uint32_t reserve = 10;  // further attempts in 10 s that are always allowed
   // Slow requests that are also sent to a second worker, as a fraction like `ratio`. Both workers
-  // may then execute the request, so hedges are off unless that does no harm. Only `blocking` workers
-  // get them.
+  // may then execute the request, so the service must be `idempotent`. Its workers must be `blocking`.
   double hedge_ratio = 0;
 };
 
@@ -51,9 +54,6 @@ struct service_restarts {
   std::uint32_t max_restarts = 1000;
   duration period = std::chrono::seconds(10);
   duration pause{0};  // before the first restart of a worker; it doubles with each further one
-  // A worker that is not `isolated` and is still ejected after a pause finishes its open requests and is restarted,
-  // so it loses its members. The pause is 1 s, and doubles with each such restart in a row, up to 30 s.
-  bool when_ejected = false;
 };
 
 /// Rejects calls with `rate_limited`. Rates are in calls per second; 0 means no limit. A burst is the
@@ -76,6 +76,8 @@ struct service_admission {
   std::uint32_t waiting = 1024;                        // calls that wait for admission
   duration target = std::chrono::milliseconds(20);     // the longest wait during overload
   duration interval = std::chrono::milliseconds(100);  // the longest wait otherwise
+
+  friend bool operator==(const service_admission&, const service_admission&) = default;
 };
 
 /// A fixed limit of the calls that are open at the workers. Further ones wait, or get `overloaded`.
@@ -87,13 +89,17 @@ struct service_bulkhead {
 /// Where a cache keeps responses. Redis needs `redis_module` and `serializable` responses.
 enum class cache_tier : std::uint8_t { memory, redis, hybrid };
 
-/// Answers a request with the response to an equal one, whoever its caller was. Equal requests that
-/// come at the same time are executed once. Errors are not cached. See `cacheable` in
-/// <troupe/codec.hpp> for the types of requests.
+/// Answers a request with the response to an equal one. Equal requests that come at the same time are
+/// executed once. Errors are not cached. See `cacheable` in <troupe/codec.hpp> for the types of requests.
+///
+/// If the handler can learn who calls, a response serves only the `caller` and the `routing_key` for which it
+/// was made. The last three members also hold for `service_fallback::stale`.
 struct service_cache {
   duration time_to_live{0};  // 0: the service has no cache
   cache_tier tier = cache_tier::memory;
-  std::uint32_t max_entries = 10'000;  // in memory; the least recently used ones make room
+  std::uint32_t max_entries = 10'000;    // in memory; the least recently used ones make room
+  std::uint64_t max_bytes = 64U << 20U;  // likewise, if responses are `serializable` or strings
+  bool shared = false;  // No response depends on the caller or the routing key, so each serves all.
 };
 
 /// What a caller gets in place of `crashed`, `poisoned`, `overloaded`, `unavailable`, `internal` or
@@ -138,6 +144,8 @@ struct service_isolation {
   duration max_run_time{0};
   std::uint32_t spares = 1;  // processes of the whole service that have started and wait
   std::uint32_t max_message_bytes = 64U << 20U;  // of one request or response
+
+  friend bool operator==(const service_isolation&, const service_isolation&) = default;
 };
 
 /// Gives a handler that takes a `request_batch` many requests at once. See docs/guides/batches.md.
@@ -147,31 +155,27 @@ struct service_batch {
   duration max_wait = std::chrono::milliseconds(2);
 };
 
-/// The members of `service_options` that count as set although they have their defaults. A configuration key sets them.
-struct stated_service_options {
-  bool concurrent = false;
-  bool workers = false;  // of keys, which otherwise may have one for each thread of the node
-};
-
 /// The properties of a service. The configuration keys `services.<name>.<member>` override them,
-/// for example `services.pricing.workers: 8` or `services.pricing.breaker.enabled: false`.
+/// for example `services.pricing.workers: 8` or `services.pricing.breaker.enabled: false`. What is
+/// written holds, and an option that does not apply to the service is an error.
 struct service_options {
-  std::uint32_t workers = 1;
+  // By default there is one. Keys in memory have one for each thread of the node.
+  std::optional<std::uint32_t> workers = {};
   // Each worker gets a thread of its own and may block. Others share the threads of the node and
   // must not.
   bool blocking = false;
-  // If it is set, each worker gets at most this many unanswered requests, besides the calls that these wait for. Otherwise
-  // suspended requests beyond it count against `waiting_limit`. A `blocking` worker gets one at a time.
-  std::uint32_t concurrent = 64;
+  // Each worker gets at most this many unanswered requests, besides the calls that these wait for. By default it gets
+  // 64, and more while they are suspended; those count against `waiting_limit`. A `blocking` worker gets one at a time.
+  std::optional<std::uint32_t> concurrent = {};
   std::uint32_t waiting_limit = 10'000;  // requests that wait for a worker; more are rejected
   // For requests that name no deadline themselves: those of other actors.
   duration deadline = std::chrono::seconds(1);
   service_objective objective = {};
   service_breaker breaker = {};
-  // Requests go straight to the only worker, each as a message. There are no interceptors,
-  // no breaker, no further attempts, no objective and no metrics, and a worker that hangs is not
-  // replaced. Restarts of the worker count as those of a member of its group.
-  bool direct = false;
+  // It does no harm if a handler runs twice for one request. Only then does Troupe repeat a request that may
+  // have run: after an exception, a hang, or the loss of a process, a link or a node. A request that has
+  // provably not run is repeated for every service.
+  bool idempotent = false;
   service_retries retries = {};
   service_restarts restarts = {};
   service_rate_limit rate_limit = {};
@@ -183,6 +187,8 @@ struct service_options {
   // A `blocking` worker that still runs this long after the deadline of its request is given up and
   // replaced. After half of this time it is told to stop. 0: never.
   duration hang_time = std::chrono::seconds(4);
+  // Clients of HTTP and gRPC below the role of an operator may pin these versions, even while they get no traffic.
+  std::vector<std::string> public_versions = {};
   // The next four are for versions (docs/guides/rollouts.md), and have no keys in the configuration.
   std::optional<std::string> version = {};  // `nullopt` and an empty text stand for "1.0"
   // Calls that ask for the version "best" get the one with the highest quality that is fast enough. They
@@ -200,10 +206,19 @@ struct service_options {
   service_isolation isolation = {};
   service_batch batch = {};
   // With `max_workers`, the number of workers begins at `workers` and follows the load between these bounds, which
-  // are at most 10,000. Keyed services, singletons and `direct` services can have none.
+  // are at most 10,000. Keyed services and singletons can have none.
   std::uint32_t min_workers = 0;  // 0: `workers`
   std::uint32_t max_workers = 0;  // 0: the number is fixed
-  stated_service_options stated = {};
+
+  // What holds for the three members whose default adapts. The node fills in those of a keyed service when it is added.
+  [[nodiscard]] std::uint32_t worker_count() const noexcept { return workers.value_or(1); }
+  [[nodiscard]] std::uint32_t max_concurrent() const noexcept { return concurrent.value_or(64); }
+  [[nodiscard]] std::uint32_t max_attempts() const noexcept {
+    return retries.attempts.value_or(idempotent ? 2 : 1);
+  }
+  [[nodiscard]] std::uint32_t max_attempts_of_items() const noexcept {
+    return retries.attempts.value_or(2);
+  }
 };
 
 }  // namespace troupe

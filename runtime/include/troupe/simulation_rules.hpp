@@ -24,7 +24,8 @@ struct general_rule_options {
   // So many of a load's calls may fail all the same: the larger of a fraction and a number.
   double tolerated_fraction = 0.02;
   std::uint32_t tolerated_calls = 4;
-  // Rules that are not checked: progress, conservation, recovery, isolation, bounded_cost, honest_health, lifetime.
+  // Rules that are not checked: progress, conservation, recovery, isolation, bounded_cost, honest_health, lifetime,
+  // at_most_once.
   std::set<std::string> without = {};
 };
 

@@ -37,6 +37,9 @@ struct call_origin {
   bool is_repeated = false;  // background work that has failed before
   bool is_nested = false;
   bool is_admitted = false;  // The called service is among `waiting`. Its client sets this.
+
+  /// Whether it is the item of a pipeline itself, and not a call that the handler of an item makes.
+  [[nodiscard]] bool is_item() const noexcept { return source == kind::item && !is_nested; }
 };
 
 /// The part of a `key_session` that callbacks need.

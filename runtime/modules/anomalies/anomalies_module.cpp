@@ -104,10 +104,10 @@ class anomalies_module final : public node_module, public anomalies_handle {
                                      .voters = enum_named(settings_.mode, all_modes).value(),
                                      .sensitivity = settings_.sensitivity};
     for (int number = 1; number <= settings_.shards; ++number) {
-      deps.shards.push_back(own.add_workers(
+      deps.shards.emplace_back(own.add_service(detail::bare_worker(
           concat({"shard-", std::to_string(number)}),
           [detection](worker_context& context) { return shard(context, detection); },
-          {.waiting_limit = 100'000, .direct = true}));
+          {.waiting_limit = 100'000})));
     }
     const std::optional<cluster_view> cluster = node_.cluster();
     const bool is_member = cluster && !cluster->address.empty();

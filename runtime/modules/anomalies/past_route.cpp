@@ -156,12 +156,15 @@ void ask_members(const module_context& node, const past_message& query, std::str
 
 void offer_past(group& anomalies, past_reader read) {
   const std::string_view path = past_service;
-  anomalies.add_function(
-      std::string(path.substr(path.find('/') + 1)),
-      [read = std::move(read)](const past_message& query) {
-        return past_message{read(query.text)};
-      },
-      {.blocking = true, .waiting_limit = 16, .direct = true, .thread = worker_thread::borrowed});
+  anomalies.add_function(std::string(path.substr(path.find('/') + 1)),
+                         [read = std::move(read)](const past_message& query) {
+                           return past_message{read(query.text)};
+                         },
+                         {.blocking = true,
+                          .waiting_limit = 16,
+                          .breaker = {.enabled = false},
+                          .idempotent = true,
+                          .thread = worker_thread::borrowed});
 }
 
 http_route past_route(const module_context& node, past_reader read) {

@@ -84,7 +84,7 @@ void versioned_service::begin_use() {
   hosted_service& service = *deps_.service;
   router_ = std::make_shared<split_router>(
       name(), deps_.clock, service.options().shadow.value_or(service_shadow{}), deps_.seed,
-      service.options().retries.attempts > 1, service.definition().codecs.response.type);
+      service.options().max_attempts_of_items() > 1, service.definition().codecs.response.type);
   entry& first = versions_[first_] = {.definition = service.definition()};
   first.main.is_wanted = true;
   first.main.workers = service.first_version();

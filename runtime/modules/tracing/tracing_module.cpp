@@ -106,6 +106,7 @@ class tracing_module final : public node_module,
                           {.blocking = true,
                            .waiting_limit = 16,
                            .breaker = {.enabled = false},
+                           .idempotent = true,
                            .thread = worker_thread::borrowed});
   }
 
@@ -324,9 +325,6 @@ std::vector<config_key> tracing_keys() {
            "the collector, such as http://127.0.0.1:4318; empty: the variables decide"),
       text("tracing.protocol", &settings::protocol, "the encoding of OTLP",
            {"auto", "http/protobuf", "http/json", "grpc"}),
-      keys::flag("tracing.keep_system_cas", &settings::keep_system_cas,
-                 "whether OTLP over HTTP trusts the system's CAs in addition to those in "
-                 "OTEL_EXPORTER_OTLP_CERTIFICATE"),
       text("tracing.service_name", &settings::service_name,
            "service.name of the spans; empty: OTEL_SERVICE_NAME, or else node.name")};
 }

@@ -20,7 +20,7 @@ struct batch_job {
 /// How many requests one worker may have at a time.
 [[nodiscard]] inline std::uint32_t requests_per_worker(const service_options& options) {
   if (options.batch.max_size > 1) return options.batch.max_size;
-  return options.blocking ? 1 : options.concurrent;
+  return options.blocking ? 1 : options.max_concurrent();
 }
 
 /// Returns a worker that takes a `batch_job` and calls `handle_batch` with the members that are still wanted.

@@ -20,7 +20,8 @@ routing::job_spec spec_of(const service_job& job) {
           .cost = job.cost,
           .deadline = job.deadline,
           .content = job.content,
-          .hedge = job.hedge};
+          .hedge = job.hedge,
+          .is_item = job.origin.is_item()};
 }
 
 call_content content_of(const service_job& job) {

@@ -48,13 +48,13 @@ routed_versions::routed_versions(std::shared_ptr<const service_identity> service
 result<version_route> routed_versions::route_of(const outgoing_request& request) const try {
   const call_attributes& attributes = or_defaults(request.attributes);
   const std::string* const key = service_->is_keyed ? key_of(request.content) : nullptr;
-  result<version_route> route = router_->route(
-      {.request = request,
-       .attributes = attributes,
-       .routing_key = key != nullptr ? *key : attributes.routing_key,
-       .now = host_->now(),
-       .is_item = (request.origin.source == call_origin::kind::item && !request.origin.is_nested) ||
-                  request.is_item || attributes.accepts_changed_request});
+  result<version_route> route =
+      router_->route({.request = request,
+                      .attributes = attributes,
+                      .routing_key = key != nullptr ? *key : attributes.routing_key,
+                      .now = host_->now(),
+                      .is_item = request.origin.is_item() || request.is_item ||
+                                 attributes.accepts_changed_request});
   if (route &&
       (!route->version || reachable_version::parts_of(*route->version).service != service_))
     route = error{errc::bad_config,

@@ -91,8 +91,8 @@ template <class Delivery>
   }
 }
 
-[[gnu::noinline]] void deliver_rejection(std::move_only_function<void(any_result)>& done, error& problem,
-                                         const logger& log) {
+[[gnu::noinline]] void deliver_rejection(std::move_only_function<void(any_result)>& done,
+                                         error& problem, const logger& log) {
   deliver_response(std::move(done), not_run(std::move(problem)), log);
 }
 
@@ -126,7 +126,7 @@ error check_attributes(const shared_attributes& attributes) {
     return {errc::bad_input, concat({"that is no name of a version: ", plain_name_rule})};
   }
   return all.priority > call_priority::urgent ? error{errc::bad_input, "there is no such priority"}
-                                          : error{};
+                                              : error{};
 }
 
 shared_attributes passed_on(const shared_attributes& attributes) {
@@ -134,6 +134,7 @@ shared_attributes passed_on(const shared_attributes& attributes) {
   auto out = std::make_shared<linked_attributes>();
   static_cast<call_attributes&>(*out) = *attributes;
   out->version.clear();
+  out->pins_as_guest = false;
   out->receipt.reset();
   out->sources.first = attributes;  // It may forward a cancellation.
   return out;
@@ -177,9 +178,10 @@ error hosted_client::post(any_value&& message, const shared_attributes& attribut
   const bool may_wait = mode == send_mode::if_room;
   if (may_wait && !has_room_for_sender()) return not_run(no_room(false));
   outgoing_request request = request_for_send(std::move(message), attributes);
-  std::move_only_function<void(any_result)> done = [lost = std::move(lost)](const any_result& response) {
-    if (!response) lost->count(response.error());
-  };
+  std::move_only_function<void(any_result)> done =
+      [lost = std::move(lost)](const any_result& response) {
+        if (!response) lost->count(response.error());
+      };
   const bool is_outermost = !std::exchange(is_sending, true);
   error problem = try_send(request, done);
   if (is_outermost && has_early_responses) deliver_early_responses();
@@ -189,7 +191,8 @@ error hosted_client::post(any_value&& message, const shared_attributes& attribut
   return not_run(std::move(problem));
 }
 
-void deliver_response(std::move_only_function<void(any_result)> done, any_result response, logger log) {
+void deliver_response(std::move_only_function<void(any_result)> done, any_result response,
+                      logger log) {
   if (!is_sending) return invoke_callback(done, std::move(response), log);
   deliver([done = std::move(done), response = std::move(response), log = std::move(log)]() mutable {
     invoke_callback(done, std::move(response), log);
@@ -344,7 +347,7 @@ void routed_service_client::remove_deferred() const noexcept { --open_->deferred
   auto& host = *deps_.host;
   const auto permit = is_nested ? host.enter_nested() : host.enter();
   if (!permit) return permit.error();
-  std::optional<caf::actor> receiver;  // the worker of a direct service, or a `fault_seam`
+  std::optional<caf::actor> receiver;  // a `bare_worker`, or a `fault_seam`
   if (!deps_.calls || !deps_.calls->is_open()) receiver = deps_.router->get();
   if (receiver && !*receiver) {
     return reject(request, {errc::unavailable, "the service '" + deps_.name + "' does not run"});

@@ -12,8 +12,8 @@
 #include "runtime/service/calls/lost_messages.hpp"
 #include "runtime/service/calls/open_request_count.hpp"
 #include "runtime/service/own_service.hpp"
-#include "runtime/service/service_host.hpp"
 #include "runtime/service/policies/service_policies.hpp"
+#include "runtime/service/service_host.hpp"
 
 namespace troupe::detail {
 
@@ -42,7 +42,8 @@ class actor_slot {
 
 /// Calls a callback of the program, and logs its exception. If this thread is sending a request, that
 /// happens afterwards.
-void deliver_response(std::move_only_function<void(any_result)> done, any_result response, logger log);
+void deliver_response(std::move_only_function<void(any_result)> done, any_result response,
+                      logger log);
 
 /// Returns `too_large` if a text is longer than allowed, and `cancelled` if the call is.
 [[nodiscard]] error check_attributes(const shared_attributes& attributes);
@@ -159,13 +160,13 @@ class routed_service_client final : public standalone_client {
     std::shared_ptr<open_request_count> open_in_node;
     std::uint64_t max_open = 0;  // requests to this service
     logger log;
-    std::shared_ptr<service_metrics> metrics = {};  // null for a direct service
+    std::shared_ptr<service_metrics> metrics = {};  // null for a `bare_worker`
     std::weak_ptr<interceptors::response_cache> cache = {};
     std::shared_ptr<const fallback_path> fallback = {};
     std::string version = {};
     std::shared_ptr<tracer> traces = {};
     std::string span_name = {};
-    std::shared_ptr<dispatcher> calls = {};  // null for a direct service
+    std::shared_ptr<dispatcher> calls = {};  // null for a `bare_worker`
     std::function<error(const any_value& request)> on_invalidation = {};
     std::shared_ptr<own_service> self = {};
   };
@@ -206,11 +207,13 @@ class routed_service_client final : public standalone_client {
   void route_by(std::shared_ptr<versioned_calls> versions);
 
   // The two steps of a call, for `versioned_calls`, which must see a response before a fallback replaces it.
-  void cover_by_fallback(outgoing_request& request, std::move_only_function<void(any_result)>& done) const {
+  void cover_by_fallback(outgoing_request& request,
+                         std::move_only_function<void(any_result)>& done) const {
     if (deps_.fallback) done = deps_.fallback->cover(request, now(), std::move(done));
   }
   [[nodiscard]] error send_to_router(outgoing_request& request,
-                                     std::move_only_function<void(any_result)>& done, bool is_nested);
+                                     std::move_only_function<void(any_result)>& done,
+                                     bool is_nested);
 
   /// Whether a call must pass this client before a worker may begin it. See also `dispatcher::needs_permits`.
   [[nodiscard]] bool needs_permits() const noexcept {
@@ -231,7 +234,8 @@ class routed_service_client final : public standalone_client {
   [[nodiscard]] error try_send(outgoing_request& request,
                                std::move_only_function<void(any_result)>& done) override;
   [[nodiscard]] error send_with_fallback(outgoing_request& request,
-                                         std::move_only_function<void(any_result)>& done, bool is_nested);
+                                         std::move_only_function<void(any_result)>& done,
+                                         bool is_nested);
   /// Counts and traces a call that does not reach the router.
   [[nodiscard]] error reject(const outgoing_request& request, error reason) const;
   /// For a service without a router.

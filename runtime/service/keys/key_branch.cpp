@@ -52,17 +52,6 @@ class key_alarm_state {
   alarm alarm_;
 };
 
-// A direct service has no branch for the alarm.
-void tick_in_worker(service_definition& definition, const std::weak_ptr<local_keys>& keys) {
-  definition.make_worker = [keys,
-                            make = std::move(definition.make_worker)](worker_context& context) {
-    context.timers.every(watchdog::period, [keys](call_context&) {
-      if (const auto alive = keys.lock()) alive->tick();
-    });
-    return make(context);
-  };
-}
-
 }  // namespace
 
 void add_key_gauges(telemetry::metrics& metrics, const std::string& service,
@@ -82,14 +71,13 @@ void add_key_gauges(telemetry::metrics& metrics, const std::string& service,
       [](local_keys& all) { return all.turns().waiting(); });
 }
 
-std::shared_ptr<local_keys> open_keys(service_definition& definition,
+std::shared_ptr<local_keys> open_keys(const service_definition& definition,
                                       const service_connections& connections,
                                       std::shared_ptr<routed_service_client> runners) {
   if (!definition.keys) return nullptr;
   const tree_parts& parts = connections.host->parts();
   std::vector<std::string> worker_paths;
-  for (std::uint32_t number = 1; connections.calls && number <= definition.options.workers;
-       ++number)
+  for (std::uint32_t number = 1; number <= definition.options.worker_count(); ++number)
     worker_paths.push_back(concat({connections.path, "/workers/", worker_pool::worker_id(number)}));
   const auto keys = std::make_shared<local_keys>(
       local_keys::dependencies{.path = connections.path,
@@ -102,10 +90,6 @@ std::shared_ptr<local_keys> open_keys(service_definition& definition,
                                .worker_paths = std::move(worker_paths)},
       definition.options);
   if (const auto watcher = connections.host->watch()) watcher->add_calls(keys);
-  if (!connections.calls) {
-    tick_in_worker(definition, keys);
-    return keys;
-  }
   if (const std::shared_ptr<breaker_gate>& breaker = connections.policies.breaker) {
     breaker->call_at_closing([weak = std::weak_ptr(keys)] {
       if (const auto alive = weak.lock()) alive->permits().end_pauses();

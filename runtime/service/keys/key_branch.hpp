@@ -6,7 +6,7 @@
 namespace troupe::detail {
 
 /// Returns null unless the service has keys in memory.
-[[nodiscard]] std::shared_ptr<local_keys> open_keys(service_definition& definition,
+[[nodiscard]] std::shared_ptr<local_keys> open_keys(const service_definition& definition,
                                                     const service_connections& connections,
                                                     std::shared_ptr<routed_service_client> runners);
 

@@ -648,11 +648,11 @@ lane_options lane_options::of(const service_options& options, bool frees_slots,
     out.max_quick_time = std::min(out.max_quick_time, limit);
   }
   if (frees_slots) {
-    out.max_suspended =
-        std::min<std::size_t>(max_unseen_requests, options.waiting_limit / options.workers / 2);
+    out.max_suspended = std::min<std::size_t>(max_unseen_requests,
+                                              options.waiting_limit / options.worker_count() / 2);
   } else {
     // `max_suspended` stays 0, so the slots of the router count all that suspends.
-    out.max_open = options.blocking ? 1 : options.concurrent;
+    out.max_open = options.blocking ? 1 : options.max_concurrent();
   }
   return out;
 }

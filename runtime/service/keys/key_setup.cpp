@@ -14,8 +14,15 @@ service_definition define_keys(const std::string& name, const service_codecs& co
   if (options.max_sends_in_row == 0U) throw std::invalid_argument("max_sends_in_row: at least 1");
   if (options.give_up_after && *options.give_up_after <= duration{0})
     throw std::invalid_argument("give_up_after: it must be above 0");
-  if (options.max_outbox > 0 && options.recovery != key_recovery::store)
+  if (options.max_timers == 0)
+    throw std::invalid_argument("max_timers: at least 1; leave it out, since timers always work");
+  if (options.max_outbox == 0U)
+    throw std::invalid_argument(
+        "max_outbox: at least 1; leave it out, since each stored key has an outbox");
+  if (options.max_outbox && !keys.stores())
     throw std::invalid_argument("max_outbox: it needs recovery = store");
+  if (options.max_remembered_bytes && (*options.max_remembered_bytes == 0 || !keys.stores()))
+    throw std::invalid_argument("max_remembered_bytes: at least 1, and it needs recovery = store");
   if (options.pipelined_commits.value_or(false) && !keys.stores())
     throw std::invalid_argument("pipelined_commits: it needs recovery = store");
   const auto setup = std::make_shared<const key_setup>(std::move(keys));
@@ -31,18 +38,15 @@ service_definition define_local_keys(const std::string& name, const keyed_option
                                      const service_codecs& codecs, keyed_factory make,
                                      suspension_test suspends, bool saves,
                                      const keyed_class& worker) {
-  constexpr std::uint32_t default_max_timers = 100;
   if (options.recovery == key_recovery::store)
     throw std::invalid_argument("recovery = store: it needs `add_keyed` of a cluster");
   const failure_policy policy = worker.on_failure.value_or(failure_policy());
   if (policy.period <= duration{0} || policy.pause < duration{0} || policy.max_pause < policy.pause)
     throw std::invalid_argument("on_failure: it needs period > 0, and 0 <= pause <= max_pause");
-  const std::uint32_t max_timers =
-      options.max_timers == 0 ? default_max_timers : options.max_timers;
   return define_keys(name, codecs,
                      {.options = options,
                       .runners = {.make = std::move(make),
-                                  .max_timers = max_timers,
+                                  .max_timers = options.max_timers,
                                   .saves = saves,
                                   .worker = worker},
                       .suspends = suspends,
@@ -53,16 +57,16 @@ void fit_options_to_keys(service_definition& definition, std::uint32_t scheduler
   if (!definition.keys) return;
   const key_setup& keys = *definition.keys;
   service_options& options = definition.options;
-  if (options.direct && !keys.cluster && keys.options.recovery == key_recovery::empty)
-    throw std::invalid_argument("direct: the keys of a node need the router of their service");
-  if (keys.uses_all_threads && options.workers == 1 && !options.stated.workers && !options.direct)
+  if (keys.uses_all_threads && !options.workers)
     options.workers = scheduler_threads == 0 ? telemetry::usable_cores() : scheduler_threads;
-  if (keys.saves()) return;
+  if (keys.saves()) {  // A further attempt begins with the state before the request.
+    options.retries.attempts = options.retries.attempts.value_or(2);
+    return;
+  }
   if (keys.worker().takes_over && options.fallback.service)
     throw std::invalid_argument("fallback.service: it needs the message that a handler takes over");
-  // There is no earlier state on which a handler could run again.
-  options.retries.attempts = std::min(options.retries.attempts, 1U);
-  options.retries.hedge_ratio = 0;
+  // There is no earlier state on which a handler could run again, so even items get one attempt.
+  options.retries.attempts = options.retries.attempts.value_or(1);
 }
 
 }  // namespace troupe::detail

@@ -48,8 +48,8 @@ void mark_as_queued(key_message& message) {
 }  // namespace
 
 std::size_t max_active_messages(const service_options& options) {
-  return std::clamp<std::size_t>(options.waiting_limit / 4, options.workers,
-                                 active_messages_per_worker * options.workers);
+  return std::clamp<std::size_t>(options.waiting_limit / 4, options.worker_count(),
+                                 active_messages_per_worker * options.worker_count());
 }
 
 key_turns::key_turns(local_keys& keys, const service_options& options, std::size_t threads)
@@ -190,8 +190,11 @@ error check_overtaking_send(const key_cell& cell, const key_message& place,
 }
 
 bool passes_gate(key_cell& cell, key_message& message) {
-  if (!cell.is_stored())
-    return cell.keys().gate().admits(cell, message.kind != message_kind::notice);
+  if (!cell.is_stored()) {
+    const key_gate& gate = cell.keys().gate();
+    return (!message.is_call() || gate.is_open_at(call_of(message).sent)) &&
+           gate.admits(cell, message.kind != message_kind::notice);
+  }
   const remote_request* const remote = remote_part_of(message);
   return remote != nullptr && is_stored_by(cell, remote->committer());
 }
@@ -363,6 +366,11 @@ owned_message key_turns::remove(key_cell& cell, key_message& message) {
     call.start = std::max(call.sent, cell.used);
   }
   return owned_message(&message);
+}
+
+void key_turns::put_back(key_cell& cell, owned_message message) {
+  bounds_.push(cell.mailbox, *message.release(), keys_.thread());
+  cell.mailbox.move_last_to_front();
 }
 
 owned_message key_turns::remove_first_send(key_cell& cell) {

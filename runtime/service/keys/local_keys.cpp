@@ -25,7 +25,7 @@ local_keys::local_keys(dependencies deps, const service_options& options)
       activity_(std::make_shared<key_activity>(deps_.open_in_node)),
       scheduler_(std::make_shared<key_scheduler>(
           deps_.worker_paths, options.blocking ? nullptr : watchdog_, activity_)),
-      obstacles_(calls_ == nullptr || deps_.runners->parts().fallback ||
+      obstacles_(deps_.runners->parts().fallback ||
                          (options.blocking && deps_.runners->parts().hedges)
                      ? by_options
                      : 0),

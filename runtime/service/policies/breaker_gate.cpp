@@ -10,8 +10,8 @@
 #include "messages/breaker.hpp"
 #include "messages/failure_rules.hpp"
 #include "runtime/service/calls/keyed_work.hpp"
-#include "runtime/service/policies/service_metrics.hpp"
 #include "runtime/service/calls/short_deadline.hpp"
+#include "runtime/service/policies/service_metrics.hpp"
 
 namespace troupe::detail {
 
@@ -28,15 +28,6 @@ struct permit_note {
   std::uint64_t question = 0;  // The permit is that of this question.
 };
 
-bool are_default(const service_breaker& rules) {
-  const auto members = [](const service_breaker& of) {
-    return std::tie(of.failure_threshold, of.slow_call, of.slow_threshold, of.calls,
-                    of.minimum_calls, of.open_time, of.probes);
-  };
-  constexpr service_breaker defaults;
-  return members(rules) == members(defaults);
-}
-
 }  // namespace
 
 breaker_gate::breaker_gate(std::string service, const service_options& options,
@@ -46,8 +37,7 @@ breaker_gate::breaker_gate(std::string service, const service_options& options,
       promised_latency_(options.objective.latency),
       metrics_(
           std::make_shared<resilience::circuit_breaker_metrics>(registry.registry(), service_)),
-      keys_(has_keys && are_default(rules_) ? std::make_unique<failing_keys>(rules_.open_time)
-                                            : nullptr) {}
+      keys_(has_keys ? std::make_unique<failing_keys>(rules_.open_time) : nullptr) {}
 
 void breaker_gate::note_permit(intercepted_call& call, const breaker_permit& permit) {
   call.set_note(permit_note{permit, call.now()});
@@ -139,8 +129,7 @@ void breaker_gate::grant(std::uint64_t id, bool may_pass, const held_call& call,
 }
 
 void breaker_gate::give_back(lock& hold, const permit_return& returned) {
-  flush(
-      hold, [&](const caf::actor& actor) { caf::anon_send(actor, returned); }, true);
+  flush(hold, [&](const caf::actor& actor) { caf::anon_send(actor, returned); }, true);
 }
 
 // A call that was not accepted says nothing about the workers.
@@ -318,8 +307,7 @@ breaker_gate::confirmation breaker_gate::refresh() {
 
 breaker_gate::confirmation breaker_gate::apply(breaker_order order) {
   lock hold(lock_);
-  return flush(
-      hold, [order](const caf::actor& actor) { caf::anon_send(actor, order); }, true);
+  return flush(hold, [order](const caf::actor& actor) { caf::anon_send(actor, order); }, true);
 }
 
 }  // namespace troupe::detail

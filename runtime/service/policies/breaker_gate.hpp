@@ -26,7 +26,7 @@ namespace troupe::detail {
 /// half open, or if unconfirmed reports or orders may have changed it. Without a response they pass.
 ///
 /// A key has at most one failed or slow call in the window, so that it cannot open the breaker for the others.
-/// With the default rules it rejects only what `failing_keys` holds back.
+/// Of their calls it rejects only what `failing_keys` holds back.
 /// Background work cannot open it for callers, and an admitted call needs no permit.
 /// Thread-safe, but only the thread that routes calls `before`, `after`, `excuse_wait`, `count` and `count_successes`.
 class breaker_gate final : public interceptor, public std::enable_shared_from_this<breaker_gate> {
@@ -106,7 +106,7 @@ class breaker_gate final : public interceptor, public std::enable_shared_from_th
   std::atomic<bool> is_flawless_ = false;  // The window is full of good calls; more change nothing.
 
   // Only the thread that routes uses these.
-  std::unique_ptr<failing_keys> keys_;  // null without keys, and with rules of the program
+  std::unique_ptr<failing_keys> keys_;  // null without keys
   duration excused_wait_{0};
   time_point next_report_;
   time_point serves_callers_until_;

@@ -24,11 +24,6 @@ bool keeps_responses(const service_options& options) {
   return options.cache.time_to_live > duration{0} || options.fallback.stale > duration{0};
 }
 
-bool needs_router(const service_options& options) {
-  return keeps_responses(options) || options.fallback.service || !options.interceptors.empty() ||
-         !interceptors::limits_of(options).empty();
-}
-
 interceptor_definition definition_of(const char* name, int position,
                                      std::shared_ptr<interceptor> code) {
   return {name, position, [code = std::move(code)](const interceptor_context&) { return code; }};
@@ -46,6 +41,16 @@ store_io_factory with_first_connection(store_io_factory connect) {
   const auto first = std::make_shared<std::unique_ptr<store_io>>(connect ? connect() : nullptr);
   if (!*first) return {};
   return [first, connect = std::move(connect)] { return *first ? std::move(*first) : connect(); };
+}
+
+// An interceptor behind the cache sees the attributes as well, and its response is kept like that of a worker.
+bool may_depend_on_caller(const service_definition& definition, const tree_parts& parts) {
+  const auto is_behind_cache = [](const interceptor_definition& each) {
+    return each.position >= interceptor_position::cache;
+  };
+  return definition.may_know_caller ||
+         std::ranges::any_of(definition.options.interceptors, is_behind_cache) ||
+         std::ranges::any_of(parts.interceptors->definitions, is_behind_cache);
 }
 
 std::shared_ptr<response_cache> make_cache(const interceptor_context& context,
@@ -85,9 +90,11 @@ std::shared_ptr<response_cache> make_cache(const interceptor_context& context,
         concat({redis_prefix, context.target.name, options.version.value_or("").empty() ? "" : "@",
                 options.version.value_or(""), ":"}));
   }
+  service_cache rules = options.cache;
+  rules.shared = rules.shared || !may_depend_on_caller(definition, parts);
   return std::make_shared<response_cache>(
       response_cache::dependencies{.context = context,
-                                   .rules = options.cache,
+                                   .rules = rules,
                                    .stale_for = options.fallback.stale,
                                    .codecs = definition.codecs,
                                    .now = [host] { return host->now(); },
@@ -103,8 +110,7 @@ error check_batch(const service_options& options) {
     return reject("batch: max_size is 1 to 1024, max_wait is 0 to one minute");
   }
   if (max_size == 1) return {};
-  if (options.direct || options.retries.hedge_ratio > 0)
-    return reject("batch: not with direct or retries.hedge_ratio");
+  if (options.retries.hedge_ratio > 0) return reject("batch: not with retries.hedge_ratio");
   if (max_size > options.waiting_limit)
     return reject(
         "batch.max_size: at most waiting_limit, since a batch is made of waiting requests");
@@ -118,10 +124,6 @@ error check_policies(const service_options& options) {
   const auto is_time = [](duration time) {
     return time >= duration{0} && time <= std::chrono::days(365);
   };
-  if (options.direct && needs_router(options)) {
-    return reject(
-        "direct: not with interceptors, rate_limit, admission, bulkhead, cache or fallback");
-  }
   const service_rate_limit& rates = options.rate_limit;
   if (std::max({rates.per_caller, rates.caller_burst, rates.total, rates.total_burst}) >
           1'000'000'000 ||
@@ -142,8 +144,10 @@ error check_policies(const service_options& options) {
     return reject(
         "admission.waiting and bulkhead.waiting: at most 10000; bulkhead.concurrent: 1000000");
   }
-  if (!is_time(options.cache.time_to_live) || options.cache.max_entries == 0) {
-    return reject("cache: time_to_live is 0 to 365 days, max_entries is at least 1");
+  if (!is_time(options.cache.time_to_live) || options.cache.max_entries == 0 ||
+      options.cache.max_bytes == 0) {
+    return reject(
+        "cache: time_to_live is 0 to 365 days, max_entries is at least 1, and so is max_bytes");
   }
   if (!is_time(options.fallback.stale) || !is_time(options.fallback.reserve)) {
     return reject("fallback: stale and reserve are 0 to 365 days");
@@ -157,7 +161,7 @@ service_policies make_policies(const std::string& path, const std::string& branc
                                std::shared_ptr<service_client> other) {
   namespace position = interceptor_position;
   const service_options& options = definition.options;
-  if (options.direct) return {};
+  if (definition.is_bare) return {};
   const tree_parts& parts = host->parts();
   const interceptor_context context{target_of(path, definition), parts.node_metrics, parts.log};
   service_policies out;

@@ -15,7 +15,7 @@ namespace troupe::detail {
 struct batch_metrics;
 
 /// The interceptors of one service, and those of them that are also used from outside of its router.
-/// Each is null if the service has none. A direct service has none at all.
+/// Each is null if the service has none. A `bare_worker` has none at all.
 struct service_policies {
   std::shared_ptr<const interceptors::chain> chain = {};
   std::shared_ptr<service_metrics> metrics = {};

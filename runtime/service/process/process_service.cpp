@@ -116,7 +116,7 @@ std::map<std::string, std::string> process_service::variables_of(std::size_t wor
   variables.emplace(worker_order::service_variable, parts.start.service);
   variables.emplace(worker_order::module_variable, module_of_service(parts.start.service));
   const std::shared_ptr<worker_pool> pool = parts.pool.lock();
-  const std::uint32_t workers = pool ? pool->max_size() : parts.options.workers;
+  const std::uint32_t workers = pool ? pool->max_size() : parts.options.worker_count();
   limit_library_threads(variables, std::max(telemetry::usable_cores() / std::max(workers, 1U), 1U));
   return variables;
 }
@@ -186,7 +186,7 @@ std::string process_service::objection_to(const process_hello& hello) const {
 }
 
 void process_service::count_hello() {
-  if (++hellos_ == parts.options.workers) parts.started->set({});
+  if (++hellos_ == parts.options.worker_count()) parts.started->set({});
 }
 
 std::string count_addition(const std::string& service, const std::string& version) {
@@ -227,7 +227,6 @@ error check_isolation(const service_definition& definition, bool is_simulated) {
   };
   const service_options& options = definition.options;
   if (!is_isolated(definition)) return {};
-  if (options.direct) return reject("not with direct");
   if (definition.codecs.request.type == nullptr)
     return reject("not for keyed services and singletons");
   if (!isolation::border_codecs(definition.codecs).is_serializable()) {
@@ -270,7 +269,7 @@ supervision::spawn_function process_workers(const tree_parts& parts,
       .start = {.service = connections.site.service,
                 .version = connections.site.version,
                 .max_message_bytes = options.isolation.max_message_bytes,
-                .never_repeats = options.retries.attempts == 1,
+                .never_repeats = options.max_attempts() == 1,
                 .default_deadline = std::min<duration>(options.deadline, std::chrono::years(1))},
       .options = options,
       .codecs = isolation::border_codecs(definition.codecs),

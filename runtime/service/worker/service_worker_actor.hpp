@@ -70,18 +70,18 @@ class service_worker_state {
 
   handle::pointer self_;
   service_host* const host_;
-  dispatcher* const calls_;  // null for a direct service
+  dispatcher* const calls_;  // null for a `bare_worker`
   const actor_clock time_;
   const duration max_quick_time_;
   const std::shared_ptr<worker_lane> lane_;  // may be null; it gets the runner's last responses
-  handler_runner runner_;  // It keeps the host and the dispatcher alive.
+  handler_runner runner_;                    // It keeps the host and the dispatcher alive.
   worker_queue* const queue_ = &runner_.queue();
   posted_functions& posts_ = runner_.posts();
   std::vector<assigned_attempt> batch_;  // from `queue_->taken`; the next one is the last
   std::uint64_t quick_requests_ = 0;     // in a row
   source next_source_ = source::keys;
-  bool has_run_posts_ = false;           // since requests have last had their turn
-  bool has_due_timers_ = false;          // `timers_atom` is on its way.
+  bool has_run_posts_ = false;   // since requests have last had their turn
+  bool has_due_timers_ = false;  // `timers_atom` is on its way.
 };
 
 /// The actor of such a worker. On the pool it can take a turn without a message: whoever unblocks its empty mailbox

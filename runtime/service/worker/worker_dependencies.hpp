@@ -30,19 +30,19 @@ struct worker_dependencies {
   actor_clock time = {};
   // A worker that blocks may do so in its constructor, too, so that runs on the worker's thread.
   bool has_own_thread = false;
-  bool repeats_begun_requests = true;             // see `service_retries::attempts`
+  bool repeats_begun_requests = true;             // see `service_options::idempotent`
   shared_attributes as_caller = {};               // see `worker_scope`
   duration timer_time = std::chrono::seconds(1);  // for each run of a timer or a callback
   duration hang_time{0};                          // see `service_options`
   std::function<void()> on_hang = {};
   caf::actor_addr supervisor = {};
   std::shared_ptr<tracer> traces = {};
-  std::shared_ptr<dispatcher> calls = {};  // null for a direct service
+  std::shared_ptr<dispatcher> calls = {};  // null for a `bare_worker`
   // Up to this time for a request, another worker would be of no use. `nullopt` for `blocking` ones.
   std::optional<duration> quick_time = {};
   code_site site = {};
   decltype(worker_queue::schedule) schedule = nullptr;
-  // The ejections in a row, over all incarnations. Null without `service_restarts::when_ejected`.
+  // The ejections in a row, over all incarnations.
   std::shared_ptr<std::atomic<std::uint32_t>> ejections = {};
   std::shared_ptr<const request_screen> screen = {};  // null without a cluster
   std::shared_ptr<worker_overlap> overlap = {};       // null if its successor must wait for its end

@@ -56,8 +56,7 @@ time_point worker_ending::plan_restart(time_point now) {
 bool worker_ending::restart_if_ejected() {
   is_restart_planned_ = crash_ || queue_.is_ejected;
   if (crash_ || !is_restart_planned_) return false;
-  return drain(make_error(errc::unavailable, "it was ejected (restarts.when_ejected)"),
-               std::chrono::years(1));
+  return drain(make_error(errc::unavailable, "it was ejected"), std::chrono::years(1));
 }
 
 }  // namespace troupe::detail

@@ -34,9 +34,10 @@ class worker_ending {
     return overlap_ ? overlap_->exclude_others() : std::unique_lock<std::mutex>();
   }
 
-  // See `service_restarts::when_ejected`.
+  // A worker that is still ejected after a pause finishes its open requests and is restarted, since the fault may be in
+  // its members. The pause is 1 s, and doubles with each such restart in a row, up to 30 s.
   [[nodiscard]] bool needs_restart() const noexcept {
-    return ejections_ && !is_restart_planned_ && queue_.is_ejected;
+    return queue_.is_ejected && !is_restart_planned_;
   }
   /// Returns the time for `restart_if_ejected`.
   [[nodiscard]] time_point plan_restart(time_point now);

@@ -186,7 +186,7 @@ TEST_P(a_protected_service, outlasts_a_worker_that_is_slow) {
 }
 
 /// Returns how many workers were made for a service of four, whose first one fails each call.
-int count_workers(bool restarts_when_ejected) {
+int count_workers() {
   int workers = 0;
   simulation world(without_general_rules({.records_traces = false}));
   const auto make = [&](worker_context& /*context*/) {
@@ -196,16 +196,13 @@ int count_workers(bool restarts_when_ejected) {
       return spend(request, context);
     };
   };
-  const costly_service work = world.node("a").add_workers(
-      "costly", make, {.workers = 4, .restarts = {.when_ejected = restarts_when_ejected}});
+  const costly_service work = world.node("a").add_workers("costly", make, {.workers = 4});
   world.load(work, {.rate = 24, .request = [](rng& /*random*/) { return 100.0; }});
   static_cast<void>(world.run(15s));
   return workers;
 }
 
-TEST(an_ejected_worker, keeps_its_members_by_default) { EXPECT_EQ(count_workers(false), 4); }
-
-TEST(an_ejected_worker, is_restarted_with_the_option) { EXPECT_EQ(count_workers(true), 5); }
+TEST(an_ejected_worker, is_restarted) { EXPECT_EQ(count_workers(), 5); }
 
 INSTANTIATE_TEST_SUITE_P(with, a_protected_service,
                          testing::Values("shared", "blocking", "coroutine"),

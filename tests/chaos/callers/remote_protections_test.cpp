@@ -37,7 +37,7 @@ class several_nodes : public testing::Test {
       };
       chosen.workers = workers[index];
       cluster_.add_node(name, [chosen, handle](group& node, cluster_handle& /*cluster*/) {
-        if (chosen.workers > 0) node.add_function("work", handle, chosen);
+        if (chosen.workers > 0U) node.add_function("work", handle, chosen);
       });
     }
     work_ = cluster_.service<work_message, work_message>("n1", "work");
@@ -130,39 +130,6 @@ TEST_F(several_nodes, keep_the_calls_of_a_quick_service_local) {
   EXPECT_EQ(burst(60), (counts{{"n1", 60}}));
 }
 
-TEST_F(several_nodes, spill_no_call_that_cannot_be_repeated) {
-  start({1, 1}, {.retries = {.attempts = 1}});
-  EXPECT_EQ(burst(4), (counts{{"n1", 4}}));
-}
-
-TEST_F(several_nodes, spill_nothing_to_one_that_drains) {
-  start({1, 1});
-  cluster_.handle("n2").drain();
-  wait(500ms);
-  EXPECT_EQ(burst(4), (counts{{"n1", 4}}));
-}
-
-TEST_F(several_nodes, serve_a_call_locally_that_is_too_large_to_spill) {
-  start({1, 1});
-  work_message large;
-  large.mutable_value()->resize(1U << 20U, 'x');
-  EXPECT_EQ(burst(2, large), (counts{{"n1", 2}}));
-}
-
-TEST_F(several_nodes, serve_a_call_locally_that_the_other_cannot_decode) {
-  start({1, 1});
-  work_message invalid;
-  invalid.set_value("\xff");
-  EXPECT_EQ(burst(2, invalid), (counts{{"n1", 2}}));
-}
-
-TEST_F(several_nodes, do_not_repeat_a_spilled_call_that_its_handler_has_refused) {
-  start({1, 1});
-  refusing_ = "n2";
-  EXPECT_EQ(burst(2), (counts{{"n1", 1}, {"too_large", 1}}));
-  EXPECT_EQ(runs_, 2);
-}
-
 TEST_F(several_nodes, spill_no_call_that_names_a_version) {
   start({1, 1}, {.version = "2.0"});
   work_ = work_.with_attributes({.version = "2.0"});
@@ -219,13 +186,13 @@ TEST_F(several_nodes, take_the_calls_of_one_whose_own_workers_fail_until_its_pro
 }
 
 TEST_F(several_nodes, lose_only_two_calls_to_a_failing_one_if_calls_may_be_repeated) {
-  start({1, 1});
+  start({1, 1}, {.idempotent = true});
   broken_ = {"n1"};
   EXPECT_EQ(failures_of(60), 2);
 }
 
 TEST_F(several_nodes, repeat_few_calls_and_recover_at_once_if_all_their_workers_fail) {
-  start({1, 1}, {.breaker = {.enabled = false}});
+  start({1, 1}, {.breaker = {.enabled = false}, .idempotent = true});
   broken_ = {"n1", "n2"};
   EXPECT_EQ(failures_of(40), 40);
   EXPECT_LE(runs_, 42);

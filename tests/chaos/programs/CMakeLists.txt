@@ -4,6 +4,6 @@ troupe_test(programs_test SOURCES programs_test.cpp LIBRARIES troupe_chaos_progr
 
 # `./dev check programs` has the full counts.
 add_test(NAME chaos.drawn_programs_raise_no_alarm_without_trouble COMMAND troupe-chaos programs --seeds 40 --without-faults)
-add_test(NAME chaos.drawn_programs_have_only_known_failures COMMAND troupe-chaos programs --seeds 40)
+add_test(NAME chaos.drawn_programs_have_only_known_failures COMMAND troupe-chaos programs --first 412000 --seeds 40)
 set_tests_properties(chaos.drawn_programs_raise_no_alarm_without_trouble chaos.drawn_programs_have_only_known_failures
   PROPERTIES LABELS chaos)

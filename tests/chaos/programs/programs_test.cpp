@@ -18,7 +18,8 @@ std::set<std::string> all_drawn_features() {
   std::set<std::string> features;
   for (std::uint64_t seed = 1; seed <= 5000; ++seed)
     features.merge(features_of(draw_program(seed)));
-  for (const std::uint64_t first : {first_with_families, first_with_commit_options}) {
+  for (const std::uint64_t first :
+       {first_with_families, first_with_commit_options, first_with_idempotence}) {
     for (std::uint64_t seed = first; seed < first + 100; ++seed)
       features.merge(features_of(draw_program(seed)));
   }
@@ -279,6 +280,7 @@ constexpr auto past_failures = std::to_array<past_failure>({
     {"full_outbox_hides_from_health", 273220, draw_program},
     {"first_save_follows_read", 291135, draw_program},
     {"failover_refuses_an_exception", 403342, draw_program},
+    {"failover_counts_anew", 410389, draw_program},
     {"burst_passes_gate", 72477, draw_program},
     {"probes_cost_calls", 70850},
     {"waves_open_gate", 71963},

@@ -154,9 +154,9 @@ constexpr auto doubler = [](const int& number) { return 2 * number; };
 
 TEST(a_service_on_demand, starts_with_its_first_calls_and_answers_all_of_them) {
   node host(options_with_shipped_models());
-  for (const bool is_direct : {false, true}) {
-    const std::string name = is_direct ? "direct" : "routed";
-    const auto twice = add_on_demand(host, name, doubler, {.blocking = true, .direct = is_direct});
+  for (const bool blocks : {false, true}) {
+    const std::string name = blocks ? "blocking" : "shared";
+    const auto twice = add_on_demand(host, name, doubler, {.blocking = blocks});
     EXPECT_THROW(host.remove(name), std::invalid_argument);
     std::vector<std::promise<int>> answers(20);
     for (std::promise<int>& answer : answers)

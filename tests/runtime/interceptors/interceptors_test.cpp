@@ -201,8 +201,6 @@ TEST_F(intercepted_service, a_service_whose_interceptors_cannot_be_made_is_not_a
   EXPECT_TRUE(
       contains(problem_of({.interceptors = {{.name = "x"}}}), "needs a name and a factory"));
   EXPECT_TRUE(contains(problem_of({.interceptors = {playing("breaker", {})}}), "is there twice"));
-  EXPECT_TRUE(
-      contains(problem_of({.direct = true, .interceptors = {playing("x", {})}}), "direct: not"));
   EXPECT_EQ(paths(), texts{});
 }
 

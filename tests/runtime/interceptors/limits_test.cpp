@@ -136,8 +136,7 @@ TEST_F(limited_service, options_that_cannot_hold_are_named) {
       {"bulkhead.waiting", {.bulkhead = {.waiting = 10'001}}},
       {"cache:", {.cache = {.time_to_live = duration::max()}}},
       {"cache:", {.cache = {.max_entries = 0}}},
-      {"fallback:", {.fallback = {.reserve = -1ns}}},
-      {"direct:", {.direct = true, .bulkhead = {.concurrent = 1}}}};
+      {"fallback:", {.fallback = {.reserve = -1ns}}}};
   for (const auto& each : cases) {
     EXPECT_TRUE(contains(thrown_by<std::invalid_argument>([&] { add_holding("a", each.second); }),
                          each.first));

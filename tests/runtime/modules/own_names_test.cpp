@@ -14,6 +14,7 @@
 #include "runtime/cli/command_line.hpp"
 #include "runtime/modules/alerts/rule_settings.hpp"
 #include "runtime/telemetry/metric_reader.hpp"
+#include "tests/support/bare_function.hpp"
 #include "tests/support/contains.hpp"
 #include "tests/support/paths.hpp"
 
@@ -222,7 +223,7 @@ script members(std::vector<numbers>& added, int response) {
     const auto respond = [response](const int&) { return response; };
     services.every(1h, "task", [] {});
     added = {services.add_function("routed", respond),
-             services.add_function("direct", respond, {.direct = true}),
+             add_bare_function(services, "direct", respond),
              services.add_group("group").add_function("inner", respond),
              add_on_demand(services, "lazy", respond)};
   }};

@@ -93,7 +93,7 @@ TEST_F(a_limited_service, tries_a_kept_reply_again_that_outlasts_the_calls_of_a_
     held_.push_back(respond);
     sleeper.call(value, context, [](const result<int>&) {});
   };
-  const int_service front = services_.add_function("front", keep);
+  const int_service front = services_.add_function("front", keep, {.idempotent = true});
   const auto response = send(front, 55);
   EXPECT_FALSE(front.send(-1));
   pass(59ms);
@@ -167,8 +167,8 @@ TEST_F(a_limited_service, counts_suspended_requests_against_its_waiting_limit) {
   EXPECT_TRUE(send(room, 1)->starts_with("overloaded"));
 }
 
-TEST_F(a_limited_service, keeps_a_stated_default_of_concurrent) {
-  burst(add_holding("room", {.stated = {.concurrent = true}}), 100, 1, 1s);
+TEST_F(a_limited_service, keeps_a_concurrent_that_equals_the_default) {
+  burst(add_holding("room", {.concurrent = 64}), 100, 1, 1s);
   EXPECT_EQ(held_.size(), 64U);
 }
 
@@ -185,11 +185,14 @@ TEST_F(a_limited_service, paces_a_burst_that_would_overflow_the_service_that_it_
 }
 
 TEST_F(a_limited_service, keeps_the_order_of_calls_across_a_retry) {
-  const int_service log = services_.add_function("log", [this](const int& value) {
-    handled_.push_back(value);
-    if (handled_.size() == 2) throw std::runtime_error("once");
-    return value;
-  });
+  const int_service log = services_.add_function("log",
+                                                 [this](const int& value) {
+                                                   handled_.push_back(value);
+                                                   if (handled_.size() == 2)
+                                                     throw std::runtime_error("once");
+                                                   return value;
+                                                 },
+                                                 {.idempotent = true});
   for (const int value : {1, 2, 3, 4})
     log.call(value, 1s, [](const result<int>& response) { EXPECT_TRUE(response); });
   settle();

@@ -172,7 +172,7 @@ TEST_F(batches, overload_does_not_shrink_the_batches) {
 }
 
 TEST_F(batches, a_batch_that_crashes_is_split_until_the_request_at_fault_is_alone) {
-  const auto target = add_instant({.batch = {.max_size = 8}});
+  const auto target = add_instant({.idempotent = true, .batch = {.max_size = 8}});
   EXPECT_EQ(burst(target, {0, 1, 2, 3, 4, throwing, 6, 7}),
             (texts{"0", "2", "4", "6", "8", "poisoned: thrown", "12", "14"}));
   EXPECT_EQ(std::ranges::count(seen_, numbers{throwing}), 2);
@@ -182,8 +182,10 @@ TEST_F(batches, a_batch_that_crashes_is_split_until_the_request_at_fault_is_alon
 }
 
 TEST_F(batches, innocent_requests_need_no_budget_of_retries) {
-  const auto target =
-      add_costly({.workers = 2, .retries = {.ratio = 0, .reserve = 0}, .batch = {.max_size = 256}});
+  const auto target = add_costly({.workers = 2,
+                                  .idempotent = true,
+                                  .retries = {.ratio = 0, .reserve = 0},
+                                  .batch = {.max_size = 256}});
   numbers values = first_numbers(300);
   values[0] = values[77] = values[299] = throwing;
   const texts responses = burst(target, values, 1min);
@@ -203,7 +205,7 @@ TEST_F(batches, with_one_attempt_no_request_runs_twice_and_none_is_poisoned) {
 }
 
 TEST_F(batches, the_batch_of_a_killed_worker_is_sent_again_whole) {
-  const auto target = add_costly({.batch = {.max_size = 8}});
+  const auto target = add_costly({.idempotent = true, .batch = {.max_size = 8}});
   int sum = 0;
   for (const int value : {1, 2, 3})
     target.call(value, 1s, [&](const result<int>& twice) { sum += *twice; });
@@ -266,7 +268,6 @@ TEST_F(batches, options_that_cannot_hold_are_rejected) {
   EXPECT_TRUE(contains(problem({.batch = {.max_size = 0}}), "max_size is 1 to 1024"));
   EXPECT_TRUE(contains(problem({.batch = {.max_size = 1025}}), "max_size is 1 to 1024"));
   EXPECT_TRUE(contains(problem({.batch = {.max_wait = -1ns}}), "max_wait is 0 to one minute"));
-  EXPECT_TRUE(contains(problem({.direct = true, .batch = {.max_size = 2}}), "not with direct"));
   EXPECT_TRUE(
       contains(problem({.retries = {.hedge_ratio = 0.1}, .batch = {.max_size = 2}}), "hedge"));
   EXPECT_TRUE(contains(problem({.waiting_limit = 7, .batch = {.max_size = 8}}), "waiting_limit"));

@@ -46,8 +46,8 @@ TEST_F(a_cancellation, after_the_response_leaves_the_next_call_alone) {
   EXPECT_EQ(*first + " " + *second, "10 open");
 }
 
-TEST_F(a_cancellation, reaches_a_direct_service) {
-  const auto response = send(cancellable(add_holding("a", {.direct = true})), 1);
+TEST_F(a_cancellation, reaches_a_bare_worker) {
+  const auto response = send(cancellable(add_bare("a")), 1);
   cancel();
   EXPECT_EQ(*response, cancelled_);
 }

@@ -194,7 +194,7 @@ TEST_F(group_members, only_enabled_breakers_of_present_services_are_listed) {
   auto shop = services_.add_group("shop");
   add_holding(shop, "nested");
   add_holding("disabled", {.breaker = {.enabled = false}});
-  add_holding("direct", {.direct = true});
+  add_bare("direct");
   add_holding("removed");
   add_holding("top");
   services_.remove("removed");
@@ -208,7 +208,7 @@ TEST_F(group_members, the_observer_learns_of_added_services_and_removed_members)
   texts events;
   auto& observer = *services_.implementation()->environment().observer;
   observer.service_added = [&](const std::string& path, const auto& definition, const auto&) {
-    events.push_back(path + " has " + std::to_string(definition.options.workers));
+    events.push_back(path + " has " + std::to_string(definition.options.worker_count()));
   };
   observer.member_removed = [&](const std::string& path) { events.push_back(path + " is gone"); };
   host_->node_parts.settings.services = {{"other", "workers", "9"}, {"a", "workers", "2"}};
@@ -229,7 +229,7 @@ TEST_F(group_members, a_failed_add_restarts_neither_its_siblings_nor_its_group) 
       services_.add_group("shop", {.strategy = group_strategy::one_for_all, .max_restarts = 1});
   const auto open = send(add_holding(shop, "sibling"), 1);
   EXPECT_THROW(shop.add_workers("a", make_worker), std::runtime_error);
-  EXPECT_THROW(shop.add_workers("a", make_worker, {.direct = true}), std::runtime_error);
+  EXPECT_THROW(shop.add_service(detail::bare_worker("a", make_worker, {})), std::runtime_error);
   EXPECT_THROW(add_actor(shop, "a", spawn), std::runtime_error);
   advance(1s);
   EXPECT_EQ(*open, "open");
@@ -285,7 +285,7 @@ TEST_F(member_restarts, services_and_groups_pause_from_100_ms_up_to_10_s_and_are
 
 TEST_F(member_restarts, a_worker_restarts_at_once_by_default_and_alone) {
   add_holding("a", {.workers = 2});
-  add_holding("direct", {.direct = true});
+  add_bare("direct");
   for (int restart = 0; restart < 20; ++restart) {
     EXPECT_EQ(pause_after_kill("a/workers/worker-1"), 0s);
     EXPECT_EQ(pause_after_kill("direct"), 0s);

@@ -539,7 +539,7 @@ TEST_F(a_local_key, counts_what_waits_and_frees_its_state_when_its_service_is_re
 
 TEST_F(a_local_key, needs_a_fitting_name_and_options_that_a_node_can_keep) {
   EXPECT_THROW(add({.recovery = key_recovery::store}), std::invalid_argument);
-  EXPECT_THROW(add({.service = {.direct = true}}), std::invalid_argument);
+  EXPECT_THROW(add({.service = {.idempotent = true}}), std::invalid_argument);
   EXPECT_THROW(add({.max_messages = 1}), std::invalid_argument);
   add().send(4);
   EXPECT_EQ(keys_.for_key("").send(1).code, errc::bad_input);

@@ -75,8 +75,8 @@ TEST_F(a_failed_call, that_expires_or_loses_its_router_may_have_run_only_if_a_wo
 
 TEST_F(a_failed_call, that_is_cancelled_may_have_run_also_while_it_waits_for_a_second_attempt) {
   std::stop_source cancel;
-  const int_service target =
-      add_holding("a", {.restarts = {.pause = 5s}}).with_attributes({.cancel = cancel.get_token()});
+  const int_service target = add_holding("a", {.idempotent = true, .restarts = {.pause = 5s}})
+                                 .with_attributes({.cancel = cancel.get_token()});
   const auto crashed = verdict(target, -1);
   const auto queued = verdict(target);
   cancel.request_stop();
@@ -98,8 +98,7 @@ TEST_F(a_failed_call, may_have_run_if_its_error_is_that_of_another_call) {
   };
   const auto echo = [](const int& value) { return value; };
   const std::vector<int_service> targets{
-      services_.add_function("direct", plain, {.direct = true}),
-      services_.add_function("coroutine", coroutine),
+      add_bare_function(services_, "bare", plain), services_.add_function("coroutine", coroutine),
       services_.add_function("batch", batch, {.batch = {.max_size = 2}}),
       services_.add_function("after", echo,
                              {.interceptors = {interceptor_of<replacing_gate>("gate")}}),

@@ -51,7 +51,7 @@ TEST_F(service_combinations, a_full_service_takes_no_slot_of_another_one) {
 }
 
 TEST_F(service_combinations, the_limit_also_holds_for_requests_with_ids) {
-  const auto narrow = add_holding("a", {.concurrent = 1, .waiting_limit = 1, .direct = true});
+  const auto narrow = add_bare("a", {.concurrent = 1, .waiting_limit = 1});
   int rejections = 0;
   for (int value = 0; value < 5; ++value) {
     narrow.call(value, now() + 1s, {request_id{5}, {}}, [&](const auto&) { ++rejections; });
@@ -242,25 +242,11 @@ TEST_F(service_combinations, no_other_character_is_allowed_anywhere_in_a_name) {
   }
 }
 
-TEST_F(service_combinations, the_configuration_may_make_a_service_direct_or_give_it_a_router) {
-  host_->node_parts.settings.services = {
-      {"a", "direct", "true"}, {"b", "direct", "false"}, {"b", "objective.latency", "1s"}};
-  add_holding("a");
-  send(add_holding("b", {.direct = true}), 1);
-  respond(0, 1);
-  EXPECT_EQ(requests_total("a", "good"), -1);
-  EXPECT_EQ(pause_after_kill("a"), 0s);
-  EXPECT_EQ(requests_total("b", "good"), 1);
-  EXPECT_TRUE(is_pause_of(100ms, pause_after_kill("b")));
-  services_.remove("b");
-  EXPECT_EQ(objective_count(), 0U);
-}
-
 TEST_F(service_combinations, workers_pause_as_their_service_says_and_tasks_as_the_node_does) {
   auto& rules = host_->node_parts.settings.supervision;
   rules.backoff_base = rules.backoff_max = 1min;
   add_holding("a");
-  add_holding("direct", {.direct = true, .restarts = {.pause = 8s}});
+  add_bare("direct", {.restarts = {.pause = 8s}});
   services_.every(1h, "task", [] {});
   EXPECT_EQ(pause_after_kill("a/workers/worker-1"), 0s);
   EXPECT_TRUE(is_pause_of(8s, pause_after_kill("direct")));
@@ -284,7 +270,7 @@ TEST_F(service_combinations, a_service_gives_up_by_the_limit_of_the_node_for_upp
 TEST_F(service_combinations, each_kind_of_member_is_restarted_with_its_group_after_an_orderly_end) {
   auto shop = services_.add_group("shop", {.strategy = group_strategy::one_for_all});
   add_holding(shop, "service");
-  add_holding(shop, "direct", {.direct = true});
+  add_bare(shop, "direct");
   shop.every(1h, "task", [] {});
   shop.add_group("inner");
   const texts members{"shop/service", "shop/direct", "shop/task", "shop/inner"};
@@ -295,8 +281,8 @@ TEST_F(service_combinations, each_kind_of_member_is_restarted_with_its_group_aft
   for (const auto& path : members) EXPECT_EQ(starts_of(path), 5U) << path;
 }
 
-TEST_F(service_combinations, a_direct_service_reports_a_crash_and_does_not_try_again) {
-  const auto direct = add_holding("a", {.direct = true, .retries = {.attempts = 3}});
+TEST_F(service_combinations, a_bare_worker_reports_a_crash_and_does_not_try_again) {
+  const auto direct = add_bare("a");
   EXPECT_EQ(*send(direct, -1), "crashed: negative");
   EXPECT_EQ(*send(direct, 1), "open");
   EXPECT_EQ(handled_, (numbers{-1, 1}));
@@ -326,7 +312,7 @@ TEST_F(service_combinations, a_callback_runs_also_after_its_request_has_a_respon
 }
 
 TEST_F(service_combinations, a_worker_lets_requests_expire_after_it_has_responded_to_earlier_ones) {
-  const auto direct = add_holding("a", {.direct = true});
+  const auto direct = add_bare("a");
   send(direct, 0, 1s);
   const auto second = send(direct, 1, 2h);
   respond(0, 0);

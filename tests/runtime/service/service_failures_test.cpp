@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "tests/runtime/service/quiet_node.hpp"
+#include "tests/support/bare_function.hpp"
 
 namespace troupe::test {
 namespace {
@@ -26,19 +27,24 @@ errc code_of(const Service& service, typename Service::request_type request,
 TEST(a_failing_service, tries_a_request_again_after_its_worker_crashed) {
   node running(quiet());
   const auto crashes = std::make_shared<std::atomic<int>>(0);
-  const auto service = running.add_function("moody", [crashes](const int& value) {
-    if (crashes->fetch_add(1) == 0) throw std::runtime_error("once");
-    return value;
-  });
+  const auto service = running.add_function("moody",
+                                            [crashes](const int& value) {
+                                              if (crashes->fetch_add(1) == 0)
+                                                throw std::runtime_error("once");
+                                              return value;
+                                            },
+                                            {.idempotent = true});
   EXPECT_EQ(*service.call(7, long_time), 7);
 }
 
 TEST(a_failing_service, gives_up_a_request_that_crashes_its_workers) {
   node running(quiet());
-  const auto service = running.add_function("picky", [](const int& value) {
-    if (value == 13) throw std::runtime_error("unlucky");
-    return value;
-  });
+  const auto service = running.add_function("picky",
+                                            [](const int& value) {
+                                              if (value == 13) throw std::runtime_error("unlucky");
+                                              return value;
+                                            },
+                                            {.idempotent = true});
   EXPECT_EQ(code_of(service, 13), errc::poisoned);
   EXPECT_EQ(*service.call(7, long_time), 7);
 }
@@ -85,7 +91,7 @@ struct recognising {
 
 TEST(a_failing_service, rejects_work_that_has_crashed_workers_again_and_again) {
   node running(quiet());
-  const auto service = running.add<recognising>("picky");
+  const auto service = running.add<recognising>("picky", {.idempotent = true});
   EXPECT_EQ(code_of(service, 13), errc::poisoned);
   EXPECT_EQ(code_of(service, 13), errc::poisoned);
   const auto rejected = service.call(13, long_time);
@@ -146,12 +152,9 @@ TEST(a_failing_service, reports_a_request_that_its_worker_dropped) {
 
 TEST(a_failing_service, opens_its_breaker_and_obeys_orders_to_it) {
   node running(quiet());
-  const auto service =
-      running.add_function("broken",
-                           [](const int&) -> result<int> {
-                             return error{errc::internal, "broken"};
-                           },
-                           {.breaker = {.minimum_calls = 5, .open_time = std::chrono::hours(1)}});
+  const auto service = running.add_function(
+      "broken", [](const int&) -> result<int> { return error{errc::internal, "broken"}; },
+      {.breaker = {.minimum_calls = 5, .open_time = std::chrono::hours(1)}});
   for (int i = 0; i < 5; ++i) EXPECT_EQ(code_of(service, 1), errc::internal);
   const auto rejected = service.call(1, long_time);
   EXPECT_EQ(rejected.error().code, errc::unavailable);
@@ -182,17 +185,17 @@ TEST(a_failing_service, rejects_requests_beyond_its_limits) {
   EXPECT_NE(second.get_future().get(), errc::none);
 }
 
-TEST(a_direct_service, responds_at_the_deadline_and_rejects_requests_beyond_its_limits) {
+TEST(a_bare_worker, responds_at_the_deadline_and_rejects_requests_beyond_its_limits) {
   auto settings = quiet();
   settings.node.drain_time = 1ms;
   node running(settings);
   const auto kept = std::make_shared<std::vector<reply<int>>>();
-  const auto service = running.add_function("direct",
-                                            [kept](const int& value, const reply<int>& respond) {
-                                              if (value == 0) return kept->push_back(respond);
-                                              respond(value);
-                                            },
-                                            {.concurrent = 1, .waiting_limit = 1, .direct = true});
+  const auto service = add_bare_function(running, "direct",
+                                         [kept](const int& value, const reply<int>& respond) {
+                                           if (value == 0) return kept->push_back(respond);
+                                           respond(value);
+                                         },
+                                         {.concurrent = 1, .waiting_limit = 1});
   EXPECT_EQ(*service.call(7, long_time), 7);
   EXPECT_EQ(code_of(service, 0, 5ms), errc::deadline_exceeded);
   service.call(0, long_time, [](const result<int>&) {});
@@ -202,10 +205,10 @@ TEST(a_direct_service, responds_at_the_deadline_and_rejects_requests_beyond_its_
   EXPECT_EQ(running.metrics_text().find("service=\"services/direct\""), std::string::npos);
 }
 
-TEST(a_direct_service, does_not_try_a_request_again) {
+TEST(a_bare_worker, does_not_try_a_request_again) {
   node running(quiet());
-  const auto service = running.add_function(
-      "direct", [](const int&) -> int { throw std::runtime_error("always"); }, {.direct = true});
+  const auto service = add_bare_function(
+      running, "bare", [](const int&) -> int { throw std::runtime_error("always"); });
   EXPECT_EQ(code_of(service, 1), errc::crashed);
 }
 

@@ -83,11 +83,10 @@ TEST(a_node, lets_tasks_and_blocking_workers_wait_also_in_their_constructors) {
       return first ? inner.call(value, long_time) : first;
     };
   };
-  for (const bool direct : {false, true}) {
-    const auto outer = running.add_workers(direct ? "direct" : "routed", make_worker,
-                                           {.blocking = true, .direct = direct});
-    EXPECT_TRUE(outer.call(2, long_time)) << direct;
-  }
+  EXPECT_TRUE(running.add_workers("routed", make_worker, {.blocking = true}).call(2, long_time));
+  const service<int, int> bare(
+      running.add_service(detail::bare_worker("bare", make_worker, {.blocking = true})));
+  EXPECT_TRUE(bare.call(2, long_time));
   running.every(1h, "task", [&in_task, inner] { in_task.set_value(inner.call(3, long_time)); },
                 {.first_after = 1ns});
   EXPECT_TRUE(in_task.get_future().get());

@@ -18,7 +18,7 @@ using texts = std::vector<std::string>;
 TEST(service_options_check, accepts_the_edges_of_each_range) {
   const std::vector<service_options> allowed{
       {.workers = 10'000, .concurrent = 1, .waiting_limit = 0, .deadline = 1ns},
-      {.workers = 1, .direct = true},
+      {.workers = 1},
       {.objective = {.latency = 1ns, .target = 0.0001}},
       {.objective = {.target = 0.9999}},
       {.breaker = {.failure_threshold = 0, .slow_threshold = 1}},
@@ -35,8 +35,6 @@ TEST(service_options_check, accepts_the_edges_of_each_range) {
 TEST(service_options_check, names_the_option_that_is_beyond_its_range) {
   const std::map<std::string, std::vector<service_options>> rejected{
       {"workers: 1 to 10000", {{.workers = 0}, {.workers = 10'001}}},
-      {"direct: only for one worker without an objective",
-       {{.workers = 2, .direct = true}, {.objective = {.latency = 1ns}, .direct = true}}},
       {"concurrent: at least 1", {{.concurrent = 0}}},
       {"deadline: more than 0", {{.deadline = 0ns}, {.deadline = -1ns}}},
       {"objective.latency: not negative", {{.objective = {.latency = -1ns}}}},

@@ -33,8 +33,7 @@ TEST_F(service_limits, a_service_takes_what_its_workers_hold_and_what_may_wait) 
 }
 
 TEST_F(service_limits, a_blocking_worker_gets_one_request_at_a_time) {
-  const auto narrow =
-      add_holding("a", {.workers = 2, .blocking = true, .concurrent = 9, .waiting_limit = 1});
+  const auto narrow = add_holding("a", {.workers = 2, .blocking = true, .waiting_limit = 1});
   for (int value = 0; value < 3; ++value) EXPECT_EQ(*send(narrow, value), "open");
   EXPECT_EQ(handled_, (numbers{0, 1}));
   EXPECT_EQ(*send(narrow, 3), full);
@@ -86,12 +85,9 @@ TEST_F(service_limits, a_request_whose_work_id_throws_takes_no_slot) {
 
 TEST_F(service_limits, every_kind_of_end_gives_the_slot_back) {
   const auto narrow = add_holding("a", {.concurrent = 1, .waiting_limit = 0});
-  const std::vector<std::function<void()>> ends{[&] { held_.back()(1); },
-                                                [&] {
-                                                  held_.back()(error{errc::internal, "broken"});
-                                                },
-                                                [&] { held_.clear(); }, [&] { advance(1s); },
-                                                [&] { kill("a/router"); }};
+  const std::vector<std::function<void()>> ends{
+      [&] { held_.back()(1); }, [&] { held_.back()(error{errc::internal, "broken"}); },
+      [&] { held_.clear(); }, [&] { advance(1s); }, [&] { kill("a/router"); }};
   for (const auto& end : ends) {
     const auto outcome = send(narrow, 1, 1s);
     ASSERT_EQ(*outcome, "open");
@@ -205,7 +201,7 @@ TEST_F(service_callers, a_blocking_pool_takes_work_while_the_node_drains) {
 
 TEST_F(service_callers, a_rejection_in_front_of_the_service_counts_while_the_node_is_ready) {
   const auto routed = add_holding("a");
-  add_holding("direct", {.direct = true}).client()->count_rejection();
+  add_bare("direct").client()->count_rejection();
   routed.client()->count_rejection();
   EXPECT_EQ(requests_total("a", "failed"), 1);
   host_->lifecycle.begin_stop();

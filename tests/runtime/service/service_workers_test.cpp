@@ -62,7 +62,7 @@ TEST_F(service_workers, a_handler_reaches_clock_log_cost_and_stop_token_of_its_n
 }
 
 TEST_F(service_workers, a_request_is_not_begun_at_its_deadline) {
-  const auto direct = add_holding("a", {.direct = true});
+  const auto direct = add_bare("a");
   EXPECT_EQ(*send(direct, 1, 0ns),
             "deadline_exceeded: the deadline had passed when the worker was free");
   EXPECT_EQ(*send(direct, 2, 1ns), "open");
@@ -70,7 +70,7 @@ TEST_F(service_workers, a_request_is_not_begun_at_its_deadline) {
 }
 
 TEST_F(service_workers, each_held_request_expires_at_its_own_deadline) {
-  const auto direct = add_holding("a", {.direct = true});
+  const auto direct = add_bare("a");
   const auto second = send(direct, 2, 2s);
   const auto first = send(direct, 1, 1s);
   const auto third = send(direct, 3, 3s);
@@ -88,7 +88,7 @@ TEST_F(service_workers, each_held_request_expires_at_its_own_deadline) {
 }
 
 TEST_F(service_workers, a_worker_looks_for_expired_requests_after_a_millisecond_at_the_earliest) {
-  const auto outcome = send(add_holding("a", {.direct = true}), 1, 1us);
+  const auto outcome = send(add_bare("a"), 1, 1us);
   advance(1ms - 1ns);
   EXPECT_EQ(*outcome, "open");
   advance(1ns);
@@ -127,7 +127,7 @@ TEST_F(service_workers, the_error_of_a_worker_keeps_its_time_to_retry) {
 }
 
 TEST_F(service_workers, a_begun_request_is_sent_again_after_another_one_crashed_the_worker) {
-  const auto holding = add_holding("a");
+  const auto holding = add_holding("a", {.idempotent = true});
   const auto innocent = send(holding, 1);
   const auto guilty = send(holding, -1);
   advance(1s);
@@ -238,10 +238,12 @@ TEST_F(service_workers, the_breaker_stays_open_over_a_restart_of_the_router) {
   EXPECT_TRUE(send(holding, 2)->starts_with("unavailable: the circuit breaker"));
 }
 
-TEST_F(service_workers, only_blocking_services_with_a_hedge_ratio_send_a_slow_request_twice) {
-  const auto attempts_with = [this](const std::string& name, bool blocking, double hedge_ratio) {
-    const auto holding = add_holding(
-        name, {.workers = 2, .blocking = blocking, .retries = {.hedge_ratio = hedge_ratio}});
+TEST_F(service_workers, only_services_with_a_hedge_ratio_send_a_slow_request_twice) {
+  const auto attempts_with = [this](const std::string& name, double hedge_ratio) {
+    const auto holding = add_holding(name, {.workers = 2,
+                                            .blocking = true,
+                                            .idempotent = true,
+                                            .retries = {.hedge_ratio = hedge_ratio}});
     for (int count = 0; count < 40; ++count) {
       send(holding, 0);
       respond(held_.size() - 1, 0);
@@ -251,10 +253,9 @@ TEST_F(service_workers, only_blocking_services_with_a_hedge_ratio_send_a_slow_re
     advance(10ms);
     return handled_.size();
   };
-  EXPECT_EQ(attempts_with("hedged", true, 0.1), 2U);
-  EXPECT_EQ(attempts_with("rarely", true, 0.01), 1U);
-  EXPECT_EQ(attempts_with("never", true, 0), 1U);
-  EXPECT_EQ(attempts_with("pool", false, 0.1), 1U);
+  EXPECT_EQ(attempts_with("hedged", 0.1), 2U);
+  EXPECT_EQ(attempts_with("rarely", 0.01), 1U);
+  EXPECT_EQ(attempts_with("never", 0), 1U);
 }
 
 using broken_lanes = virtual_node;

@@ -200,8 +200,8 @@ TEST_F(a_streamed_call, passes_the_cache_by_and_a_plain_call_learns_that_it_read
 }
 
 TEST_F(a_streamed_call, is_not_hedged) {
-  const int_service slow =
-      add_holding("slow", {.workers = 2, .blocking = true, .retries = {.hedge_ratio = 1}});
+  const int_service slow = add_holding(
+      "slow", {.workers = 2, .blocking = true, .idempotent = true, .retries = {.hedge_ratio = 1}});
   for (int round = 0; round < 200; ++round) {
     send(slow, 0);
     respond(held_.size() - 1, 0);

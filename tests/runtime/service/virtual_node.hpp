@@ -3,6 +3,7 @@
 #include <troupe/caf.hpp>
 #include <troupe/group.hpp>
 #include <troupe/module/request_id_generator.hpp>
+#include <troupe/support/private_text.hpp>
 
 #include <algorithm>
 #include <map>
@@ -14,6 +15,7 @@
 
 #include "runtime/service/supervised_group.hpp"
 #include "runtime/telemetry/memory_log.hpp"
+#include "tests/support/bare_function.hpp"
 #include "tests/support/virtual_time.hpp"
 
 namespace troupe::test {
@@ -73,7 +75,7 @@ std::string thrown_by(const Call& call) {
   try {
     call();
   } catch (const Exception& thrown) {
-    return thrown.what();
+    return unmarked(thrown.what());
   }
   return "nothing was thrown";
 }
@@ -83,6 +85,16 @@ std::string thrown_by(const Call& call) {
 class virtual_node : public virtual_time {
  protected:
   using int_service = service<int, int>;
+
+  struct holding_handler {
+    void operator()(const int& value, const troupe::reply<int>& respond) const {
+      test->handled_.push_back(value);
+      if (value < 0) throw std::runtime_error("negative");
+      test->held_.push_back(respond);
+    }
+
+    virtual_node* test;
+  };
 
   virtual_node() {
     supervision::tree_environment environment;
@@ -109,12 +121,17 @@ class virtual_node : public virtual_time {
   }
   int_service add_holding(group& parent, const std::string& name,
                           const service_options& options = {}) {
-    const auto hold = [this](const int& value, const troupe::reply<int>& respond) {
-      handled_.push_back(value);
-      if (value < 0) throw std::runtime_error("negative");
-      held_.push_back(respond);
-    };
-    auto added = parent.add_function(name, hold, options);
+    auto added = parent.add_function(name, holding_handler{this}, options);
+    settle();
+    return added;
+  }
+  /// The same as a `bare_worker`.
+  int_service add_bare(const std::string& name, const service_options& options = {}) {
+    return add_bare(services_, name, options);
+  }
+  int_service add_bare(group& parent, const std::string& name,
+                       const service_options& options = {}) {
+    auto added = add_bare_function(parent, name, holding_handler{this}, options);
     settle();
     return added;
   }
@@ -130,7 +147,7 @@ class virtual_node : public virtual_time {
   }
   static std::string describe(const result<int>& response) {
     if (response) return std::to_string(*response);
-    return std::string(to_string(response.error().code)) + ": " + response.error().text;
+    return std::string(to_string(response.error().code)) + ": " + unmarked(response.error().text);
   }
   /// Responds to the request at this index of `held_`.
   void respond(std::size_t index, result<int> response) {

@@ -187,7 +187,7 @@ TEST_F(a_worker_pool, is_not_harmed_by_a_new_worker_that_cannot_start) {
   resize(2);
   EXPECT_EQ(*send(target, 1), "1");
   EXPECT_EQ(roster.health_report("n1").at(0).reason,
-            "services/a/workers/worker-2 cannot start: no memory");
+            "services/a/workers/worker-2 cannot start: [only for operators] no memory");
   EXPECT_FALSE(roster.check_readiness());
   resize(1);
   EXPECT_TRUE(roster.health_report("n1").empty());
@@ -229,9 +229,9 @@ TEST_F(a_worker_pool, returns_to_the_number_of_the_program_unless_the_start_has_
 }
 
 TEST_F(a_worker_pool, says_which_services_cannot_change) {
-  add_holding("a", {.direct = true});
+  add_bare("a");
   EXPECT_EQ(resize(2).needs_restart,
-            texts{"services.a.workers: none -> 2 (a direct service has exactly one worker)"});
+            texts{"services.a.workers: none -> 2 (a pipeline has exactly one worker)"});
   EXPECT_TRUE(reload({{"a", "max_workers", "2"}})
                   .needs_restart.at(0)
                   .ends_with("; remove max_workers, or the next start fails)"));
@@ -272,11 +272,11 @@ TEST_F(a_worker_pool, rejects_bounds_that_cannot_hold) {
   at_start_ = {{"a", "min_workers", "3"}, {"a", "max_workers", "2"}, {"b", "max_workers", "2"}};
   EXPECT_EQ(thrown_by<std::invalid_argument>([&] { add_holding("a"); }),
             "services.a: min_workers needs a max_workers of at least 3");
-  EXPECT_EQ(thrown_by<std::invalid_argument>([&] { add_holding("b", {.direct = true}); }),
-            "services.b.max_workers: a direct service has exactly one worker; remove it");
+  EXPECT_EQ(thrown_by<std::invalid_argument>([&] { add_bare("b"); }),
+            "services.b.max_workers: a pipeline has exactly one worker; remove it");
   EXPECT_EQ(thrown_by<std::invalid_argument>([&] { add_holding("c", {.min_workers = 1}); }),
             "services.c: min_workers needs a max_workers of at least 1");
-  EXPECT_THROW(add_holding("d", {.direct = true, .max_workers = 2}), std::invalid_argument);
+  EXPECT_THROW(add_bare("d", {.max_workers = 2}), std::invalid_argument);
   EXPECT_THROW(add_holding("e", {.max_workers = 10'001}), std::invalid_argument);
   EXPECT_NO_THROW(add_holding("f", {.max_workers = 10'000}));
 }

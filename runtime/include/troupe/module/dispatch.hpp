@@ -14,7 +14,8 @@ struct job_spec {
   duration cost{0};  // predicted
   time_point deadline;
   content_hash content = {};
-  bool hedge = false;  // whether it may be hedged; only detached workers run hedges
+  bool hedge = false;    // whether it may be hedged; only detached workers run hedges
+  bool is_item = false;  // of a pipeline; see `routing_options::item_kills_limit`
 };
 
 /// Identifies a job of one router. Keys are never used again, and sort by the admission of the

@@ -23,12 +23,17 @@ struct routing_options {
   resilience::retry_budget::options retries =
       {};  // for hedges and for jobs that killed their worker
   // The pause before a job that killed its worker is sent again. `attempts` is set to
-  // `kills_limit`.
+  // the higher of the two limits of kills.
   resilience::retry_backoff backoff = {std::chrono::milliseconds(1), std::chrono::milliseconds(100),
                                        0};
   // A worker that has not answered a job gets its slot back after a second, because the job may have been
   // lost. Without this, no job waits behind one that hangs.
   bool reclaims_slots = true;
+  std::uint32_t item_kills_limit = 2;  // in place of `kills_limit`, for a job that `is_item`
+
+  [[nodiscard]] std::uint32_t kills_limit_of(bool is_item) const noexcept {
+    return is_item ? item_kills_limit : kills_limit;
+  }
 };
 
 }  // namespace troupe::routing

@@ -1,0 +1,45 @@
+#include "chaos/engine/simulator/begun_requests.hpp"
+
+#include <troupe/worker.hpp>
+
+#include <map>
+#include <string>
+
+#include "runtime/service/calls/batch_job.hpp"
+#include "runtime/service/calls/keyed_work.hpp"
+#include "runtime/service/calls/service_job.hpp"
+
+namespace troupe::chaos {
+
+void begun_requests::begin(const std::string& branch, const detail::service_job& job) {
+  if (!job.is_batch) return begin_request(branch, job);
+  for (const auto& member : static_cast<const detail::batch_job*>(job.request.get())->members)
+    begin_request(branch, *member);
+}
+
+// Items, timers and outboxes deliver at least once, and an entity may put a message aside to handle it later.
+void begun_requests::begin_request(const std::string& branch, const detail::service_job& job) {
+  using kind = detail::call_origin::kind;
+  const bool is_background = job.origin.source != kind::caller && job.origin.source != kind::send;
+  if (is_background || detail::envelope_of<detail::key_envelope>(job.request) != nullptr) return;
+  service_record& service = services_[branch];
+  const call_id call{job.id.value, job.trace.low};
+  const bool is_repeated = !job.origin.is_nested && new_calls_.contains(call)
+                               ? !service.calls.insert(call).second
+                               : has_begun_object(service, job);
+  if (!is_repeated) return;
+  repetition& found = repetitions_[branch];
+  if (++found.count == 1) found.example = job.id;
+}
+
+bool begun_requests::has_begun_object(service_record& service, const detail::service_job& job) {
+  if (job.request.use_count() == 0) return false;
+  if (service.objects.size() > 2 * service.objects_after_pruning) {
+    std::erase_if(service.objects, [](const auto& begun) { return begun.first.expired(); });
+    service.objects_after_pruning = service.objects.size();
+  }
+  const auto [begun, is_new] = service.objects.emplace(job.request, job.id);
+  return !is_new && begun->second == job.id;
+}
+
+}  // namespace troupe::chaos
