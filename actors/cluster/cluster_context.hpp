@@ -20,6 +20,7 @@
 #include <string_view>
 #include <vector>
 
+#include "actors/cluster/split_ledger.hpp"
 #include "actors/cluster/wall_clock.hpp"
 #include "messages/cluster.pb.h"
 
@@ -171,7 +172,8 @@ struct store_request {
     // These two begin at the cursor `value`, and return the next one.
     find_due_keys,  // with the prefix `lease` and work until `time_ms`; no cursor at the end
     sweep_keys,     // deletes what vacant keys have left; `names` are the services with stored keys
-    build_indexes   // that are missing, which may take long
+    build_indexes,  // that are missing, which may take long
+    decide_split
   };
   action kind = action::identify;
   std::string lease = {};
@@ -183,7 +185,8 @@ struct store_request {
   std::vector<std::string> names = {};     // of rows; a write deletes them
   bool erases_letters = false;             // with `erase_key`
   std::int64_t time_ms = 0;
-  std::uint64_t generation = 0;      // see `store_watch`, which sets it
+  std::uint64_t generation = 0;                   // see `store_watch`, which sets it
+  std::shared_ptr<const split_claim> split = {};  // for `decide_split`
 
   /// Whether it rests on what the node remembers of a key. Such a request is not executed in another generation.
   [[nodiscard]] bool needs_generation() const noexcept {
@@ -194,7 +197,7 @@ struct store_request {
 /// A stored key with pending work.
 struct due_key {
   std::string lease;
-  std::uint64_t fencing = 0;                   // with which its work was written
+  std::uint64_t fencing = 0;                             // with which its work was written
   std::map<std::uint64_t, std::int64_t> timers_ms = {};  // its first timer on each scale
   std::map<std::string, bool> receivers = {};  // services, and whether sends to them keep failing
   bool needs_upkeep = false;                   // also if nothing is due
@@ -210,6 +213,7 @@ struct store_response {
   std::uint64_t generation = 0;               // of the database that has responded
   std::optional<std::int64_t> time_ms = {};   // of a database with a clock of its own
   std::optional<std::int64_t> last_mark_ms = {};  // when a node has last been seen in the store
+  split_verdict verdict = split_verdict::denied;
 };
 
 class lease_store : public interface {
@@ -223,6 +227,7 @@ class lease_store : public interface {
 /// Why a connection was rejected. These are the labels of `troupe_cluster_rejections_total`.
 enum class rejection : std::uint8_t {
   tls,
+  secret,
   wrong_name,
   duplicate_name,
   wrong_cluster,
@@ -234,8 +239,8 @@ enum class rejection : std::uint8_t {
   by_peer
 };
 inline constexpr std::array rejection_names{
-    "tls",       "wrong_name", "duplicate_name",    "wrong_cluster", "version",
-    "malformed", "too_large",  "handshake_timeout", "limit",         "by_peer"};
+    "tls",       "secret",    "wrong_name",        "duplicate_name", "wrong_cluster", "version",
+    "malformed", "too_large", "handshake_timeout", "limit",          "by_peer"};
 
 /// What else is counted. These are the labels of `troupe_cluster_events_total`.
 enum class event : std::uint8_t {
@@ -283,7 +288,7 @@ struct cluster_context {
   lease_store& store;
   logger log;
   rng random;
-  time_point now;                 // The driver sets it before each call.
+  time_point now;  // The driver sets it before each call.
   wall_clock clock{};
   protocol_range protocol = {};
   // The unit of all time-outs. It is longer than the configured one in a large cluster.

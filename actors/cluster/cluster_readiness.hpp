@@ -10,8 +10,9 @@ namespace troupe::cluster {
 
 enum class serving_ability : std::uint8_t {
   never_joined,
-  awaiting_keys,    // Keys move from the memory of others into the store.
-  no_shared_state,  // All calls to its stored keys and singletons would fail, if it has any.
+  awaiting_members,  // see `former_members`
+  awaiting_keys,     // Keys move from the memory of others into the store.
+  no_shared_state,   // All calls to its stored keys and singletons would fail, if it has any.
   full
 };
 

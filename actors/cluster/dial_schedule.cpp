@@ -30,6 +30,10 @@ void dial_schedule::update_addresses() {
     const auto* peer = members_.find(name);
     if (peer == nullptr || (!peer->is_self && !peer->link)) want(address, duration{0});
   }
+  for (const auto& [name, address] : former_.awaited()) {
+    const auto* peer = members_.find(name);
+    if (peer == nullptr || !peer->link) want(address, duration{0});
+  }
 }
 
 std::vector<std::string> dial_schedule::take_due() {

@@ -5,13 +5,14 @@
 #include <string>
 #include <vector>
 
+#include "actors/cluster/former_members.hpp"
 #include "actors/cluster/member_table.hpp"
 
 namespace troupe::cluster {
 
 /// Decides when to connect to which address. A node connects to each member to which it has no link, also
-/// to those that are down, and to each seed behind which it knows no linked member. So the sides of a
-/// partition find each other again however long it has lasted.
+/// to those that are down and to former ones, and to each seed behind which it knows no linked member. So the
+/// sides of a partition find each other again however long it has lasted.
 class dial_schedule {
  public:
   /// The pause doubles up to this many intervals, and half of it is random.
@@ -28,6 +29,8 @@ class dial_schedule {
   void identified(const std::string& address, const std::string& name);
   /// The handshake is over. Returns whether a failure should be logged, which gets rarer with each.
   bool ended(const std::string& address);
+
+  [[nodiscard]] former_members& former() noexcept { return former_; }
 
   /// Whether there are seeds, and all have turned out to be this node.
   [[nodiscard]] bool is_own_only_seed() const;
@@ -47,6 +50,7 @@ class dial_schedule {
   // the names of their members by address; empty if unknown
   std::map<std::string, std::string> seeds_;
   std::map<std::string, attempts> attempts_;
+  former_members former_;
 };
 
 }  // namespace troupe::cluster

@@ -72,6 +72,7 @@ void link_table::handle_hello(connection& source) {
     context_.count(event::own_seed);
     context_.log.info("address_is_this_node", {{"address", source.address}});
     schedule_.identified(source.address, self.name());
+    schedule_.former().note_absence(source.address);
     return end(source.id, {});
   }
   if (const auto reason = check_hello(source.hello, source.id, context_, members_))
@@ -138,6 +139,9 @@ void link_table::reject(connection_id id, const objection& reason) {
         "connection_rejected",
         {{"address", target->address}, {"kind", rejection_names[index]}, {"reason", reason.text}});
   }
+  if (target->is_outgoing &&
+      (reason.kind == rejection::wrong_cluster || reason.kind == rejection::malformed))
+    schedule_.former().note_absence(target->address);
   if (reason.kind != rejection::by_peer) write(*target, make_rejection(reason.text));
   end(id, {});
 }
@@ -149,6 +153,12 @@ void link_table::disconnect(const std::string& name) {
 void link_table::end(connection_id id, const std::string& reason) {
   context_.peers.close(id);
   closed(id, reason);
+}
+
+void link_table::refused(connection_id id) {
+  if (const connection* const dialed = find(id);
+      dialed != nullptr && dialed->state == phase::dialed)
+    schedule_.former().note_absence(dialed->address);
 }
 
 // Without a reason, the end is expected or was logged already.

@@ -37,6 +37,8 @@ class link_table {
   void accepted(connection_id id, std::string address);
   void received(connection_id id, wire::Frame&& frame);
   void closed(connection_id id, const std::string& reason);
+  /// The host has answered that nothing listens on the port. It precedes `closed`.
+  void refused(connection_id id);
   /// Counts and logs the objection, sends it to the peer, and closes the connection.
   void reject(connection_id id, const objection& reason);
   /// Ends what has taken too long. `stall` is the time for which this node did not run.

@@ -27,7 +27,11 @@ struct member {
   std::optional<contact> link = {};
   bool is_suspect = false;
   std::optional<time_point> accused_since = {};  // since when a majority suspects it
+  // See `membership::tenure_end`: for how long it vouches for this node, and this node for it.
+  time_point vouches_until = time_point::min();
+  time_point promised_until = time_point::min();
 
+  [[nodiscard]] voter_id id() const { return {record.node_id(), record.incarnation()}; }
   [[nodiscard]] const std::string& name() const { return record.name(); }
   [[nodiscard]] bool is_up() const { return record.state() == wire::Member::UP; }
   [[nodiscard]] bool has_left() const { return record.state() == wire::Member::LEFT; }

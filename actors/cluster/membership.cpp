@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 namespace troupe::cluster {
 namespace {
@@ -46,10 +47,9 @@ void membership::link_up(const wire::Member& peer) {
   table_.add_to(*frame.mutable_view(), self());
   send_(peer.name(), frame);
   update_suspicion(*known);
-  if (has_view_) return;
   auto heartbeat = make_heartbeat();
-  heartbeat.mutable_heartbeat()->set_wants_view(true);
-  send_(peer.name(), heartbeat);
+  heartbeat.mutable_heartbeat()->set_wants_view(!has_view_ || is_unsure_);
+  send_heartbeat(*known, heartbeat);
 }
 
 void membership::link_down(const std::string& name) {
@@ -75,6 +75,14 @@ void membership::receive(const std::string& name, wire::Heartbeat heartbeat) {
   peer->link->heartbeat = std::move(heartbeat);
   peer->link->is_overdue = false;
   update_suspicion(*peer);
+  if (!peer->is_reachable() || peer->suspects(self()) || self().is_gone()) return;
+  // By the clock of this node, the heartbeat was not sent before its echo. It may have waited for long since.
+  const time_point sent =
+      std::min(context_.now, time_point(duration(peer->link->heartbeat.echoed_ns())));
+  peer->vouches_until = std::max(peer->vouches_until, sent + vouched_intervals * context_.interval);
+  if (!tenure_end_ || *tenure_end_ > context_.now) return;
+  tenure_end_.reset();
+  context_.wake_keys_by(context_.now);
 }
 
 void membership::receive(const wire::View& view) {
@@ -99,6 +107,7 @@ void membership::receive_own_name(const wire::Member& record) {
     if (record.state() == wire::Member::DOWN && !self().is_gone()) accept_eviction();
     return;
   }
+  inherits_vote_ |= record.state() == wire::Member::UP && own.state() == wire::Member::JOINING;
   rival_claims_ =
       std::exchange(rival_id_, record.node_id()) == record.node_id() ? rival_claims_ + 1 : 1;
   if (rival_claims_ >= max_rival_claims && is_older(record, own) &&
@@ -114,6 +123,9 @@ void membership::receive_own_name(const wire::Member& record) {
 
 void membership::accept_eviction() {
   context_.count(event::evicted);
+  for (auto& [name, peer] : table_.all()) peer.vouches_until = time_point::min();
+  split_won_until_ = time_point::min();
+  tenure_end_.reset();
   update_self([](wire::Member& next) { next.set_state(wire::Member::DOWN); });
 }
 
@@ -135,6 +147,7 @@ void membership::tick(duration stall) {
     }
     update_suspicion(peer);
   }
+  tenure_end_.reset();
   update_majority();
   for (auto& [name, peer] : table_.all()) update_accusation(peer);
   if (now < next_heartbeat_) return;
@@ -153,21 +166,107 @@ void membership::update_suspicion(member& peer) {
   context_.log.warn("member_suspect", {{"member", peer.name()}});
 }
 
-// The voters are this node and the members that are up. Exactly half of them are a majority if the oldest
-// voter is among them; otherwise a cluster that splits evenly would stop on both sides.
-bool membership::is_majority(const std::function<bool(const member&)>& agrees) {
+// The voters are the counter and the members that are up. Between two halves the store decides, or else the oldest voter
+// (see `split_arbiter`); otherwise a cluster that splits evenly would stop on both sides.
+membership::vote membership::count_votes(const member& counter, const opinion& agrees) {
   int lead = 0;
-  const member* oldest = &self();
+  bool all_heed_arbiter = true;
+  const member* oldest = &counter;
   for (const auto& [name, voter] : table_.all()) {
-    if (!voter.is_up() && !voter.is_self) continue;
+    if (!voter.is_up() && &voter != &counter) continue;
     lead += agrees(voter) ? 1 : -1;
+    all_heed_arbiter &= voter.record.heeds_arbiter();
     if (is_older(voter.record, oldest->record)) oldest = &voter;
   }
-  return lead > 0 || (lead == 0 && agrees(*oldest));
+  if (lead != 0) return lead > 0 ? vote::won : vote::lost;
+  if (agrees(*oldest)) return counter.record.heeds_arbiter() ? vote::left_to_store : vote::won;
+  return all_heed_arbiter ? vote::left_to_store : vote::lost;
+}
+
+// A new vote must not turn a minority into a second majority, so it needs a member that has a majority without it.
+bool membership::may_come_up() {
+  if (count_votes(self(), &member::is_reachable) == vote::lost) return false;
+  bool has_voters = false;
+  for (const auto& [name, peer] : table_.all()) {
+    if (!peer.is_up()) continue;
+    has_voters = true;
+    const auto is_heard = [&peer](const member& voter) { return !peer.suspects(voter); };
+    if (peer.is_reachable() && count_votes(peer, is_heard) == vote::won) return true;
+  }
+  return !has_voters || inherits_vote_;
+}
+
+time_point membership::tenure_end() {
+  if (!self().is_up()) return time_point::min();
+  if (tenure_end_) return *tenure_end_;
+  std::vector<time_point> ends{time_point::max()};
+  for (const auto& [name, peer] : table_.all()) {
+    if (peer.is_up() && !peer.is_self) ends.push_back(peer.vouches_until);
+  }
+  std::ranges::sort(ends, std::greater{});
+  // All voters vouch until the last of these times, so one is found.
+  const auto end_of = [&](vote needed) {
+    return *std::ranges::partition_point(ends, [&](time_point end) {
+      return count_votes(self(), [end](const member& voter) {
+               return voter.is_self || voter.vouches_until >= end;
+             }) < needed;
+    });
+  };
+  return tenure_end_.emplace(
+      std::max(end_of(vote::won), std::min(end_of(vote::left_to_store), split_won_until_)));
+}
+
+bool membership::has_open_promise() {
+  return std::ranges::any_of(table_.all(), [this](const auto& named) {
+    return named.second.record.state() == wire::Member::DOWN &&
+           context_.now < named.second.promised_until;
+  });
+}
+
+void membership::release_promise(const std::string& name) {
+  if (member* const peer = table_.find(name); peer != nullptr && peer->is_gone())
+    peer->promised_until = time_point::min();
+}
+
+// All that depends on the owners follows a change of a record.
+void membership::set_unsure(bool is_unsure) {
+  if (std::exchange(is_unsure_, is_unsure) != is_unsure) update_self([](wire::Member&) {});
+}
+
+std::optional<membership::split> membership::find_split() {
+  const auto is_in_touch = [this](const member& voter) {
+    return !voter.is_suspect && !voter.suspects(self());
+  };
+  if (!self().is_up() || !self().record.heeds_arbiter() ||
+      count_votes(self(), is_in_touch) != vote::left_to_store)
+    return std::nullopt;
+  split found{.claim = {.asker = self().id()}};
+  const member* oldest = &self();
+  for (const auto& [name, voter] : table_.all()) {
+    if (!voter.is_up()) continue;
+    (is_in_touch(voter) ? found.claim.own_half : found.claim.other_half).push_back(voter.id());
+    if (is_due_for_eviction(voter)) found.claim.to_evict.push_back(voter.id());
+    if (is_older(voter.record, oldest->record)) oldest = &voter;
+  }
+  found.has_oldest = is_in_touch(*oldest);
+  return found;
+}
+
+// Those that the store has barred for good must go even if they are heard again, since they could never win a split.
+void membership::win_split(const split_claim& claim, time_point end) {
+  split_won_until_ = end;
+  for (auto& [name, peer] : table_.all()) {
+    if (peer.is_up() && std::ranges::contains(claim.to_evict, peer.id())) declare_down(peer);
+  }
+  tenure_end_.reset();
+  update_majority();
+  context_.wake_keys_by(context_.now);
 }
 
 void membership::come_up() {
   has_majority_ = true;
+  inherits_vote_ = false;
+  tenure_end_.reset();
   std::uint64_t last_number = 0;
   for (const auto& [name, peer] : table_.all())
     last_number = std::max(last_number, peer.record.join_number());
@@ -180,11 +279,15 @@ void membership::come_up() {
 
 void membership::update_majority() {
   if (!has_view_ || self().has_left()) return;
-  if (!self().is_up() && is_majority(&member::is_reachable)) come_up();
+  if (!self().is_up() && may_come_up()) come_up();
   // Members that have just come up get time to connect, so that many at once cause no partition.
-  const bool has_majority = self().is_up() && is_majority([&](const member& voter) {
-                              return has_majority_ ? !voter.is_suspect : voter.is_reachable();
-                            });
+  const vote heard = count_votes(self(), [&](const member& voter) {
+    return has_majority_ ? !voter.is_suspect : voter.is_reachable();
+  });
+  // A half goes on while the store decides, since the others cannot take over before its tenure ends.
+  const bool has_majority =
+      self().is_up() &&
+      (heard == vote::won || (heard == vote::left_to_store && context_.now < tenure_end()));
   if (std::exchange(has_majority_, has_majority) != has_majority) {
     context_.log.warn(has_majority ? "majority_regained" : "partitioned");
   }
@@ -193,14 +296,19 @@ void membership::update_majority() {
 }
 
 void membership::update_accusation(member& suspect) {
-  const bool is_accused =
-      suspect.is_suspect && self().is_up() && is_majority([&](const member& voter) {
-        return voter.is_reachable() && voter.suspects(suspect);
-      });
-  if (!is_accused) return suspect.accused_since.reset();
+  const auto accuses = [&](const member& voter) {
+    return voter.is_reachable() && voter.suspects(suspect);
+  };
+  const vote accusation =
+      suspect.is_suspect && self().is_up() ? count_votes(self(), accuses) : vote::lost;
+  if (accusation == vote::lost) return suspect.accused_since.reset();
   if (!suspect.accused_since) suspect.accused_since = context_.now;
-  if (context_.now - *suspect.accused_since >= stable_intervals * context_.interval)
-    declare_down(suspect);
+  if (accusation == vote::won && is_due_for_eviction(suspect)) declare_down(suspect);
+}
+
+bool membership::is_due_for_eviction(const member& suspect) const {
+  return suspect.is_suspect && suspect.accused_since &&
+         context_.now - *suspect.accused_since >= stable_intervals * context_.interval;
 }
 
 void membership::declare_down(member& suspect) {
@@ -208,6 +316,7 @@ void membership::declare_down(member& suspect) {
   record.set_state(wire::Member::DOWN);
   table_.merge(record);
   context_.count(event::declared_down);
+  tenure_end_.reset();
   broadcast(suspect);
 }
 
@@ -260,6 +369,18 @@ wire::Frame membership::make_heartbeat() {
   return frame;
 }
 
+// No heartbeat names a member that is down, so that must learn first that it is not vouched for.
+void membership::send_heartbeat(member& peer, const wire::Frame& heartbeat) {
+  if (peer.record.state() == wire::Member::DOWN) {
+    wire::Frame frame;
+    table_.add_to(*frame.mutable_view(), peer);
+    send_(peer.name(), frame);
+  } else if (!peer.is_suspect) {
+    peer.promised_until = context_.now + (vouched_intervals + 1) * context_.interval;
+  }
+  send_(peer.name(), heartbeat);
+}
+
 void membership::send_heartbeats() {
   next_heartbeat_ = context_.now + context_.interval * 3 / 4;  // the tick after the next one
   std::vector<const member*> differing;
@@ -272,9 +393,9 @@ void membership::send_heartbeats() {
       differing.empty() ? nullptr : differing[context_.random.below(differing.size())];
   auto frame = make_heartbeat();
   context_.services.add_kept_traces(*frame.mutable_heartbeat());
-  for (const auto& [name, peer] : table_.all()) {
-    frame.mutable_heartbeat()->set_wants_view(&peer == source);
-    if (peer.link) send_(name, frame);
+  for (auto& [name, peer] : table_.all()) {
+    frame.mutable_heartbeat()->set_wants_view(&peer == source || is_unsure_);
+    if (peer.link) send_heartbeat(peer, frame);
   }
 }
 

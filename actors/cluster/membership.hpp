@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "actors/cluster/member_table.hpp"
@@ -19,8 +20,11 @@ namespace troupe::cluster {
 /// So every member probes every other on behalf of all, and one bad link evicts nobody. A heartbeat also
 /// has a digest of the view; a node asks one of the members whose digest differs for all records.
 ///
-/// This is no consensus: for a short time two sides can both believe that they are the majority. Only
-/// the fencing numbers of the store exclude two writers.
+/// A heartbeat that does not name its receiver *vouches* for it. A node has *tenure* while a majority vouches for it, and
+/// only then serves its keys in memory. That ends before the others can declare it down, also if it is paused meanwhile.
+///
+/// This is no consensus on who the voters are. Stored keys and singletons do not depend on it: the fencing numbers of the
+/// store exclude two writers.
 class membership {
  public:
   using sender = std::function<void(const std::string& member, const wire::Frame&)>;
@@ -29,6 +33,14 @@ class membership {
   static constexpr int stable_intervals = 14;
   /// The time for a new link. A member that is known by gossip only is suspect after it.
   static constexpr int intervals_to_connect = 6;
+  /// For how long a heartbeat vouches. Its sender keeps to that for one more, which is still less than `stable_intervals`.
+  static constexpr int vouched_intervals = 12;
+
+  /// Two halves between which the store decides.
+  struct split {
+    split_claim claim;  // without its time
+    bool has_oldest = false;
+  };
 
   membership(cluster_context& context, wire::Member self, sender send);
 
@@ -45,11 +57,26 @@ class membership {
   void update_self(const std::function<void(wire::Member&)>& change);
   /// Declares a member down without a majority, because an operator knows that it will not return.
   [[nodiscard]] error remove(const std::string& name);
+  /// This node has learned that it was declared down.
+  void accept_eviction();
+  /// The member has said that it knows that it is down.
+  void release_promise(const std::string& name);
+  /// While a node is unsure whether it is part of a larger cluster, it knows no owner of any key. See `former_members`.
+  void set_unsure(bool is_unsure);
+
+  [[nodiscard]] std::optional<split> find_split();
+  /// The store has granted the claim until this time.
+  void win_split(const split_claim& claim, time_point end);
 
   [[nodiscard]] member_table& table() noexcept { return table_; }
   [[nodiscard]] const member& self() const noexcept { return table_.self(); }
   /// Whether this node has been up, and now does not hear a majority or was declared down.
   [[nodiscard]] bool is_partitioned() const;
+  [[nodiscard]] bool is_unsure() const noexcept { return is_unsure_; }
+  /// Until then, no other member takes over the keys of this node.
+  [[nodiscard]] time_point tenure_end();
+  /// Whether a member that is down may still have tenure by the word of this node. No key may begin meanwhile.
+  [[nodiscard]] bool has_open_promise();
   /// How often this node has learned that it was declared down.
   [[nodiscard]] std::uint64_t evictions() const {
     return context_.counters.events[static_cast<std::size_t>(event::evicted)];
@@ -60,15 +87,21 @@ class membership {
   [[nodiscard]] const std::string& store_id() const noexcept { return store_id_; }
 
  private:
+  enum class vote : std::uint8_t { lost, left_to_store, won };
+  using opinion = std::function<bool(const member&)>;
+
   void receive_own_name(const wire::Member& record);
-  void accept_eviction();
   void update_suspicion(member& peer);
   void come_up();
   void update_majority();
   void update_accusation(member& suspect);
   void declare_down(member& suspect);
-  [[nodiscard]] bool is_majority(const std::function<bool(const member&)>& agrees);
+  /// As `counter` would count them.
+  [[nodiscard]] vote count_votes(const member& counter, const opinion& agrees);
+  [[nodiscard]] bool may_come_up();
+  [[nodiscard]] bool is_due_for_eviction(const member& suspect) const;
   [[nodiscard]] wire::Frame make_heartbeat();
+  void send_heartbeat(member& peer, const wire::Frame& heartbeat);
   void send_heartbeats();
   void broadcast(const member& changed);
 
@@ -77,6 +110,10 @@ class membership {
   sender send_;
   bool has_view_ = false;
   bool has_majority_ = false;
+  bool is_unsure_ = false;
+  bool inherits_vote_ = false;            // from a predecessor that was still up
+  std::optional<time_point> tenure_end_;  // `nullopt` until it is needed in this tick
+  time_point split_won_until_ = time_point::min();
   time_point last_majority_;
   std::string store_id_;
   time_point next_heartbeat_;

@@ -46,7 +46,7 @@ void service_directory::rebuild() {
   store_id_ = members_.store_id();
   services_.clear();
   for (const auto& [name, node] : members_.table().all()) {
-    // A node that was declared down still serves its own callers.
+    // A node that was declared down still serves its own callers, but owns no key.
     if (node.is_gone() && !node.is_self) continue;
     for (const auto& offer : node.record.offers()) {
       if (!wire::Offer::Kind_IsValid(offer.kind())) continue;
@@ -67,6 +67,7 @@ const service_placement* service_directory::find(const std::string& service) {
 }
 
 void service_directory::choose_owners(service_placement& placement) const {
+  if (members_.is_unsure()) return;
   auto& owners = placement.owners;
   for (const auto& candidate : placement.providers) {
     const auto& store_id = candidate.node->record.store_id();

@@ -25,6 +25,7 @@ class round_player {
     world_.events.run_for(random_.between(0s, 1s));
     world_.write_log("SCENARIO", scenario);
     load_.allow_slow_handshakes(std::set<std::string>{"storm", "bad-network"}.contains(scenario));
+    load_.allow_second_cluster(scenario == "storm");
     if (scenario == "restart") {
       cluster_.kill(any_host());
       world_.events.run_for(random_.between(0s, 4s));

@@ -97,6 +97,8 @@ simulated_member::simulated_member(cluster_world& world, std::size_t host,
   std::vector<std::string> seeds;
   std::ranges::transform(options.seeds, std::back_inserter(seeds), simulated_network::address_of);
   state_.links().schedule().set_seeds(seeds);
+  state_.recall(options.remembered);
+  if (options.shares_store) state_.arbiter().expect_shared_store();
 }
 
 void simulated_member::run(event_queue::action work) {
@@ -171,6 +173,7 @@ void simulated_member::read(std::uint64_t socket, std::string_view bytes) {
 void simulated_member::closed(std::uint64_t socket) {
   run([this, socket] {
     streams_.erase(socket);
+    state_.links().refused(socket);  // Only that ends a connection before its first frame here.
     state_.links().closed(socket, "the connection was closed");
   });
 }
@@ -204,6 +207,8 @@ void simulated_member::run_key(const cluster::wire::Call& call, time_point deadl
     const auto changes = key.bytes.value_or("");
     world_.require(call.request_id() == 0 || changes.find(change) == std::string::npos,
                    "no request changes a key twice");
+    world_.on_change(call,
+                     changes.empty() ? 0 : std::stoull(changes.substr(changes.rfind('<') + 1)));
     key.bytes = changes + change;
     reply.set_payload(std::to_string(std::ranges::count(*key.bytes, '>')));
   }
@@ -257,7 +262,7 @@ void simulated_member::write_as_singleton(const std::string& service, std::uint6
 void simulated_member::execute(cluster::store_request request, lease_store::callback done) {
   using action = cluster::store_request::action;
   if (request.kind != action::identify && request.kind != action::find_due_keys &&
-      request.kind != action::build_indexes)
+      request.kind != action::build_indexes && request.kind != action::decide_split)
     ++store_writes;
   world_.events.after(
       world_.random.between(100us, world_.max_store_latency),

@@ -33,6 +33,8 @@ struct cluster_world {
   std::function<error(std::size_t host, const cluster::wire::Call&)> on_execution = [](auto&&...) {
     return error{};
   };
+  /// Is called for each request that changes a key, with the id of the last request in that state, or 0.
+  std::function<void(const cluster::wire::Call&, std::uint64_t)> on_change = [](auto&&...) {};
   std::function<void(const cluster::wire::Frame&)> on_frame;  // that a member sends; may be null
 
   void write_log(std::string_view source, std::string_view text);
@@ -44,7 +46,9 @@ struct member_options {
   std::vector<std::size_t> seeds = {};  // hosts
   cluster_section settings = {};
   cluster::protocol_range protocol = {};
-  duration clock_error{0};  // of its wall clock
+  duration clock_error{0};   // of its wall clock
+  bool shares_store = true;  // Otherwise it opens the store only for a service that needs it.
+  cluster::remembered_members remembered = {};
 };
 
 /// One process from its start to its end. It drives a `cluster_state` as the actor of a real node does.

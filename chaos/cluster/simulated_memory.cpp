@@ -94,7 +94,8 @@ void simulated_memory::edit_in_turn(const std::string& key, time_point deadline,
 }
 
 void simulated_memory::submit(const std::string& key, message next) {
-  if (!admission_.admit(key, version_of(key).has_value(), !next.arrived.call.needs_state())) {
+  if (deps_.context.now >= admits_until_ ||
+      !admission_.admit(key, version_of(key).has_value(), !next.arrived.call.needs_state())) {
     if (admission_.has_wanted()) deps_.post(read_news_);
     return reply_later(std::move(next.done), cluster::misrouted(cluster::moving_key().text));
   }

@@ -31,6 +31,7 @@ class simulated_memory final : public cluster::key_memory {
   void set_rules(cluster::key_admission::rules next) override {
     admission_.set_rules(std::move(next));
   }
+  void admit_calls_until(time_point end) override { admits_until_ = end; }
   void clear() override;
   void clear(const std::string& key) override;
   [[nodiscard]] bool exists(const std::string& key) override {
@@ -76,6 +77,7 @@ class simulated_memory final : public cluster::key_memory {
 
   const dependencies deps_;
   cluster::key_admission admission_;
+  time_point admits_until_ = time_point::max();
   std::map<std::string, cell_ptr> keys_;
   std::size_t stored_ = 0;  // of those
   std::map<std::string, cluster::key_news> news_;

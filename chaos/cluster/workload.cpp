@@ -30,6 +30,16 @@ cluster_load::cluster_load(simulated_cluster& target) : cluster_(target), world_
     check_lateness(call);
     return error{};
   };
+  world_.on_change = [this](const cluster::wire::Call& call, std::uint64_t predecessor) {
+    if (call.service() != "in-memory") return;
+    if (allows_second_cluster_) return void(succession_ = {});
+    world_.require(succession_.add({.key = call.key(),
+                                    .request = call.request_id(),
+                                    .predecessor = predecessor,
+                                    .call_time = deadlines_.at(call.request_id()) - call_time,
+                                    .time = world_.events.now()}),
+                   "no key in memory has two owners");
+  };
 }
 
 std::vector<cluster_load::target_key> cluster_load::targets() const {

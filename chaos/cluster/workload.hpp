@@ -1,5 +1,6 @@
 #pragma once
 
+#include "chaos/cluster/key_succession.hpp"
 #include "chaos/cluster/simulated_cluster.hpp"
 
 namespace troupe::chaos {
@@ -17,6 +18,7 @@ enum class expectation : std::uint8_t {
 /// - A request that must not be repeated is executed once at most.
 /// - The counter of a key in the store never repeats a number or goes back.
 /// - The same holds for a key in memory, as long as members come and go as planned.
+/// - No key in memory has two owners, unless restarted seeds may have formed a second cluster.
 /// - No request begins on a key after its deadline, and at rest one node at most has a key in its memory.
 /// - No request begins later after the deadline of its caller than `peer_clock` allows.
 /// - Metrics and log tell of the same events.
@@ -31,6 +33,7 @@ class cluster_load {
   void expect(expectation next);
   /// A link whose frames have all been slow knows the clock of its peer only as well as its handshake.
   void allow_slow_handshakes(bool is_allowed) { has_slow_handshakes_ = is_allowed; }
+  void allow_second_cluster(bool is_allowed) { allows_second_cluster_ = is_allowed; }
   /// Calls each service and key from each of the hosts, again and again until that succeeds. The
   /// function that it returns says whether all have.
   [[nodiscard]] std::function<bool()> call_everything(const host_set& callers);
@@ -58,6 +61,8 @@ class cluster_load {
   cluster_world& world_;
   bool is_running_ = true;
   bool has_slow_handshakes_ = false;
+  bool allows_second_cluster_ = false;
+  key_succession succession_;
   expectation expected_ = expectation::nothing;
   int period_ = 0;  // Each change of the expectation begins a period with new keys in memory.
   std::uint64_t last_call_ = 0;

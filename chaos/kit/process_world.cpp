@@ -114,6 +114,7 @@ process_world::key_values process_world::place_node(std::uint32_t number,
   if (!has_links_) return keys;
   const auto relay_of = [](const std::string& port) { return concat({"127.0.0.1:", port}); };
   keys.emplace_back("cluster.listen", concat({"127.0.0.2:", link_ports[number - 1]}));
+  keys.emplace_back("cluster.secret_file", folder_ / "cluster-secret");
   keys.emplace_back("cluster.advertise", relay_of(link_ports[number - 1]));
   keys.emplace_back("cluster.join", join(link_ports, ",", relay_of));
   return keys;

@@ -39,7 +39,7 @@ options program_node::confined(options wanted) const {
         &wanted.store.file, &wanted.cache.redis_password_file, &wanted.cache.warm_from,
         &wanted.cache.warm_token_file, &wanted.cache.save_to, &wanted.cluster.listen,
         &wanted.cluster.join, &wanted.cluster.advertise, &wanted.cluster.certificate_file,
-        &wanted.cluster.key_file, &wanted.cluster.ca_file}) {
+        &wanted.cluster.key_file, &wanted.cluster.ca_file, &wanted.cluster.secret_file}) {
     file->clear();
   }
   wanted.cache.tier = cache_section().tier;

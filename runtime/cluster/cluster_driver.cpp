@@ -10,6 +10,7 @@
 #include "runtime/cluster/keys/clustered_keys.hpp"
 #include "runtime/cluster/keys/node_memory.hpp"
 #include "runtime/cluster/keys/store_requests.hpp"
+#include "runtime/cluster/member_file.hpp"
 #include "runtime/node/scheduler.hpp"
 #include "runtime/service/keys/local_keys.hpp"
 #include "runtime/store/shared_state.hpp"
@@ -33,6 +34,26 @@ wire::Offer with_contents(wire::Offer offer, const desired_state& desired) {
   if (const auto own = desired.contents.find(offer.service()); own != desired.contents.end())
     offer.mutable_contents()->Assign(own->second.begin(), own->second.end());
   return offer;
+}
+
+// Calls of this node that might reach an overruled content then go through the cluster.
+void mark_overruled(const desired_state& desired, service_directory& directory, const member& self,
+                    const logger& log) {
+  for (const auto& named : desired.contents) {
+    const std::string& name = named.first;
+    const local_service* service = desired.find(name);
+    if (service == nullptr) continue;
+    const bool has_any = std::ranges::any_of(named.second, [&](const wire::Offer::Content& loaded) {
+      return is_overruled(directory, self, name, loaded.version());
+    });
+    const bool takes_calls = is_overruled(directory, self, name, {});
+    service->standing->has_overruled_version = has_any;
+    if (service->standing->answers_overruled.exchange(takes_calls) || !takes_calls) continue;
+    log.warn("version_not_served",
+             {{"service", name},
+              {"reason",
+               "another member has other files under its name, and gets the calls; see /health"}});
+  }
 }
 
 void renew_contents(const desired_state& desired, service_directory& directory) {
@@ -73,6 +94,8 @@ cluster_driver::cluster_driver(dependencies deps)
       owner_(concat(
           {hub_->identity.name, "#", hex_number(state_.members().self().record.node_id())})) {
   links_.attach(state_);
+  if (hub_->members) state_.recall(hub_->members->get());
+  if (hub_->may_share_store) state_.arbiter().expect_shared_store();
 }
 
 cluster_driver::~cluster_driver() {
@@ -167,20 +190,35 @@ std::shared_ptr<self_ejection> cluster_driver::ejection_of(const std::string& na
 }
 
 void cluster_driver::publish(time_point time) {
+  hub_->messages_of_members->update(state_.members().table());
   const std::tuple summary(state_.members().self().record.revision(),
                            state_.context().clock.revision(), state_.members().is_partitioned(),
                            state_.has_departed());
   if (std::exchange(published_summary_, summary) == summary && time < next_publication_) return;
   next_publication_ = time + state_.context().interval / 3;
+  mark_overruled(*desired_, state_.directory(), state_.members().self(), hub_->log);
   auto view = state_.view();
   metrics_.update(view, state_.context().counters);
-  hub_->ability = state_.readiness().evaluate(hub_->ability);
+  hub_->ability = state_.ability(hub_->ability);
+  remember_members();
   hub_->clock->set(state_.context().clock);
   hub_->clock_problem.set(state_.clock_problem());
   hub_->ejections.set(ejections(time));
   hub_->differences.set(content_differences(state_.directory()));
   hub_->lone_services.set(lone_services_in(view));
   hub_->view->set(std::move(view));
+}
+
+// What the pool has not written by the end of the node is written then.
+void cluster_driver::remember_members() {
+  if (!hub_->members || !hub_->members->set(state_.members_to_remember())) return;
+  hub_->dns_threads.run<bool>(
+      std::chrono::minutes(1),
+      [file = hub_->members]() -> result<bool> {
+        file->write();
+        return true;
+      },
+      [](const result<bool>& /*logged*/) {});
 }
 
 std::vector<std::string> cluster_driver::ejections(time_point time) const {
@@ -316,6 +354,7 @@ void cluster_driver::execute(store_request request, lease_store::callback done) 
   const auto* service = desired_->find(request.lease);
   const auto slot = service == nullptr ? nullptr : service->lease;
   const bool is_release = request.kind == action::release;
+  const bool is_urgent = slot || request.kind == action::decide_split;
   lease_store::callback respond = on_actor(std::move(done));
   if (slot && !is_release && slot->has_failed_within(2 * lease_time)) {
     return respond(error{errc::fenced, "its worker cannot be made on this node"});
@@ -323,8 +362,8 @@ void cluster_driver::execute(store_request request, lease_store::callback done) 
   const auto work = [shared, lease_time, owner = owner_, request = std::move(request)] {
     return execute_in(shared->pool, request, owner, lease_time);
   };
-  const auto submit = [threads = slot ? hub_->lease_threads : hub_->store_threads, work, respond,
-                       max_time = 2 * shared->settings.timeout] {
+  const auto submit = [threads = is_urgent ? hub_->lease_threads : hub_->store_threads, work,
+                       respond, max_time = 2 * shared->settings.timeout] {
     threads.run<store_response>(max_time, work, respond);
   };
   // The work of a singleton ends before its successor begins, unless it outlasts the lease.

@@ -60,6 +60,7 @@ class cluster_driver final : private local_services, private lease_store {
                        const std::shared_ptr<self_ejection>& ejection);
   [[nodiscard]] std::shared_ptr<self_ejection> ejection_of(const std::string& name) const;
   void publish(time_point time);
+  void remember_members();
   [[nodiscard]] std::vector<std::string> ejections(time_point time) const;
   [[nodiscard]] std::size_t max_stalled_commits(const group_commit& other) const;
   void commit_group(group_commit::group writes, lease_store::callback done);

@@ -7,6 +7,7 @@
 #include <set>
 
 #include "runtime/cluster/actors/shared_count.hpp"
+#include "runtime/cluster/known_messages.hpp"
 #include "runtime/cluster/links/route_table.hpp"
 #include "runtime/cluster/local_service.hpp"
 #include "runtime/cluster/node_addresses.hpp"
@@ -34,6 +35,8 @@ struct service_workers {
   bool are_busy = false;  // A further call would wait for longer than a quick handler takes.
 };
 
+class member_file;
+
 /// What the node wants of the cluster's actor. An actor that is restarted finds it all again.
 struct desired_state {
   std::map<std::string, std::shared_ptr<const local_service>> services;
@@ -44,6 +47,14 @@ struct desired_state {
   bool uses_store = false;  // The program does, besides its services.
   bool draining = false;
   std::optional<time_point> leave_deadline;
+  // From then on, a key that is to move no longer waits for its messages.
+  time_point move_deadline = time_point::max();
+
+  /// The node will have left at `end`. Busy keys keep a part of the time to bring their states to their next owners.
+  void end_moves_by(time_point now, time_point end) {
+    const duration reserve = std::min<duration>((end - now) / 4, std::chrono::seconds(2));
+    move_deadline = std::min(move_deadline, end - reserve);
+  }
 
   /// Returns null if the node has no such service.
   [[nodiscard]] const local_service* find(const std::string& name) const {
@@ -99,6 +110,9 @@ struct cluster_hub : std::enable_shared_from_this<cluster_hub> {
   const std::shared_ptr<detail::watchdog> watch = host->watch();
   node_addresses addresses;
   node_identity identity;
+  std::string secret;                    // see `load_secret`; empty with TLS
+  std::shared_ptr<member_file> members;  // null if the node has seeds, or a port that changes
+  bool may_share_store = false;          // see `split_arbiter::expect_shared_store`
   // Renewals have a thread of their own, so that no load on the store costs a lease.
   blocking_pool lease_threads;
   blocking_pool store_threads;
@@ -108,9 +122,9 @@ struct cluster_hub : std::enable_shared_from_this<cluster_hub> {
   mutable published<route_table> routes;
   std::atomic<serving_ability> ability = serving_ability::full;
   std::atomic<bool> has_used_keys = false;  // in the store, since `store_monitor` has last looked
-  std::atomic<bool> has_cleared_losses = false;   // the same
-  published<std::string> clock_problem;           // see `clock_vote::problem`
-  published<std::vector<std::string>> ejections;  // see `member_outliers::ejections`
+  std::atomic<bool> has_cleared_losses = false;     // the same
+  published<std::string> clock_problem;             // see `clock_vote::problem`
+  published<std::vector<std::string>> ejections;    // see `member_outliers::ejections`
   published<std::vector<std::string>> differences;  // see `content_differences`
   const std::shared_ptr<published<cluster_view>> view = std::make_shared<published<cluster_view>>();
   // Modules save their state after the node has left, so it may then still write.
@@ -119,6 +133,7 @@ struct cluster_hub : std::enable_shared_from_this<cluster_hub> {
       std::make_shared<detail::open_request_count>();
   mutable open_messages messages{8 * std::size_t{settings.message_limit_bytes}};
   published<std::set<std::string>> lone_services;  // Only one member takes their sends.
+  const std::shared_ptr<known_messages> messages_of_members = std::make_shared<known_messages>();
   mutable paced_tasks watch_tasks;
   // The messages and watches of this node that the actor has yet to see. No reply overtakes them.
   const std::shared_ptr<shared_count> posts = std::make_shared<shared_count>();

@@ -2,6 +2,7 @@
 
 #include <troupe/support/number_text.hpp>
 
+#include <algorithm>
 #include <utility>
 
 namespace troupe {
@@ -37,8 +38,8 @@ wire::Member first_record(cluster_context& context, const node_identity& identit
 // The binding does not compile if it lacks a member.
 cluster_context with_watched_store(cluster_context context, store_watch& watch) {
   auto& [settings, peers, services, store, log, random, now, clock, protocol, interval, counters,
-         system_clock_offset, store_generation, generation_seen, keys_due, sent_slots,
-         served_slots, batches] = context;
+         system_clock_offset, store_generation, generation_seen, keys_due, sent_slots, served_slots,
+         batches] = context;
   if (!sent_slots) sent_slots = std::make_shared<call_slots>(settings);
   if (!served_slots) served_slots = std::make_shared<call_slots>(settings);
   if (!batches) batches = std::make_shared<batch_ledger>(settings);
@@ -77,7 +78,8 @@ member_state state_of(const member& node) {
 }  // namespace
 
 cluster_state::cluster_state(cluster_context context, const node_identity& identity)
-    : store_(context.store, &context_, &members_),
+    : unwatched_store_(context.store),
+      store_(context.store, &context_, &members_),
       context_(with_watched_store(std::move(context), store_)),
       members_(context_, first_record(context_, identity),
                std::bind_front(&cluster_state::send, this)),
@@ -99,6 +101,43 @@ cluster_state::cluster_state(cluster_context context, const node_identity& ident
     if (response.time_ms) observe_database_clock(*response.time_ms, start, context_.now);
   };
   if (context_.settings.join.empty()) members_.form_new_cluster();
+}
+
+void cluster_state::recall(const remembered_members& remembered) {
+  // A member that looks for this node dials within its longest pause, at a tick, and then shakes hands.
+  const duration time_to_dial = (dial_schedule::max_pause_intervals + 2) * context_.interval;
+  links_.schedule().former().recall(remembered, context_.now + time_to_dial);
+  review_former_members();
+}
+
+void cluster_state::review_former_members() {
+  members_.set_unsure(!links_.schedule().former().is_settled(context_.now));
+}
+
+// A member that is down serves no key before it has found a majority again.
+remembered_members cluster_state::members_to_remember() {
+  remembered_members out{.addresses = links_.schedule().former().awaited(),
+                         .is_complete = !members_.is_unsure()};
+  for (const auto& [name, node] : members_.table().all()) {
+    if (!node.is_self && !node.is_gone()) out.addresses[name] = node.record.address();
+  }
+  return out;
+}
+
+error cluster_state::remove(const std::string& name) {
+  if (members_.table().find(name) != nullptr || !links_.schedule().former().forget(name))
+    return members_.remove(name);
+  review_former_members();
+  return {};
+}
+
+// Without keys, a node need not wait for long.
+serving_ability cluster_state::ability(serving_ability previous) {
+  const former_members& former = links_.schedule().former();
+  if (!former.awaited().empty() && (context_.now < former.last_dial() ||
+                                    std::ranges::any_of(members_.self().record.offers(), is_keyed)))
+    return serving_ability::awaiting_members;
+  return readiness_.evaluate(previous);
 }
 
 void cluster_state::observe_database_clock(std::int64_t time_ms, time_point before,
@@ -135,6 +174,7 @@ void cluster_state::link_up(const wire::Hello& hello) {
   last_drain_notice_ = context_.now;
   for (const auto& entry : context_.services.quarantined())
     links_.send(peer.name(), quarantine_frame(entry));
+  links_.schedule().former().link_up(peer, context_.now);
   members_.link_up(peer);
   watches_.review();
 }
@@ -177,20 +217,27 @@ void cluster_state::receive(const std::string& name, wire::Frame&& frame) {
       return watches_.receive(frame.ends());
     case wire::Frame::kAbsenceQuery: return incoming_.receive(name, frame.absence_query());
     case wire::Frame::kAbsenceReport: return incoming_.receive(name, frame.absence_report());
-    case wire::Frame::kView:
-      members_.receive(frame.view());
-      for (const auto& record : frame.view().members()) {
-        // Only the member's own word ends the link, because its last replies come before that.
-        if (record.name() == name && record.state() == wire::Member::LEFT) links_.disconnect(name);
-      }
-      if (frame.view().complete()) links_.connect();
-      return;
+    case wire::Frame::kView: return receive(name, frame.view());
     case wire::Frame::
         kQuarantine:  // It thus reaches a member before this node's retry of the request.
       if (context_.services.quarantine(frame.quarantine())) announce(frame.quarantine());
       return;
     default: return context_.count(event::unknown_frame);
   }
+}
+
+void cluster_state::receive(const std::string& name, const wire::View& view) {
+  members_.receive(view);
+  for (const auto& record : view.members()) {
+    if (record.name() != name) continue;
+    if (record.state() == wire::Member::DOWN) members_.release_promise(name);
+    // Only the member's own word ends the link, because its last replies come before that.
+    if (record.state() == wire::Member::LEFT) links_.disconnect(name);
+  }
+  if (!view.complete()) return;
+  links_.schedule().former().receive_view(name);
+  review_former_members();
+  links_.connect();
 }
 
 void cluster_state::apply_records() {
@@ -234,7 +281,9 @@ void cluster_state::tick() {
   if (seeds.is_own_only_seed() || (has_waited && seeds.reaches_most_seeds()))
     members_.form_new_cluster();
   review_clock();
+  review_former_members();
   members_.tick(stall);
+  arbiter_.tick();
   store_.tick(stall);
   incoming_.tick();
   served_.tick();
@@ -311,6 +360,11 @@ cluster_view cluster_state::view() {
       if (!offer.standby() && !node.is_gone()) shown.services.push_back(offer.service());
     }
     out.members.push_back(std::move(shown));
+  }
+  for (const auto& [name, address] : links_.schedule().former().awaited()) {
+    if (members_.table().find(name) != nullptr) continue;
+    out.members.insert(std::ranges::lower_bound(out.members, name, {}, &cluster_member::name),
+                       {.name = name, .state = member_state::suspect, .address = address});
   }
   return out;
 }

@@ -10,6 +10,7 @@
 #include "actors/cluster/incoming_calls.hpp"
 #include "actors/cluster/link_stream.hpp"
 #include "actors/cluster/link_table.hpp"
+#include "actors/cluster/split_arbiter.hpp"
 #include "actors/cluster/watches/watch_table.hpp"
 #include "runtime/cluster/member_outliers.hpp"
 #include "runtime/cluster/send_order.hpp"
@@ -45,6 +46,13 @@ class cluster_state final : private link_listener {
                      watches_.next_due()});
   }
 
+  /// For a node without seeds, before its first `run`. See `former_members`.
+  void recall(const remembered_members& remembered);
+  /// What `recall` should get at the next start.
+  [[nodiscard]] remembered_members members_to_remember();
+  /// Like `membership::remove`, and also for a former member.
+  [[nodiscard]] error remove(const std::string& name);
+
   /// A node that drains gets no calls that another can take, and hands over its keys and leases.
   void set_draining(bool is_draining);
   /// Drains, and leaves when that is complete or at `deadline`.
@@ -66,10 +74,12 @@ class cluster_state final : private link_listener {
   [[nodiscard]] std::string clock_problem() const { return clocks_.problem(); }
 
   [[nodiscard]] cluster_view view();
+  /// `previous` is as for `cluster_readiness::evaluate`.
+  [[nodiscard]] serving_ability ability(serving_ability previous);
   [[nodiscard]] std::vector<std::string> ejections() const { return outliers_.ejections(); }
   [[nodiscard]] cluster_context& context() noexcept { return context_; }
   [[nodiscard]] membership& members() noexcept { return members_; }
-  [[nodiscard]] cluster_readiness& readiness() noexcept { return readiness_; }
+  [[nodiscard]] split_arbiter& arbiter() noexcept { return arbiter_; }
   [[nodiscard]] service_directory& directory() noexcept { return directory_; }
   [[nodiscard]] served_calls& served() noexcept { return served_; }
   [[nodiscard]] link_table& links() noexcept { return links_; }
@@ -86,15 +96,19 @@ class cluster_state final : private link_listener {
 
   error send(const std::string& name, const wire::Frame& frame);
   void observe_peer_clock(const wire::Member& peer, const wire::Clock& clock);
+  void receive(const std::string& name, const wire::View& view);
+  void review_former_members();
   void review_clock();
   void announce_drain(bool is_draining, bool is_leaving);
   void finish_run();
   void tick();
 
+  lease_store& unwatched_store_;
   store_watch store_;
   cluster_context context_;
   clock_vote clocks_{context_.clock.offset()};
   membership members_;
+  split_arbiter arbiter_{context_, members_, unwatched_store_};
   link_table links_;
   service_directory directory_;
   member_outliers outliers_{context_, directory_};

@@ -60,6 +60,17 @@ result<node_addresses> read_addresses(const options& settings) {
   return out;
 }
 
+bool must_remember_members(const options& settings) {
+  const result<node_addresses> addresses = read_addresses(settings);
+  if (!addresses || !addresses->listen || addresses->listen->port == 0) return false;
+  const endpoint& listen = *addresses->listen;
+  const std::string advertised = identity_of(settings, listen).address;
+  return std::ranges::all_of(addresses->seeds, [&](const endpoint& seed) {
+    return seed == listen || seed.text() == advertised ||
+           (seed.host == "localhost" && seed.port == listen.port);
+  });
+}
+
 node_identity identity_of(const options& settings, const std::optional<endpoint>& listen) {
   if (!listen) return {settings.node.name, {}, TROUPE_VERSION};
   auto address = settings.cluster.advertise.empty()

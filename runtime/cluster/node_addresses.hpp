@@ -27,6 +27,9 @@ struct node_addresses {
 /// Returns `bad_config`, also for an address beyond loopback without TLS.
 [[nodiscard]] result<node_addresses> read_addresses(const options& settings);
 
+/// Whether it listens on a fixed port, and has no seed but itself. Only what it remembers then leads it back to its cluster.
+[[nodiscard]] bool must_remember_members(const options& settings);
+
 /// `listen` has the port that was bound.
 [[nodiscard]] node_identity identity_of(const options& settings,
                                         const std::optional<endpoint>& listen);

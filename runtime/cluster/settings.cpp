@@ -40,6 +40,8 @@ std::vector<config_key> cluster_keys() {
       text(
           "cluster.ca_file", slot_of<&o::cluster, &cluster_section::ca_file>,
           "certificates of the authorities that sign for the nodes of this cluster, and no others"),
+      text("cluster.secret_file", slot_of<&o::cluster, &cluster_section::secret_file>,
+           "secret that members without TLS prove; empty: cluster-secret in the state folder"),
   };
   return keys_of_module("cluster", std::move(all));
 }

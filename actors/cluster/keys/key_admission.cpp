@@ -28,7 +28,7 @@ void key_admission::set_rules(rules next) {
 }
 
 bool key_admission::admit(const std::string& key, bool has_state, bool may_begin) {
-  if (!owns(key) || is_on_its_way(key)) return false;
+  if (rules_.is_paused || !owns(key) || is_on_its_way(key)) return false;
   if (!rules_.is_settled && (!has_state || doubtful_.contains(key)) && !is_clear(key)) {
     if (wanted_.size() < max_wanted_keys) wanted_.insert(key);
     return false;

@@ -39,6 +39,7 @@ class key_admission {
     key_ownership own = {};
     bool is_settled = false;
     bool notes_begun = false;  // for `absences`
+    bool is_paused = false;    // The node has no tenure, so it admits no key.
   };
 
   /// No key is clear afterwards.

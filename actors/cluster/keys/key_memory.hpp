@@ -32,7 +32,7 @@ struct key_summary {
 using key_visitor = std::function<void(const key_summary&)>;
 /// Visits each key that is there all the time, and then calls its second argument, which may be at once.
 using key_scan = std::function<void(key_visitor, std::function<void()>)>;
-using work_filter = std::function<bool(const pending_entry&, bool is_stored)>;
+using work_filter = std::function<bool(const pending_entry&)>;
 
 /// How a message has left a stored key.
 struct key_turn {
@@ -114,6 +114,8 @@ class key_memory : public interface {
   virtual void with_admission(const std::function<void(key_admission&)>& use) = 0;
   /// Keys that were admitted must ask again.
   virtual void set_rules(key_admission::rules next) = 0;
+  /// No call that is made from then on is admitted. That holds also if this process is paused before it can change the rules.
+  virtual void admit_calls_until(time_point end) = 0;
 
   /// All keys end, with the messages that wait or run.
   virtual void clear() = 0;

@@ -1,5 +1,7 @@
 #include "actors/cluster/keys/memory_keys.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <algorithm>
 #include <bit>
 #include <utility>
@@ -66,10 +68,9 @@ void memory_keys::close() {
   for (const std::string& name : begun) absences_.note_begun(service_, name);
 }
 
-void memory_keys::set_memory(std::unique_ptr<key_memory> memory, bool has_timers) {
+void memory_keys::set_memory(std::unique_ptr<key_memory> memory) {
   close();
   memory_ = std::move(memory);
-  has_timers_ = has_timers;
   if (memory_) memory_->call_at_urgent_news([this] { read_news(); });
 }
 
@@ -80,6 +81,12 @@ std::size_t memory_keys::size() const {
 void memory_keys::submit(arriving_call&& arriving, reply_callback done) {
   wire::Call& call = arriving.call;
   if (!memory_) return done(misrouted(moving_key().text));
+  if (is_message(call) && is_paused_) {
+    return done(
+        misrouted(concat({parts_.members.self().name(),
+                          " is not sure that it still owns the key, since it is partitioned "
+                          "from the majority of its cluster or was paused"})));
+  }
   if (is_message(call)) return memory_->call(std::move(arriving), std::move(done));
   if (call.order().kind() == wire::Order::FETCH_KEY)
     return done(fetch(call.key(), call.order().placement()));
@@ -115,7 +122,7 @@ void memory_keys::execute_order(const std::string& name, const wire::Order& orde
 }
 
 void memory_keys::forget_work(const work_filter& is_chosen, std::function<void()> done) {
-  if (!has_timers_) return done();
+  if (!memory_) return done();
   const auto orders = std::make_shared<std::map<std::string, wire::Order>>();
   scanner(0)(
       [this, orders, is_chosen](const key_summary& key) {
@@ -123,7 +130,7 @@ void memory_keys::forget_work(const work_filter& is_chosen, std::function<void()
         for (const auto& [name, timer] : *key.timers) {
           const pending_entry entry =
               entry_of(service_, key.name, timer_to_wire(name, timer, parts_.context));
-          if (is_chosen(entry, false)) (*orders)[key.name].add_ids(entry.id);
+          if (is_chosen(entry)) (*orders)[key.name].add_ids(entry.id);
         }
       },
       [this, orders, done = std::move(done)] {
@@ -281,7 +288,7 @@ void memory_keys::discard_all() {
 
 // The key is not admitted, so it cannot begin here once it is found to be missing.
 wire::Reply memory_keys::fetch(const std::string& name, std::uint64_t placement) {
-  if (is_suspended() || placement != placement_hash_ || owns(name))
+  if (is_suspended() || awaits_former_owner_ || placement != placement_hash_ || owns(name))
     return misrouted("the members do not agree on the owners yet");
   if (!memory_->exists(name)) return {};
   handovers_.send_first(name, has_seen_store_);
@@ -289,7 +296,7 @@ wire::Reply memory_keys::fetch(const std::string& name, std::uint64_t placement)
 }
 
 bool memory_keys::is_settled(const std::string& name, bool fetches) {
-  if (!memory_ || has_seen_store_ || is_suspended() || !owns(name)) return false;
+  if (!memory_ || has_seen_store_ || is_suspended() || is_paused_ || !owns(name)) return false;
   const bool has_state = memory_->version_of(name).has_value();
   bool is_certain = false;
   memory_->with_admission([&](const key_admission& admission) {
@@ -297,7 +304,7 @@ bool memory_keys::is_settled(const std::string& name, bool fetches) {
                  (admission.is_settled() || (has_state && !admission.doubtful().contains(name)) ||
                   (fetches && admission.is_clear(name)));
   });
-  if (!is_certain && fetches) fetches_.ask(name);
+  if (!is_certain && fetches && !awaits_former_owner_) fetches_.ask(name);
   return is_certain;
 }
 
@@ -341,7 +348,7 @@ void memory_keys::tick() {
 }
 
 void memory_keys::wake() {
-  if (search_) apply_placement();
+  if (search_ || is_paused_) apply_placement();
   scan_slice();
 }
 
@@ -356,19 +363,31 @@ void memory_keys::apply_placement() {
   const bool goes_to_store = has_only_storing_owners(placement);
   const bool is_news = goes_to_store && !std::exchange(has_seen_store_, true);
   const bool has_changed = std::exchange(placement_hash_, placement.hash) != placement.hash;
-  const bool is_settled = placement.others_have_settled && !has_seen_store_;
-  const bool notes_begun = absences_.wants_keys_of(service_);
-  const bool has_other_notes = std::exchange(notes_begun_, notes_begun) != notes_begun;
-  if (has_changed || is_news) begin_search();
-  if (std::exchange(others_have_settled_, is_settled) != is_settled || has_changed || is_news ||
-      has_other_notes) {
-    memory_->set_rules({.own = has_seen_store_ ? key_ownership() : key_ownership(placement.owners),
-                        .is_settled = is_settled,
-                        .notes_begun = notes_begun});
-    fetches_.reset();
-  }
+  update_rules(placement, has_changed || is_news);
   if (has_seen_store_ && !goes_to_store) follow_into_store();
   continue_handovers();
+}
+
+void memory_keys::update_rules(const service_placement& placement, bool has_other_owners) {
+  membership& members = parts_.members;
+  const time_point tenure_end = members.tenure_end();
+  memory_->admit_calls_until(tenure_end);
+  bool has_changed = has_other_owners;
+  const auto update = [&has_changed](bool& told, bool next) {
+    has_changed |= std::exchange(told, next) != next;
+  };
+  update(is_paused_, members.is_partitioned() || parts_.context.now >= tenure_end);
+  update(awaits_former_owner_, members.has_open_promise());
+  update(others_have_settled_,
+         placement.others_have_settled && !has_seen_store_ && !awaits_former_owner_);
+  update(notes_begun_, absences_.wants_keys_of(service_));
+  if (has_other_owners) begin_search();
+  if (!has_changed) return;
+  memory_->set_rules({.own = has_seen_store_ ? key_ownership() : key_ownership(placement.owners),
+                      .is_settled = others_have_settled_,
+                      .notes_begun = notes_begun_,
+                      .is_paused = is_paused_});
+  fetches_.reset();
 }
 
 // Keys that were to leave may stay now. A member that is absent may have a copy of a key whose handover it has not confirmed.
@@ -412,7 +431,7 @@ void memory_keys::announce_progress() {
                                       [](wire::Offer& own) { own.set_empties_memory(false); });
   if (offer.kind() != wire::Offer::KEYED_IN_MEMORY) return;
   if (has_seen_store_ && size() == 0) return follow_into_store();
-  const auto settled = has_settled() ? placement_hash_ : 0;
+  const auto settled = has_settled() && !awaits_former_owner_ ? placement_hash_ : 0;
   if (offer.settled_placement() == settled) return;
   directory.update_own_offer(service_,
                              [&](wire::Offer& own) { own.set_settled_placement(settled); });

@@ -19,6 +19,7 @@ namespace troupe::cluster {
 /// settled. A node begins a new key only when all others have settled or have said that they lack it (`key_fetches`), so a
 /// key whose state is on its way never starts empty. It searches its keys in slices, so that heartbeats pass between them.
 ///
+/// A node without tenure (see `membership`) keeps its keys, but runs none.
 /// A node that was declared down serves and moves no key until its `return_check` has shown which are stale.
 ///
 /// If another member stores the keys, this one hands all over and then stores, too. If that member is lost meanwhile,
@@ -31,7 +32,7 @@ class memory_keys {
   memory_keys& operator=(const memory_keys&) = delete;
 
   /// Replaces the former one, whose keys end.
-  void set_memory(std::unique_ptr<key_memory> memory, bool has_timers);
+  void set_memory(std::unique_ptr<key_memory> memory);
   /// Learns what messages have done.
   void read_news();
   /// To be called after records have changed.
@@ -88,6 +89,7 @@ class memory_keys {
                      reply_callback done);
   void review_troubled(std::size_t count);
   void close();
+  void update_rules(const service_placement& placement, bool has_other_owners);
   void continue_check();
   void discard_all();
   [[nodiscard]] key_slice first_slice(std::size_t stored = 0) const;
@@ -110,14 +112,15 @@ class memory_keys {
   bool is_discarding_ = false;       // The check has failed, so the search drops all keys.
   std::optional<key_slice> search_;  // the next slice
   std::list<open_scan> scans_;
-  bool has_timers_ = false;
   bool has_seen_store_ = false;  // Keys may be in the store, so none may start empty any more.
   // What the admission was told last.
   std::uint64_t placement_hash_ = 0;
   bool others_have_settled_ = false;
   bool notes_begun_ = false;
-  std::set<std::string> troubled_;  // keys that may have a timer that has failed
-  std::string last_reviewed_;       // among them
+  bool is_paused_ = false;
+  bool awaits_former_owner_ = false;  // It is down, but may not have stopped yet.
+  std::set<std::string> troubled_;    // keys that may have a timer that has failed
+  std::string last_reviewed_;         // among them
 };
 
 }  // namespace troupe::cluster

@@ -35,7 +35,10 @@ void print_members(const nlohmann::json& view, console& io) {
     io.out << "\nThis node was started without --cluster and --join, so it stays alone.\n";
   if (const auto problem = view.value("problem", ""); !problem.empty())
     io.out << '\n' << clean_text(problem) << '\n';
-  if (view.at("partitioned"))
+  const auto is_suspect = [](const nlohmann::json& member) {
+    return member.at("state") == "suspect";
+  };
+  if (std::any_of(view.at("members").begin(), view.at("members").end(), is_suspect))
     io.out << "If the suspects are lost for good, use `troupe cluster remove NAME`.\n";
 }
 
@@ -164,7 +167,8 @@ exit_code write_certificates(invocation& call, console& /*io*/) {
                                  value_or_throw(http::read_small_file(authority + ".key", "--to"))};
   for (const auto& name : call.values("names")) {
     const std::string stem = folder / name;
-    throw_if(write_pair(stem, cluster::issue_certificate(signer, name, std::chrono::days(days))));
+    throw_if(write_pair(stem, cluster::issue_certificate(signer, name, std::chrono::days(days),
+                                                         call.values("--also"))));
     throw_if(write_overlay(name, stem, authority));
     call.text() << name << ": valid for " << days << " days; use it with --config "
                 << clean_text(target) << '/' << name << ".yaml\n";
@@ -217,6 +221,9 @@ void add_cluster_command(command_table& program) {
       "10.0.0.1:7000",
       {argument("names", "", "the names of the nodes").repeated(1).checked_by(check_member_name),
        option("--to", "FOLDER", "a CA in this folder is used again").or_else("certs"),
+       option("--also", "NAME", "a further DNS name or IP address, for HTTP")
+           .repeated()
+           .checked_by(check_member_name),
        option("--days", "N", "how long they are valid").between(1, 3650).or_else("365")},
       write_certificates);
 }

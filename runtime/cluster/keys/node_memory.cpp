@@ -73,9 +73,12 @@ class node_memory final : public key_memory {
                         }});
   }
   bool edit_now(const std::string& key, const key_editor& edit) override {
-    return detail::run_if_idle(*keys_, key, {[&](key_cell& cell, key_effects& effects) {
-      apply_editor(edit, cell, effects, hub_);
-    }});
+    const detail::key_command command{
+        [&](key_cell& cell, key_effects& effects) { apply_editor(edit, cell, effects, hub_); }};
+    if (detail::run_if_idle(*keys_, key, command)) return true;
+    if (keys_->now() < hub_->desired.get()->move_deadline) return false;
+    detail::free_for_move(*keys_, key);
+    return detail::run_if_idle(*keys_, key, command);
   }
   [[nodiscard]] std::unique_ptr<loaded_key> load(const std::string& key, key_load stored) override {
     return load_stored_key(home_, key, std::move(stored));
@@ -87,6 +90,7 @@ class node_memory final : public key_memory {
     shared_->set_rules(std::move(next));
     detail::set_key_gate(*keys_, std::bind_front(&clustered_keys::admit, shared_));
   }
+  void admit_calls_until(time_point end) override { keys_->gate().close_at(end); }
 
   void clear() override { detail::clear_keys(*keys_); }
   void clear(const std::string& key) override { detail::clear_key(*keys_, key); }

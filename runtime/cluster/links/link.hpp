@@ -18,6 +18,7 @@ class link : public interface, public std::enable_shared_from_this<link> {
   struct ending {
     std::optional<rejection> fault;  // of the peer
     std::string reason;
+    bool is_refused = false;  // Nothing listens at the address that was dialed.
   };
   struct actor_input {
     std::vector<wire::Frame> frames;
@@ -61,6 +62,9 @@ class link : public interface, public std::enable_shared_from_this<link> {
   virtual void shut_down() = 0;
   [[nodiscard]] link_traffic traffic() const;
   [[nodiscard]] virtual bool may_use_name(const std::string& /*name*/) const { return true; }
+  /// These two are for each Hello and Welcome. The second returns why the peer must not be linked.
+  virtual void sign(wire::Frame& /*own*/) {}
+  [[nodiscard]] virtual std::optional<ending> verify(const wire::Frame& /*of_peer*/) { return {}; }
 
  protected:
   // These two are for the thread that reads. They return whether the actor must be told to call `link_set::read`.

@@ -8,6 +8,8 @@ namespace {
 // The search for late calls looks at all, so it takes those along that will soon be late.
 constexpr duration min_time_between_searches = std::chrono::milliseconds(5);
 
+bool is_greeting(const wire::Frame& frame) { return frame.has_hello() || frame.has_welcome(); }
+
 std::uint64_t take_count(std::atomic<std::uint64_t>& count) {
   return count.load(std::memory_order_relaxed) == 0 ? 0 : count.exchange(0);
 }
@@ -99,6 +101,10 @@ void link_set::read(connection_id id) {
   for (wire::Frame& frame : input.frames) {
     if (!links_.contains(id)) break;
     if (source->dispatch(frame, work)) continue;
+    if (const auto objection = is_greeting(frame) ? source->verify(frame) : std::nullopt) {
+      end(id, *objection);
+      break;
+    }
     if (frame.has_reply()) adopt(id, frame.reply().id());
     state_->links().received(id, std::move(frame));
     state_->apply_records();
@@ -112,6 +118,7 @@ void link_set::end(connection_id id, const link::ending& reason) {
   if (!links_.contains(id)) return;
   if (reason.fault) return state_->links().reject(id, {*reason.fault, reason.reason});
   close(id);
+  if (reason.is_refused) state_->links().refused(id);
   state_->links().closed(id, reason.reason);
 }
 
@@ -122,7 +129,11 @@ void link_set::establish(connection_id id, const wire::Hello& hello) {
 
 error link_set::send(connection_id id, const wire::Frame& frame) {
   if (unflushed_.empty() || unflushed_.back() != id) unflushed_.push_back(id);
-  return links_.at(id)->send(frame, state_->context().now);
+  link& target = *links_.at(id);
+  if (!is_greeting(frame)) return target.send(frame, state_->context().now);
+  wire::Frame greeting = frame;
+  target.sign(greeting);
+  return target.send(greeting, state_->context().now);
 }
 
 void link_set::flush() {

@@ -1,5 +1,7 @@
 #include "runtime/cluster/links/socket_link.hpp"
 
+#include <troupe/support/text.hpp>
+
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -16,6 +18,38 @@ constexpr std::size_t max_spare_bytes = 1U << 20U;
 bool would_block() { return errno == EAGAIN || errno == EINTR; }
 
 }  // namespace
+
+socket_link::socket_link(connection_id id, bool is_outgoing, std::shared_ptr<link_home> its_home)
+    : link(id, is_outgoing, std::move(its_home)), is_outgoing_(is_outgoing) {
+  if (!home().hub->desired.get()->credentials.context)
+    handshake_.emplace(home().hub->secret, is_outgoing, random_secret_bytes());
+}
+
+socket_ends socket_link::ends() const {
+  const std::lock_guard hold(socket_lock_);
+  return ends_.value_or(socket_ends());
+}
+
+std::string socket_link::path() const {
+  const auto [local, remote] = ends();
+  return concat(
+      {(is_outgoing_ ? local : remote).text(), " ", (is_outgoing_ ? remote : local).text()});
+}
+
+void socket_link::sign(wire::Frame& own) {
+  if (handshake_) handshake_->sign(own, path());
+}
+
+std::optional<link::ending> socket_link::verify(const wire::Frame& of_peer) {
+  if (!handshake_) return std::nullopt;
+  const auto is_same_user = [this] {
+    return user_of_peer(ends()).transform([](uid_t user) { return user == ::geteuid(); });
+  };
+  const error problem = handshake_->check(of_peer, {.path = path(), .is_same_user = is_same_user});
+  if (!problem) return std::nullopt;
+  if (problem.code == errc::unavailable) return ending{std::nullopt, problem.text};
+  return ending{rejection::secret, problem.text};
+}
 
 error socket_link::attach(int descriptor, link_thread& thread, std::optional<tls_session> tls) {
   const std::lock_guard hold(socket_lock_);
@@ -64,6 +98,7 @@ void socket_link::write() {
       !rest.empty()) {
     const ssize_t written = ::send(descriptor_, rest.data(), rest.size(), MSG_NOSIGNAL);
     if (written < 0 && !would_block()) {
+      is_refused_ |= errno == ECONNREFUSED;
       unsent_offset_ = unsent_.size();
       ::shutdown(descriptor_, SHUT_RDWR);
     }
@@ -121,11 +156,14 @@ bool socket_link::read(std::span<char> buffer) {
   const ssize_t count = ::recv(descriptor_, buffer.data(), buffer.size(), 0);
   if (count < 0 && would_block()) return false;
   if (count <= 0) {
+    is_refused_ |= count < 0 && errno == ECONNREFUSED;
     thread_->remove(descriptor_);
     ::close(std::exchange(descriptor_, -1));
-    return receive(ending{std::nullopt, "the peer has refused or closed the connection"});
+    return receive(
+        ending{std::nullopt, "the peer has refused or closed the connection", is_refused_});
   }
   if (is_shut_down_) return false;
+  if (!ends_) ends_ = ends_of(descriptor_);
   if (unsent_.size() - unsent_offset_ >
       max_buffered_messages * home().hub->settings.message_limit_bytes)
     return receive(ending{rejection::limit, "it does not read what it asks for"});

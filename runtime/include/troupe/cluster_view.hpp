@@ -39,7 +39,7 @@ struct cluster_view {
   std::string self = {};
   std::string address = {};  // where others join this node; empty if it does not listen
   member_state state = member_state::joining;
-  // The node does not hear a majority. It answers from what it has, and writes nothing shared.
+  // The node does not hear a majority. It serves no entity, and writes nothing shared.
   bool partitioned = false;
   bool draining = false;
   bool drained = false;      // It drains, has handed over its keys and leases, and serves no call.

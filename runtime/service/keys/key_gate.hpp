@@ -21,6 +21,11 @@ class key_gate {
     rule_.swap(admits_key);
     if (++generation_ == 0) ++generation_;
   }
+  /// Calls that are made from then on must not pass, whatever the rule says.
+  void close_at(time_point end) noexcept { end_.store(end, std::memory_order_relaxed); }
+  [[nodiscard]] bool is_open_at(time_point time) const noexcept {
+    return time < end_.load(std::memory_order_relaxed);
+  }
   /// `may_begin` is false for a message that begins no key.
   [[nodiscard]] bool admits(key_cell& cell, bool may_begin = true) const {
     if (cell.open_gate == generation_) return true;
@@ -33,6 +38,7 @@ class key_gate {
 
  private:
   std::atomic<std::uint32_t> generation_ = 1;
+  std::atomic<time_point> end_ = time_point::max();
   mutable spin_lock lock_;
   rule rule_;
 };

@@ -34,14 +34,15 @@ TEST_F(keys, after_a_crash_a_key_starts_empty_or_from_the_store) {
   EXPECT_EQ(call_both(0, key), "1 2");
 }
 
-TEST_F(keys, a_minority_serves_its_keys_in_memory_and_its_changes_do_not_come_back) {
+TEST_F(keys, a_minority_serves_no_key_and_drops_those_that_the_majority_has_begun) {
   start_with(3);
   const auto key = key_of(2, "memory");
   EXPECT_EQ(call_both(2, key), "1 1");
   nodes.isolate({2});
   wait(6s);
-  EXPECT_EQ(call_both(2, key), "2 unavailable");
-  EXPECT_EQ(call_both(2, key), "3 unavailable");
+  EXPECT_EQ(call(2, "memory", key), "unavailable");
+  EXPECT_TRUE(contains(last_error.text, "partitioned"));
+  EXPECT_EQ(call(2, "store", key), "unavailable");
   EXPECT_TRUE(contains(last_error.text, "partitioned"));
   EXPECT_EQ(call_both(0, key), "1 2");
   world.network.heal();

@@ -16,7 +16,7 @@ class lost_store : public cluster_fixture {
     return service_directory(nodes[1].state().members()).find("store")->owners.size();
   }
   serving_ability ability(std::size_t host) {
-    return nodes[host].state().readiness().evaluate(serving_ability::never_joined);
+    return nodes[host].state().ability(serving_ability::never_joined);
   }
   void lose_store(const chaos::host_set& hosts) {
     world.hosts_without_store = hosts;

@@ -233,6 +233,7 @@ class Node:
 class Testbed:
     def __init__(self, folder, programs):
         self.folder, self.programs = folder, programs
+        os.environ["XDG_STATE_HOME"] = str(folder)
         run("ip", "-batch", "-", input="link set lo up\nlink add name switch address 02:00:00:00:00:01 type bridge\n"
                                        f"address add {DATABASE_ADDRESS}/24 dev switch\nlink set switch up\n")
         self.database = Database(folder / "database")

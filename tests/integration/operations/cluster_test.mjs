@@ -1,7 +1,7 @@
 // What an operator does with a cluster of `troupe node`.
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { eventually, program, run, startMember, startProcess } from './running_node.mjs';
+import { eventually, program, readText, run, startMember, startProcess } from './running_node.mjs';
 
 async function startPair(context) {
   const alpha = await startMember(context, 'alpha');
@@ -26,7 +26,7 @@ async function discoverAll(node) {
 const kinds = answers => [...new Set(answers)].sort();
 
 test('with --join alone, a node takes free ports and its address as its name', async context => {
-  const alpha = await startMember(context, 'alpha');
+  const alpha = await startMember(context, 'alpha', { secret_file: '' });
   const child = startProcess(context, program, ['node', '--join', alpha.address], { env: alpha.env });
   const [, name, port] = await eventually(() => child.output.match(/troupe node (127\S+) listens on \S+:(\d+)\n/));
   assert.notEqual(port, '8080');
@@ -37,6 +37,18 @@ test('with --join alone, a node takes free ports and its address as its name', a
   child.kill('SIGTERM');
   await alpha.sees('left up');
   assert.equal(await alpha.metric(`troupe_cluster_member_up{member="${name}"}`), NaN);
+});
+
+test('a node with another state folder stays out, and no log has a secret', async context => {
+  const alpha = await startMember(context, 'alpha', { secret_file: '' });
+  const stranger = await startMember(context, 'stranger', { secret_file: '', join: alpha.address });
+  for (const node of [alpha, stranger]) await node.logs(/connection_rejected.*different secrets/);
+  await alpha.sees('up');
+  await stranger.sees('joining');
+  for (const { home } of [alpha, stranger]) {
+    const secret = readText(`${home}/.local/state/troupe/cluster-secret`).trim();
+    assert.ok(!(alpha.log() + stranger.log()).includes(secret));
+  }
 });
 
 test('equal input goes to one node whichever is asked, and an invalidation reaches all caches', async context => {

@@ -84,10 +84,13 @@ export async function startNode(context, yaml = '{}', executable = program) {
   return node;
 }
 
+const clusterSecret = path.join(temporaryFolder(), 'cluster-secret'); // Each member has a home of its own.
+
 /** Starts a node with this section `cluster`, on any free port unless that says otherwise. */
 export async function startMember(context, name, cluster = {}, more = {}, executable = program) {
   const listen = `127.0.0.1:${await freePort()}`; // Members go on dialling a killed one, and must not reach another test.
-  const node = await startNode(context, JSON.stringify({ node: { name }, cluster: { listen, ...cluster }, ...more }), executable);
+  const settings = { node: { name }, cluster: { listen, secret_file: clusterSecret, ...cluster }, ...more };
+  const node = await startNode(context, JSON.stringify(settings), executable);
   const view = async () => JSON.parse((await node.call('/v1/cluster')).text);
   return Object.assign(node, {
     view,
