@@ -156,11 +156,12 @@ void cluster_handle::add_keyed_service(const std::string& name, const keyed_opti
                                        bool declares_requests, const detail::keyed_class& worker) {
   if (is_worker_process()) return;
   auto& hub = *running_hub(module_);
-  constexpr std::uint32_t default_max_timers = 100;  // as on a plain node
-  const std::uint32_t max_timers =
-      declares_requests && settings.max_timers == 0 ? default_max_timers : settings.max_timers;
-  const auto shared = std::make_shared<cluster::clustered_keys>(hub.settings, codecs.request,
-                                                                settings.give_up_after);
+  const auto shared = std::make_shared<cluster::clustered_keys>(
+      hub.settings,
+      [known = hub.messages_of_members, name, type = codecs.request](const std::string& bytes) {
+        return known->decode_request(name, type, bytes);
+      },
+      settings.give_up_after);
   if (settings.recovery == key_recovery::store)
     hub.store.implementation()->require_own(store::data_kind::lease, name);
   // About as many as may wait for a key from other nodes, and some more, which take no slots.
@@ -171,7 +172,7 @@ void cluster_handle::add_keyed_service(const std::string& name, const keyed_opti
                           {.options = settings,
                            .runners = {.make = std::move(make),
                                        .encode = codecs.request.encode,
-                                       .max_timers = max_timers,
+                                       .max_timers = settings.max_timers,
                                        .worker = worker},
                            .suspends = suspends,
                            .uses_all_threads = declares_requests,
@@ -181,22 +182,24 @@ void cluster_handle::add_keyed_service(const std::string& name, const keyed_opti
       settings.recovery == key_recovery::store ? Offer::KEYED_IN_STORE : Offer::KEYED_IN_MEMORY);
   added.keys_in_cluster = shared;
   const cluster::key_limits defaults;
-  added.limits = {.max_keys = settings.max_keys,
-                  .idle_time = settings.idle_time,
-                  .max_timers = max_timers,
-                  .max_outbox = settings.max_outbox,
-                  .max_backlog = settings.max_backlog.value_or(defaults.max_backlog),
-                  .max_sends_in_row = settings.max_sends_in_row.value_or(defaults.max_sends_in_row),
-                  .give_up_after = settings.give_up_after,
-                  .pipelined_commits = settings.pipelined_commits.value_or(false),
-                  .count_rejection =
-                      [weak = std::weak_ptr(added.client)] {
-                        if (const auto client = weak.lock()) client->count_rejection();
-                      },
-                  .count_refusal =
-                      [weak = std::weak_ptr(added.client)](errc code) {
-                        if (const auto client = weak.lock()) client->count_refusal(code);
-                      }};
+  added.limits = {
+      .max_keys = settings.max_keys,
+      .idle_time = settings.idle_time,
+      .max_timers = settings.max_timers,
+      .max_outbox = settings.max_outbox.value_or(defaults.max_outbox),
+      .max_backlog = settings.max_backlog.value_or(defaults.max_backlog),
+      .max_sends_in_row = settings.max_sends_in_row.value_or(defaults.max_sends_in_row),
+      .give_up_after = settings.give_up_after,
+      .pipelined_commits = settings.pipelined_commits.value_or(false),
+      .max_remembered_bytes = settings.max_remembered_bytes.value_or(defaults.max_remembered_bytes),
+      .count_rejection =
+          [weak = std::weak_ptr(added.client)] {
+            if (const auto client = weak.lock()) client->count_rejection();
+          },
+      .count_refusal =
+          [weak = std::weak_ptr(added.client)](errc code) {
+            if (const auto client = weak.lock()) client->count_refusal(code);
+          }};
   hub.offer(std::move(added));
   if (settings.recovery == key_recovery::empty) await_open_keys(hub);
 }

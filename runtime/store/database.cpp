@@ -73,6 +73,7 @@ error database::run_on_connection(const std::function<void(sql_connection&)>& wo
   error outcome;
   bool is_connected = false;
   try {
+    if (settings_.before_use) settings_.before_use();
     if (!connection || !connection->begin_use(deadline)) connection = connect();
     is_connected = true;
     const auto watched_work = [&] {

@@ -38,6 +38,7 @@ class database {
     const interception* intercept = nullptr;  // may be null or empty
     std::string system = "other_sql";         // `db.system.name` of its spans
     const std::function<std::uint64_t()>* simulated_generation = nullptr;  // may be null or empty
+    std::function<void()> before_use = {};  // The use fails with the `sql_error` that it throws.
   };
 
   struct pool_status {

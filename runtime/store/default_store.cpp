@@ -127,6 +127,12 @@ bool default_store::may_have_data_in_shared_file() try {
 
 void default_store::enter() {
   const std::scoped_lock hold(lock_);
+  enter_file();
+  for (; !open_claims_.empty(); open_claims_.erase(open_claims_.begin()))
+    settle(open_claims_.begin()->first, open_claims_.begin()->second);
+}
+
+void default_store::enter_file() {
   if (has_entered_) return;
   const auto connection = open_sqlite(file_, timeout_);
   const bool is_new = schema_version(*connection) == 0;
@@ -174,22 +180,29 @@ void default_store::take_over(sql_connection& connection) const {
   if (is_free) log_.info("store_taken_over", {{"file", file_}});
 }
 
-error default_store::claim(data_kind kind, std::string_view name) try {
-  constexpr std::size_t max_remembered = 1024;
+error default_store::claim(data_kind kind, std::string_view name) {
   const std::string stem(name.substr(0, name.find(':')));
-  enter();
   const std::scoped_lock hold(lock_);
-  if (stem.empty() || claimed_.contains(data_record(kind, stem))) return {};
+  try {
+    enter_file();
+    settle(kind, stem);
+    return {};
+  } catch (const sql_error& failure) {
+    if (failure.code != errc::bad_config) open_claims_.emplace(kind, stem);
+    return {failure.code, failure.what()};
+  }
+}
+
+void default_store::settle(data_kind kind, const std::string& name) {
+  constexpr std::size_t max_remembered = 1024;
+  if (name.empty() || claimed_.contains(data_record(kind, name))) return;
   if (file_ == shared_file_) {
-    claim_in_shared_file(kind, stem);
+    claim_in_shared_file(kind, name);
   } else {
-    require_nothing_left_behind(kind, stem);
+    require_nothing_left_behind(kind, name);
   }
   if (claimed_.size() >= max_remembered) claimed_.clear();
-  claimed_.insert(data_record(kind, stem));
-  return {};
-} catch (const sql_error& failure) {
-  return {failure.code, failure.what()};
+  claimed_.insert(data_record(kind, name));
 }
 
 void default_store::claim_in_shared_file(data_kind kind, const std::string& name) const {

@@ -13,6 +13,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "runtime/shared/program_identity.hpp"
 
@@ -50,17 +51,20 @@ class default_store {
 
   [[nodiscard]] const std::string& file() const noexcept { return file_; }
 
-  /// To be called before each connection to `file`. The first call that succeeds records the program there. Throws
-  /// `bad_config` if the file belongs to another program, and whatever else `open_sqlite` throws.
+  /// To be called before each use of `file`. The first call that succeeds records the program there. Throws `bad_config`
+  /// if the file or the data of an open claim belong to another program, and whatever else `open_sqlite` throws.
   void enter();
 
   /// To be called before the program uses the tables of a module, or the leases NAME and NAME:..., which hold the
   /// states of a service. Returns `bad_config` if it is unclear whose data of that name the shared file has.
+  /// After any other error the claim stays open, and `enter` repeats it.
   [[nodiscard]] error claim(data_kind kind, std::string_view name);
 
  private:
   [[nodiscard]] bool is_troupe() const { return name_ == "troupe"; }
   [[nodiscard]] bool may_have_data_in_shared_file();
+  void settle(data_kind kind, const std::string& name);
+  void enter_file();
   void record_program(sql_connection& connection, bool is_new) const;
   void take_over(sql_connection& connection) const;
   void claim_in_shared_file(data_kind kind, const std::string& name) const;
@@ -76,9 +80,10 @@ class default_store {
   bool was_unreadable_ = false;  // the shared file, when `file_` was chosen
   bool leaves_old_data_ = false;
   std::string file_;
-  std::mutex lock_;  // Each caller of a store connects on its own thread.
+  std::mutex lock_;  // Each caller of a store uses it on its own thread.
   bool has_entered_ = false;
   std::set<std::string> claimed_;
+  std::set<std::pair<data_kind, std::string>> open_claims_;
 };
 
 /// Says which default stores other programs have, for a command that has found none. Empty if there are none.

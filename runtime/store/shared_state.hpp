@@ -33,7 +33,7 @@ struct shared_state {
 
   /// Connects and upgrades the tables of the modules, unless that has succeeded before.
   [[nodiscard]] error prepare_module_tables();
-  /// See `default_store::claim`. Throws std::runtime_error if the owner is unclear. A store that is down is only logged.
+  /// See `default_store::claim`. Throws std::runtime_error if the owner is unclear. A store that is down is asked later.
   void require_own(data_kind kind, std::string_view name) const;
 };
 

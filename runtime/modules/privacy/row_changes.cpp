@@ -108,6 +108,13 @@ std::size_t erase_batch(const subject_matcher& subject, sql_connection& connecti
   return count;
 }
 
+selection erasable_rows(sql_connection& connection, const catalog& data,
+                        const subject_matcher& subject) {
+  selection rows = rows_naming(connection, data, {subject.text()});
+  std::erase_if(rows, [&](const auto& named) { return outlasts_erasure(*data.find(named.first)); });
+  return rows;
+}
+
 // A node may copy a row between the search and its change, as when an alert ends and enters the history.
 // A cascade may change its key, and so does a node that encrypts it.
 changed_rows in_passes(const catalog& data, const std::function<changed_rows()>& erase_once) {
@@ -131,7 +138,7 @@ changed_rows in_passes(const catalog& data, const std::function<changed_rows()>&
 changed_rows erase_rows(const durable_store& database, const catalog& data,
                         const thread_clock& clock, const subject_matcher& subject) {
   const auto select = [&](sql_connection& connection) {
-    return rows_naming(connection, data, {subject.text()});
+    return erasable_rows(connection, data, subject);
   };
   return in_passes(data, [&] {
     return change_rows(database, data, clock, select,
@@ -142,7 +149,7 @@ changed_rows erase_rows(const durable_store& database, const catalog& data,
 changed_rows erase_rows_within(sql_connection& connection, const catalog& data,
                                const subject_matcher& subject, const std::string& spared_table) {
   return in_passes(data, [&] {
-    selection rows = rows_naming(connection, data, {subject.text()});
+    selection rows = erasable_rows(connection, data, subject);
     rows.erase(spared_table);
     changed_rows out;
     out.held = withhold(connection, data, rows);

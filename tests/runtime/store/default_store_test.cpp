@@ -155,6 +155,18 @@ TEST_F(default_stores, a_shared_file_that_cannot_be_read_is_not_taken_for_an_emp
   EXPECT_PRED1(names_the_key, game.claim(data_kind::lease, "scores").text);
 }
 
+TEST_F(default_stores, a_claim_that_meets_a_locked_file_is_repeated_before_the_next_use) {
+  const durable_store running = older_release();
+  deposit(running, "accounts");
+  EXPECT_EQ(run("bank", "accounts"), shared_);
+  default_store game(state_, {.program = {folder_ / "game"}}, 10ms);
+  game.enter();
+  ASSERT_FALSE(running.transaction([&](sql_connection& /*locked*/) {
+    EXPECT_EQ(game.claim(data_kind::lease, "accounts").code, errc::unavailable);
+  }));
+  EXPECT_THROW(game.enter(), sql_error);
+}
+
 // NOLINTBEGIN(concurrency-mt-unsafe, misc-include-cleaner): no other thread runs
 class default_store_of_this_program : public default_stores {
  protected:
